@@ -22,6 +22,14 @@ const char *audit_node_name(const struct audit *audit, size_t node)
     return audit->experiment->cluster.nodes[node];
 }
 
+void audit_append_names(const struct audit *audit, node_set nodes, struct text *out)
+{
+    for (size_t node = 0; node < audit->experiment->cluster.node_count; node++)
+        if (node_set_has(nodes, node))
+            text_append(out, "%s%s", node == node_set_first(nodes) ? "" : ",",
+                        audit_node_name(audit, node));
+}
+
 /* Each request gets a short timeout even after the audit's deadline, because another node that
  * hangs may have used up all the time. */
 uint64_t audit_request_deadline_ns(const struct audit *audit,
@@ -169,10 +177,9 @@ static void audit_readiness(struct audit *audit)
     const struct check_period *last = &audit->setup.periods[audit->setup.period_count - 1];
     if (last->alive || !last->restarting ||
         last->end_ns - last->begin_ns < audit->experiment->cluster.ready_within_ns) {
-        *audit->findings = (struct check_audit){0};
+        *audit->findings = (struct check_audit){.baseline = audit->findings->baseline};
         return;
     }
-    audit->has_served = true;
     audit_report_outage(audit, "no node had become ready again");
 }
 
@@ -188,7 +195,10 @@ int audit_run(const struct audit_setup *setup, struct check_audit *findings, str
     findings->service_is_expected = expectation_any_demands(experiment, DEMAND_EVENTUAL_SERVICE);
     findings->began_ns = audit_now_ns(&audit);
     audit.served = find_serving_nodes(&audit, setup->history);
-    audit.has_served = audit.served || find_serving_nodes(&audit, setup->probes);
+    bool sends_requests =
+        experiment_workload_has_clients(&experiment->workload) || experiment->probe_count;
+    audit.has_served = !sends_requests || audit.served || find_serving_nodes(&audit, setup->probes);
+    audit_complete_baseline(&audit);
     study_periods(&audit);
     set_deadline(&audit);
     writes_collect(&audit.writes, setup->history);
@@ -196,9 +206,13 @@ int audit_run(const struct audit_setup *setup, struct check_audit *findings, str
         audit_workload(&audit);
     for (size_t i = 0; i < experiment->probe_count; i++)
         audit_probe(&audit, i);
+    if (sends_requests || findings->service_is_expected)
+        audit_compare_with_baseline(&audit);
     findings->ended_ns = audit_now_ns(&audit);
-    if (!experiment_workload_has_clients(&experiment->workload) && !experiment->probe_count)
+    if (!sends_requests && !findings->service_is_expected)
         audit_readiness(&audit);
+    workload_client_free(&audit.writer.client);
+    txn_history_free(&audit.writer.txns);
     for (size_t node = 0; node < experiment->cluster.node_count; node++) {
         free(audit.copies[node].presence);
         free(audit.copies[node].elements.items);

@@ -7,6 +7,7 @@
  * The audit reads every written key from every running member, and compares the values with the
  * acknowledged writes. It repeats that until all nodes are complete or their time is over. It then
  * makes sure that writes and probes succeed again. Writing comes last, as it could hide a loss.
+ * Finally it compares each node with the baseline (baseline.c).
  *
  * Its requests are not part of the history, except for the final read of a set or a queue. The
  * module is pure, so real and simulated runs share it. */
@@ -33,6 +34,8 @@ struct audit_operations {
     /* Does the same for the probe with this index. It is used only if there are probes. */
     int (*probe)(void *context, size_t probe, size_t node, struct workload_request *request,
                  uint64_t deadline_ns);
+    /* Returns whether the node responds as it must after a start. This function may be NULL. */
+    bool (*responds)(void *context, size_t node);
 };
 
 struct audit_setup {
@@ -41,9 +44,14 @@ struct audit_setup {
     void *context;
     const struct check_period *periods; /* There is at least one. */
     size_t period_count;
-    struct history *history;      /* The audit adds the final read to it. */
-    const struct history *probes; /* the history of the probes, if there are any */
+    struct history *history;               /* The audit adds the final read to it. */
+    const struct history *probes;          /* the history of the probes, if there are any */
+    const struct check_baseline *baseline; /* what was measured before the load, or NULL */
 };
+
+/* Sends one read to each node before the load, and returns the nodes that have answered. It needs
+ * neither periods nor histories. */
+node_set audit_find_readable(const struct audit_setup *setup, node_set nodes);
 
 /* Overwrites *findings. Returns 0, or -ECANCELED if it was interrupted. */
 int audit_run(const struct audit_setup *setup, struct check_audit *findings, struct error *error);

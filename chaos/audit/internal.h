@@ -35,6 +35,11 @@ struct audit {
     uint64_t slowest_ns;        /* the longest time that a successful request of the audit took */
     size_t unanswered_dequeues; /* Each of them may have removed a message. */
     bool is_interrupted;
+    struct audit_writer {
+        struct workload_client client; /* It is zeroed until the first write. */
+        struct txn_history txns;
+        const struct history_operation *model; /* This kind of write is known to work. */
+    } writer;
 };
 
 uint64_t audit_now_ns(const struct audit *audit);
@@ -67,6 +72,22 @@ void audit_replicas(struct audit *audit);
 /* These wait until a write succeeds, and until a probe does. */
 void audit_writes(struct audit *audit, bool has_read_data);
 void audit_probe(struct audit *audit, size_t probe);
+
+/* These send one request, and leave its outcome in *outcome. */
+bool audit_try_read(struct audit *audit, size_t node, struct history_operation *outcome);
+bool audit_try_write(struct audit *audit, size_t node, struct history_operation *outcome);
+bool audit_try_lock(struct audit *audit, size_t node, struct history_operation *outcome);
+bool audit_try_probe(struct audit *audit, size_t probe, size_t node,
+                     struct history_operation *outcome);
+/* Returns whether partial service is acceptable. A timeline may cause it on purpose, for example by
+ * leaving a store read-only. */
+bool audit_may_serve_in_part(const struct audit *audit);
+void audit_append_names(const struct audit *audit, node_set nodes, struct text *out);
+
+/* Completes the baseline with what the clients saw before the first fault. */
+void audit_complete_baseline(struct audit *audit);
+/* Waits until the cluster serves as it did then, and reports an outage if that takes too long. */
+void audit_compare_with_baseline(struct audit *audit);
 
 /* Returns whether the operation began after the faults and just before the end of the load. */
 bool audit_is_recent(const struct audit *audit, const struct history_operation *operation);

@@ -1,6 +1,7 @@
 /* Checks that a lock can be acquired again after the faults. The audit takes the lock that has gone
  * longest without a new owner, because that one is stuck if any is. */
 #include <errno.h>
+#include <stdio.h>
 #include <string.h>
 
 #include "chaos/audit/internal.h"
@@ -95,6 +96,19 @@ static bool try_nodes(struct audit *audit, struct attempts *attempts)
         if (node_set_has(audit->running, node) && try_acquire(audit, node, attempts))
             return true;
     return false;
+}
+
+/* Any response shows that the node serves, even that the lock is busy. */
+bool audit_try_lock(struct audit *audit, size_t node, struct history_operation *outcome)
+{
+    struct attempts attempts = {.acquire = {.function = HISTORY_ACQUIRE,
+                                            .key = "k1",
+                                            .lease_ms = audit->experiment->workload.lease_ms}};
+    collect_owners(audit->setup.history, &attempts);
+    bool is_served = try_acquire(audit, node, &attempts) || attempts.was_busy;
+    snprintf(outcome->reason, sizeof(outcome->reason), "%s", attempts.reason.message);
+    free(attempts.owners.items);
+    return is_served;
 }
 
 void audit_lock(struct audit *audit)

@@ -31,6 +31,7 @@ static bool compare(struct audit *audit, size_t node, unsigned key,
     const int64_t *foreign = writes_compare(&audit->writes, key, values, copy->presence);
     for (size_t i = 0; i < values->count; i++)
         copy->digest += random_key_fold(key, (uint64_t)values->items[i]);
+    audit->findings->found_data |= writes_are_shown(audit->setup.history, values);
     copy->is_garbage = foreign != NULL;
     if (foreign)
         snprintf(copy->reason, sizeof(copy->reason), "unexpected value '%" PRId64 "'", *foreign);
@@ -103,6 +104,16 @@ static bool read_log(struct audit *audit, size_t node, const struct writes_entry
     return is_read && compare(audit, node, write->key, values);
 }
 
+static void plan_reads(struct txn_history *txns, unsigned first, unsigned last)
+{
+    txn_begin(txns, &(struct txn){0});
+    for (unsigned k = first; k <= last; k++) {
+        char name[HISTORY_KEY_MAX];
+        snprintf(name, sizeof(name), "k%u", k);
+        txn_add(txns, &(struct txn_operation){.key = txn_key(txns, name)});
+    }
+}
+
 /* Reads some keys from *key on, and sets *key to the last of them. A bank is always read whole. */
 static bool read_transaction(struct audit *audit, size_t node, unsigned *key,
                              struct writes_values *values)
@@ -116,12 +127,7 @@ static bool read_transaction(struct audit *audit, size_t node, unsigned *key,
         last = audit->experiment->workload.keys;
     else if (last >= first + KEYS_PER_TRANSACTION)
         last = first + KEYS_PER_TRANSACTION - 1;
-    txn_begin(&txns, &(struct txn){0});
-    for (unsigned k = first; k <= last; k++) {
-        char name[HISTORY_KEY_MAX];
-        snprintf(name, sizeof(name), "k%u", k);
-        txn_add(&txns, &(struct txn_operation){.key = txn_key(&txns, name)});
-    }
+    plan_reads(&txns, first, last);
     bool is_read = send_read(audit, node, &request);
     for (unsigned k = first; is_read && k <= last; k++) {
         writes_values_of_step(&txns, &txns.operations[k - first], values);
@@ -152,6 +158,33 @@ bool audit_read_copy(struct audit *audit, size_t node)
         i = writes_find_key(&audit->writes, key + 1);
     }
     return is_read;
+}
+
+/* The read changes nothing, so a queue has none. */
+bool audit_try_read(struct audit *audit, size_t node, struct history_operation *outcome)
+{
+    const struct experiment_workload *workload = &audit->experiment->workload;
+    const struct workload_type *type = workload_type_of(workload->kind);
+    struct txn_history txns = {.lists = type->data == WORKLOAD_DATA_LISTS,
+                               .balances = type->data == WORKLOAD_DATA_ACCOUNTS};
+    struct workload_request request = {.operation = {.function = HISTORY_TXN}};
+    if (type->drains || !(type->reads_final || experiment_workload_has_reads(workload)))
+        return false;
+    if (type->transactions) {
+        request.txns = &txns;
+        plan_reads(&txns, 1, txns.balances ? workload->keys : 1);
+    } else {
+        struct workload_client client;
+        workload_client_init(&client, 0, audit->experiment->seed, workload->keys);
+        client.only = WORKLOAD_READS;
+        workload_choose(&client, workload, &request.operation, &(unsigned){0});
+        workload_client_free(&client);
+    }
+    bool is_served = audit_send(audit, node, &request);
+    *outcome = request.operation;
+    workload_request_free(&request);
+    txn_history_free(&txns);
+    return is_served;
 }
 
 void audit_set_final(struct audit *audit, size_t node, struct writes_values *elements)

@@ -75,8 +75,11 @@ static node_set find_full_replicas(const struct audit *audit, const struct round
 static void describe_unreadable(const struct audit *audit, node_set nodes, struct error *error)
 {
     size_t node = nodes ? node_set_first(nodes) : 0;
-    error_set(error, -EAGAIN, "the data of %s could not be read: %s", audit_node_name(audit, node),
+    struct text names = {0};
+    audit_append_names(audit, nodes ?: node_set_of(node), &names);
+    error_set(error, -EAGAIN, "the data of %s could not be read: %s", text_get(&names),
               audit->copies[node].reason);
+    text_free(&names);
 }
 
 static void read_nodes(struct audit *audit, const struct rules *rules, struct round *round)
@@ -87,8 +90,8 @@ static void read_nodes(struct audit *audit, const struct rules *rules, struct ro
                   audit_find_leaders(audit, &round->leaders, &election);
     if (rules->is_set && is_led)
         round->authority = rules->named || node_set_count(nodes) == 1 ? nodes : round->leaders;
-    node_set serving =
-        audit->served | round->leaders | round->authority | find_full_replicas(audit, round, true);
+    node_set serving = audit->served | audit->findings->baseline.reads | round->leaders |
+                       round->authority | find_full_replicas(audit, round, true);
     for (size_t node = 0; node < audit->experiment->cluster.node_count; node++) {
         if (!node_set_has(nodes, node))
             continue;
@@ -173,9 +176,7 @@ static void describe_loss(const struct audit *audit, node_set nodes, size_t coun
 {
     const struct writes_entry *write = &audit->writes.entries[example];
     struct text out = {0};
-    for (size_t node = 0; node < audit->experiment->cluster.node_count; node++)
-        if (node_set_has(nodes, node))
-            text_append(&out, "%s%s", out.length ? "," : "", audit_node_name(audit, node));
+    audit_append_names(audit, nodes, &out);
     text_append(&out, " still lacked acknowledged data %.1f s after the load ended: ",
                 (double)(audit_now_ns(audit) - audit->findings->began_ns) / (double)NS_PER_S);
     if (write->effect == HISTORY_ADDS)

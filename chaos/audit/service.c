@@ -17,9 +17,7 @@ bool audit_is_recent(const struct audit *audit, const struct history_operation *
            operation->invoke_ns + RECENT_NS >= audit->findings->began_ns;
 }
 
-/* Returns whether partial service is acceptable. A timeline may cause it on purpose, for example by
- * leaving a store read-only. */
-static bool may_serve_in_part(const struct audit *audit)
+bool audit_may_serve_in_part(const struct audit *audit)
 {
     return !audit->experiment->random_faults && !audit->findings->service_is_expected;
 }
@@ -52,88 +50,111 @@ static void choose(struct workload_client *client, const struct experiment_workl
     }
 }
 
+/* The audit sends the same kind of write as the first one that was acknowledged, which is known to
+ * work. A compare-and-set or a dequeue is the last choice, because it can be answered without
+ * writing. */
+static const struct history_operation *find_model(const struct history *history)
+{
+    const struct history_operation *model = NULL;
+    for (size_t i = 0; i < history->count; i++)
+        if (history_is_acknowledged_write(history, &history->operations[i]) &&
+            (!model || operation_takes(model->function, OPERATION_TAKES_PAIR) ||
+             operation_returns(model->function, OPERATION_RETURNS_NUMBER)))
+            model = &history->operations[i];
+    return model;
+}
+
+static void begin_writing(struct audit *audit)
+{
+    const struct experiment *experiment = audit->experiment;
+    struct workload_client *client = &audit->writer.client;
+    audit->writer.model = find_model(audit->setup.history);
+    workload_client_init(client, 0, experiment->seed, experiment->workload.keys);
+    client->txns = audit->setup.history->txns ? &audit->writer.txns : NULL;
+    client->slot = experiment->duration_ns / workload_slot_ns(&experiment->workload);
+    for (size_t i = 0; i < audit->writes.count; i++) /* Its values must be new. */
+        while ((int64_t)(client->values * experiment->workload.clients) <
+                   audit->writes.entries[i].value &&
+               audit->writes.entries[i].effect != HISTORY_REMOVES)
+            client->values++;
+}
+
+bool audit_try_write(struct audit *audit, size_t node, struct history_operation *outcome)
+{
+    struct audit_writer *writer = &audit->writer;
+    if (!writer->client.stride)
+        begin_writing(audit);
+    struct workload_request request = {.txns = writer->client.txns};
+    choose(&writer->client, &audit->experiment->workload, writer->model, &request.operation);
+    bool is_served = audit_send(audit, node, &request);
+    *outcome = request.operation;
+    workload_request_free(&request);
+    return is_served;
+}
+
 /* Reports each different error, because that of a read-only replica does not explain an outage. */
-static bool try_write(struct audit *audit, struct workload_client *client,
-                      const struct history_operation *model, struct error *reason)
+static bool try_write(struct audit *audit, struct error *reason)
 {
     bool is_served = false;
     struct text errors = {0};
-    char previous[sizeof(model->reason)] = "";
+    struct history_operation outcome, previous = {0};
     for (size_t node = 0; !is_served && node < audit->experiment->cluster.node_count; node++) {
-        struct workload_request request = {.txns = client->txns};
         if (!node_set_has(audit->running, node))
             continue;
-        choose(client, &audit->experiment->workload, model, &request.operation);
-        is_served = audit_send(audit, node, &request);
-        if (!errors.length || strcmp(previous, request.operation.reason) != 0)
+        is_served = audit_try_write(audit, node, &outcome);
+        if (!errors.length || strcmp(previous.reason, outcome.reason) != 0)
             text_append(&errors, "; on %s it failed with '%s'", audit_node_name(audit, node),
-                        request.operation.reason);
-        memcpy(previous, request.operation.reason, sizeof(previous));
+                        outcome.reason);
+        previous = outcome;
         error_set(reason, -EAGAIN, "no node accepted the operation '%s'%s",
-                  history_function_name(request.operation.function), text_get(&errors));
-        workload_request_free(&request);
+                  history_function_name(outcome.function), text_get(&errors));
     }
     text_free(&errors);
     return is_served;
 }
 
-/* The audit sends the same kind of write as the first one that was acknowledged, which is known to
- * work. A compare-and-set or a dequeue is the last choice, because it can be answered without
- * writing. */
 void audit_writes(struct audit *audit, bool has_read_data)
 {
-    const struct experiment *experiment = audit->experiment;
     const struct history *history = audit->setup.history;
-    const struct history_operation *model = NULL;
+    struct error reason = {0};
     if (audit->findings->service != CHECK_SERVICE_RESUMED)
         return;
-    for (size_t i = 0; i < history->count; i++) {
-        const struct history_operation *operation = &history->operations[i];
-        if (!history_is_acknowledged_write(history, operation))
-            continue;
-        if (audit_is_recent(audit, operation))
+    for (size_t i = history->count; i-- > 0;)
+        if (history_is_acknowledged_write(history, &history->operations[i]) &&
+            audit_is_recent(audit, &history->operations[i]))
             return;
-        if (!model || operation_takes(model->function, OPERATION_TAKES_PAIR) ||
-            operation_returns(model->function, OPERATION_RETURNS_NUMBER))
-            model = operation;
-    }
-    bool is_optional = has_read_data && may_serve_in_part(audit);
-    if (is_optional && (!model || audit->down))
+    bool is_optional = has_read_data && audit_may_serve_in_part(audit);
+    if (is_optional && (audit->down || !find_model(history)))
         return;
-    struct txn_history txns = {0};
-    struct workload_client client;
-    struct error reason = {0};
-    workload_client_init(&client, 0, experiment->seed, experiment->workload.keys);
-    client.txns = history->txns ? &txns : NULL;
-    client.slot = experiment->duration_ns / workload_slot_ns(&experiment->workload);
-    for (size_t i = 0; i < audit->writes.count; i++) /* Its values must be new. */
-        while ((int64_t)(client.values * experiment->workload.clients) <
-                   audit->writes.entries[i].value &&
-               audit->writes.entries[i].effect != HISTORY_REMOVES)
-            client.values++;
     uint64_t began_ns = audit_now_ns(audit);
-    while (!try_write(audit, &client, model, &reason) &&
-           retry(audit, is_optional, began_ns, reason.message))
+    while (!try_write(audit, &reason) && retry(audit, is_optional, began_ns, reason.message))
         continue;
-    workload_client_free(&client);
-    txn_history_free(&txns);
+}
+
+bool audit_try_probe(struct audit *audit, size_t probe, size_t node,
+                     struct history_operation *outcome)
+{
+    struct workload_request request = {.operation = {.outcome = HISTORY_FAIL}};
+    uint64_t deadline_ns =
+        audit_request_deadline_ns(audit, &audit->experiment->probes[probe].workload);
+    if (!audit->is_interrupted)
+        audit->is_interrupted = audit->setup.operations->probe(audit->setup.context, probe, node,
+                                                               &request, deadline_ns) == -ECANCELED;
+    *outcome = request.operation;
+    return outcome->outcome == HISTORY_OK;
 }
 
 static bool try_probe(struct audit *audit, size_t probe, struct error *reason)
 {
     const struct experiment_workload *workload = &audit->experiment->probes[probe].workload;
-    for (size_t node = 0; !audit->is_interrupted && node < audit->experiment->cluster.node_count;
-         node++) {
-        struct workload_request request = {.operation = {.outcome = HISTORY_FAIL}};
-        if (!node_set_has(audit->up, node) || node_set_has(workload->skipped_nodes, node))
+    for (size_t node = 0; node < audit->experiment->cluster.node_count; node++) {
+        struct history_operation outcome;
+        if (!node_set_has(audit->up & ~workload->skipped_nodes, node))
             continue;
-        audit->is_interrupted = audit->setup.operations->probe(
-                                    audit->setup.context, probe, node, &request,
-                                    audit_request_deadline_ns(audit, workload)) == -ECANCELED;
-        if (request.operation.outcome == HISTORY_OK)
+        if (audit_try_probe(audit, probe, node, &outcome))
             return true;
         error_set(reason, -EAGAIN, "the probe %s still failed on %s with '%s'", workload->probe,
-                  audit_node_name(audit, node), request.operation.reason);
+                  audit_node_name(audit, node), outcome.reason);
     }
     return false;
 }
@@ -159,9 +180,9 @@ void audit_probe(struct audit *audit, size_t probe)
             strcmp(history->operations[i].key, audit->experiment->probes[probe].workload.probe) ==
                 0)
             success = &history->operations[i];
-    if (!success || audit_is_recent(audit, success))
+    if (success ? audit_is_recent(audit, success) : !audit->findings->baseline.probes[probe])
         return;
-    bool is_optional = may_serve_in_part(audit) &&
+    bool is_optional = audit_may_serve_in_part(audit) &&
                        audit->experiment->probes[probe].workload.skipped_nodes !=
                            audit->experiment->cluster.clientless &&
                        (audit->findings->read || has_recent_answer(audit, history));

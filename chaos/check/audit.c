@@ -10,8 +10,8 @@ void checker_serves_again(struct checker *checker)
         if (audit->found_garbage)
             checker_untested(checker, CAUSE_NO_SERVICE, "%s", audit->violation);
         else
-            checker_conclude(checker, CAUSE_NONE,
-                             "the cluster served requests after the last fault");
+            checker_conclude(checker, CAUSE_NONE, "the cluster %s after the last fault",
+                             checker->history->count ? "served requests" : "responded");
         break;
     case CHECK_SERVICE_LOST:
         checker_conclude(checker, CAUSE_VIOLATION,
@@ -22,6 +22,7 @@ void checker_serves_again(struct checker *checker)
                          audit->outage);
         break;
     case CHECK_SERVICE_NEVER:
+        checker->result->doubts_client = true;
         checker_untested(checker, CAUSE_NO_SERVICE, "the cluster never served, and %s",
                          audit->outage);
         break;

@@ -5,6 +5,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "chaos/experiment/limits.h"
 #include "chaos/experiment/node_set.h"
 
 enum check_service {
@@ -17,7 +18,19 @@ enum check_service {
 
 enum { CHECK_AUDIT_TEXT_MAX = 448 };
 
+/* What the cluster did before the first fault. Whatever was not observed is zero. */
+struct check_baseline {
+    uint64_t start_ns[EXPERIMENT_NODES_MAX]; /* how long each node took to become ready */
+    node_set reads, writes;                  /* the nodes that served them */
+    node_set probes[EXPERIMENT_PROBES_MAX];
+    bool has_leader;
+    bool reads_own_write;
+    uint64_t end_ns; /* when the first fault began, or UINT64_MAX */
+};
+
 struct check_audit {
+    struct check_baseline baseline;
+    bool found_data; /* Some node returned a value that a client had written. */
     enum check_service service;
     bool service_is_expected; /* The experiment has the expectation "serves again". */
     bool found_garbage;       /* The violation is a value that no client wrote. */

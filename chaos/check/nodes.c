@@ -5,7 +5,8 @@
 #include "chaos/check/data/collections.h"
 #include "chaos/check/liveness/progress.h"
 
-/* Without "within", a node that is still silent at the end must have had this much time. */
+/* Without "within", a node that is still silent at the end must have had this much more than
+ * twice the time of its first start. */
 #define COME_BACK_NS (3 * NS_PER_S)
 
 static void blame_crash(struct checker *checker, const struct check_crash *crash, const char *more)
@@ -41,13 +42,14 @@ static bool blame_silence(struct checker *checker, size_t node)
 {
     const struct check_timeline *timeline = checker->timeline;
     uint64_t within_ns = checker->expectation->within_ns, silent_ns = 0;
+    uint64_t start_ns = timeline->audit ? timeline->audit->baseline.start_ns[node] : 0;
     for (size_t i = 0; i < timeline->count; i++) {
         const struct check_period *period = &timeline->periods[i];
         bool must_respond =
             (!period->faulty || period->only_restarting) && is_starting(period, node);
         silent_ns = must_respond ? silent_ns + period->end_ns - period->begin_ns : 0;
         if (within_ns ? silent_ns <= within_ns
-                      : i + 1 < timeline->count || silent_ns < COME_BACK_NS)
+                      : i + 1 < timeline->count || silent_ns < COME_BACK_NS + 2 * start_ns)
             continue;
         if (progress_stalls_explain(checker, period->end_ns - silent_ns, period->end_ns))
             continue;

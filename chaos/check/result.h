@@ -51,6 +51,20 @@ struct check_violation {
     bool is_covered;  /* The run also meets the coverage conditions, which a pass would need. */
 };
 
+/* A timeline must meet these coverage conditions on every occasion. Random faults must meet each of
+ * them once, if they give any occasion. */
+enum check_condition {
+    CONDITION_MINORITY_ASKED,
+    CONDITION_READ_COULD_BE_STALE,
+    CONDITION_LOSS_COULD_BE_SEEN,
+    CONDITION_LOCK_HELD_IN_RESTART,
+    CONDITION_MEMBERSHIP_OBSERVED,
+    CHECK_CONDITIONS,
+};
+struct check_conditions { /* Each has one bit for each condition. */
+    uint64_t met, missed;
+};
+
 enum { CHECK_SUMMARY_MAX = 1024, CHECK_EVIDENCE_MAX = 64 };
 struct check_result {
     enum check_verdict verdict; /* Only check_result_set and check_result_set_cause change these */
@@ -62,6 +76,8 @@ struct check_result {
     size_t reason_at; /* The explanation has the reason at this offset, unless it is 0. */
     struct check_log_place log_place;
     struct check_violation violation;
+    struct check_conditions conditions;
+    bool doubts_client; /* It would be a failure, had the client ever been seen to work. */
 
     /* The checkers of whole histories also say what they have checked. */
     const char *counted; /* This is "operations" or "transactions". */

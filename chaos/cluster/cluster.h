@@ -80,6 +80,14 @@ void cluster_terminate(struct real_cluster *cluster);
  * or -ECHILD and the log tail if a node or severd exited. */
 int cluster_wait_ready(struct real_cluster *cluster, bool needs_leader, uint64_t deadline_ns,
                        struct error *error);
+/* Works like cluster_node_responds. A node without a system serves once one of its ports is
+ * open. */
+bool cluster_node_serves(struct real_cluster *cluster, size_t node, uint64_t timeout_ns);
+/* A client without `ready` may call a node ready that is still starting. This gives such nodes some
+ * seconds to open a port. They need not, because they may be standbys. */
+void cluster_await_ports(struct real_cluster *cluster, node_set nodes);
+/* Returns how long the node had needed to become ready, or 0 if it is adopted. */
+uint64_t cluster_node_start_ns(const struct real_cluster *cluster, size_t node);
 /* Returns whether the node responds to a ping that bypasses severd. */
 bool cluster_node_responds(struct real_cluster *cluster, size_t node, uint64_t timeout_ns);
 /* Requests the node's status (driver.h), bypassing severd. Returns 0 or a negative errno. */

@@ -297,6 +297,12 @@ static int poll_request(void *context, size_t slot, struct text *reply)
     return cluster_poll_request(cluster_of(context), slot, reply);
 }
 
+static bool nodes_have_talked(void *context)
+{
+    const struct cluster_control *control = context;
+    return cluster_nodes_have_talked(control->cluster);
+}
+
 struct nemesis_cluster cluster_control_open(struct cluster_control *control,
                                             struct real_cluster *cluster)
 {
@@ -317,6 +323,7 @@ struct nemesis_cluster cluster_control_open(struct cluster_control *control,
         .uses_clock = uses_clock,
         .set_disk = set_disk,
         .count_disk = count_disk,
+        .nodes_have_talked = nodes_have_talked,
         .has_read_damage = has_read_damage,
         .signal = send_signal,
         .confirm = confirm,

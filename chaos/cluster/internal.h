@@ -53,7 +53,8 @@ struct cluster_node {
     size_t listener_count;
     bool must_listen; /* It is not queried, so an open port shows that it has started. */
     struct cluster_location *_Atomic location; /* This is NULL if the node never moves. */
-    _Atomic uint64_t since_ns;                 /* when its state last changed */
+    uint64_t start_ns;              /* how long it took to become ready for the first time */
+    _Atomic uint64_t since_ns;      /* when its state last changed */
     _Atomic uint64_t unanswered_ns; /* since when the observer has awaited its status, or 0 */
     _Atomic uint64_t answered_ns;   /* when the observer sent the last query that it answered */
     atomic_bool needs_ping;         /* The observer has to find out whether it serves again. */
@@ -138,9 +139,6 @@ bool cluster_any_port_is_open(struct real_cluster *cluster, size_t node, uint64_
 /* Returns whether all sockets that listened on the workload's port at the last call are closed,
  * even if new ones listen now. It makes no connection. */
 bool cluster_has_closed_port(struct real_cluster *cluster, size_t node);
-/* Works like cluster_node_responds. A node without a system serves once one of its ports is
- * open. */
-bool cluster_node_serves(struct real_cluster *cluster, size_t node, uint64_t timeout_ns);
 /* Returns false for a node that has no role and no data, such as a witness. */
 bool cluster_is_queried(const struct real_cluster *cluster, size_t node);
 /* Returns whether the node listens on any TCP port. For an adopted one, only `ports` count. */

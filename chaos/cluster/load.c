@@ -19,7 +19,6 @@
 #include "chaos/experiment/experiment.h"
 #include "chaos/experiment/type.h"
 #include "proxy/base/json_text.h"
-#include "proxy/base/text_file.h"
 
 /* The command has the variables of the first node, but reaches that node as it does the others. */
 static void find_places(const struct real_cluster *cluster, struct template_place *places)
@@ -224,34 +223,4 @@ uint64_t cluster_count_probe_traffic(struct real_cluster *cluster)
     for (size_t i = 1; i + has_command <= cluster->client_node_count; i++)
         sum += count_traffic(cluster, i, NULL);
     return sum;
-}
-
-/* In these files, a line of names precedes each line of values. Returns -1 for an unknown name. */
-static long long read_network_counter(pid_t pid, const char *file, const char *wanted)
-{
-    char path[64], *lines = NULL;
-    struct text text = {0};
-    long long found = -1;
-    snprintf(path, sizeof(path), "/proc/%d/net/%s", (int)pid, file);
-    if (text_file_read(path, 1 << 20, &text, &(struct error){0}) >= 0)
-        lines = text.data;
-    while (lines && found < 0) {
-        char *names = strsep(&lines, "\n"), *values = strsep(&lines, "\n");
-        while (names && values && found < 0) {
-            const char *value = strsep(&values, " ");
-            if (strcmp(strsep(&names, " "), wanted) == 0)
-                found = strtoll(value, NULL, 10);
-        }
-    }
-    text_free(&text);
-    return found;
-}
-
-bool cluster_load_never_connected(const struct real_cluster *cluster)
-{
-    pid_t init_pid =
-        cluster->client_init_pids ? cluster->client_init_pids[cluster->client_node_count - 1] : 0;
-    return init_pid && read_network_counter(init_pid, "snmp", "AttemptFails") > 0 &&
-           read_network_counter(init_pid, "snmp", "InDatagrams") == 0 &&
-           read_network_counter(init_pid, "netstat", "TCPOrigDataSent") == 0;
 }

@@ -25,9 +25,6 @@ uint64_t cluster_count_load_traffic(struct real_cluster *cluster, uint64_t *by_n
 uint64_t cluster_count_significant_load(struct real_cluster *cluster);
 /* Returns the same for all other clients together, which include the probes. */
 uint64_t cluster_count_probe_traffic(struct real_cluster *cluster);
-/* Returns whether the command has had a TCP connection refused, and has neither sent anything over
- * another nor received a datagram. This is known only in a lab. */
-bool cluster_load_never_connected(const struct real_cluster *cluster);
 
 /* Returns whether closed ports have refused the command, and no server has ever answered it. */
 bool cluster_load_was_only_refused(struct real_cluster *cluster);

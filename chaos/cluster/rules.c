@@ -454,3 +454,21 @@ int cluster_measure_rule(struct real_cluster *cluster, struct cluster_rule *rule
     int code = cluster->backend->refresh(cluster, error);
     return code < 0 ? code : rules_measure(cluster->client, on_routes, rule, evidence, error);
 }
+
+bool cluster_nodes_have_talked(struct real_cluster *cluster)
+{
+    const struct experiment_cluster *nodes = &cluster->experiment->cluster;
+    json_t *response = NULL, *row;
+    size_t i;
+    bool have_talked = get(cluster->client, "/v1/links/summary", &response, NULL) < 0;
+    json_array_foreach(json_object_get(response, "links"), i, row)
+    {
+        struct ruleset_link link = {0};
+        ruleset_parse_link(link_of(row), &link, &(bool){0}, NULL);
+        have_talked |= counter_of(row, SIGNIFICANT) && strcmp(link.from, link.to) != 0 &&
+                       nemesis_find_node(nodes, link.from) < nodes->node_count &&
+                       nemesis_find_node(nodes, link.to) < nodes->node_count;
+    }
+    json_decref(response);
+    return have_talked;
+}

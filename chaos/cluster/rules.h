@@ -14,6 +14,9 @@ int cluster_change_rules(struct real_cluster *cluster, const struct cluster_chan
 int cluster_measure_rule(struct real_cluster *cluster, struct cluster_rule *rule,
                          struct text *evidence, struct error *error);
 
+/* Returns false only if severd confirms that no node has ever tried to reach another one. */
+bool cluster_nodes_have_talked(struct real_cluster *cluster);
+
 /* These do the same with any severd, for nodes that have no clients. */
 int rules_change(struct wire_client *client, const struct cluster_change *change,
                  struct error *error);

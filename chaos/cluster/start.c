@@ -378,6 +378,39 @@ static int report_no_leader(struct real_cluster *cluster, struct error *error)
     return -ETIMEDOUT;
 }
 
+/* Nodes are asked in turn, so this is an upper bound. */
+static void note_ready(struct real_cluster *cluster, size_t index)
+{
+    struct cluster_node *node = &cluster->nodes[index];
+    if (!node->start_ns && !cluster->type->adopts_nodes && atomic_load(&node->since_ns))
+        node->start_ns = monotonic_now_ns() - atomic_load(&node->since_ns);
+}
+
+void cluster_await_ports(struct real_cluster *cluster, node_set nodes)
+{
+    const struct experiment_cluster *section = &cluster->experiment->cluster;
+    struct cluster_wait wait = {.what = "waiting for the ports of all nodes"};
+    uint64_t until_ns = monotonic_now_ns() + PORTS_WAIT_NS;
+    if (!cluster->programs ||
+        programs_client(cluster->programs)->answers[EXPERIMENT_REQUEST_READY] ||
+        cluster->type->adopts_nodes)
+        return;
+    for (size_t i = 0; i < cluster->node_count - section->membership.spares; i++) {
+        uint64_t began_ns = monotonic_now_ns();
+        while (node_set_has(nodes, i) && !cluster_any_port_is_open(cluster, i, QUERY_TIMEOUT_NS)) {
+            cluster_report_wait(cluster, &wait);
+            if (monotonic_now_ns() >= until_ns || pause_for(cluster, READY_PAUSE_MS, NULL) < 0)
+                return;
+        }
+        cluster->nodes[i].start_ns += monotonic_now_ns() - began_ns;
+    }
+}
+
+uint64_t cluster_node_start_ns(const struct real_cluster *cluster, size_t node)
+{
+    return cluster->nodes[node].start_ns;
+}
+
 int cluster_wait_ready(struct real_cluster *cluster, bool needs_leader, uint64_t deadline_ns,
                        struct error *error)
 {
@@ -393,7 +426,7 @@ int cluster_wait_ready(struct real_cluster *cluster, bool needs_leader, uint64_t
         while (ready < cluster->node_count && is_ready(cluster, ready) &&
                (!by_port || !cluster_is_queried(cluster, ready) ||
                 cluster_ports_are_open(cluster, ready, QUERY_TIMEOUT_NS)))
-            ready++;
+            note_ready(cluster, ready++);
         if (ready == cluster->node_count && (!needs_leader || has_leader(cluster)))
             return 0;
         if (!by_port && monotonic_now_ns() >= deadline_ns)

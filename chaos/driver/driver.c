@@ -104,28 +104,3 @@ int driver_perform(const struct driver *driver, void *client, struct workload_re
     request->operation.timed_out |= code == -ETIMEDOUT;
     return code;
 }
-
-int driver_check_client(const struct history *history, struct error *error)
-{
-    /* This has the reason that all operations of a function share, or "" if they differ. */
-    const char *same[HISTORY_FUNCTIONS] = {NULL};
-    bool timed_out[HISTORY_FUNCTIONS] = {false};
-    for (size_t i = 0; i < history->count; i++) {
-        const struct history_operation *operation = &history->operations[i];
-        const char **reason = &same[operation->function];
-        bool failed = operation->outcome == HISTORY_FAIL || operation->outcome == HISTORY_UNKNOWN;
-        timed_out[operation->function] |= operation->timed_out;
-        if (!failed || (*reason && strcmp(*reason, operation->reason) != 0))
-            *reason = "";
-        else if (!*reason)
-            *reason = operation->reason;
-    }
-    for (unsigned f = 0; f < HISTORY_FUNCTIONS; f++)
-        if (!operation_takes(f, OPERATION_TAKES_PAIR) && same[f] &&
-            *same[f]) /* A cas may never find its expected value. */
-            return error_set(
-                error, -EOPNOTSUPP, "every '%s' was answered with '%s'%s",
-                operation_type_of(f)->request, same[f],
-                timed_out[f] ? ": increase the workload's 'timeout', for example to 10s" : "");
-    return 0;
-}

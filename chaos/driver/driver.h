@@ -116,10 +116,6 @@ const char *driver_advise_login(const char *refusal);
 /* Appends the status line "refused:ERROR", with advice on passwords if that applies. */
 void driver_describe_refusal(const char *text, size_t length, struct text *out);
 
-/* Returns -EOPNOTSUPP if an external client failed all operations of one kind with the same
- * reason. */
-int driver_check_client(const struct history *history, struct error *error);
-
 /* Builds a node's status from INFO replication and INFO sentinel. `sentinel` is "" if the node has
  * no sentinel or it does not respond. */
 void driver_describe_redis(const char *info, const char *sentinel, size_t sentinel_count,

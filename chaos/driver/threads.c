@@ -78,6 +78,7 @@ struct threads {
     _Atomic uint64_t stopped_ns; /* This is UINT64_MAX while the load runs. */
     int stop_fd;                 /* Once this is readable, no new operation begins. */
     int abort_fd;                /* Once this is readable, operations in flight are abandoned. */
+    _Atomic uint64_t outage_ns;  /* when most nodes were last seen to be down */
     atomic_uint next_process;
     pthread_mutex_t lock;
     struct workload_counts *counts;
@@ -328,7 +329,9 @@ static void send_load(struct client_thread *self)
             record_missed_slot(self, due);
             break;
         }
-        serve_slot(self, &process, slot);
+        if (!workload_extend_hold(&self->client, parameters, &self->history,
+                                  atomic_load(&workload->outage_ns), monotonic_now_ns()))
+            serve_slot(self, &process, slot);
     }
     if (workload_end_hold(&self->client))
         serve_slot(self, &process, self->client.slot + 1);
@@ -538,6 +541,11 @@ void threads_read_back(struct threads *workload, node_set nodes, bool is_restart
     pthread_mutex_lock(&workload->lock);
     read_back_note_fault(&workload->read_back, nodes, is_restart, monotonic_now_ns());
     pthread_mutex_unlock(&workload->lock);
+}
+
+void threads_note_outage(struct threads *workload)
+{
+    atomic_store(&workload->outage_ns, monotonic_now_ns());
 }
 
 void threads_end_schedule(struct threads *workload)

@@ -8,7 +8,15 @@
 
 struct experiment_expected {
     bool fails;
+    bool is_list;                     /* No other expectation may fail. */
     struct experiment_words failures; /* the texts of expectations; without any, all are meant */
 };
+
+struct document_node;
+struct reader;
+
+int experiment_read_expected(const struct reader *reader, const struct document_node *node);
+/* Returns whether the key names the expectation with this text. */
+bool experiment_expected_names(const struct experiment_expected *expected, const char *text);
 
 #endif

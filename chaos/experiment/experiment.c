@@ -8,6 +8,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "chaos/experiment/defaults.h"
 #include "chaos/experiment/reader.h"
 #include "chaos/experiment/variables.h"
 #include "proxy/base/array.h"
@@ -164,27 +165,11 @@ static int read_sections(const struct reader *reader, const struct document_node
     if (!result)
         result = experiment_read_expectations(
             reader, node ? node : experiment_nemesis_default_expectations(experiment, &defaults));
+    if (!result && !node)
+        defaults_note_expectations(reader->experiment);
     if (!result && (node = document_get(root, "virtual")) && (node = document_get(node, "steps")))
         result = experiment_read_recording(reader, node);
     document_free(&defaults);
-    return result;
-}
-
-/* Reads "pass", "fail", or "fail" and the expectation that must fail. */
-static int read_expected(const struct reader *reader, const struct document_node *node)
-{
-    static const char *const verdicts[] = {"pass", "fail"};
-    static const char prefix[] = "fail ";
-    const char *text;
-    unsigned verdict = 1;
-    int result = reader_line(reader, node, "expected", READER_ARGUMENT_MAX, &text);
-    if (!result && strncmp(text, prefix, strlen(prefix)) == 0)
-        ARRAY_APPEND(reader->experiment->expected.failures.items,
-                     reader->experiment->expected.failures.count,
-                     memory_copy_text(text + strlen(prefix)));
-    else if (!result)
-        result = reader_one_of(reader, node, "expected verdict", verdicts, 2, &verdict);
-    reader->experiment->expected.fails = verdict == 1;
     return result;
 }
 
@@ -195,7 +180,7 @@ static int read_suite_keys(const struct reader *reader, const struct document_no
     const struct document_node *list = document_get(root, "requires");
     struct experiment_words *commands = &reader->experiment->requirements;
     const char *text;
-    int result = expected ? read_expected(reader, expected) : 0;
+    int result = expected ? experiment_read_expected(reader, expected) : 0;
     if (!result && list)
         result = reader_check_list(reader, list, "requires", 1, REQUIREMENTS_MAX);
     for (size_t i = 0; list && i < list->count && !result; i++) {

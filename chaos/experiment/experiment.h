@@ -73,7 +73,8 @@ struct experiment {
     /* The faults are random, or replay random ones. A single fault may then have no effect, a crash
      * is a failure, and liveness is checked only while it is required. */
     bool random_faults;
-    bool has_triggers; /* A step or the random nemesis waits for log lines. */
+    bool has_default_deadline; /* Sever may adapt that of the first expectation (defaults.h). */
+    bool has_triggers;         /* A step or the random nemesis waits for log lines. */
 };
 
 /* Returns the patterns of all expectations and triggers that search the nodes' logs. The caller

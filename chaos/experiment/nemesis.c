@@ -267,6 +267,7 @@ int experiment_read_nemesis(const struct reader *reader, const struct document_n
                                            .line = node->line,
                                            .column = node->column};
     experiment->random_faults = true;
+    nemesis->has_default_quiet = node->kind != DOCUMENT_MAP || !document_get(node, "quiet");
     nemesis->has_default_interval = node->kind != DOCUMENT_MAP || !document_get(node, "interval");
     if (node->kind != DOCUMENT_MAP && (!node->text || strcmp(node->text, "random") != 0))
         return reader_refuse(reader, node,
@@ -297,7 +298,7 @@ int experiment_read_nemesis(const struct reader *reader, const struct document_n
 
 /* ---- default sections ------------------------------------------------------------------------ */
 
-/* An error in a default is reported at the nemesis. */
+/* Errors in defaults point to the line of the `nemesis` key. */
 static struct document_node *make_section(const struct experiment *experiment,
                                           struct document *document, enum document_kind kind,
                                           const char *const *words, size_t count)
@@ -338,7 +339,7 @@ experiment_nemesis_default_expectations(const struct experiment *experiment,
     if (experiment->workload.is_absent)
         words[0] = experiment->cluster.leader_line ? "at most one leader" : "no node crashes";
     bool is_audited =
-        experiment_workload_has_clients(&experiment->workload) || experiment->probe_count;
+        !workload_type_of(experiment->workload.kind)->runs_command || experiment->probe_count;
     return make_section(experiment, document, DOCUMENT_LIST, words,
                         is_audited && experiment->nemesis.is_random ? 2 : 1);
 }

@@ -52,12 +52,13 @@ enum nemesis_need {
 };
 
 struct experiment_nemesis {
-    bool is_random;        /* If this is false, all other fields are zero. */
-    unsigned kinds;        /* Bit k allows the kind k. */
-    bool kinds_are_listed; /* The file has asked for these kinds by name. */
-    uint64_t interval_ns;  /* the typical time between two faults */
-    uint64_t quiet_ns;     /* the time without faults at the end of the run */
-    bool has_default_interval;
+    bool is_random;          /* If this is false, all other fields are zero. */
+    unsigned kinds;          /* Bit k allows the kind k. */
+    bool kinds_are_listed;   /* The file has asked for these kinds by name. */
+    uint64_t interval_ns;    /* the typical time between two faults */
+    uint64_t quiet_ns;       /* the time without faults at the end of the run */
+    uint64_t added_quiet_ns; /* The baseline has added this to it, and to the duration. */
+    bool has_default_interval, has_default_quiet;
     bool spares_majority;
     node_set spared; /* These nodes get no faults. */
     /* A node that logs a line with one of these patterns may get a fault at once. */

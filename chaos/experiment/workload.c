@@ -189,6 +189,8 @@ static int read_lock_times(const struct reader *reader, const struct document_no
     enum { DEFAULT_HOLD_MS = 100 };
     struct experiment_workload *workload = &reader->experiment->workload;
     workload->hold_ms = DEFAULT_HOLD_MS;
+    workload->holds_through_outages =
+        reader->experiment->random_faults && !document_get(map, "hold");
     int result = read_milliseconds(reader, map, "hold", &workload->hold_ms)
                      ?: read_milliseconds(reader, map, "lease", &workload->lease_ms);
     workload->renews = workload->lease_ms && client_answers(&reader->experiment->cluster, "renew");

@@ -62,6 +62,7 @@ struct experiment_workload {
     unsigned weights[EXPERIMENT_MIX_MAX]; /* in the order of the workload type's mix (type.h) */
     enum experiment_client_side side;
     bool is_absent;                  /* The experiment has no clients, no probes and no command. */
+    bool holds_through_outages;      /* The default hold is extended while the cluster is down. */
     bool renews;                     /* Clients renew the lease while they hold a lock. */
     bool adds_one;                   /* The system can only increment a counter by 1. */
     bool fails_over;                 /* After a failure, a client turns to the next node. */

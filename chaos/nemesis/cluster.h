@@ -136,6 +136,9 @@ struct cluster_operations {
     int (*measure)(void *context, struct cluster_rule *rule, struct text *evidence,
                    struct error *error);
 
+    /* Returns whether any node has tried to reach another one. If it is NULL, they have. */
+    bool (*nodes_have_talked)(void *context);
+
     /* A rule of all zeros restores the true time. */
     int (*set_clock)(void *context, size_t node, const struct clock_rule *rule,
                      struct error *error);

@@ -498,7 +498,8 @@ int nemesis_finish(struct nemesis *nemesis, struct error *error)
     }
     for (size_t i = 0; i < nemesis->record_count; i++) {
         if (nemesis->records[i].proof == NEMESIS_PENDING)
-            nemesis_set_proof(nemesis, i, NEMESIS_UNPROVED, "no effect was observed");
+            (nemesis->records[i].awaits_load ? nemesis_add_evidence : nemesis_set_proof)(
+                nemesis, i, NEMESIS_UNPROVED, "no effect was observed");
     }
     periods_end(&nemesis->periods, nemesis_now(nemesis));
     if (!nemesis->setup.experiment->random_faults)

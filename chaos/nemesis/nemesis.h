@@ -57,6 +57,8 @@ uint64_t nemesis_timeline_ns(const struct nemesis *nemesis);
 int nemesis_advance(struct nemesis *nemesis, uint64_t *next_ns, struct error *error);
 /* Calls nemesis_advance until the timeline is over. Returns -ECANCELED when interrupted. */
 int nemesis_play(struct nemesis *nemesis, struct error *error);
+/* Without an expectation about data, a power loss is proved if these operations met its outage. */
+void nemesis_prove_outages(struct nemesis *nemesis, const struct history *history);
 /* Settles the proofs that are still pending, and removes all partitions and faults. */
 int nemesis_finish(struct nemesis *nemesis, struct error *error);
 /* Plays the checks with `at: end` one after another. Call it after nemesis_finish. */

@@ -48,6 +48,7 @@ struct periods {
     size_t stall_count;
     struct check_fault *faults; /* See spans.h. */
     size_t fault_count;
+    unsigned idle_kinds; /* These default kinds of random faults had nothing to act on. */
     uint64_t stalled_ns; /* for how long, in total, the machine did not let the nemesis run */
     uint64_t halted_ns;  /* for how long, in total, the timeline waited for new leaders */
 };

@@ -38,7 +38,8 @@ struct nemesis_tally nemesis_count_kinds(const struct experiment_nemesis *option
         if (kind == NEMESIS_KINDS || records[i].is_automatic || records[i].is_in_startup)
             continue;
         tally.injected[kind]++;
-        if (records[i].proof == NEMESIS_PROVED &&
+        if ((records[i].proof == NEMESIS_PROVED ||
+             (records[i].proof == NEMESIS_PENDING && records[i].awaits_load)) &&
             step_type_of(step->action)->clients != STEP_CLIENTS_FOLLOW_SIDE)
             tally.missing &= ~(1U << kind);
     }

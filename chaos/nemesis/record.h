@@ -53,6 +53,8 @@ struct nemesis_record {
     struct nemesis_match match; /* the line that fired the step's trigger */
     bool is_in_startup;         /* The step was played before the cluster was first ready. */
     bool is_skipped;            /* The line that the step depends on never came. */
+    bool is_interrupted; /* The command of a run has not succeeded, but a later fault met it. */
+    bool awaits_load;    /* The power loss has reached no data, so only the load can prove it. */
     enum nemesis_proof proof;
     uint64_t proved_ns;
     char *evidence; /* owned; NULL while there is none */

@@ -212,16 +212,33 @@ bool proc_tree_is_stopped(const struct proc_tree *tree, size_t index)
     return stopped;
 }
 
+static pid_t spared;
+
+struct signalling {
+    int number;
+    size_t count;
+};
+
 static void signal_child(void *context, const struct proc_stat *stat)
 {
-    if (stat->parent == getpid())
-        kill(stat->pid, *(int *)context);
+    struct signalling *signalling = context;
+    if (stat->parent != getpid() || stat->pid == spared)
+        return;
+    kill(stat->pid, signalling->number);
+    signalling->count++;
 }
 
-void proc_signal_children(int number)
+size_t proc_signal_children(int number)
 {
-    if (!each_process(getpid(), signal_child, &number))
-        each_process(0, signal_child, &number);
+    struct signalling signalling = {.number = number};
+    if (!each_process(getpid(), signal_child, &signalling))
+        each_process(0, signal_child, &signalling);
+    return signalling.count;
+}
+
+void proc_spare_child(pid_t pid)
+{
+    spared = pid;
 }
 
 void proc_kill_children(uint64_t timeout_ns)
@@ -229,9 +246,10 @@ void proc_kill_children(uint64_t timeout_ns)
     uint64_t deadline_ns = monotonic_now_ns() + timeout_ns;
     /* The children of a killed child become ours, so repeat until none is left. */
     for (;;) {
-        proc_signal_children(SIGKILL);
+        size_t count = proc_signal_children(SIGKILL);
         pid_t pid = waitpid(-1, NULL, WNOHANG);
-        if ((pid < 0 && errno == ECHILD) || monotonic_now_ns() >= deadline_ns)
+        if ((pid < 0 && errno == ECHILD) || (pid == 0 && spared && !count) ||
+            monotonic_now_ns() >= deadline_ns)
             return;
         if (pid == 0)
             poll(NULL, 0, REAP_PAUSE_MS);

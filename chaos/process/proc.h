@@ -36,10 +36,12 @@ bool proc_tree_is_stopped(const struct proc_tree *tree, size_t index);
 typedef bool (*proc_socket_fn)(void *context, uint32_t inode);
 void proc_each_socket(pid_t pid, proc_socket_fn fn, void *context);
 
-/* Signals every child of this process, those adopted as a subreaper included. */
-void proc_signal_children(int number);
+/* Signals every child of this process, including adopted orphans, and returns their number. */
+size_t proc_signal_children(int number);
 /* Kills and reaps every child of this process, including adopted orphans, until none is left or the
  * timeout expires. */
 void proc_kill_children(uint64_t timeout_ns);
+/* Exempts one child from both functions, or none if `pid` is 0. */
+void proc_spare_child(pid_t pid);
 
 #endif

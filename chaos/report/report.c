@@ -23,10 +23,10 @@ void report_set_run_error(struct report *report, const struct error *error)
     verdict_set_run_error(&report->verdicts, error);
 }
 
-void report_set_broken_test(struct report *report, const struct error *error)
+void report_set_broken_test(struct report *report, enum test_part part, const struct error *error)
 {
-    report->verdicts.test_is_broken = true;
-    report_set_run_error(report, error);
+    judge_suspect(&report->verdicts, (struct test_suspect){.part = part, .is_broken = true}, "%s",
+                  error->message);
 }
 
 size_t report_count_unproved(const struct report *report)
@@ -52,7 +52,8 @@ void report_append_overrides(const struct experiment *experiment, struct text *o
     }
     if (experiment->duration_given)
         text_append(out, " --duration %s",
-                    units_format_duration(experiment->duration_ns, duration));
+                    units_format_duration(
+                        experiment->duration_ns - experiment->nemesis.added_quiet_ns, duration));
 }
 
 static void append_virtual_options(const struct virtual_options *options, struct text *out)

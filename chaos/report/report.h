@@ -49,8 +49,8 @@ void report_free(struct report *report);
 
 /* Records the run error, unless there already is one that a search cannot excuse. */
 void report_set_run_error(struct report *report, const struct error *error);
-/* Sets a run error that also keeps the failures of the run from counting as findings. */
-void report_set_broken_test(struct report *report, const struct error *error);
+/* Records that a part of the test does not work, so that its failures are no findings. */
+void report_set_broken_test(struct report *report, enum test_part part, const struct error *error);
 /* The caller frees the result. */
 struct run_result report_result(const struct report *report);
 enum verdict_outcome report_decide(const struct report *report);

@@ -4,7 +4,9 @@
 #include "chaos/experiment/type.h"
 #include "chaos/nemesis/cluster.h"
 #include "chaos/report/report.h"
+#include "chaos/verdict/failover.h"
 #include "chaos/verdict/input.h"
+#include "proxy/base/array.h"
 #include "proxy/base/plain.h"
 
 static void append_counts(const struct report *report, struct text *out)
@@ -174,6 +176,9 @@ static struct result_expectation describe_expectation(const struct report *repor
         return item;
     const struct check_result *found = &report->verdicts.results[index];
     item.is_checked = true;
+    item.subject = judge_subject(&report->experiment->expectations[index], &report->observed);
+    item.dependencies = judge_dependencies(&report->experiment->expectations[index]);
+    item.doubts_client = found->doubts_client;
     item.verdict = found->verdict;
     item.cause = found->cause;
     item.is_explained = found->explained;
@@ -186,6 +191,52 @@ static struct result_expectation describe_expectation(const struct report *repor
     for (size_t k = 0; k < found->evidence_count; k++)
         json_array_append_new(item.evidence, json_integer((json_int_t)found->evidence[k]));
     return item;
+}
+
+static json_t *encode_baseline(const struct report *report, const struct check_baseline *baseline)
+{
+    const struct experiment *experiment = report->experiment;
+    json_t *nodes = json_object();
+    for (size_t i = 0; i < experiment->cluster.node_count; i++) {
+        json_t *probes = json_array();
+        for (size_t k = 0; k < experiment->probe_count; k++)
+            if (node_set_has(baseline->probes[k], i))
+                json_array_append_new(probes, json_string(experiment->probes[k].workload.probe));
+        json_object_set_new(nodes, experiment->cluster.nodes[i],
+                            json_pack("{s:I, s:b, s:b, s:o}", "start_ns",
+                                      (json_int_t)baseline->start_ns[i], "reads",
+                                      node_set_has(baseline->reads, i), "writes",
+                                      node_set_has(baseline->writes, i), "probes", probes));
+    }
+    return json_pack("{s:b, s:b, s:o}", "leader", baseline->has_leader, "reads_own_write",
+                     baseline->reads_own_write, "nodes", nodes);
+}
+
+/* Adds what the rules for control runs, searches and suites need to know. */
+static void add_facts(const struct report *report, struct run_result *result)
+{
+    const struct observations *observed = &report->observed;
+    const struct verdict_findings *findings = &report->verdicts;
+    enum failover failover = failover_find(&report->experiment->cluster, observed);
+    result->failover = failover;
+    if (failover_warning(failover))
+        text_append(&result->warnings, "%s\n", failover_warning(failover));
+    result->is_complete = observed->periods && findings->results;
+    result->has_lost_data = observed->audit && observed->audit->violation[0];
+    if (observed->audit && !report->experiment->startup_ns)
+        result->baseline = encode_baseline(report, &observed->audit->baseline);
+    for (size_t i = 0; i < observed->exit_count; i++)
+        result->crashes += !observed->exits[i].excused;
+    for (size_t i = 0; findings->results && i < findings->result_count; i++) {
+        result->conditions.met |= findings->results[i].conditions.met;
+        result->conditions.missed |= findings->results[i].conditions.missed;
+    }
+    for (size_t i = 0; i < findings->suspect_count; i++) {
+        struct test_suspect copy = findings->suspects[i];
+        copy.reason = (struct text){0};
+        text_append(&copy.reason, "%s", text_get(&findings->suspects[i].reason));
+        ARRAY_APPEND(result->suspects, result->suspect_count, copy);
+    }
 }
 
 struct run_result report_result(const struct report *report)
@@ -229,6 +280,8 @@ struct run_result report_result(const struct report *report)
     append_probe_counts(report, &result.overview);
     append_harmless(report, &result.overview);
     append_membership(report, &result.overview);
+    add_facts(report, &result);
+    verdict_discount_broken(&result);
     return result;
 }
 

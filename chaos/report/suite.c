@@ -29,11 +29,17 @@ static const struct {
 
 /* ---- verdicts -------------------------------------------------------------------------------- */
 
-static struct verdict_summary summarize(const struct suite_test *test)
+static struct verdict_seeds add_up(const struct suite_test *test)
 {
     struct verdict_seeds seeds = {.expected = &test->expected};
     for (size_t i = 0; i < test->run_count; i++)
         verdict_add_seed(&seeds, test->runs[i].is_complete ? &test->runs[i].result : NULL);
+    return seeds;
+}
+
+static struct verdict_summary summarize(const struct suite_test *test)
+{
+    struct verdict_seeds seeds = add_up(test);
     return test->run_count ? verdict_of_seeds(&seeds)
                            : (struct verdict_summary){.result = test->result};
 }
@@ -88,7 +94,8 @@ static void append_run(const struct run_result *run, const char *indent, struct 
     enum verdict_outcome outcome = verdict_of_run(run);
     for (size_t i = 0; i < run->expectation_count; i++) {
         const struct result_expectation *item = &run->expectations[i];
-        if (verdict_of_check(item->verdict) == outcome)
+        if (verdict_of_check(item->verdict) == outcome || item->cause == CAUSE_BROKEN_TEST ||
+            item->cause == CAUSE_NO_SERVICE)
             plain_append_line(out, "%s%s: %s", indent, text_get(&item->text),
                               text_get(&item->summary));
     }
@@ -107,8 +114,55 @@ static void append_warnings(const struct suite_test *test, const char *indent, s
                           text_get(&test->runs->result.variations.summary));
     for (size_t i = 0; i < test->run_count; i++)
         warnings_collect(&test->runs[i].result, warnings);
+    if (add_up(test).has_failed_over)
+        warnings_note_failover(warnings);
     warnings_append(warnings, indent, out);
     json_decref(warnings);
+}
+
+/* Returns an object that maps each failed expectation that `expected` does not name to whether it
+ * fails the test. */
+static json_t *find_other_failures(const struct suite_test *test)
+{
+    json_t *others = json_object();
+    for (size_t i = 0; test->expected.failures.count && i < test->run_count; i++) {
+        const struct run_result *run = &test->runs[i].result;
+        for (size_t k = 0; k < run->expectation_count; k++) {
+            const char *text = text_get(&run->expectations[k].text);
+            if (run->expectations[k].verdict == CHECK_FAIL &&
+                !experiment_expected_names(&test->expected, text) &&
+                !json_is_true(json_object_get(others, text)))
+                json_object_set_new(others, text,
+                                    json_boolean(verdict_is_unexpected(run, &test->expected,
+                                                                       &run->expectations[k])));
+        }
+    }
+    return others;
+}
+
+static void append_other_failures(const struct suite_test *test, const char *indent,
+                                  struct text *out)
+{
+    json_t *others = find_other_failures(test), *is_unexpected;
+    const char *text;
+    for (size_t i = 0; i < test->expected.failures.count; i++) {
+        bool has_failed = false, has_any_failed = false;
+        text = test->expected.failures.items[i];
+        for (size_t k = 0; k < test->run_count; k++) {
+            has_failed |= run_result_find_failure(&test->runs[k].result, text) != NULL;
+            has_any_failed |= run_result_find_failure(&test->runs[k].result, NULL) != NULL;
+        }
+        if (has_any_failed && !has_failed)
+            plain_append_line(
+                out, "%sthe file expects '%s' to fail, but another expectation failed instead",
+                indent, text);
+    }
+    json_object_foreach(others, text, is_unexpected)
+    {
+        plain_append_line(out, "%s%s'%s' failed, and 'expected' does not name it", indent,
+                          json_is_true(is_unexpected) ? "" : "warning: ", text);
+    }
+    json_decref(others);
 }
 
 /* Explains a test that did not pass, with the first of the runs that decided its result. */
@@ -123,10 +177,7 @@ static void append_details(const struct suite_test *test, const char *indent, st
     if (result == SUITE_UNEXPECTED_PASS)
         plain_append_line(out, "%sthe file says 'expected: fail', but every run passed%s", indent,
                           test->draws_faults ? ": its faults are random, so try more --seeds" : "");
-    if (result == SUITE_FAIL && test->expected.failures.count)
-        plain_append_line(out,
-                          "%sthe file expects '%s' to fail, but another expectation failed instead",
-                          indent, test->expected.failures.items[0]);
+    append_other_failures(test, indent, out);
     if (excused)
         plain_append_line(out,
                           "%s%zu of %zu seeds did not exercise every expectation, and were excused",
@@ -214,12 +265,13 @@ void suite_append_json(const struct suite *suite, struct text *out)
         for (size_t k = 0; k < test->run_count; k++)
             if (test->runs[k].is_complete)
                 json_array_append_new(runs, run_result_encode(&test->runs[k].result));
-        json_array_append_new(tests, json_pack("{s:o, s:o, s:s, s:o, s:I, s:o}", "test",
-                                               suite_encode_text(test->label), "file",
-                                               suite_encode_text(test->file), "result",
-                                               results[test_result(test)].name, "reason",
-                                               suite_encode_text(test->reason), "excused",
-                                               (json_int_t)summarize(test).excused, "runs", runs));
+        json_array_append_new(
+            tests,
+            json_pack("{s:o, s:o, s:s, s:o, s:I, s:o, s:o}", "test", suite_encode_text(test->label),
+                      "file", suite_encode_text(test->file), "result",
+                      results[test_result(test)].name, "reason", suite_encode_text(test->reason),
+                      "excused", (json_int_t)summarize(test).excused, "other_failures",
+                      find_other_failures(test), "runs", runs));
     }
     json_t *all =
         json_pack("{s:s, s:o, s:o, s:o}", "verdict", verdict_outcome_name(suite_decide(suite)),

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "chaos/report/json_fields.h"
+#include "chaos/verdict/failover.h"
 #include "proxy/base/plain.h"
 
 enum { WARNINGS_MAX = 20 };
@@ -35,6 +36,14 @@ void warnings_collect(const struct run_result *result, json_t *warnings)
             json_array_append(warnings, warning);
         json_decref(warning);
     }
+}
+
+void warnings_note_failover(json_t *warnings)
+{
+    for (size_t i = json_array_size(warnings); i-- > 0;)
+        if (warnings_match(string_of(json_array_get(warnings, i), "text"),
+                           failover_warning(FAILOVER_UNTESTED)))
+            json_array_remove(warnings, i);
 }
 
 void warnings_append(const json_t *warnings, const char *indent, struct text *out)

@@ -8,6 +8,8 @@
 bool warnings_match(const char *a, const char *b);
 /* Adds the run's warnings to a JSON array of limited size, unless it has matching ones. */
 void warnings_collect(const struct run_result *result, json_t *warnings);
+/* Removes the warning that no failover was tested, because another seed has tested one. */
+void warnings_note_failover(json_t *warnings);
 void warnings_append(const json_t *warnings, const char *indent, struct text *out);
 
 #endif

@@ -368,8 +368,6 @@ void run_context_conclude(struct run_context *context)
     struct report *report = &context->report;
     struct error error = {0};
     assert(!context->journal);
-    if (report->observed.history)
-        verdicts_check_clients(report);
     if (report->observed.history && context->directory) {
         run_publish_unfinished(context);
         if (report_write_history(report, &error) < 0 || replay_file_write(context, &error) < 0) {

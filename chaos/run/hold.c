@@ -14,7 +14,10 @@ bool hold_has_failed(const struct report *report)
 {
     struct report trial = *report;
     trial.verdicts.explanation = trial.verdicts.warnings = (struct text){0};
-    verdicts_check_clients(&trial);
+    trial.verdicts.suspects = NULL;
+    trial.verdicts.suspect_count = 0;
+    for (size_t i = 0; i < report->verdicts.suspect_count; i++)
+        judge_suspect(&trial.verdicts, report->verdicts.suspects[i], "broken");
     verdicts_check_report(&trial, NULL, NULL);
     bool failed = report_decide(&trial) == VERDICT_FAIL;
     verdict_findings_free(&trial.verdicts);

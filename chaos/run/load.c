@@ -61,7 +61,6 @@ static void sample_traffic(struct load *load)
         counts |= node_set_has(load->closed_nodes, i) && by_node[i] > load->traffic_by_node[i];
         load->traffic_by_node[i] = by_node[i];
     }
-    load->has_sent |= load->sampled_ns && traffic > load->traffic;
     if (load->sampled_ns && traffic > load->traffic && counts) {
         load->command.had_traffic |= load->faulty;
         ARRAY_APPEND(load->command.traffic_ns, load->command.traffic_count, load->sampled_ns);
@@ -97,8 +96,6 @@ static void watch_traffic(struct load *load)
         include_power_loss(load, &records[i]);
     }
     load->met_step = count > 0 && records[0].began_ns;
-    if (!load->met_step && !load->was_refused)
-        load->was_refused = cluster_load_never_connected(load->cluster);
     if (changes != load->changes || load->command_ended || load->experiment->cluster.has_disks)
         sample_traffic(load);
     load->changes = changes;
@@ -138,10 +135,6 @@ static const char *find_defect(struct load *load, int status)
         return "because it could not find or execute a program";
     if (!load->met_step)
         return "before any fault was injected";
-    if (!load->has_sent)
-        return "without sending anything to a node";
-    if (load->was_refused && cluster_load_never_connected(load->cluster))
-        return "and could never connect to a node, not even before the first fault";
     return NULL;
 }
 
@@ -281,6 +274,9 @@ static void collect_probe(struct load *load, size_t index, const struct history 
         struct history_operation operation = own->operations[i];
         succeeded |= operation.outcome == HISTORY_OK;
         failed = failed ? failed : &own->operations[i];
+        if (operation.invoke_ns < load->start_ns && operation.outcome == HISTORY_OK)
+            load->baseline.probes[index] |=
+                node_set_of(nemesis_find_node(&load->experiment->cluster, operation.node));
         if (operation.invoke_ns < load->start_ns)
             continue;
         operation.client += (uint32_t)(index * load->experiment->cluster.node_count);
@@ -292,11 +288,11 @@ static void collect_probe(struct load *load, size_t index, const struct history 
         missed.probe = (unsigned)index;
         history_add_missed(&load->probe_history, &missed);
     }
-    if (succeeded || !failed)
+    if (succeeded || !failed || !report)
         return;
     error_set(&error, -EINVAL, "the probe %s never succeeded; on %s it failed with '%s'",
               failed->key, failed->node, failed->reason);
-    report_set_broken_test(report, &error);
+    report_set_broken_test(report, TEST_PROBE, &error);
 }
 
 /* A probe of localhost, for example, bypasses every fault. Probes that have failed are exempt,
@@ -330,8 +326,7 @@ void load_stop(struct load *load, bool abandon, struct report *report)
         struct history own = {0};
         threads_stop(load->probes[i], abandon, &own);
         load->probes[i] = NULL;
-        struct report bare = {0};
-        collect_probe(load, i, &own, abandon ? &bare : report);
+        collect_probe(load, i, &own, abandon ? NULL : report);
         history_free(&own);
     }
     history_sort(&load->probe_history);
@@ -342,7 +337,7 @@ void load_stop(struct load *load, bool abandon, struct report *report)
                                    : &load->probe_history;
     report->observed.probes = experiment->probe_count ? &load->probe_history : NULL;
     if (load->broken_command.code)
-        report_set_broken_test(report, &load->broken_command);
+        report_set_broken_test(report, TEST_COMMAND, &load->broken_command);
     report->observed.command = load->command.ending[0] ? &load->command : NULL;
 }
 

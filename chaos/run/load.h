@@ -12,6 +12,7 @@
 struct experiment;
 
 struct load {
+    struct check_baseline baseline; /* The audit completes it. */
     struct check_audit audit;
     const struct experiment *experiment;
     struct real_cluster *cluster;
@@ -27,11 +28,9 @@ struct load {
     uint64_t traffic_by_node[EXPERIMENT_NODES_MAX];
     bool needs_significant;
     node_set closed_nodes; /* Any traffic for these nodes counts, even a refused attempt. */
-    bool has_sent;
-    size_t changes; /* This counts the periods and the completed steps. */
+    size_t changes;        /* This counts the periods and the completed steps. */
     bool faulty;
     bool met_step;               /* A step began before the command ended. */
-    bool was_refused;            /* Before that, all of the command's connections were refused. */
     struct error broken_command; /* It says why the command's failure is not a finding. */
     uint64_t probe_traffic;      /* the traffic of the probes' clients before the probes started */
     struct rules_totals totals_before[EXPERIMENT_NODES_MAX]; /* when the command started */
@@ -48,6 +47,8 @@ void load_tick(struct load *load, struct workload_counts *counts);
 void load_stop(struct load *load, bool abandon, struct report *report);
 void load_free(struct load *load);
 
+/* Measures the part of the baseline that comes before the load. */
+void load_measure_baseline(struct load *load, const struct driver_setup *setup);
 /* Runs the audit after the nemesis has finished. Returns 0 or -ECANCELED. */
 int load_audit(struct load *load, const struct driver_setup *setup, struct nemesis *nemesis,
                struct error *error);

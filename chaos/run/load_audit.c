@@ -5,6 +5,7 @@
 #include "chaos/audit/audit.h"
 #include "chaos/cluster/load.h"
 #include "chaos/driver/direct.h"
+#include "chaos/experiment/type.h"
 #include "chaos/run/load.h"
 #include "proxy/base/monotonic.h"
 
@@ -69,15 +70,45 @@ static int send_probe(void *context, size_t probe, size_t node, struct workload_
     return direct_send(&setup, &driver_probe, node, request, deadline_ns);
 }
 
+static bool responds(void *context, size_t node)
+{
+    const struct access *access = context;
+    return cluster_node_serves(access->load->cluster, node, NS_PER_S);
+}
+
+static const struct audit_operations operations = {.now_ns = now_ns,
+                                                   .wait = wait_until,
+                                                   .find_exits = find_exits,
+                                                   .find_leaders = find_leaders,
+                                                   .send = send_request,
+                                                   .probe = send_probe,
+                                                   .responds = responds};
+
+void load_measure_baseline(struct load *load, const struct driver_setup *setup)
+{
+    struct access access = {
+        .load = load,
+        .setup = setup,
+        .began_ns = monotonic_now_ns(),
+        .progress = {.message = "Sever is reading from each node before the faults"}};
+    const struct experiment *experiment = load->experiment;
+    const struct audit_setup audit = {
+        .experiment = experiment, .operations = &operations, .context = &access};
+    node_set nodes = node_set_all(experiment->cluster.node_count) &
+                     ~(experiment->cluster.unqueried | experiment->cluster.clientless);
+    if (experiment_workload_has_clients(&experiment->workload) && !experiment->startup_ns)
+        load->baseline.reads = audit_find_readable(&audit, nodes);
+    if (load->baseline.reads) {
+        cluster_await_ports(load->cluster, nodes & ~load->baseline.reads);
+        load->baseline.reads |= audit_find_readable(&audit, nodes & ~load->baseline.reads);
+    }
+    for (size_t i = 0; i < experiment->cluster.node_count; i++)
+        load->baseline.start_ns[i] = cluster_node_start_ns(load->cluster, i);
+}
+
 int load_audit(struct load *load, const struct driver_setup *setup, struct nemesis *nemesis,
                struct error *error)
 {
-    static const struct audit_operations operations = {.now_ns = now_ns,
-                                                       .wait = wait_until,
-                                                       .find_exits = find_exits,
-                                                       .find_leaders = find_leaders,
-                                                       .send = send_request,
-                                                       .probe = send_probe};
     const struct periods *periods = nemesis_periods(nemesis);
     struct access access = {.load = load,
                             .setup = setup,
@@ -90,7 +121,8 @@ int load_audit(struct load *load, const struct driver_setup *setup, struct nemes
                                 .periods = periods->items,
                                 .period_count = periods->count,
                                 .history = &load->history,
-                                .probes = &load->probe_history};
+                                .probes = &load->probe_history,
+                                .baseline = &load->baseline};
     direct_end_abandoned(setup, periods->items[periods->count - 1].alive);
     int code = audit_run(&audit, &load->audit, error);
     if (code < 0 || !load->experiment->random_faults)

@@ -21,6 +21,7 @@
 #include "chaos/cluster/local/disks.h"
 #include "chaos/cluster/observer.h"
 #include "chaos/driver/direct.h"
+#include "chaos/experiment/defaults.h"
 #include "chaos/experiment/type.h"
 #include "chaos/nemesis/nemesis.h"
 #include "chaos/nemesis/startup.h"
@@ -29,6 +30,7 @@
 #include "chaos/run/events.h"
 #include "chaos/run/guest/virtual.h"
 #include "chaos/run/hold.h"
+#include "chaos/run/host_disk.h"
 #include "chaos/run/load.h"
 #include "chaos/run/pod/kubernetes.h"
 #include "chaos/run/publish.h"
@@ -46,6 +48,7 @@ struct run {
     struct run_context *context;
     struct event_printer printer;
     struct load load;
+    struct host_disk host_disk;
     char *file_directory; /* the absolute path of the experiment's directory */
     struct real_cluster *cluster;
     struct cluster_control control;
@@ -75,6 +78,27 @@ static void on_role(void *argument, const struct observer_change *change)
     events_print_role(&run->printer, change->before.role, &entry);
 }
 
+static bool reports_terms(struct run *run)
+{
+    const struct observations *observed = &run->context->report.observed;
+    bool reports = false;
+    pthread_mutex_lock(&run->roles_lock);
+    for (size_t i = 0; i < observed->role_count; i++)
+        reports |= observed->roles[i].term[0] != '\0';
+    pthread_mutex_unlock(&run->roles_lock);
+    return reports;
+}
+
+static void note_outage(const struct run *run)
+{
+    const struct periods *periods = nemesis_periods(run->nemesis);
+    const struct check_period *now = &periods->items[periods->count - 1];
+    if (run->load.clients &&
+        check_side_of_group(now->alive, now->membership,
+                            run->load.experiment->cluster.node_count) == CHECK_SIDE_MINORITY)
+        threads_note_outage(run->load.clients);
+}
+
 static void on_step(void *argument, const struct nemesis_record *record)
 {
     const struct run *run = argument;
@@ -84,6 +108,7 @@ static void on_step(void *argument, const struct nemesis_record *record)
         threads_read_back(run->load.clients, record->nodes,
                           step_starts_nodes(record->step->action) ||
                               step_replaces_pods(record->step->action));
+    note_outage(run);
     events_print_step(&run->printer, record, record->evidence);
 }
 
@@ -96,14 +121,17 @@ static void on_proof(void *argument, const struct nemesis_record *record)
 static void on_takeover(void *argument, const struct nemesis_record *record, node_set leaders,
                         uint64_t waited_ns)
 {
-    const struct run *run = argument;
+    struct run *run = argument;
+    if (leaders && reports_terms(run))
+        defaults_follow_election(&run->context->experiment, waited_ns);
     events_print_takeover(&run->printer, record, leaders, waited_ns);
 }
 
 static void on_exit_by_itself(void *argument, const struct nemesis_exit *exit)
 {
-    const struct run *run = argument;
+    struct run *run = argument;
     events_print_exit(&run->printer, exit);
+    host_disk_look(&run->host_disk, &run->context->report, exit);
 }
 
 static void on_stall(void *argument, uint64_t now_ns, uint64_t stalled_ns)
@@ -120,6 +148,8 @@ static void on_tick(void *argument, uint64_t now_ns, const uint8_t *side)
     struct workload_counts now[EXPERIMENT_NODES_MAX];
     if (!run->load.experiment)
         return; /* The cluster is still starting. */
+    host_disk_watch(&run->host_disk, &run->context->report, now_ns);
+    note_outage(run);
     load_tick(&run->load, now);
     events_print_sides(&run->printer, now_ns, side, now);
 }
@@ -466,11 +496,29 @@ static int play_final_checks(struct run *run, struct error *error)
     return code < 0 ? code : nemesis_play_final_checks(run->nemesis, error);
 }
 
+/* Sever has not seen adopted nodes start, so it has to assume that they are slow. */
+static void measure_baseline(struct run *run)
+{
+    struct experiment *experiment = &run->context->experiment;
+    uint64_t slowest_ns = 0;
+    load_measure_baseline(&run->load, &run->driver_setup);
+    if (!experiment->nemesis.is_random)
+        return;
+    for (size_t i = 0; i < experiment->cluster.node_count; i++)
+        if (run->load.baseline.start_ns[i] > slowest_ns)
+            slowest_ns = run->load.baseline.start_ns[i];
+    defaults_follow_start(experiment, slowest_ns,
+                          !slowest_ns || cluster_nodes_have_talked(run->cluster));
+    if (reports_terms(run))
+        defaults_follow_election(experiment, experiment->nemesis.interval_ns);
+}
+
 static int play(struct run *run, struct error *error)
 {
     const struct experiment *experiment = &run->context->experiment;
     struct report *report = &run->context->report;
     run->load = (struct load){.experiment = experiment, .cluster = run->cluster};
+    measure_baseline(run);
     uint64_t start_ns = 0;
     int code = load_start(&run->load, &run->driver_setup, &start_ns, error);
     if (code < 0)
@@ -487,6 +535,8 @@ static int play(struct run *run, struct error *error)
     code = load_play(&run->load, run->nemesis, error);
     load_stop(&run->load, code < 0, report);
     report->observed.end_ns = monotonic_now_ns();
+    nemesis_prove_outages(run->nemesis, &run->load.history);
+    nemesis_prove_outages(run->nemesis, &run->load.probe_history);
     if (code == 0)
         code = nemesis_finish(run->nemesis, error);
     if (code == 0) {
@@ -563,6 +613,7 @@ static void perform(struct run *run)
         code = bring_up(run, &error);
     if (code == 0)
         code = play(run, &error);
+    host_disk_look(&run->host_disk, &run->context->report, NULL);
     if (code < 0)
         report_set_run_error(&run->context->report, &error);
     announce_shutdown(run);

@@ -2,28 +2,10 @@
 #include "chaos/run/verdicts.h"
 
 #include "chaos/cluster/load.h"
-#include "chaos/driver/driver.h"
 #include "chaos/experiment/expect/type.h"
 #include "chaos/experiment/experiment.h"
-#include "chaos/experiment/type.h"
 #include "chaos/run/node_logs.h"
 #include "chaos/terminal/terminal.h"
-#include "chaos/verdict/broken_client.h"
-
-void verdicts_check_clients(struct report *report)
-{
-    struct error error = {0};
-    if (report->observed.history == report->observed.probes)
-        return;
-    bool is_external = system_type_of(report->experiment->cluster.system)->answers_by_program;
-    if (is_external && driver_check_client(report->observed.history, &error) < 0)
-        report_set_run_error(report, &error);
-    if ((!is_external && workload_check_commands(report->observed.history, &error) < 0) ||
-        (report->observed.periods && !cluster_mode_of(report->options.mode)->runs_in_process &&
-         broken_client_check(report->observed.history, report->observed.periods, is_external,
-                             &error) < 0))
-        report_set_broken_test(report, &error);
-}
 
 static void append_check_outputs(const struct report *report, struct text *out)
 {
@@ -54,8 +36,9 @@ static void search_logs(const void *report, const char *pattern, struct check_lo
 static void check_expectations(void *argument, const struct check_settings *settings)
 {
     struct report *report = argument;
-    const struct judge judge = {report->experiment, &report->observed, &report->verdicts,
-                                search_logs, report};
+    const struct judge judge = {
+        report->experiment,  &report->observed, &report->verdicts, search_logs, report,
+        report->options.mode};
     judge_run(&judge, settings);
     for (size_t i = 0; i < report->verdicts.result_count; i++)
         attach_logs(report, i, settings->width);

@@ -5,8 +5,6 @@
 #include "chaos/report/report.h"
 #include "chaos/run/command.h"
 
-/* Sets a run error if the clients did no useful work, because such a run proves nothing. */
-void verdicts_check_clients(struct report *report);
 /* Sets the report's results and explanation. If `progress` is NULL, it checks on the calling thread
  * and sets only the results. Several threads may do that at once, each with its own report. */
 void verdicts_check_report(struct report *report, command_progress_fn progress, void *context);

@@ -10,7 +10,9 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "chaos/process/proc.h"
 #include "chaos/run/publish.h"
+#include "chaos/search/control.h"
 #include "chaos/search/variations.h"
 #include "chaos/terminal/signals.h"
 #include "chaos/verdict/regression.h"
@@ -23,12 +25,14 @@ struct standby {
 
 static bool needs_further_runs(const struct run_context *context)
 {
-    return variations_are_needed(context);
+    return control_is_needed(context) || variations_are_needed(context);
 }
 
 /* Amends context->result. The context's report may be that of before the run. */
 static void do_further_runs(struct run_context *context)
 {
+    if (control_is_needed(context))
+        control_run(context);
     if (variations_are_needed(context))
         variations_run(context);
 }
@@ -82,6 +86,7 @@ static struct standby start_standby(struct run_context *context)
     if (standby.pid == 0)
         stand_by(context, parent, ends[1]);
     close(ends[1]);
+    proc_spare_child(standby.pid > 0 ? standby.pid : 0);
     return standby;
 }
 
@@ -102,6 +107,7 @@ static void stop_standby(const struct standby *standby)
     shutdown(standby->socket, SHUT_WR);
     close(standby->socket);
     (void)TEMP_FAILURE_RETRY(waitpid(standby->pid, NULL, 0));
+    proc_spare_child(0);
 }
 
 enum verdict_outcome single_run(const struct run_options *options)

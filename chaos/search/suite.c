@@ -3,6 +3,8 @@
  * with every incomplete test as "cannot run". */
 #include "chaos/search/suite.h"
 
+#include <dirent.h>
+#include <fcntl.h>
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
@@ -14,6 +16,8 @@
 #include "chaos/terminal/signals.h"
 #include "chaos/terminal/terminal.h"
 #include "proxy/base/array.h"
+#include "proxy/base/file_tree.h"
+#include "proxy/base/kernel.h"
 
 enum { STEM_MAX = 40 };
 
@@ -68,6 +72,25 @@ static struct run_result do_run(void *context, uint64_t number)
     children_become_run(&options);
 }
 
+/* Empties the directories at this depth below `path`. Those at depth 2 of a run have its data. */
+static void drop_data(int root, const char *path, unsigned depth)
+{
+    if (depth == 0) {
+        file_tree_empty(root, path);
+        return;
+    }
+    struct dirent **entries = NULL;
+    int fd = file_tree_open(root, path, O_DIRECTORY);
+    int count = fd < 0 ? 0 : scandirat(fd, ".", &entries, NULL, NULL);
+    for (int i = 0; i < count; i++) {
+        if (entries[i]->d_name[0] != '.')
+            drop_data(fd, entries[i]->d_name, depth - 1);
+        free(entries[i]);
+    }
+    free(entries);
+    kernel_close(&fd);
+}
+
 static bool take_run(void *context, struct child_result *result)
 {
     struct runner *runner = context;
@@ -76,6 +99,9 @@ static bool take_run(void *context, struct child_result *result)
     struct suite_run *run = planned->run;
     struct text report = {0};
     append_run_directory(runner, result->number, &report);
+    if (run != planned->test->runs &&
+        (verdict_of_run(&result->run) == VERDICT_PASS || verdict_is_untested(&result->run)))
+        drop_data(runner->suite->directory_fd, text_get(&report), 2);
     text_append(&report, "/report.html");
     if (faccessat(runner->suite->directory_fd, text_get(&report), F_OK, 0) == 0)
         run->report = memory_copy_text(text_get(&report));

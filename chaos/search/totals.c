@@ -79,11 +79,12 @@ static bool add_causes(struct totals *totals, const struct run_result *result)
 bool totals_add(struct totals *totals, struct run_result *result)
 {
     enum verdict_outcome outcome = verdict_of_run(result);
-    struct totals_seed *first = &totals->first[outcome][verdict_is_untested(result)];
+    char place[TEXT_DECIMAL_MAX];
     const json_t *count;
     const char *kind;
     if (totals->seeds.count == 0) {
         totals->faults = json_object();
+        totals->candidates = json_object();
         totals->causes = json_array();
         totals->warnings = json_array();
     }
@@ -92,10 +93,12 @@ bool totals_add(struct totals *totals, struct run_result *result)
         text_clear(&result->directory);
         result->has_page = false;
     }
-    if (!first->result)
-        *first = (struct totals_seed){run_result_encode(result), totals->seeds.count};
-    verdict_add_seed(&totals->seeds, result);
+    text_format_decimal((int64_t)totals->seeds.count, place);
+    if (verdict_add_seed(&totals->seeds, result))
+        json_object_set_new(totals->candidates, place, run_result_encode(result));
     warnings_collect(result, totals->warnings);
+    if (totals->seeds.has_failed_over)
+        warnings_note_failover(totals->warnings);
     totals->counts[outcome]++;
     totals->operations += result->operations;
     totals->faults_without_effect += result->faults_without_effect;
@@ -112,13 +115,10 @@ static uint64_t count_excused(const struct totals *totals)
 
 struct run_result totals_choose(const struct totals *totals)
 {
-    struct verdict_summary summary = verdict_of_seeds(&totals->seeds);
-    const struct totals_seed *first = totals->first[verdict_of_suite_result(summary.result)];
-    for (size_t i = 0; i < 2; i++)
-        if (first[i].result && first[i].number == summary.deciding.first)
-            return run_result_decode(first[i].result);
-    assert(totals->seeds.count == 0);
-    return (struct run_result){0};
+    char place[TEXT_DECIMAL_MAX];
+    text_format_decimal((int64_t)verdict_of_seeds(&totals->seeds).deciding.first, place);
+    assert(totals->seeds.count == 0 || json_object_get(totals->candidates, place));
+    return run_result_decode(json_object_get(totals->candidates, place));
 }
 
 void totals_free(struct totals *totals)
@@ -126,10 +126,7 @@ void totals_free(struct totals *totals)
     json_decref(totals->faults);
     json_decref(totals->causes);
     json_decref(totals->warnings);
-    for (size_t i = 0; i < VERDICT_OUTCOMES; i++) {
-        json_decref(totals->first[i][0].result);
-        json_decref(totals->first[i][1].result);
-    }
+    json_decref(totals->candidates);
     *totals = (struct totals){0};
 }
 

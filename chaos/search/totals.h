@@ -17,11 +17,7 @@ struct totals { /* It starts zeroed. */
     uint64_t operations, leader_changes, faults_without_effect;
     json_t *faults; /* the number of faults of each kind */
     json_t *causes, *warnings;
-    /* These are the first tested and the first untested seed with each outcome. */
-    struct totals_seed {
-        json_t *result;
-        uint64_t number; /* This many seeds came before it. */
-    } first[VERDICT_OUTCOMES][2];
+    json_t *candidates; /* This maps the place of each seed that may be reported to its result. */
 };
 void totals_free(struct totals *totals);
 

@@ -15,6 +15,9 @@ void verdict_findings_free(struct verdict_findings *verdicts)
     for (size_t i = 0; i < verdicts->result_count; i++)
         check_result_free(&verdicts->results[i]);
     free(verdicts->results);
+    for (size_t i = 0; i < verdicts->suspect_count; i++)
+        text_free(&verdicts->suspects[i].reason);
+    free(verdicts->suspects);
     text_free(&verdicts->explanation);
     text_free(&verdicts->warnings);
 }
@@ -55,8 +58,14 @@ bool judge_step_blocks(const struct experiment *experiment, const struct observa
  * passes shows that they can, so searches and suites then excuse this run. */
 static void check_fault_kinds(const struct judge *judge)
 {
-    struct nemesis_tally tally = nemesis_count_kinds(
-        &judge->experiment->nemesis, judge->observed->records, judge->observed->record_count);
+    struct experiment_nemesis usable = judge->experiment->nemesis;
+    if (judge->observed->periods && judge->observed->periods->idle_kinds) {
+        usable.kinds &= ~judge->observed->periods->idle_kinds;
+        text_append(&judge->findings->warnings,
+                    "the nodes sent nothing to each other, so no network fault was tested\n");
+    }
+    struct nemesis_tally tally =
+        nemesis_count_kinds(&usable, judge->observed->records, judge->observed->record_count);
     struct error error = {0};
     if (!tally.missing || !judge->observed->periods || judge->findings->run_error[0])
         return;
@@ -78,21 +87,6 @@ static void check_fault_kinds(const struct judge *judge)
     judge->findings->lacks_fault_kind = true;
 }
 
-/* A client that has read a value back works in principle, so a stale read is the system's fault. */
-static bool has_read_a_value(const struct history *history)
-{
-    for (size_t i = 0; i < history->count; i++) {
-        const struct history_operation *read = &history->operations[i];
-        bool number = operation_returns(read->function, OPERATION_RETURNS_NUMBER) &&
-                      read->value != HISTORY_NIL && read->value != HISTORY_GARBAGE;
-        bool string = operation_returns(read->function, OPERATION_RETURNS_STRING) && read->string &&
-                      *read->string;
-        if (read->outcome == HISTORY_OK && (number || string))
-            return true;
-    }
-    return false;
-}
-
 /* A failure before the first fault may be a mistake in the user's own client. */
 static void blame_client(const struct judge *judge, const struct check_result *finding)
 {
@@ -104,9 +98,6 @@ static void blame_client(const struct judge *judge, const struct check_result *f
         if (judge->observed->history->operations[finding->evidence[i]].settled_ns >= first_fault_ns)
             return;
     text_append(&judge->findings->explanation, "  This happened before any fault was injected.\n");
-    if (!has_read_a_value(judge->observed->history))
-        text_append(&judge->findings->explanation,
-                    "  No read returned a value: check that the client reads what it writes.\n");
 }
 
 static void explain(const struct judge *judge, bool linearizable,
@@ -187,11 +178,6 @@ static void evaluate(const struct judge *judge, size_t index, struct check_timel
                        result);
     if (search.matches)
         text_append(&result->log, "%s", text_get(&search.excerpt));
-    /* A broken test does not excuse a crash, which may be the reason why nothing succeeded. */
-    if (judge->findings->test_is_broken && result->verdict == CHECK_FAIL &&
-        expectation_type_of(expectation->kind)->demand != DEMAND_SURVIVAL)
-        check_result_set(result, CAUSE_BROKEN_TEST, "not counted, because the test is broken: %s",
-                         result->summary);
     if (result->explanation.length && judge->findings->explanation.length == 0)
         explain(judge, !expectation->model[0], result);
     judge_qualify(judge, expectation, result);
@@ -249,5 +235,14 @@ void judge_run(const struct judge *judge, const struct check_settings *settings)
     warn_of_power_losses(judge);
     warn_of_data(judge);
     warn_of_restarts(judge);
+    judge_find_suspects(judge);
     verdict_input_free(&input);
+}
+
+uint64_t judge_subject(const struct experiment_expectation *expectation,
+                       const struct observations *observed)
+{
+    const struct expectation_type *type = expectation_type_of(expectation->kind);
+    bool serves = observed->audit && observed->audit->service == CHECK_SERVICE_RESUMED;
+    return type->demand == DEMAND_RECOVERY && !serves ? SUBJECT_SERVICE : type->subject;
 }

@@ -4,8 +4,10 @@
 #define SEVER_CHAOS_VERDICT_JUDGE_H
 
 #include "chaos/check/finding.h"
+#include "chaos/experiment/cluster_mode.h"
 #include "chaos/experiment/experiment.h"
 #include "chaos/nemesis/observations.h"
+#include "chaos/verdict/suspect.h"
 
 /* The conclusions that were drawn from the observations. */
 struct verdict_findings {
@@ -14,9 +16,10 @@ struct verdict_findings {
     struct text explanation; /* It explains the first failure that has a counterexample. */
     size_t reason_at;        /* The explanation's closing reason begins here, unless this is 0. */
     struct text warnings;    /* Each is one line. They do not change the verdict. */
-    bool test_is_broken;     /* A client, a probe or the command does not work. */
-    bool lacks_fault_kind;   /* The only run error is that a kind of random fault had no effect. */
-    char run_error[1024];    /* It says why the run could not be done, or is empty. */
+    struct test_suspect *suspects;
+    size_t suspect_count;
+    bool lacks_fault_kind; /* The only run error is that a kind of random fault had no effect. */
+    char run_error[1024];  /* It says why the run could not be done, or is empty. */
     char run_error_summary[1024]; /* If the run error has details, this is the part before them. */
 };
 void verdict_findings_free(struct verdict_findings *verdicts);
@@ -30,6 +33,7 @@ struct judge {
     /* Finds the lines of the nodes' logs that match a pattern. */
     void (*search_logs)(const void *context, const char *pattern, struct check_log_search *search);
     const void *context;
+    enum cluster_mode mode;
 };
 
 /* Adds the results, the explanation and the warnings to the findings. The run must have a history.
@@ -41,5 +45,16 @@ void judge_qualify(const struct judge *judge, const struct experiment_expectatio
 /* Returns whether the step prevents a pass, because it failed or had no effect. */
 bool judge_step_blocks(const struct experiment *experiment, const struct observations *observed,
                        const struct nemesis_record *record);
+
+/* Adds a suspect, whose reason is made from the format. */
+void judge_suspect(struct verdict_findings *findings, struct test_suspect suspect,
+                   const char *format, ...) __attribute__((format(printf, 3, 4)));
+/* Adds the clients, commands and checks that have failed. judge_run calls this last. */
+void judge_find_suspects(const struct judge *judge);
+/* Returns the kind of harm (enum expectation_subject) that a failure means in this run. */
+uint64_t judge_subject(const struct experiment_expectation *expectation,
+                       const struct observations *observed);
+/* Returns the parts of the test on which a failure of the expectation depends. */
+uint64_t judge_dependencies(const struct experiment_expectation *expectation);
 
 #endif

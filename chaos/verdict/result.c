@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "chaos/verdict/verdict.h"
+#include "proxy/base/array.h"
 #include "proxy/base/json_text.h"
 #include "proxy/base/plain.h"
 
@@ -31,6 +32,8 @@ static const struct field run_fields[] = {
     {"operations_never_begun", AT(operations_never_begun), TYPE_NUMBER, EMPTY_WRITTEN},
     {"directory", AT(directory), TYPE_TEXT, EMPTY_NULL},
     {"again", AT(again), TYPE_TEXT, EMPTY_OMITTED},
+    {"baseline", AT(baseline), TYPE_JSON, EMPTY_OMITTED},
+    {"control", AT(control), TYPE_JSON, EMPTY_OMITTED},
     {"audit", AT(audit), TYPE_JSON, EMPTY_OMITTED},
     {"warnings", AT(warnings), TYPE_LINES, EMPTY_OMITTED},
     {"simulated", AT(is_model), TYPE_FLAG, EMPTY_OMITTED},
@@ -63,6 +66,12 @@ static const struct field detail_fields[] = {
     {"leader_changes", AT(leader_changes), TYPE_NUMBER, EMPTY_OMITTED},
     {"duration_ns", AT(duration_ns), TYPE_NUMBER, EMPTY_OMITTED},
     {"faults", AT(faults), TYPE_JSON, EMPTY_OMITTED},
+    {"complete", AT(is_complete), TYPE_FLAG, EMPTY_OMITTED},
+    {"lost_data", AT(has_lost_data), TYPE_FLAG, EMPTY_OMITTED},
+    {"crashes", AT(crashes), TYPE_NUMBER, EMPTY_OMITTED},
+    {"failover", AT(failover), TYPE_NUMBER, EMPTY_OMITTED},
+    {"conditions_met", AT(conditions.met), TYPE_NUMBER, EMPTY_OMITTED},
+    {"conditions_missed", AT(conditions.missed), TYPE_NUMBER, EMPTY_OMITTED},
     {"overview", AT(overview), TYPE_TEXT, EMPTY_OMITTED},
     {"explanation", AT(explanation), TYPE_TEXT, EMPTY_OMITTED},
     {"client_output", AT(client_output), TYPE_TEXT, EMPTY_OMITTED},
@@ -89,6 +98,23 @@ static const struct field violation_fields[] = {
     {"sample", AT(violation.sample), TYPE_NUMBER, EMPTY_WRITTEN},
     {"covered", AT(violation.is_covered), TYPE_FLAG, EMPTY_WRITTEN},
     {"blocking_steps", AT(violation.blocking_steps), TYPE_NUMBER, EMPTY_WRITTEN},
+    {0}};
+
+static const struct field expectation_detail_fields[] = {
+    {"subject", AT(subject), TYPE_NUMBER, EMPTY_OMITTED},
+    {"dependencies", AT(dependencies), TYPE_NUMBER, EMPTY_OMITTED},
+    {"doubts_client", AT(doubts_client), TYPE_FLAG, EMPTY_OMITTED},
+    {0}};
+#undef AT
+
+#define AT(member) offsetof(struct test_suspect, member)
+static const struct field suspect_fields[] = {
+    {"part", AT(part), TYPE_NUMBER, EMPTY_OMITTED},
+    {"id", AT(id), TYPE_NUMBER, EMPTY_OMITTED},
+    {"status", AT(status), TYPE_NUMBER, EMPTY_OMITTED},
+    {"needs_fault", AT(needs_fault), TYPE_FLAG, EMPTY_OMITTED},
+    {"is_broken", AT(is_broken), TYPE_FLAG, EMPTY_OMITTED},
+    {"reason", AT(reason), TYPE_TEXT, EMPTY_OMITTED},
     {0}};
 
 /* ---- encoding -------------------------------------------------------------------------------- */
@@ -150,6 +176,20 @@ static json_t *encode_fields(const struct field *field, const void *from, json_t
     return object;
 }
 
+static json_t *encode_details(const struct run_result *result)
+{
+    json_t *expectations = json_array(), *suspects = json_array();
+    for (size_t i = 0; i < result->expectation_count; i++)
+        json_array_append_new(expectations, encode_fields(expectation_detail_fields,
+                                                          &result->expectations[i], json_object()));
+    for (size_t i = 0; i < result->suspect_count; i++)
+        json_array_append_new(suspects,
+                              encode_fields(suspect_fields, &result->suspects[i], json_object()));
+    return encode_fields(
+        detail_fields, result,
+        json_pack("{s:o, s:o}", "expectations", expectations, "suspects", suspects));
+}
+
 /* The null values only put their fields first. */
 json_t *run_result_encode(const struct run_result *result)
 {
@@ -172,7 +212,7 @@ json_t *run_result_encode(const struct run_result *result)
     if (result->variations.planned)
         json_object_set_new(object, "variations",
                             encode_fields(variation_fields, result, json_object()));
-    json_object_set_new(object, "details", encode_fields(detail_fields, result, json_object()));
+    json_object_set_new(object, "details", encode_details(result));
     return object;
 }
 
@@ -217,7 +257,13 @@ struct run_result run_result_decode(const json_t *object)
         memory_allocate_zeroed(result.expectation_count + 1, sizeof(*result.expectations));
     decode_fields(run_fields, object, &result);
     decode_fields(variation_fields, json_object_get(object, "variations"), &result);
-    decode_fields(detail_fields, json_object_get(object, "details"), &result);
+    const json_t *details = json_object_get(object, "details");
+    const json_t *suspects = json_object_get(details, "suspects");
+    decode_fields(detail_fields, details, &result);
+    for (size_t i = 0; i < json_array_size(suspects); i++) {
+        ARRAY_APPEND(result.suspects, result.suspect_count, (struct test_suspect){0});
+        decode_fields(suspect_fields, json_array_get(suspects, i), &result.suspects[i]);
+    }
     for (size_t i = 0; i < result.expectation_count; i++) {
         struct result_expectation *expectation = &result.expectations[i];
         const json_t *item = json_array_get(list, i);
@@ -229,6 +275,8 @@ struct run_result run_result_decode(const json_t *object)
             expectation->verdict = CHECK_FAIL;
         expectation->has_violation = json_object_get(item, "violation");
         decode_fields(expectation_fields, item, expectation);
+        decode_fields(expectation_detail_fields,
+                      json_array_get(json_object_get(details, "expectations"), i), expectation);
         decode_fields(evidence_fields, item, expectation);
         decode_fields(violation_fields, json_object_get(item, "violation"), expectation);
     }
@@ -254,6 +302,9 @@ void run_result_free(struct run_result *result)
         free_fields(violation_fields, &result->expectations[i]);
     }
     free(result->expectations);
+    for (size_t i = 0; i < result->suspect_count; i++)
+        free_fields(suspect_fields, &result->suspects[i]);
+    free(result->suspects);
     free_fields(run_fields, result);
     free_fields(variation_fields, result);
     free_fields(detail_fields, result);

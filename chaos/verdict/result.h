@@ -9,6 +9,7 @@
 #include <jansson.h>
 
 #include "chaos/check/result.h"
+#include "chaos/verdict/suspect.h"
 
 struct result_violation { /* See struct check_violation. */
     struct text kind;
@@ -28,6 +29,9 @@ struct result_expectation {
     struct result_violation violation;
     json_t *evidence; /* These are indexes into the history. */
     bool is_explained;
+    uint64_t subject;      /* an enum expectation_subject */
+    uint64_t dependencies; /* the parts of the test that must work for a failure to count */
+    bool doubts_client;    /* See struct check_result. */
 };
 
 struct result_variations { /* See regression.h. Without variations, this is all zero. */
@@ -52,6 +56,13 @@ struct run_result {
     struct text warnings;       /* Each is one line. They do not change the verdict. */
     uint64_t operations, operations_never_begun, faults_without_effect, leader_changes;
     uint64_t duration_ns;
+    bool is_complete;   /* The timeline and the audit were played to their end. */
+    bool has_lost_data; /* The audit has found that. */
+    uint64_t crashes;
+    uint64_t failover; /* an enum failover */
+    struct check_conditions conditions;
+    struct test_suspect *suspects;
+    size_t suspect_count;
     json_t *faults; /* the number of faults of each kind */
 
     struct result_variations variations;
@@ -65,7 +76,7 @@ struct run_result {
     bool has_page;             /* The directory has report.html. */
 
     /* These may be NULL. chaos/doc/SEVER.md and VIRTUAL.md describe them. */
-    json_t *audit, *searched, *shrunk;
+    json_t *baseline, *control, *audit, *searched, *shrunk;
     json_t *record, *as_recorded, *repeatable, *changed_inputs;
 };
 void run_result_free(struct run_result *result);

@@ -1,4 +1,5 @@
 /* The verdict of several seeds, and of a suite. */
+#include "chaos/verdict/failover.h"
 #include "chaos/verdict/verdict.h"
 
 enum verdict_outcome verdict_of_suite_result(enum suite_result result)
@@ -8,29 +9,27 @@ enum verdict_outcome verdict_of_suite_result(enum suite_result result)
     return result < SUITE_UNKNOWN ? VERDICT_PASS : VERDICT_FAIL;
 }
 
-enum suite_result verdict_grade(const struct run_result *result,
-                                const struct experiment_expected *expected)
+static bool join(struct verdict_group *group, uint64_t number)
 {
-    static const enum suite_result grades[] = {[VERDICT_PASS] = SUITE_PASS,
-                                               [VERDICT_FAIL] = SUITE_FAIL,
-                                               [VERDICT_CANNOT_RUN] = SUITE_CANNOT_RUN,
-                                               [VERDICT_UNKNOWN] = SUITE_UNKNOWN};
-    if (expected && expected->fails &&
-        run_result_find_failure(result,
-                                expected->failures.count ? expected->failures.items[0] : NULL))
-        return SUITE_EXPECTED_FAIL;
-    return grades[verdict_of_run(result)];
+    if (group->count++ == 0)
+        group->first = number;
+    return group->count == 1;
 }
 
-void verdict_add_seed(struct verdict_seeds *seeds, const struct run_result *result)
+bool verdict_add_seed(struct verdict_seeds *seeds, const struct run_result *result)
 {
-    struct verdict_group *groups =
-        result && verdict_is_untested(result) ? seeds->untested : seeds->tested;
-    struct verdict_group *group =
-        &groups[result ? verdict_grade(result, seeds->expected) : SUITE_CANNOT_RUN];
-    if (group->count++ == 0)
-        group->first = seeds->count;
-    seeds->count++;
+    uint64_t number = seeds->count++;
+    if (!result)
+        return join(&seeds->tested[SUITE_CANNOT_RUN], number);
+    enum suite_result grade = verdict_grade(result, seeds->expected);
+    bool is_first =
+        join(&(verdict_is_untested(result) ? seeds->untested : seeds->tested)[grade], number);
+    seeds->conditions_met |= result->conditions.met;
+    seeds->has_failed_over |= result->failover == FAILOVER_TESTED;
+    for (size_t i = 0; grade == SUITE_UNKNOWN && i < CHECK_CONDITIONS; i++)
+        if (result->conditions.missed >> i & 1)
+            is_first |= join(&seeds->missed[i], number);
+    return is_first;
 }
 
 struct verdict_summary verdict_of_seeds(const struct verdict_seeds *seeds)
@@ -50,6 +49,10 @@ struct verdict_summary verdict_of_seeds(const struct verdict_seeds *seeds)
             summary.deciding = group;
         }
     }
+    /* A seed that passed may have had no occasion to meet a condition that the others missed. */
+    for (size_t i = 0; summary.result == SUITE_PASS && i < CHECK_CONDITIONS; i++)
+        if (seeds->missed[i].count && !(seeds->conditions_met >> i & 1))
+            summary = (struct verdict_summary){SUITE_UNKNOWN, .deciding = seeds->missed[i]};
     if (summary.result == SUITE_PASS && seeds->expected && seeds->expected->fails)
         summary.result = SUITE_UNEXPECTED_PASS;
     return summary;

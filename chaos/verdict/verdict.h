@@ -9,6 +9,18 @@
 enum verdict_outcome verdict_of_run(const struct run_result *result);
 enum verdict_outcome verdict_of_check(enum check_verdict verdict);
 
+/* ---- broken tests ---------------------------------------------------------------------------- */
+
+/* Turns the broken suspects into a run error, and the failures that depend on them into unknown. */
+void verdict_discount_broken(struct run_result *result);
+/* Returns the parts of the test (enum test_part) about which only a control run can decide. */
+uint64_t verdict_open_suspects(const struct run_result *result);
+/* Returns whether one of these suspects has failed in the same way in the control run. */
+bool verdict_control_fails(const struct run_result *result, const struct run_result *control);
+/* Amends the result. `bare` is a second control that also lacked the `run` steps, or NULL. */
+void verdict_apply_control(struct run_result *result, const struct run_result *control,
+                           const struct run_result *bare);
+
 /* ---- searches and suites --------------------------------------------------------------------- */
 
 /* Of two results, the later one in this list is the worse one. */
@@ -29,6 +41,10 @@ enum verdict_outcome verdict_of_suite_result(enum suite_result result);
 /* Grades one run. `expected` is NULL in a search, which expects no failure. */
 enum suite_result verdict_grade(const struct run_result *result,
                                 const struct experiment_expected *expected);
+/* Returns whether an expectation of the run has failed in a way that the file does not allow. */
+bool verdict_is_unexpected(const struct run_result *result,
+                           const struct experiment_expected *expected,
+                           const struct result_expectation *item);
 /* Returns whether a run did not pass only because its random faults tested too little. */
 bool verdict_is_untested(const struct run_result *result);
 
@@ -41,9 +57,13 @@ struct verdict_seeds {
     const struct experiment_expected *expected;
     uint64_t count;
     struct verdict_group tested[SUITE_RESULTS], untested[SUITE_RESULTS];
+    struct verdict_group missed[CHECK_CONDITIONS];
+    uint64_t conditions_met;
+    bool has_failed_over;
 };
-/* Adds the next seed. A NULL result stands for a run that was cancelled. */
-void verdict_add_seed(struct verdict_seeds *seeds, const struct run_result *result);
+/* Adds the next seed. A NULL result stands for a run that was cancelled. Returns whether it is
+ * the first of a group, and so may come to stand for all seeds. */
+bool verdict_add_seed(struct verdict_seeds *seeds, const struct run_result *result);
 
 struct verdict_summary {
     enum suite_result result;

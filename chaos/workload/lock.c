@@ -4,6 +4,7 @@
  * an unknown outcome is released too, and a release is repeated until it gets a response.
  * Otherwise one timeout would block a lock without a lease for the rest of the run. */
 #include <stdio.h>
+#include <sys/param.h>
 
 #include "chaos/workload/choice.h"
 #include "proxy/base/monotonic.h"
@@ -54,6 +55,25 @@ static void learn(struct workload_client *client, unsigned key_index, const stru
         operation->invoke_ns + operation->lease_ms * NS_PER_MS / RENEWALS_PER_LEASE;
     lock->renews_next &= renewal_ns < lock->until_ns && operation->settled_ns < lock->until_ns;
     client->due_ns = lock->renews_next ? renewal_ns : lock->until_ns;
+}
+
+/* Half of the lease is left as a margin for clocks that run fast. */
+bool workload_extend_hold(struct workload_client *client,
+                          const struct experiment_workload *workload, struct history *history,
+                          uint64_t outage_ns, uint64_t now_ns)
+{
+    if (!workload->holds_through_outages || !outage_ns || !history->count)
+        return false;
+    struct history_operation *grant = &history->operations[history->count - 1];
+    uint64_t until_ns = outage_ns + MIN(2 * workload_slot_ns(workload) * workload->keys, NS_PER_S);
+    if (workload->lease_ms)
+        until_ns = MIN(until_ns, grant->invoke_ns + workload->lease_ms * NS_PER_MS / 2);
+    if (grant->function != HISTORY_ACQUIRE || grant->outcome != HISTORY_OK ||
+        grant->invoke_ns > outage_ns || until_ns <= MAX(now_ns, client->lock.until_ns))
+        return false;
+    grant->hold_ms = (uint32_t)((until_ns - grant->settled_ns) / NS_PER_MS);
+    client->due_ns = client->lock.until_ns = until_ns;
+    return true;
 }
 
 bool workload_end_hold(struct workload_client *client)

@@ -60,6 +60,12 @@ void workload_learn(struct workload_client *client, const struct experiment_work
                     unsigned key_index, const struct history *history,
                     const struct history_operation *operation);
 
+/* A cluster that forgets its locks in a restart shows that only if a client still holds one. This
+ * postpones the release until others have had time to compete after the outage that was seen at
+ * `outage_ns`, and notes that in the client's history. Returns whether it has done so. */
+bool workload_extend_hold(struct workload_client *client,
+                          const struct experiment_workload *workload, struct history *history,
+                          uint64_t outage_ns, uint64_t now_ns);
 /* Returns whether the client may hold a lock. If so, its next operation is the release. */
 bool workload_end_hold(struct workload_client *client);
 

@@ -303,7 +303,6 @@ static void play(struct run *run)
                                 .period_count = periods.count,
                                 .history = &history};
     require_success(audit_run(&setup, &audit, &fuzz_error));
-    verdicts_check_clients(&report);
     verdicts_check_report(&report, ignore_progress, NULL);
     check_outputs(&report);
     report_free(&report);

@@ -112,18 +112,21 @@ static const char *find_gap(const struct answers *answers, const struct fault *f
 /* Returns whether a response could have shown the effect of the last membership change. Clients
  * never switch nodes, so all of them may be using removed nodes. Data that the new members lack
  * would then go unnoticed. */
-static bool was_last_change_observed(const struct coverage *coverage)
+static bool was_last_change_observed(struct coverage *coverage)
 {
     const struct check_timeline *timeline = coverage->checker.timeline;
-    for (size_t i = timeline->count; i-- > 1;) {
+    size_t changes = 0, observed = 0;
+    for (size_t i = timeline->count; i-- > 1 && !observed;) {
         const struct check_period *period = &timeline->periods[i];
+        bool has_changed = false;
         for (size_t node = 0; node < timeline->node_count; node++)
-            if (period->membership[node] != period[-1].membership[node] &&
-                period->membership[node] != CHECK_MAYBE_MEMBER)
-                return count_answers(coverage, &(struct fault){.begin_ns = period->begin_ns})
-                           .observing > 0;
+            has_changed |= period->membership[node] != period[-1].membership[node] &&
+                           period->membership[node] != CHECK_MAYBE_MEMBER;
+        changes += has_changed;
+        observed = has_changed &&
+                   count_answers(coverage, &(struct fault){.begin_ns = period->begin_ns}).observing;
     }
-    return true;
+    return coverage_is_enough(coverage, CONDITION_MEMBERSHIP_OBSERVED, observed, changes);
 }
 
 /* Checks that clients exercised each fault of the timeline. An expectation about a share of
@@ -178,8 +181,8 @@ bool coverage_fault_was_exercised(struct coverage *coverage)
                    : coverage_met(coverage, "%zu operations were answered before the fault",
                                   before);
     }
-    if (!checker->expectation->random_faults && !was_last_change_observed(coverage))
-        return coverage_missing(coverage, CAUSE_EXPERIMENT,
+    if (!was_last_change_observed(coverage))
+        return coverage_missing(coverage, CAUSE_DRAWN_FAULTS,
                                 "nothing that could show the effect of the last membership change "
                                 "was answered after it; give the new members clients, and let the "
                                 "run go on for longer");
@@ -292,6 +295,8 @@ bool coverage_service_met_faults(struct coverage *coverage)
     const struct checker *checker = &coverage->checker;
     if (!checker->faults)
         return coverage_missing(coverage, CAUSE_DRAWN_FAULTS, "the run had no fault");
+    if (coverage->workload->is_absent)
+        return coverage_met(coverage, "the run had faults, but no workload");
     size_t before = count_answers(coverage, &(struct fault){.begin_ns = checker->end_ns}).before;
     return before ? coverage_met(coverage, "it had answered %zu operation%s until then", before,
                                  plural(before))

@@ -8,8 +8,9 @@
 struct coverage {
     struct checker checker; /* Its `result` is NULL. */
     const struct experiment_workload *workload;
-    struct text evidence;   /* clauses that each begin with "; " */
-    struct text missing;    /* what the run lacks, followed by advice */
+    struct text evidence; /* clauses that each begin with "; " */
+    struct text missing;  /* what the run lacks, followed by advice */
+    struct check_conditions conditions;
     enum check_cause cause; /* This is CAUSE_NONE while nothing is missing. */
 };
 
@@ -23,6 +24,10 @@ bool coverage_met(struct coverage *coverage, const char *format, ...)
     __attribute__((format(printf, 2, 3)));
 bool coverage_missing(struct coverage *coverage, enum check_cause cause, const char *format, ...)
     __attribute__((format(printf, 3, 4)));
+
+/* Returns whether a condition that held on some of its occasions has held often enough. */
+bool coverage_is_enough(struct coverage *coverage, enum check_condition condition, size_t held,
+                        size_t occasions);
 
 /* ---- conditions.c ---- */
 

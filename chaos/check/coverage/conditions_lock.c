@@ -36,20 +36,25 @@ bool coverage_lock_changed_owner(struct coverage *coverage)
                             checker->faults ? " during or after the last fault" : "");
 }
 
-/* A cluster that forgets its locks in a restart shows that only if a client still holds one. */
-static bool was_held_across_restart(const struct checker *checker, const struct lock_holds *holds)
+/* A cluster that forgets its locks in a restart shows that only if a client still holds one. Random
+ * restarts that outlast half of a lease give no occasion for that (workload_extend_hold). */
+static bool was_held_across_restart(struct coverage *coverage, const struct lock_holds *holds)
 {
-    bool has_restarted = false;
-    for (size_t i = 0; i < checker->timeline->count; i++) {
+    const struct checker *checker = &coverage->checker;
+    uint64_t lease_ns = coverage->workload->lease_ms * NS_PER_MS, alive_ns = 0;
+    bool has_restarted = false, was_held = false;
+    for (size_t i = 0; i < checker->timeline->count && !was_held; i++) {
         const struct check_period *period = &checker->timeline->periods[i];
+        alive_ns = period->alive ? period->end_ns : alive_ns;
         if (period->alive || !period->restarting)
             continue;
-        has_restarted = true;
-        if (i + 1 < checker->timeline->count && period[1].alive &&
-            lock_count_contention(checker->history, holds, period->end_ns, period->begin_ns))
-            return true;
+        bool is_over = i + 1 < checker->timeline->count && period[1].alive;
+        was_held = is_over &&
+                   lock_count_contention(checker->history, holds, period->end_ns, period->begin_ns);
+        has_restarted |= was_held || !checker->expectation->random_faults || !lease_ns ||
+                         (is_over && period->end_ns - alive_ns < lease_ns / 2);
     }
-    return !has_restarted;
+    return coverage_is_enough(coverage, CONDITION_LOCK_HELD_IN_RESTART, was_held, has_restarted);
 }
 
 bool coverage_lock_was_contended(struct coverage *coverage)
@@ -61,7 +66,7 @@ bool coverage_lock_was_contended(struct coverage *coverage)
     if (!lock_count_contention(checker->history, &holds, last_fault_ns(checker), HISTORY_NEVER))
         missing = "no client tried to acquire a held lock once the faults, if any, had begun; use "
                   "more 'clients', fewer 'keys' or a longer 'hold'";
-    else if (!checker->expectation->random_faults && !was_held_across_restart(checker, &holds))
+    else if (!was_held_across_restart(coverage, &holds))
         missing = "no lock was held across the restart of the cluster; make the workload's 'hold' "
                   "and 'lease' longer than the outage";
     free(holds.items);

@@ -96,13 +96,13 @@ static bool is_covered(const struct checker *checker, const struct outage *outag
     return !has_risk || was_read_back(checker->history, outage);
 }
 
-/* Each scripted restart has to be covered, but one is enough among random ones. */
 bool coverage_loss_could_be_seen(struct coverage *coverage)
 {
     const struct checker *checker = &coverage->checker;
     const struct check_period *periods = checker->timeline->periods;
     struct writes writes = {0};
     uint64_t uncovered_ns = 0;
+    size_t restarts = 0, seen = 0;
     if (!workload_type_of(coverage->workload->kind)->overwrites ||
         !expectation_concerns_final_data(checker->expectation))
         return true;
@@ -123,12 +123,14 @@ bool coverage_loss_could_be_seen(struct coverage *coverage)
             writes_collect(&writes, checker->history);
         bool covered = is_covered(
             checker, &(struct outage){&writes, periods[down].begin_ns, periods[i].begin_ns});
-        uncovered_ns = covered ? 0 : periods[i].begin_ns;
-        if (covered == checker->expectation->random_faults)
+        uncovered_ns = periods[i].begin_ns;
+        restarts++;
+        seen += covered;
+        if (!checker->expectation->random_faults ? !covered : covered)
             break;
     }
     writes_free(&writes);
-    return !uncovered_ns ||
+    return coverage_is_enough(coverage, CONDITION_LOSS_COULD_BE_SEEN, seen, restarts) ||
            coverage_missing(coverage, CAUSE_DRAWN_FAULTS,
                             "no read could have shown a loss of data in the restart at %.2f s, "
                             "because no key was read before it was overwritten; use more 'keys', "

@@ -6,7 +6,7 @@
  * only for an instant, between two steps of the timeline, is ignored if another stayed longer.
  *
  * Random faults leave many stays that are too short for a request. There it is enough that the
- * minority has clients, or for an expectation about the minority, that one of its nodes was asked.
+ * minority has clients, and that one of its nodes was asked.
  *
  * A read counts if it began within the window. A write also counts if it was still waiting when the
  * window opened, because the node could have acknowledged it there. */
@@ -129,16 +129,25 @@ static bool check_windows(struct coverage *coverage, const struct demand *demand
         if (sent[node].window_ns >= INSTANT_NS)
             shortest_ns = INSTANT_NS;
     }
+    size_t nodes = 0, asked = 0, example = 0;
+    const char *missing = NULL;
     for (size_t node = 0; node < checker->timeline->node_count; node++) {
         if (sent[node].window_ns < shortest_ns)
             continue;
         const char *kind = unsent[node] ? unsent[node] : find_unsent(demand, &sent[node], false);
-        if (kind && (!checker->expectation->random_faults || lacks_client(coverage, node)))
+        if (kind && lacks_client(coverage, node))
             return report_unsent(coverage, demand, node, kind);
         if (!kind)
             add_sent(sum, &sent[node]);
+        if (kind && !missing) {
+            missing = kind;
+            example = node;
+        }
+        nodes++;
+        asked += !kind;
     }
-    return true;
+    return coverage_is_enough(coverage, CONDITION_MINORITY_ASKED, asked, nodes) ||
+           report_unsent(coverage, demand, example, missing);
 }
 
 /* Notes "14 reads and 9 writes were sent to the minority", followed by `when`. */
@@ -214,24 +223,27 @@ static bool stayed_current(const struct checker *checker, size_t node, uint64_t 
 bool coverage_reads_could_be_stale(struct coverage *coverage)
 {
     const struct check_timeline *timeline = coverage->checker.timeline;
-    if (coverage->checker.expectation->random_faults)
-        return true;
+    size_t nodes = 0, tested = 0, example = CHECKER_NO_NODE;
     for (size_t node = 0; node < timeline->node_count; node++) {
         size_t stays = 0, current = 0;
-        for (struct progress_window stay = {0}; next_stay(&coverage->checker, node, &stay);) {
+        for (struct progress_window stay = {0};
+             current == stays && next_stay(&coverage->checker, node, &stay);) {
             if (stay.end_ns - stay.begin_ns < INSTANT_NS)
                 continue;
             stays++;
             current += stayed_current(&coverage->checker, node, stay.begin_ns, stay.end_ns);
         }
-        if (stays > 0 && current == stays)
-            return coverage_missing(coverage, CAUSE_DRAWN_FAULTS,
-                                    "%s answered reads until the partition ended, but no write was "
-                                    "acknowledged before them, so none could be stale; leave a "
-                                    "majority, and keep the partition until it accepts writes",
-                                    timeline->nodes[node]);
+        if (stays > 0 && current == stays && example == CHECKER_NO_NODE)
+            example = node;
+        nodes += stays > 0;
+        tested += current < stays;
     }
-    return true;
+    return coverage_is_enough(coverage, CONDITION_READ_COULD_BE_STALE, tested, nodes) ||
+           coverage_missing(coverage, CAUSE_DRAWN_FAULTS,
+                            "%s answered reads until the partition ended, but no write was "
+                            "acknowledged before them, so none could be stale; leave a "
+                            "majority, and keep the partition until it accepts writes",
+                            timeline->nodes[example]);
 }
 
 /* ---- service before the partition ------------------------------------------------------------ */

@@ -109,6 +109,19 @@ bool coverage_missing(struct coverage *coverage, enum check_cause cause, const c
     return false;
 }
 
+/* The replays of the first format knew only the condition about losses. */
+bool coverage_is_enough(struct coverage *coverage, enum check_condition condition, size_t held,
+                        size_t occasions)
+{
+    const struct experiment_expectation *expectation = coverage->checker.expectation;
+    if (!expectation->random_faults || !occasions)
+        return held == occasions;
+    if (expectation->is_first_format && condition != CONDITION_LOSS_COULD_BE_SEEN)
+        return true;
+    *(held ? &coverage->conditions.met : &coverage->conditions.missed) |= UINT64_C(1) << condition;
+    return held > 0;
+}
+
 /* Returns whether the expectation needs a window (progress.h) that random faults may not have left.
  * Advice about changing the timeline would not help then. */
 static bool lacks_window(const struct experiment_expectation *expectation,
@@ -224,7 +237,7 @@ void check_coverage(const struct experiment_expectation *expectation, const stru
     bool tests_startup = expectation->simulates_startup && run->timeline->invariants;
     if (result->verdict == CHECK_FAIL &&
         expectation_type_of(expectation->kind)->demand == DEMAND_RECOVERY && !tests_startup)
-        coverage_service_had_begun(&coverage);
+        result->doubts_client = !coverage_service_had_begun(&coverage);
     else if (result->verdict == CHECK_PASS || needs_advice)
         check_conditions(row, &coverage);
 
@@ -243,6 +256,7 @@ void check_coverage(const struct experiment_expectation *expectation, const stru
     if (cause == CAUSE_NO_SERVICE && cause != result->cause && expectation->random_faults)
         check_result_append(result, "; the system was not serving when the run ended");
     check_result_set_cause(result, cause);
+    result->conditions = coverage.conditions;
     text_free(&coverage.evidence);
     text_free(&coverage.missing);
 }

@@ -2,6 +2,7 @@
 
 #include <string.h>
 
+#include "chaos/history/reads.h"
 #include "proxy/base/array.h"
 #include "proxy/base/sorted.h"
 
@@ -136,6 +137,48 @@ void writes_values_of_step(const struct txn_history *txns, const struct txn_oper
     for (values->count = 0; values->count < read->length; values->count++)
         values->items[values->count] =
             txns->lists ? txns->elements[read->first + values->count] : read->value;
+}
+
+bool writes_are_shown(const struct history *history, const struct writes_values *values)
+{
+    return values->count &&
+           values->items[0] != (history->txns && history->txns->balances ? TXN_BALANCE : 0);
+}
+
+static bool shows_a_write(const struct history *history, const struct history_operation *read,
+                          struct writes_values *values)
+{
+    const struct txn_history *txns = history->txns;
+    size_t count = 0;
+    for (uint32_t i = 0; txns && i < txns->txns[read->value].count; i++) {
+        const struct txn_operation *step = &txns->operations[txns->txns[read->value].operation + i];
+        if (step->length == TXN_WRITES)
+            break; /* A later step may see this write, even if the client never commits. */
+        writes_values_of_step(txns, step, values);
+        count += writes_are_shown(history, values);
+    }
+    if (operation_returns(read->function, OPERATION_RETURNS_ELEMENTS)) {
+        count = reads_response_of(history, read).size;
+    } else if (operation_returns(read->function, OPERATION_RETURNS_MESSAGES)) {
+        history_list(history, read, &count);
+    } else if (operation_returns(read->function, OPERATION_RETURNS_NUMBER) || read->string) {
+        writes_values_of_read(read, values);
+        count = writes_are_shown(history, values);
+    }
+    return count > 0;
+}
+
+bool writes_were_read(const struct history *history, uint64_t until_ns)
+{
+    struct writes_values values = {0};
+    bool were_read = false;
+    for (size_t i = 0; !were_read && i < history->count; i++) {
+        const struct history_operation *read = &history->operations[i];
+        were_read = read->outcome == HISTORY_OK && read->return_ns < until_ns &&
+                    shows_a_write(history, read, &values);
+    }
+    free(values.items);
+    return were_read;
 }
 
 /* A sum does not show which addition it lacks, so the last acknowledged one stands for it. */

@@ -54,6 +54,11 @@ void writes_values_of_read(const struct history_operation *read, struct writes_v
 void writes_values_of_step(const struct txn_history *txns, const struct txn_operation *read,
                            struct writes_values *values);
 
+/* Returns whether the values differ from those of a key that nobody has written. */
+bool writes_are_shown(const struct history *history, const struct writes_values *values);
+/* Returns whether an operation that returned before this time has shown a write. */
+bool writes_were_read(const struct history *history, uint64_t until_ns);
+
 /* Compares a read that began after the whole history with the writes to its key, and sets their
  * places in `presence`, which has one enum writes_presence for each entry. Returns a value that no
  * client wrote under this key, or NULL. */

@@ -97,6 +97,7 @@ static int check_workload(const struct sentence *sentence, const struct expectat
 {
     enum experiment_workload_kind kind = sentence->reader->experiment->workload.kind;
     if (sentence->reader->experiment->workload.is_absent &&
+        type->demand != DEMAND_EVENTUAL_SERVICE &&
         (type->only || type->input == INPUT_REQUESTS || type->input == INPUT_WRITES))
         return reader_refuse(sentence->reader, sentence->node,
                              "the experiment needs the key 'workload'%s for '%.80s'",
@@ -114,7 +115,8 @@ static int check_probes(const struct sentence *sentence, struct experiment_expec
     enum expectation_input input = expectation_type_of(expectation->kind)->input;
     const struct experiment *experiment = sentence->reader->experiment;
     expectation->of_probes |= (input == INPUT_REQUESTS || input == INPUT_WRITES) &&
-                              !experiment_workload_has_clients(&experiment->workload);
+                              !experiment_workload_has_clients(&experiment->workload) &&
+                              !experiment->workload.is_absent;
     if (!expectation->of_probes)
         return 0;
     if (input == INPUT_WRITES || expectation->part == EXPERIMENT_PART_WRITES)
@@ -304,6 +306,7 @@ static int read_expectation(const struct reader *reader, const struct document_n
     if (!expectation->of_probes && experiment_workload_has_clients(&reader->experiment->workload))
         expectation->clients = reader->experiment->workload.clients;
     expectation->random_faults = reader->experiment->random_faults;
+    expectation->is_first_format = reader->experiment->format < 2;
     expectation->simulates_startup = reader->experiment->cluster.simulates_startup;
     expectation->line = node->line;
     expectation->column = node->column;

@@ -65,6 +65,7 @@ struct experiment_expectation {
     /* Clients from this number on are watchdogs. With 0, there are no watchdogs. */
     unsigned clients;
     bool random_faults, simulates_startup; /* as in the experiment */
+    bool is_first_format;                  /* See format.h. */
     char *pattern;                         /* the regular expression of "logs never match" */
     bool in_simulation;                    /* A real run leaves this expectation out. */
     bool of_probes; /* It is checked for each probe, and not for the workload. */

@@ -35,6 +35,18 @@ enum expectation_demand {
     DEMAND_WITHDRAWAL,       /* Nodes that are cut off exit or stop leading. */
 };
 
+/* This is the kind of harm that a violation means. It decides what a known failure may excuse. */
+enum expectation_subject {
+    SUBJECT_DATA = 1, /* Data is lost or wrong, or an invariant is broken. */
+    SUBJECT_SPLIT_BRAIN,
+    SUBJECT_CRASH,
+    SUBJECT_SERVICE,      /* Nodes never serve again. */
+    SUBJECT_AVAILABILITY, /* They serve too rarely or too slowly. */
+    SUBJECT_FRESHNESS,    /* Writes become visible too slowly. */
+    SUBJECT_LOG,
+    SUBJECT_COMMAND,
+};
+
 /* Random faults must sometimes leave the cluster alone for this long. */
 enum expectation_fault_free {
     FAULT_FREE_NOT_NEEDED = 1,
@@ -52,6 +64,7 @@ enum { EXPECTATION_BEGINNINGS_MAX = 2 };
 struct expectation_type {
     enum expectation_input input;
     enum expectation_demand demand;
+    enum expectation_subject subject;
     enum expectation_fault_free fault_free;
     enum expectation_preview preview;
     /* It would notice lost data, so it must not pass if the power losses missed the data. */

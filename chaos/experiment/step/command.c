@@ -37,11 +37,11 @@ static int check_host_argument(const struct reader *reader, const struct documen
 static int read_run(const struct reader *reader, const struct document_node *value,
                     struct experiment_step *step)
 {
-    static const char *const keys[] = {"command", "node", "within", "retry"};
+    static const char *const keys[] = {"command", "node", "within", "retry", "needs_fault"};
     const struct document_node *node = document_get(value, "node");
     bool map = value->kind == DOCUMENT_MAP;
     int result = map ? reader_check_map(reader, value, step_action_name(step->action), keys,
-                                        step_is_check(step->action) ? 4 : 3, 1)
+                                        step_is_check(step->action) ? 5 : 3, 1)
                      : 0;
     if (!result && node && reader_adopts(reader))
         return reader_refuse(reader, node,
@@ -61,6 +61,9 @@ static int read_run(const struct reader *reader, const struct document_node *val
     if (!result && document_get(value, "retry"))
         result = reader_duration(reader, document_get(value, "retry"), "retry", NS_PER_MS,
                                  3600 * NS_PER_S, &step->retry_ns);
+    if (!result)
+        result = reader_flag(reader, document_get(value, "needs_fault"), "needs_fault",
+                             &step->needs_fault);
     return result ? result : timeline_read_within(reader, value, RUN_WITHIN_NS, step);
 }
 

@@ -101,6 +101,8 @@ void step_format_options(const struct experiment_step *step, struct text *out)
         text_append(out, ", within: ");
         step_format_number(out, RULESET_PARAMETER_NS, step->within_ns);
     }
+    if (step->needs_fault)
+        text_append(out, ", needs_fault: true");
     if (step->retry_ns) {
         text_append(out, ", retry: ");
         step_format_number(out, RULESET_PARAMETER_NS, step->retry_ns);

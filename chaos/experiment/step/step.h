@@ -90,6 +90,7 @@ struct experiment_step {
     struct experiment_words command; /* run, and restart if it changes the command */
     uint64_t within_ns;              /* the step's time limit, if it has one */
     uint64_t retry_ns;               /* A check that fails is repeated for this long. */
+    bool needs_fault;                /* The check is meant to fail without faults. */
     bool is_final; /* The check runs after the audit. Its at_ns is the duration of the run. */
     bool wipes;    /* A restart empties the directory, and uses the joining command. */
     struct ruleset_fault fault;           /* type and parameters */

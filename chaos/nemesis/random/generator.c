@@ -13,12 +13,15 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 
 #include "chaos/experiment/experiment.h"
 #include "chaos/experiment/step/step.h"
+#include "chaos/experiment/type.h"
 #include "proxy/base/array.h"
 #include "proxy/base/monotonic.h"
 
+#define TRAFFIC_POLL_NS (200 * NS_PER_MS)
 enum { PROOF_ATTEMPTS = 12 }; /* A kind that has had no effect is preferred this many times. */
 
 /* ---- random choices -------------------------------------------------------------------------- */
@@ -529,6 +532,50 @@ static void draw_weights(struct generator *generator)
     } while (generator->options->kinds && !draw_pattern(generator, generator->options->kinds, 0));
 }
 
+/* Faults on links are useless while the nodes do not talk to each other. A cluster that has peers,
+ * a leader or replicas must talk, so there a silent link means that its traffic bypasses Sever. */
+static unsigned find_idle_kinds(const struct nemesis *nemesis)
+{
+    const struct experiment *experiment = nemesis->setup.experiment;
+    unsigned kinds = experiment->nemesis.kinds;
+    unsigned links = kinds & experiment_nemesis_kinds_needing(NEMESIS_NEEDS_LINKS);
+    bool must_talk = experiment->nemesis.kinds_are_listed || experiment->cluster.leader_line ||
+                     experiment->cluster.peer_template || experiment->audit.is_replicated;
+    return !links || links == kinds || must_talk || !nemesis->cluster->nodes_have_talked ||
+                   nemesis->cluster->nodes_have_talked(nemesis->context)
+               ? 0
+               : links;
+}
+
+/* The experiment's own kinds can still shrink when a startup with faults has ended. */
+static void follow_traffic(struct generator *generator)
+{
+    struct nemesis *nemesis = generator->nemesis;
+    bool polls = nemesis->periods.idle_kinds &&
+                 generator->now_ns >= generator->next_traffic_poll_ns &&
+                 generator->now_ns < generator->end_ns;
+    if (polls) {
+        generator->next_traffic_poll_ns = generator->now_ns + TRAFFIC_POLL_NS;
+        nemesis->periods.idle_kinds = find_idle_kinds(nemesis);
+    }
+    generator->usable.kinds =
+        nemesis->setup.experiment->nemesis.kinds & ~nemesis->periods.idle_kinds;
+    if (polls && !nemesis->periods.idle_kinds)
+        draw_weights(generator);
+}
+
+/* Each client gets a few turns, which show the nodes of an unknown system that accept writes. */
+static uint64_t plan_baseline_ns(const struct generator *generator)
+{
+    enum { TURNS = 6 };
+    const struct nemesis_setup *setup = &generator->nemesis->setup;
+    const struct experiment_workload *workload = &setup->experiment->workload;
+    if (!setup->cluster.has_unknown_timeouts || !experiment_workload_has_clients(workload))
+        return 0;
+    uint64_t turn_ns = workload->clients * NS_PER_S / workload->rate_per_s;
+    return MIN(TURNS * turn_ns, generator->end_ns / 6) / NS_PER_MS * NS_PER_MS;
+}
+
 struct generator *generator_create(struct nemesis *nemesis)
 {
     const struct experiment *experiment = nemesis->setup.experiment;
@@ -538,7 +585,10 @@ struct generator *generator_create(struct nemesis *nemesis)
     struct generator *generator = memory_allocate_zeroed(1, sizeof(*generator));
     uint64_t interval_ns = options->interval_ns;
     generator->nemesis = nemesis;
-    generator->options = options;
+    nemesis->periods.idle_kinds = find_idle_kinds(nemesis);
+    generator->usable = *options;
+    generator->usable.kinds &= ~nemesis->periods.idle_kinds;
+    generator->options = &generator->usable;
     assert(pattern_count <= PATTERNS_MAX);
     generator->pattern_count = pattern_count;
     unsigned unused = experiment_nemesis_optional_kinds() & ~options->kinds;
@@ -565,7 +615,9 @@ struct generator *generator_create(struct nemesis *nemesis)
     if (experiment->cluster.simulates_startup && !starts_early)
         generator->next_fault_ns += (opens_sessions ? 4 : 2) * interval_ns;
     fault_free_plan(generator, starts_early);
-    generator->next_fault_ns += experiment->startup_ns;
+    generator->baseline_ns = plan_baseline_ns(generator);
+    generator->next_fault_ns =
+        MAX(generator->next_fault_ns + experiment->startup_ns, generator->baseline_ns);
     if (experiment->startup_ns)
         generator->next_startup_fault_ns = draw_first_startup_fault_ns(generator);
     return generator;
@@ -609,13 +661,15 @@ void generator_turn(struct generator *generator, uint64_t *next_ns)
     if (!generator_begin_turn(generator) ||
         generator->now_ns >= nemesis->setup.experiment->duration_ns)
         return;
+    follow_traffic(generator);
     if (generator->now_ns < generator->end_ns && !nemesis->is_starting && poll_roles(generator))
         generator_begin_turn(generator); /* Time has passed. */
     bool is_active = generator->now_ns < generator->end_ns && !nemesis->is_starting;
     note_exits(generator);
     for (size_t i = 0; i < generator->pattern_count; i++) {
         if (patterns[i].trigger != PATTERN_START || !generator->weights[i] ||
-            nemesis->is_starting || find_urgent_requests(generator))
+            nemesis->is_starting || generator->now_ns < generator->baseline_ns ||
+            find_urgent_requests(generator))
             continue;
         uint64_t healed_ns = generator->healed_ns;
         patterns[i].inject(generator, 0);

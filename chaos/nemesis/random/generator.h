@@ -57,6 +57,9 @@ struct generator {
     uint64_t burst_ns, healed_ns; /* when the latest series of faults began, and when it ends */
     pattern_fn *deferred;         /* The timer plays this pattern next, on a calm cluster. */
     enum { FAILOVER_NOT_WANTED, FAILOVER_WANTED, FAILOVER_DEFERRED } failover;
+    struct experiment_nemesis usable; /* `options` points to this copy without the idle kinds. */
+    uint64_t next_traffic_poll_ns;
+    uint64_t baseline_ns; /* Until then, the load shows what the cluster does without faults. */
     uint64_t highest_term;
     size_t exit_count;                   /* the number of exits handled so far */
     const struct experiment_step *chase; /* the partition that has cut off the last new leader */

@@ -2,6 +2,7 @@
  * If the experiment does not give the system's time scale, one fault of the leader therefore lasts
  * until another node leads. It comes as early as possible, because only a cluster without other
  * faults is sure to be able to fail over. */
+#include "chaos/experiment/defaults.h"
 #include "chaos/experiment/experiment.h"
 #include "chaos/experiment/type.h"
 #include "chaos/nemesis/random/generator.h"
@@ -21,6 +22,8 @@ static void depose_leader(struct generator *generator, size_t unused)
     uint64_t share_ns = (generator->end_ns - generator->now_ns) / 6 / NS_PER_MS * NS_PER_MS;
     struct experiment_step step = experiment_nemesis_failover_step(generator->options);
     step.for_ns = share_ns < step.for_ns ? share_ns : step.for_ns;
+    /* A second leader must outlast its tolerance in order to show. */
+    step.for_ns += defaults_overlap_ns(generator->nemesis->setup.experiment);
     if (!step.for_ns || !is_calm(generator))
         return;
     node_set leader = generator_victims(generator, 0, 1, generator_find_leader(generator));

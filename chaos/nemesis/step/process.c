@@ -1,7 +1,9 @@
 /* Plays the steps that signal the processes of nodes, and waits for their confirmation. */
 #include <assert.h>
 #include <errno.h>
+#include <string.h>
 
+#include "chaos/experiment/expect/type.h"
 #include "chaos/experiment/experiment.h"
 #include "chaos/nemesis/step/play.h"
 
@@ -97,6 +99,14 @@ int nemesis_send_signal(struct play *play, struct error *error)
     return code;
 }
 
+static bool expects_data(const struct experiment *experiment)
+{
+    for (size_t i = 0; i < experiment->expectation_count; i++)
+        if (expectation_type_of(experiment->expectations[i].kind)->concerns_data == EXPECTATION_YES)
+            return true;
+    return false;
+}
+
 /* The evidence of a step lists that of each of its nodes. */
 static void note_outcome(struct nemesis *nemesis, size_t node,
                          const struct cluster_outcome *outcome)
@@ -127,8 +137,44 @@ static void note_outcome(struct nemesis *nemesis, size_t node,
         return;
     }
     bool failed = outcome->failed || record->proof == NEMESIS_UNPROVED;
-    nemesis_add_evidence(nemesis, index, failed ? NEMESIS_UNPROVED : NEMESIS_PROVED,
+    record->awaits_load |= failed && record->step->disk.kind == DISK_POWER_OFF &&
+                           !expects_data(nemesis->setup.experiment);
+    nemesis_add_evidence(nemesis, index,
+                         record->awaits_load ? NEMESIS_PENDING
+                         : failed            ? NEMESIS_UNPROVED
+                                             : NEMESIS_PROVED,
                          text_get(&outcome->evidence));
+}
+
+static bool met_outage(const struct nemesis *nemesis, const struct history *history, size_t node,
+                       uint64_t begin_ns)
+{
+    uint64_t end_ns = UINT64_MAX;
+    for (size_t i = nemesis->periods.count;
+         i-- > 0 && nemesis->periods.items[i].begin_ns > begin_ns;)
+        if (node_set_has(nemesis->periods.items[i].alive, node))
+            end_ns = nemesis->periods.items[i].begin_ns;
+    for (size_t i = 0; i < history->count && history->operations[i].invoke_ns < end_ns; i++) {
+        const struct history_operation *operation = &history->operations[i];
+        if (operation->settled_ns > begin_ns &&
+            (!history_is_answered(operation) ||
+             strcmp(operation->node, nemesis->setup.experiment->cluster.nodes[node]) == 0 ||
+             node_set_has(nemesis->setup.experiment->cluster.clientless, node)))
+            return true;
+    }
+    return false;
+}
+
+void nemesis_prove_outages(struct nemesis *nemesis, const struct history *history)
+{
+    for (size_t i = 0; i < nemesis->played; i++) {
+        const struct nemesis_record *record = &nemesis->records[i];
+        for (size_t node = 0; record->awaits_load && node < nemesis->state.count; node++)
+            if (record->proof == NEMESIS_PENDING && node_set_has(record->nodes, node) &&
+                met_outage(nemesis, history, node, record->effect_ns))
+                nemesis_set_proof(nemesis, i, NEMESIS_PROVED,
+                                  "the load met the outage, in which no file could lose data");
+    }
 }
 
 int nemesis_confirm(struct nemesis *nemesis, size_t record, struct error *error)

@@ -38,10 +38,8 @@ enum verdict_outcome run_sim_report_check(const struct sim_setup *setup, struct 
     }
     run_sim_report_play(&logging, result, report);
     report->observed.log_texts = logs.lines;
-    if (report->observed.history) {
-        verdicts_check_clients(report);
+    if (report->observed.history)
         verdicts_check_report(report, NULL, NULL);
-    }
     report->observed.log_texts = NULL;
     run_sim_logs_free(&logs);
     return report_decide(report);

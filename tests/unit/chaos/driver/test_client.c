@@ -245,34 +245,6 @@ static void a_poll_returns_only_the_requested_log(void **state)
     }
 }
 
-static void a_client_that_always_fails_is_reported(void **state)
-{
-    (void)state;
-    struct history history = {0};
-    struct error error = {0};
-    struct history_operation add = {
-        .function = HISTORY_ADD, .outcome = HISTORY_FAIL, .reason = "./ask.sh: not found"};
-    assert_int_equal(driver_check_client(&history, &error), 0);
-    history_add(&history, &add);
-    history_add(&history, &add);
-    assert_compare(driver_check_client(&history, &error), <, 0);
-    assert_string_equal(error.message, "every 'add' was answered with './ask.sh: not found'");
-    add.outcome = HISTORY_OK;
-    history_add(&history, &add);
-    add.outcome = HISTORY_FAIL;
-    history_add(&history, &add);
-    assert_int_equal(driver_check_client(&history, &error), 0);
-    struct history_operation late = {.function = HISTORY_READ,
-                                     .outcome = HISTORY_FAIL,
-                                     .reason = "timed out",
-                                     .timed_out = true};
-    history_add(&history, &late);
-    assert_compare(driver_check_client(&history, &error), <, 0);
-    assert_string_equal(error.message, "every 'read' was answered with 'timed out': increase the "
-                                       "workload's 'timeout', for example to 10s");
-    history_free(&history);
-}
-
 static void elements_are_a_list_of_numbers(void **state)
 {
     (void)state;
@@ -304,7 +276,6 @@ int main(void)
         cmocka_unit_test(malformed_transaction_reads_are_recorded_as_garbage),
         cmocka_unit_test(a_declined_transfer_is_answered),
         cmocka_unit_test(a_poll_returns_only_the_requested_log),
-        cmocka_unit_test(a_client_that_always_fails_is_reported),
         cmocka_unit_test(elements_are_a_list_of_numbers),
     };
     return cmocka_run_group_tests_name("client", tests, NULL, NULL);

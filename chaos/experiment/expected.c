@@ -1,0 +1,46 @@
+#include "chaos/experiment/expected.h"
+
+#include <string.h>
+
+#include "chaos/experiment/experiment.h"
+#include "chaos/experiment/reader.h"
+#include "proxy/base/array.h"
+
+/* Reads "pass", "fail", or "fail" and an expectation. A list has only expectations, before which
+ * "fail" is optional. */
+static int read_one(const struct reader *reader, const struct document_node *node)
+{
+    static const char *const verdicts[] = {"pass", "fail"};
+    static const char prefix[] = "fail ";
+    struct experiment_expected *expected = &reader->experiment->expected;
+    const char *text;
+    unsigned verdict = 1;
+    int result = reader_line(reader, node, "expected", READER_ARGUMENT_MAX, &text);
+    bool has_prefix = !result && strncmp(text, prefix, strlen(prefix)) == 0;
+    if (!result && (has_prefix || expected->is_list))
+        ARRAY_APPEND(expected->failures.items, expected->failures.count,
+                     memory_copy_text(text + (has_prefix ? strlen(prefix) : 0)));
+    else if (!result)
+        result = reader_one_of(reader, node, "expected verdict", verdicts, 2, &verdict);
+    expected->fails = verdict == 1;
+    return result;
+}
+
+int experiment_read_expected(const struct reader *reader, const struct document_node *node)
+{
+    if (node->kind != DOCUMENT_LIST)
+        return read_one(reader, node);
+    reader->experiment->expected.is_list = true;
+    int result = reader_check_list(reader, node, "expected", 1, EXPERIMENT_EXPECTATIONS_MAX);
+    for (size_t i = 0; !result && i < node->count; i++)
+        result = read_one(reader, node->items[i]);
+    return result;
+}
+
+bool experiment_expected_names(const struct experiment_expected *expected, const char *text)
+{
+    for (size_t i = 0; i < expected->failures.count; i++)
+        if (strcmp(expected->failures.items[i], text) == 0)
+            return true;
+    return false;
+}
