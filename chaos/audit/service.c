@@ -19,7 +19,8 @@ bool audit_is_recent(const struct audit *audit, const struct history_operation *
 
 bool audit_may_serve_in_part(const struct audit *audit)
 {
-    return !audit->experiment->random_faults && !audit->findings->service_is_expected;
+    return !fault_policy_of(audit->experiment)->demands_full_recovery &&
+           !audit->findings->service_is_expected;
 }
 
 /* Pauses before another attempt. If the time is over, it reports the failure and returns false. */

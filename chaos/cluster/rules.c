@@ -436,8 +436,8 @@ int cluster_change_rules(struct real_cluster *cluster, const struct cluster_chan
     const struct experiment *experiment = cluster->experiment;
     for (size_t i = 0; i < change->added_count; i++) {
         expand_partition(cluster, change->added[i]);
-        change->added[i]->is_strict =
-            workload_type_of(experiment->workload.kind)->runs_command && !experiment->random_faults;
+        change->added[i]->is_strict = workload_type_of(experiment->workload.kind)->runs_command &&
+                                      fault_policy_of(experiment)->needs_every_fault;
     }
     return cluster->backend->translate_end ? change_translated(cluster, change, error)
                                            : rules_change(cluster->client, change, error);

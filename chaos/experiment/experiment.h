@@ -70,9 +70,7 @@ struct experiment {
     size_t combination_count;             /* the size of the matrix, or 1 without one */
     struct experiment_words assignments;  /* "NAME=VALUE" for each value from --set or the matrix */
     bool duration_given;                  /* The duration comes from --duration. */
-    /* The faults are random, or replay random ones. A single fault may then have no effect, a crash
-     * is a failure, and liveness is checked only while it is required. */
-    bool random_faults;
+    bool random_faults;        /* They are random, or replay random ones. See policy.h. */
     bool has_default_deadline; /* Sever may adapt that of the first expectation (defaults.h). */
     bool has_triggers;         /* A step or the random nemesis waits for log lines. */
 };

@@ -197,7 +197,7 @@ static bool was_disturbed(const struct nemesis *nemesis, uint64_t at_ns)
 {
     const struct check_period *first = nemesis->periods.items;
     const struct check_period *period = first + nemesis->periods.count - 1;
-    if (!nemesis->setup.experiment->random_faults)
+    if (!fault_policy_of(nemesis->setup.experiment)->faults_overlap)
         return false;
     for (; period->undisturbed; period--) {
         if (period == first || period->begin_ns + EXIT_GRACE_NS < at_ns)
@@ -502,7 +502,7 @@ int nemesis_finish(struct nemesis *nemesis, struct error *error)
                 nemesis, i, NEMESIS_UNPROVED, "no effect was observed");
     }
     periods_end(&nemesis->periods, nemesis_now(nemesis));
-    if (!nemesis->setup.experiment->random_faults)
+    if (fault_policy_of(nemesis->setup.experiment)->needs_every_fault)
         spans_find(nemesis->records, nemesis->record_count, &nemesis->periods);
     nemesis->finished = true;
     if (code == 0)

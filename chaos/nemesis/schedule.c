@@ -309,7 +309,8 @@ static int begin_first(struct nemesis *nemesis, uint64_t *next_ns, struct error 
     node_set nodes = nemesis_preview(nemesis, record, leader);
     if (nemesis_awaits_launch(nemesis, record->step, nodes))
         return -EAGAIN;
-    bool awaits_removal = record->step->wipes && !nemesis->setup.experiment->random_faults &&
+    bool awaits_removal = record->step->wipes &&
+                          fault_policy_of(nemesis->setup.experiment)->needs_every_fault &&
                           now_ns < record->began_ns + within_ns;
     for (size_t i = 0; i < nemesis->state.count; i++) {
         if (node_set_has(nodes, i) &&

@@ -46,9 +46,10 @@ static json_t *encode_steps(const struct report *report)
             json_object_set_new(item, "is_check", json_true());
         if (record->played_ns && !record->is_automatic && suspects_is_fault(record->step)) {
             json_object_set_new(item, "is_fault", json_true());
-            json_object_set_new(item, "names_nodes",
-                                json_boolean(!report->experiment->random_faults &&
-                                             step_uses(record->step, EXPERIMENT_NODE_NAMED)));
+            json_object_set_new(
+                item, "names_nodes",
+                json_boolean(!fault_policy_of(report->experiment)->seed_draws_faults &&
+                             step_uses(record->step, EXPERIMENT_NODE_NAMED)));
         }
         json_object_set_new(item, "line", json_integer(record->step->line));
         json_object_set_new(item, "planned_ns", json_integer((json_int_t)record->step->at_ns));

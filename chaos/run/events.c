@@ -97,7 +97,7 @@ void events_print_proof(const struct event_printer *printer, uint64_t at_ns,
 {
     bool proved = record->proof == NEMESIS_PROVED;
     /* Random faults are many, and the journal has their evidence. */
-    if (printer->experiment->random_faults &&
+    if (!fault_policy_of(printer->experiment)->needs_every_fault &&
         step_type_of(record->step->action)->on_failure != STEP_BLOCKS_PASS)
         return;
     event_log_print(printer->event_log, at_ns, proved ? EVENT_LOG_PLAIN : EVENT_LOG_BAD,

@@ -33,7 +33,8 @@ static bool needs_significant(const struct load *load)
     }
     for (size_t i = 0; i < load->experiment->cluster.node_count; i++)
         has_stopped_node |= cluster_node_state(load->cluster, i) != CLUSTER_RUNNING;
-    return has_stopped_node && !has_idle_fault && !load->experiment->random_faults;
+    return has_stopped_node && !has_idle_fault &&
+           fault_policy_of(load->experiment)->needs_every_fault;
 }
 
 /* Returns the nodes on which a step may have closed a port. */
@@ -123,7 +124,8 @@ static void count_faults(struct load *load, const struct nemesis *nemesis)
             continue;
         bool in_time = record->done_ns && record->done_ns <= load->seen_ns;
         load->command.faults += in_time && record->proof == NEMESIS_PROVED;
-        if (!in_time && !load->experiment->random_faults && !load->command.unplayed_line)
+        if (!in_time && fault_policy_of(load->experiment)->needs_every_fault &&
+            !load->command.unplayed_line)
             load->command.unplayed_line = record->step->line;
     }
 }
@@ -144,7 +146,7 @@ static bool has_only_network_steps(const struct experiment *experiment)
     for (size_t i = 0; i < experiment->step_count; i++)
         if (!step_changes_network(experiment->steps[i].action))
             return false;
-    return !experiment->random_faults;
+    return !fault_policy_of(experiment)->seed_draws_faults;
 }
 
 /* A command that was interrupted gets no `ending`, because it has neither succeeded nor failed. */

@@ -34,13 +34,13 @@ static void list_faults(const struct load *load, size_t node, struct text *out)
         bool is_proved = record->proof == NEMESIS_PROVED;
         played++;
         proved += is_proved;
-        if (!load->experiment->random_faults)
+        if (fault_policy_of(load->experiment)->needs_every_fault)
             text_append(out, "%s: %s%s\n", record->description,
                         is_proved && record->evidence ? record->evidence
                                                       : nemesis_proof_word(record),
                         is_proved && node_set_count(targets) > 1 ? " (all nodes together)" : "");
     }
-    if (played && load->experiment->random_faults)
+    if (played && !fault_policy_of(load->experiment)->needs_every_fault)
         text_append(out, "%zu of %zu faults took effect", proved, played);
 }
 

@@ -140,14 +140,14 @@ static void add_test(struct plan *plan, struct run_context *context, size_t firs
     if (__builtin_mul_overflow(run_timeout_ns(experiment, &context->options), 1 + variations,
                                &timeout_ns))
         timeout_ns = UINT64_MAX;
-    struct suite_test test = {.file = memory_copy_text(context->options.file),
-                              .label = label.data,
-                              .overrides = context->options.overrides,
-                              .first_seed = experiment->seed,
-                              .timeout_ns = timeout_ns,
-                              .draws_faults = experiment->random_faults && !variations,
-                              .exclusive =
-                                  cluster_type_of(experiment->cluster.network)->adopts_nodes};
+    struct suite_test test = {
+        .file = memory_copy_text(context->options.file),
+        .label = label.data,
+        .overrides = context->options.overrides,
+        .first_seed = experiment->seed,
+        .timeout_ns = timeout_ns,
+        .draws_faults = fault_policy_of(experiment)->seed_draws_faults && !variations,
+        .exclusive = cluster_type_of(experiment->cluster.network)->adopts_nodes};
     enum suite_result result = check(plan, context, &error);
     if (result != SUITE_PASS) {
         add_unrun(plan, test, result, &error);

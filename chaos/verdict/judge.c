@@ -42,7 +42,8 @@ bool judge_step_blocks(const struct experiment *experiment, const struct observa
     enum step_failure on_failure = step_type_of(record->step->action)->on_failure;
     if (record->proof != NEMESIS_UNPROVED)
         return false;
-    if (!experiment->random_faults || on_failure == STEP_BLOCKS_PASS || record->is_skipped)
+    if (fault_policy_of(experiment)->needs_every_fault || on_failure == STEP_BLOCKS_PASS ||
+        record->is_skipped)
         return true;
     if (on_failure == STEP_TOLERATED || !periods || periods->count == 0)
         return false;

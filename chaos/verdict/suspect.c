@@ -186,7 +186,8 @@ static bool looks_at_effect(const struct judge *judge, const struct nemesis_reco
     if (node_set_all(judge->experiment->cluster.node_count) &
         ~((period->alive | period->restarting) & ~period->incomplete))
         return true;
-    return !check->step->is_final && (period->partitioned || !judge->experiment->random_faults);
+    return !check->step->is_final &&
+           (period->partitioned || !fault_policy_of(judge->experiment)->seed_draws_faults);
 }
 
 static void suspect_step(const struct judge *judge, const struct nemesis_record *record)

@@ -1,4 +1,44 @@
-/* Decides the verdict of a run, a search and a suite. No other module combines results. */
+/* Decides the verdict of a run, a search and a suite. No other module combines results.
+ *
+ * Theory of operation
+ *
+ * A verdict compares a run with the cluster before the faults (the baseline, chaos/audit), and with
+ * a run without them (the control). Nothing passes by default: a zeroed result is unknown.
+ *
+ * An expectation (judge.c)
+ *  1. Its checker looks for a violation. Without one, it passes only if the run meets its coverage
+ *     conditions. chaos/experiment/policy.h says what differs under random faults.
+ *  2. A pass becomes unknown if the power losses missed the data, or if a trigger or the startup
+ *     never got its random fault. A cluster that starts only without faults has not recovered.
+ *
+ * A broken test (suspect.c, control.c)
+ *  3. These are suspects: a failed check or command, an interrupted `run` step, an operation or
+ *     probe that never succeeds, and a user's client that never reads a write.
+ *  4. A suspect is broken if it fails in the same way without faults, which the time before the
+ *     first fault or a control run shows. A full disk of the host breaks the whole test.
+ *  5. There is no control on adopted nodes, without faults, or for a check of a fault's effect.
+ *  6. The failures that depend on a broken part become unknown, and the others stand. If the
+ *     control clears the client instead, a cluster that never served it has failed to recover.
+ *
+ * A run (run.c)
+ *  7. It fails if any expectation does. Otherwise it cannot run if it has a run error, a broken
+ *     part, or a fault or required kind of fault without effect. Otherwise it is unknown if any
+ *     expectation is. Only then does it pass.
+ *  8. Warnings, such as that of failover.h, change nothing. The replay of a failure needs more
+ *     than one pass (regression.h).
+ *
+ * The seeds of one experiment, in a search or a suite (seeds.c)
+ *  9. The worst seed decides, in the order fail, cannot run, unknown and pass.
+ * 10. A seed is untested if only its drawn faults kept it from passing. It is ignored if another
+ *     seed has passed, unless it missed a coverage condition that no seed has met.
+ *
+ * Known failures and suites (expected.c, seeds.c)
+ * 11. With a list in `expected`, any other failure fails the test. The single form accepts others,
+ *     except that a known lack of availability or speed, or a known log line, never excuses wrong
+ *     data, a split brain or a crash. A known failure to serve again does cover a crash.
+ * 12. A known failure counts like a pass in rule 10, and outweighs unknown seeds. A broken test
+ *     never shows one. If every seed passes, the test fails.
+ * 13. The worst test decides a suite. A suite that has run nothing cannot run. */
 #ifndef SEVER_CHAOS_VERDICT_VERDICT_H
 #define SEVER_CHAOS_VERDICT_VERDICT_H
 

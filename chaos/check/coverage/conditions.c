@@ -188,8 +188,8 @@ bool coverage_fault_was_exercised(struct coverage *coverage)
                                 "run go on for longer");
     size_t at = 0;
     /* Random faults may follow each other without a gap, so they are taken as a whole. */
-    bool outage =
-        !checker->expectation->random_faults && next_fault(checker->timeline, true, &at, &fault);
+    bool outage = !fault_policy_of(checker->expectation)->faults_overlap &&
+                  next_fault(checker->timeline, true, &at, &fault);
     const char *gap = NULL;
     for (at = 0; next_fault(checker->timeline, outage, &at, &fault);) {
         struct answers answers = count_answers(coverage, &fault);

@@ -51,8 +51,8 @@ static bool was_held_across_restart(struct coverage *coverage, const struct lock
         bool is_over = i + 1 < checker->timeline->count && period[1].alive;
         was_held = is_over &&
                    lock_count_contention(checker->history, holds, period->end_ns, period->begin_ns);
-        has_restarted |= was_held || !checker->expectation->random_faults || !lease_ns ||
-                         (is_over && period->end_ns - alive_ns < lease_ns / 2);
+        has_restarted |= was_held || fault_policy_of(checker->expectation)->needs_every_fault ||
+                         !lease_ns || (is_over && period->end_ns - alive_ns < lease_ns / 2);
     }
     return coverage_is_enough(coverage, CONDITION_LOCK_HELD_IN_RESTART, was_held, has_restarted);
 }

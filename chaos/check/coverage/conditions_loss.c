@@ -126,7 +126,7 @@ bool coverage_loss_could_be_seen(struct coverage *coverage)
         uncovered_ns = periods[i].begin_ns;
         restarts++;
         seen += covered;
-        if (!checker->expectation->random_faults ? !covered : covered)
+        if (fault_policy_of(checker->expectation)->needs_every_fault ? !covered : covered)
             break;
     }
     writes_free(&writes);

@@ -284,7 +284,8 @@ static size_t count_serving(struct coverage *coverage)
             continue;
         }
         idle = node;
-        if (response_ns != HISTORY_NEVER && !coverage->checker.expectation->random_faults) {
+        if (response_ns != HISTORY_NEVER &&
+            fault_policy_of(coverage->checker.expectation)->needs_every_fault) {
             serving = 0;
             break;
         }

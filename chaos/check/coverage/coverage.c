@@ -114,7 +114,7 @@ bool coverage_is_enough(struct coverage *coverage, enum check_condition conditio
                         size_t occasions)
 {
     const struct experiment_expectation *expectation = coverage->checker.expectation;
-    if (!expectation->random_faults || !occasions)
+    if (fault_policy_of(expectation)->needs_every_fault || !occasions)
         return held == occasions;
     if (expectation->is_first_format && condition != CONDITION_LOSS_COULD_BE_SEEN)
         return true;
@@ -127,7 +127,8 @@ bool coverage_is_enough(struct coverage *coverage, enum check_condition conditio
 static bool lacks_window(const struct experiment_expectation *expectation,
                          const struct check_run *run)
 {
-    return expectation->random_faults && expectation->phase != EXPERIMENT_PHASE_BEFORE &&
+    return fault_policy_of(expectation)->faults_overlap &&
+           expectation->phase != EXPERIMENT_PHASE_BEFORE &&
            run->workload->clients >=
                run->timeline->node_count - node_set_count(run->timeline->clientless) &&
            expectation_type_of(expectation->kind)->needs_window == EXPECTATION_YES;
@@ -195,7 +196,8 @@ static enum check_cause confirm_cause(const struct checker *checker, enum check_
     if (!allowed_exits_left_no_majority(checker->timeline) &&
         (cause == CAUSE_NO_SERVICE || !was_serving_at_end(checker)))
         return CAUSE_NO_SERVICE;
-    return checker->expectation->random_faults ? CAUSE_DRAWN_FAULTS : CAUSE_EXPERIMENT;
+    return fault_policy_of(checker->expectation)->seed_draws_faults ? CAUSE_DRAWN_FAULTS
+                                                                    : CAUSE_EXPERIMENT;
 }
 
 /* Evaluates the conditions until one is not met. Under random faults it evaluates all of them, so
@@ -204,7 +206,8 @@ static void check_conditions(const struct row *row, struct coverage *coverage)
 {
     assert(row->conditions[0]);
     for (size_t i = 0; i < CONDITIONS_MAX && row->conditions[i]; i++)
-        if (!row->conditions[i](coverage) && !coverage->checker.expectation->random_faults)
+        if (!row->conditions[i](coverage) &&
+            !fault_policy_of(coverage->checker.expectation)->seed_draws_faults)
             return;
 }
 
@@ -253,7 +256,8 @@ void check_coverage(const struct experiment_expectation *expectation, const stru
                          "not tested: the random faults did not bring about this situation, or did "
                          "not leave it alone for long enough; search more seeds, raise the "
                          "'interval', or list fewer 'faults'");
-    if (cause == CAUSE_NO_SERVICE && cause != result->cause && expectation->random_faults)
+    if (cause == CAUSE_NO_SERVICE && cause != result->cause &&
+        fault_policy_of(expectation)->seed_draws_faults)
         check_result_append(result, "; the system was not serving when the run ended");
     check_result_set_cause(result, cause);
     result->conditions = coverage.conditions;

@@ -178,7 +178,8 @@ static void look_at_episode(const struct checker *checker, const struct episode 
     bool never = at_ns == HISTORY_NEVER;
     uint64_t took_ns = (never ? episode->end_ns : at_ns) - episode->begin_ns;
     if (progress_stalls_explain(checker, episode->begin_ns, episode->begin_ns + took_ns) ||
-        (checker->expectation->random_faults && never && took_ns < within_ns + PROGRESS_MARGIN_NS))
+        (fault_policy_of(checker->expectation)->faults_overlap && never &&
+         took_ns < within_ns + PROGRESS_MARGIN_NS))
         return;
     slowest->episodes++;
     slowest->early |= never && took_ns < within_ns;
@@ -240,7 +241,7 @@ static struct slowest find_slowest_window(const struct checker *checker, bool el
 static struct slowest find_slowest(const struct checker *checker, bool election)
 {
     struct slowest slowest = {0};
-    if (checker->expectation->random_faults)
+    if (fault_policy_of(checker->expectation)->faults_overlap)
         return find_slowest_window(checker, election);
     for (size_t node = 0; node < checker->timeline->node_count; node++) {
         struct episode episode;
@@ -267,7 +268,7 @@ static void check_slowest(struct checker *checker, bool election)
     const char *lost = checker->timeline->nodes[slowest.node];
     double took = checker_seconds(slowest.took_ns);
     double allowed = checker_seconds(checker->expectation->within_ns);
-    bool random = checker->expectation->random_faults;
+    bool random = fault_policy_of(checker->expectation)->faults_overlap;
     if (random && slowest.failed)
         checker_conclude(checker, CAUSE_VIOLATION,
                          "%s %s for %.2f s from %.2f s on (%.3g s allowed)",
@@ -457,7 +458,8 @@ void checker_terms(struct checker *checker)
     const struct check_timeline *timeline = checker->timeline;
     uint64_t begin_ns = timeline->count ? timeline->periods[0].begin_ns : 0;
     uint64_t end_ns = timeline->count ? timeline->periods[timeline->count - 1].end_ns : 0;
-    if (expectation->random_faults && expectation->phase != EXPERIMENT_PHASE_BEFORE) {
+    if (fault_policy_of(expectation)->faults_overlap &&
+        expectation->phase != EXPERIMENT_PHASE_BEFORE) {
         check_terms_of_windows(checker);
         return;
     }

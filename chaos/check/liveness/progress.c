@@ -71,7 +71,7 @@ bool progress_next_majority(const struct check_timeline *timeline, struct progre
 bool progress_next_stay(const struct checker *checker, size_t node, struct progress_window *window)
 {
     const struct check_timeline *timeline = checker->timeline;
-    if (checker->expectation->random_faults)
+    if (fault_policy_of(checker->expectation)->faults_overlap)
         return next_window(timeline, node, window);
     for (size_t i = window->next; i < timeline->count; i++) {
         const struct check_period *first = &timeline->periods[i];

@@ -159,8 +159,8 @@ static size_t list_services(const struct checker *checker, const struct calm *ca
         bool writes = !history_only_reads(checker->history, operation);
         nodes[node].sent += writes;
         note_refusal(&nodes[node], operation, writes);
-        has_replica |=
-            checker->expectation->random_faults && nodes[node].refusals >= REPLICA_REFUSALS_MIN;
+        has_replica |= fault_policy_of(checker->expectation)->faults_overlap &&
+                       nodes[node].refusals >= REPLICA_REFUSALS_MIN;
         nodes[node].ever_acknowledged += history_is_acknowledged_write(checker->history, operation);
         if (operation->settled_ns >= checker->begin_ns)
             continue;
@@ -203,7 +203,8 @@ static bool may_have_unread_standby(const struct checker *checker)
     }
     for (size_t i = 0; i < checker->timeline->node_count; i++) {
         const struct node_writes *node = &nodes[i];
-        size_t refusals = checker->expectation->random_faults ? node->refusals : node->failed;
+        size_t refusals =
+            fault_policy_of(checker->expectation)->faults_overlap ? node->refusals : node->failed;
         if (node->ever_acknowledged ? !node->acknowledged && node->failed >= REPLICA_REFUSALS_MIN
                                     : refusals > 0)
             return true;

@@ -136,7 +136,8 @@ static bool is_counted(const struct checker *checker, const char *name, uint64_t
         return checker->faults && begun_ns < checker->begin_ns;
     case EXPERIMENT_PHASE_AFTER:
         return checker->faults && !period->faulty &&
-               begun_ns >= (expectation->random_faults ? checker->begin_ns : checker->end_ns);
+               begun_ns >= (fault_policy_of(expectation)->faults_overlap ? checker->begin_ns
+                                                                         : checker->end_ns);
     default:
         return true;
     }
@@ -154,8 +155,8 @@ static bool is_required(const struct checker *checker, const char *name, uint64_
          (node != CHECKER_NO_NODE &&
           !progress_is_member(checker->timeline, node, begun_ns, settled_ns))))
         return false;
-    if (!expectation->random_faults || expectation->phase == EXPERIMENT_PHASE_BEFORE ||
-        (expectation->at_most && !minority))
+    if (!fault_policy_of(expectation)->faults_overlap ||
+        expectation->phase == EXPERIMENT_PHASE_BEFORE || (expectation->at_most && !minority))
         return true;
     if (node == CHECKER_NO_NODE || expectation->at_most)
         return node != CHECKER_NO_NODE &&

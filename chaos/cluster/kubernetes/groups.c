@@ -40,7 +40,7 @@ bool pods_is_covered(const struct real_cluster *cluster, json_t *pod)
     for (size_t i = 0; i < experiment->step_count; i++)
         if (step_changes_network(experiment->steps[i].action))
             is_covered &= covers(&experiment->steps[i], rules, name);
-    return is_covered && !experiment->random_faults;
+    return is_covered && !fault_policy_of(experiment)->seed_draws_faults;
 }
 
 static int check_members(const struct real_cluster *cluster,

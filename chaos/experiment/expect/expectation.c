@@ -355,7 +355,7 @@ int experiment_read_expectations(const struct reader *reader, const struct docum
     for (size_t i = 0; i < experiment->step_count && !result; i++)
         if (step_is_check(experiment->steps[i].action))
             imply(experiment, EXPECT_CHECKS, "checks pass");
-    if (!result && experiment->random_faults)
+    if (!result && fault_policy_of(experiment)->demands_full_recovery)
         imply(experiment, EXPECT_NO_CRASH, "no node crashes");
     return result;
 }

@@ -6,6 +6,7 @@
 #include <stdint.h>
 
 #include "chaos/experiment/node_set.h"
+#include "chaos/experiment/policy.h"
 #include "proxy/fault/ruleset.h"
 
 /* Each kind needs a descriptor (type.h), a checker in chaos/check, and a row of conditions in

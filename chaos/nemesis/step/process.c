@@ -210,7 +210,7 @@ static int wipe(struct play *play, struct error *error)
         if (!node_set_has(play->record->nodes, i) ||
             play->nemesis->state.membership[i] == CHECK_NO_MEMBER)
             continue;
-        if (!play->nemesis->setup.experiment->random_faults)
+        if (fault_policy_of(play->nemesis->setup.experiment)->needs_every_fault)
             return error_set(error, -EINVAL,
                              "%s may still be a member, so it can't be wiped: remove it first",
                              play->view.nodes[i]);
