@@ -46,8 +46,8 @@ static bool may_trade_names(const struct observations *observed, const struct ex
     for (size_t i = 0; i < observed->record_count; i++)
         if (means_its_names(&observed->records[i]) && step_lasts(observed->records[i].step))
             return false;
-    return replay->random_faults && replay->cluster.leader_line && replay->cluster.node_count > 1 &&
-           !replay->nemesis.spared;
+    return fault_policy_of(replay)->seed_draws_faults && replay->cluster.leader_line &&
+           replay->cluster.node_count > 1 && !replay->nemesis.spared;
 }
 
 /* A step that must follow a log line or another step at once has no time to ask who leads. */

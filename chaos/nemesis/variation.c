@@ -36,7 +36,7 @@ static bool may_stretch(const struct experiment *experiment)
             (step->limit_ns && 2 * step->for_ns > step->limit_ns))
             return false;
     }
-    return experiment->random_faults && !experiment->workload.command.count;
+    return fault_policy_of(experiment)->seed_draws_faults && !experiment->workload.command.count;
 }
 
 /* A longer run would change the share of the operations that meet a fault. */
@@ -45,7 +45,7 @@ static bool measures_share(const struct experiment *experiment)
     for (size_t i = 0; i < experiment->expectation_count; i++)
         if (experiment->expectations[i].share_ppb ||
             expectation_is_share(&experiment->expectations[i]))
-            return !experiment->random_faults;
+            return !fault_policy_of(experiment)->seed_draws_faults;
     return false;
 }
 

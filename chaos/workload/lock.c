@@ -4,7 +4,6 @@
  * an unknown outcome is released too, and a release is repeated until it gets a response.
  * Otherwise one timeout would block a lock without a lease for the rest of the run. */
 #include <stdio.h>
-#include <sys/param.h>
 
 #include "chaos/workload/choice.h"
 #include "proxy/base/monotonic.h"
@@ -65,11 +64,13 @@ bool workload_extend_hold(struct workload_client *client,
     if (!workload->holds_through_outages || !outage_ns || !history->count)
         return false;
     struct history_operation *grant = &history->operations[history->count - 1];
-    uint64_t until_ns = outage_ns + MIN(2 * workload_slot_ns(workload) * workload->keys, NS_PER_S);
-    if (workload->lease_ms)
-        until_ns = MIN(until_ns, grant->invoke_ns + workload->lease_ms * NS_PER_MS / 2);
+    uint64_t rivalry_ns = 2 * workload_slot_ns(workload) * workload->keys;
+    uint64_t until_ns = outage_ns + (rivalry_ns < NS_PER_S ? rivalry_ns : NS_PER_S);
+    uint64_t safe_ns = grant->invoke_ns + workload->lease_ms * NS_PER_MS / 2;
+    if (workload->lease_ms && safe_ns < until_ns)
+        until_ns = safe_ns;
     if (grant->function != HISTORY_ACQUIRE || grant->outcome != HISTORY_OK ||
-        grant->invoke_ns > outage_ns || until_ns <= MAX(now_ns, client->lock.until_ns))
+        grant->invoke_ns > outage_ns || until_ns <= now_ns || until_ns <= client->lock.until_ns)
         return false;
     grant->hold_ms = (uint32_t)((until_ns - grant->settled_ns) / NS_PER_MS);
     client->due_ns = client->lock.until_ns = until_ns;

@@ -13,7 +13,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/param.h>
 
 #include "chaos/experiment/experiment.h"
 #include "chaos/experiment/step/step.h"
@@ -572,8 +571,9 @@ static uint64_t plan_baseline_ns(const struct generator *generator)
     const struct experiment_workload *workload = &setup->experiment->workload;
     if (!setup->cluster.has_unknown_timeouts || !experiment_workload_has_clients(workload))
         return 0;
-    uint64_t turn_ns = workload->clients * NS_PER_S / workload->rate_per_s;
-    return MIN(TURNS * turn_ns, generator->end_ns / 6) / NS_PER_MS * NS_PER_MS;
+    uint64_t turns_ns = TURNS * NS_PER_S * workload->clients / workload->rate_per_s;
+    uint64_t most_ns = generator->end_ns / 6;
+    return (turns_ns < most_ns ? turns_ns : most_ns) / NS_PER_MS * NS_PER_MS;
 }
 
 struct generator *generator_create(struct nemesis *nemesis)
@@ -616,8 +616,9 @@ struct generator *generator_create(struct nemesis *nemesis)
         generator->next_fault_ns += (opens_sessions ? 4 : 2) * interval_ns;
     fault_free_plan(generator, starts_early);
     generator->baseline_ns = plan_baseline_ns(generator);
-    generator->next_fault_ns =
-        MAX(generator->next_fault_ns + experiment->startup_ns, generator->baseline_ns);
+    generator->next_fault_ns += experiment->startup_ns;
+    if (generator->next_fault_ns < generator->baseline_ns)
+        generator->next_fault_ns = generator->baseline_ns;
     if (experiment->startup_ns)
         generator->next_startup_fault_ns = draw_first_startup_fault_ns(generator);
     return generator;

@@ -28,6 +28,9 @@ enum { NODES = 3, WRITES = 6, N1 = 1, N2 = 2, N3 = 4, ALL = 7, NEVER = 9999 };
 struct scenario {
     const char *name, *text;
     node_set lagging, silent, garbled, down, starting, also_leading;
+    node_set readable, probed; /* the baseline that was measured before the load */
+    node_set read_only;
+    bool is_leaderless;
     int lag;                /* A lagging node lacks this many writes at first, */
     unsigned fetch_every_s; /* and fetches one at this interval, unless it is 0. */
     unsigned silent_s;
@@ -54,6 +57,19 @@ static struct scenario scenarios[] = {
     {"node left down", SERVES REPLICATED, .down = N2, .silent = N2, .silent_s = NEVER},
     {"majority left down", SERVES, .down = N2 | N3, .silent = ALL, .silent_s = NEVER,
      .outage = "of n1"},
+    {"node that served reads before", SERVES, .readable = ALL, .silent = N3, .silent_s = NEVER,
+     .warning = "of n3", .outage = "n3 had served reads"},
+    {"node that never served", SERVES, .readable = N1 | N2, .silent = N3, .silent_s = NEVER},
+    {"node that is slow to serve again", SERVES, .readable = ALL, .silent = N3, .silent_s = 8},
+    {"writable role that has moved", SERVES, .read_only = N1},
+    {"writable role that is lost", SERVES, .read_only = N2 | N3,
+     .outage = "n2 had accepted writes"},
+    {"writable node left down", SERVES, .readable = ALL, .down = N2, .read_only = N2 | N3},
+    {"probe that one node fails", SERVES PROBE("n1, n2, n3"), .probed = ALL, .silent = N3,
+     .silent_s = NEVER, .outage = "n3 had answered the probe up"},
+    {"no leader", SERVES, .is_leaderless = true, .outage = "no node was the leader"},
+    {"hung node without a load", "workload: {}\nexpect: [serves again]\n", .silent = N2,
+     .outage = "n2 had responded"},
     {"garbage", REGISTER, .garbled = N2, .violation = "unexpected value '777'"},
     {"read-only after a script", REGISTER, .is_read_only = true, .warning = "no node accepted"},
     {"read-only but expected to serve", SERVES, .is_read_only = true, .outage = "no node accepted"},
@@ -114,8 +130,14 @@ static node_set find_exits(void *context, node_set *crashed)
 static int find_leaders(void *context, node_set nodes, node_set *leaders, struct error *error)
 {
     (void)error;
-    *leaders = nodes & (N1 | ((struct model *)context)->scenario->also_leading);
+    const struct scenario *scenario = ((struct model *)context)->scenario;
+    *leaders = scenario->is_leaderless ? 0 : nodes & (N1 | scenario->also_leading);
     return 0;
+}
+
+static bool responds(void *context, size_t node)
+{
+    return !node_set_has(((struct model *)context)->scenario->silent, node);
 }
 
 static int64_t last_value(const struct model *model, size_t node)
@@ -135,7 +157,7 @@ static int serve(void *context, size_t node, struct workload_request *request, u
     struct history_operation *operation = &request->operation;
     int64_t last = last_value(model, node);
     assert_true(deadline_ns > now_ns(model));
-    if (scenario->is_read_only)
+    if ((scenario->is_read_only || node_set_has(scenario->read_only, node)))
         snprintf(operation->reason, sizeof(operation->reason), "%s", node ? "replica" : "full");
     if ((node_set_has(scenario->silent, node) &&
          model->elapsed_ns < scenario->silent_s * NS_PER_S) ||
@@ -205,14 +227,15 @@ static int parse(const char *sections, struct experiment *experiment, struct err
 
 static void audit_scenario(void **state)
 {
-    static const struct audit_operations operations = {now_ns,       wait_until, find_exits,
-                                                       find_leaders, serve,      serve_probe};
+    static const struct audit_operations operations = {
+        now_ns, wait_until, find_exits, find_leaders, serve, serve_probe, responds};
     const struct scenario *scenario = *state;
     struct experiment experiment;
     struct error error = {0};
     struct history history = {0}, probes = {0};
     struct model model = {.scenario = scenario};
     struct check_audit findings;
+    struct check_baseline baseline = {.reads = scenario->readable, .probes = {scenario->probed}};
     struct check_period period = {.end_ns = END_NS,
                                   .alive = ALL & ~(scenario->down | scenario->starting),
                                   .restarting = scenario->starting};
@@ -222,7 +245,11 @@ static void audit_scenario(void **state)
     experiment.cluster.ready_within_ns = END_NS;
     record_writes(&history, experiment.workload.kind);
     history_add(&probes, &(struct history_operation){.key = "up", .node = "n3"});
-    struct audit_setup setup = {&experiment, &operations, &model, &period, 1, &history, &probes};
+    struct check_period periods[] = {period, period, period};
+    periods[1] = (struct check_period){
+        .begin_ns = 100 * NS_PER_MS, .end_ns = 200 * NS_PER_MS, .faulty = true};
+    struct audit_setup setup = {&experiment, &operations, &model,  periods,
+                                3,           &history,    &probes, &baseline};
 
     assert_int_equal(audit_run(&setup, &findings, &error),
                      scenario->is_interrupted ? -ECANCELED : 0);
