@@ -88,6 +88,7 @@ static void adopt_failure(struct run_result *first, const struct result_expectat
     struct result_expectation *item = &first->expectations[index];
     text_append(overrule(item, CHECK_FAIL, failed->cause), "in variation %" PRIu64 ", %s",
                 first->variations.runs, text_get(&failed->summary));
+    item->subject = failed->subject;
     item->has_violation = failed->has_violation;
     item->violation.status = failed->violation.status;
     text_clear(&item->violation.kind);
@@ -104,6 +105,8 @@ bool regression_add(struct run_result *first, const struct run_result *variation
     counts->passes += outcome == VERDICT_PASS;
     if (outcome == VERDICT_FAIL) {
         counts->failures++;
+        first->crashes += variation->crashes;
+        first->has_lost_data |= variation->has_lost_data;
         for (size_t i = 0; i < variation->expectation_count; i++)
             if (variation->expectations[i].verdict == CHECK_FAIL)
                 adopt_failure(first, &variation->expectations[i]);

@@ -157,11 +157,12 @@ static int serve(void *context, size_t node, struct workload_request *request, u
     struct history_operation *operation = &request->operation;
     int64_t last = last_value(model, node);
     assert_true(deadline_ns > now_ns(model));
-    if ((scenario->is_read_only || node_set_has(scenario->read_only, node)))
+    bool is_read_only = scenario->is_read_only || node_set_has(scenario->read_only, node);
+    if (is_read_only)
         snprintf(operation->reason, sizeof(operation->reason), "%s", node ? "replica" : "full");
     if ((node_set_has(scenario->silent, node) &&
          model->elapsed_ns < scenario->silent_s * NS_PER_S) ||
-        (scenario->is_read_only && !history_reads(operation->function)))
+        (is_read_only && !history_reads(operation->function)))
         return 0;
     operation->outcome = HISTORY_OK;
     if (operation_takes(operation->function, OPERATION_TAKES_OWNER)) {

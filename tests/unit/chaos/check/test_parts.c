@@ -75,9 +75,10 @@ static void parallel_and_sequential_checks_agree(void **state)
         check_linearizable_free(&two);
         history_free(&history);
     }
-    print_message("%zu pass, %zu fail, %zu unknown\n", verdicts[0], verdicts[1], verdicts[2]);
-    assert_compare(verdicts[0], >, 20);
-    assert_compare(verdicts[1], >, 20);
+    print_message("%zu pass, %zu fail, %zu unknown\n", verdicts[CHECK_PASS], verdicts[CHECK_FAIL],
+                  verdicts[CHECK_UNKNOWN]);
+    assert_compare(verdicts[CHECK_PASS], >, 20);
+    assert_compare(verdicts[CHECK_FAIL], >, 20);
 }
 
 /* Half of the memory is too little for the search of a key, all of it is enough. */

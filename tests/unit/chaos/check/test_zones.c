@@ -73,10 +73,9 @@ static void the_fast_path_agrees_with_the_full_search(void **state)
         free(operations);
         history_free(&history);
     }
-    for (int i = 0; i < 2; i++)
-        print_message("%s: pass %zu, fail %zu, unknown %zu\n",
-                      check_verdict_name((enum check_verdict)i), seen[i][0], seen[i][1],
-                      seen[i][2]);
+    for (enum check_verdict i = CHECK_PASS; i <= CHECK_FAIL; i++)
+        print_message("%s: pass %zu, fail %zu, unknown %zu\n", check_verdict_name(i),
+                      seen[i][CHECK_PASS], seen[i][CHECK_FAIL], seen[i][CHECK_UNKNOWN]);
 }
 
 /* ---- large -------------------------------------------------------------------------------------

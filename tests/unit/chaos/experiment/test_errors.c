@@ -78,7 +78,8 @@ static const struct refusal bad[] = {
      "entry, such "
      "as \"{name}={address}:{port.peer}\""},
     {"peers: \"{name}=", "peers: \"{peers}=",
-     "8:10: unknown variable {peers}: write one of {name}, {id}, {address}, {dir}, {port.client}, "
+     "8:10: unknown variable {peers}: write one of {name}, {id}, {address}, {dir}, "
+     "{experiment_dir}, {port.client}, "
      "{port.peer}, {address.n1}, {address.n2}, {address.n3}, or {{ for a brace"},
     {"{client: 6379, peer: 16379}", "{client: 6379, peer: 6379}",
      "7:31: port 6379 is already named 'client': give each port its own number"},
@@ -123,7 +124,8 @@ static const struct refusal bad[] = {
     {"clients: 6", "clients: 6\n  port: peers",
      "15:9: the cluster has no port 'peers': write port: with one of client, peer"},
     {"{client: 6379,", "{customer: 6379,",
-     "6:41: unknown variable {port.client}: write one of {name}, {id}, {address}, {dir}, {peers}, "
+     "6:41: unknown variable {port.client}: write one of {name}, {id}, {address}, {dir}, "
+     "{experiment_dir}, {peers}, "
      "{port.customer}, {port.peer}, {address.n1}, {address.n2}, {address.n3}, or {{ for a brace"},
     {"clients: 6", "clients: 6\n  rate: 0",
      "15:9: '0' is not a valid rate: write a whole number from 1 to 1000000"},

@@ -9,8 +9,8 @@ static void every_type_states_every_property(void **state)
         const struct expectation_type *type = expectation_type_of(kind);
         assert_non_null(type->beginnings[0].word);
         assert_non_null(type->beginnings[0].rest);
-        if (!type->input || !type->demand || !type->fault_free || !type->preview ||
-            !type->concerns_data || !type->survives_abort || !type->needs_window)
+        if (!type->input || !type->subject || !type->demand || !type->fault_free ||
+            !type->preview || !type->concerns_data || !type->survives_abort || !type->needs_window)
             fail_msg("the descriptor of '%s%s' lacks a property", type->beginnings[0].word,
                      type->beginnings[0].rest);
     }

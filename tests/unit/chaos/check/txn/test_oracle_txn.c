@@ -176,7 +176,7 @@ static void compare_with_oracle(bool lists)
 {
     const char *setting = getenv("SEVER_ORACLE_HISTORIES");
     uint64_t histories = setting ? strtoull(setting, NULL, 10) : DEFAULT_HISTORIES;
-    size_t counts[TXN_MODEL_COUNT][CHECK_UNKNOWN + 1] = {{0}}, untested = 0;
+    size_t counts[TXN_MODEL_COUNT][CHECK_FAIL + 1] = {{0}}, untested = 0;
     for (uint64_t seed = 0, done = 0; done < histories; seed++) {
         struct txn_history history = draw_history(seed, lists);
         struct txn_result result;

@@ -22,7 +22,7 @@ static void each_refusal_says_what_to_do(void **state)
     context.options.mode = CLUSTER_MODE_VIRTUAL;
     assert_refused(&context, "run 'make virtual'");
     context.options.hold = true;
-    assert_refused(&context, "'run' step");
+    assert_refused(&context, "sever debug");
     context.experiment.cluster.network = EXPERIMENT_KUBERNETES;
     assert_refused(&context, "adopts its nodes");
 }

@@ -1,0 +1,130 @@
+"""Tests that a verdict compares a run with its baseline and with a run without faults."""
+# requires: namespaces
+import json
+import os
+import shutil
+import signal
+import subprocess
+import sys
+import tempfile
+from pathlib import Path
+
+PASS, FAIL, CANNOT_RUN = 0, 1, 2
+RAFTKV = ('raftkv --id {name} --bind {address} --peer-port 16379 --peers {name}={address}:16379 '
+          '--data {dir}/kv --election-timeout 100ms --heartbeat 20ms')
+KILL = {'at': '300ms', 'kill': 'n1', 'for': '100ms'}
+STARTED_ONCE = 'test $(wc -l <{dir}/starts) = 1'
+
+
+def write(*steps, before='', cluster=(), **keys):
+    """Each node counts its starts, so that a check can tell whether the fault has happened."""
+    Path('e.yaml').write_text(json.dumps({
+        'name': 'control', 'duration': '1s', 'timeline': steps, 'expect': ['no node crashes'],
+        'cluster': {'network': 'lab', 'nodes': 1, 'ports': {'client': 6379},
+                    'command': ['sh', '-c', 'echo >>{dir}/starts; %s exec %s' % (before, RAFTKV)],
+                    'ready': {'within': '60s'}, **dict(cluster)}, **keys}))
+
+
+def command(line, **keys):
+    return {'node': 'n1', 'command': ['sh', '-c', line], **keys}
+
+
+def check(line, **keys):
+    return {'at': 'end', 'check': command(line, **keys)}
+
+
+def sever(status, *words, before=(), **options):
+    shutil.rmtree('out', ignore_errors=True)
+    done = subprocess.run([*before, 'sever', *(words or ['run']), 'e.yaml', '--json', '--out',
+                           'out'], text=True, stdout=subprocess.PIPE, **options)
+    print(done.stdout)
+    assert done.returncode == status, done.returncode
+    return json.loads(done.stdout)
+
+
+def test_a_check_that_only_the_fault_breaks_fails():
+    write(KILL, check(STARTED_ONCE))
+    assert sever(FAIL)['control'] == {'verdict': 'pass', 'directory': None}
+    assert not Path('out/control').exists()
+
+
+def test_every_report_shows_a_broken_check():
+    write(KILL, check('false'), expected='fail')
+    result = sever(CANNOT_RUN)
+    assert result['obstacle_cause'] == 'broken-test'
+    assert Path(result['control']['directory'], 'n1/data/starts').read_text() == '\n'
+    for name in 'report.txt', 'report.html', 'junit.xml', 'journal.json':
+        assert 'fails without any fault too' in Path('out', name).read_text(), name
+    assert '<failure' not in Path('out/junit.xml').read_text()
+    assert sever(CANNOT_RUN, 'test')['tests'][0]['result'] == 'cannot run'
+
+
+def test_another_exit_status_is_another_failure():
+    write(KILL, check('exit $((10 + $(wc -l <{dir}/starts)))'))
+    sever(FAIL)
+
+
+def test_some_checks_get_no_control():
+    during = [KILL | {'for': '500ms'}, {'at': '400ms', 'check': 'false'}]
+    for steps in [check('false')], [KILL, check('false', needs_fault=True)], during:
+        write(*steps)
+        assert 'control' not in sever(FAIL)
+
+
+def test_a_run_step_may_be_the_fault():
+    write({'at': '0s', 'run': command('touch {dir}/damage')}, KILL, check('! ls {dir}/damage'))
+    sever(FAIL)
+
+
+def test_an_unprivileged_user_gets_a_control():
+    user = {} if os.getuid() else {'user': 65534, 'group': 65534, 'extra_groups': []}
+    with tempfile.TemporaryDirectory(dir='/tmp') as directory:
+        os.chdir(directory)
+        for program in 'sever', 'severd', 'raftkv':
+            shutil.copy(shutil.which(program), directory)
+        os.chown(directory, user.get('user', -1), -1)
+        os.environ['PATH'] = directory + ':' + os.defpath
+        write(KILL, check('false'))
+        assert sever(CANNOT_RUN, **user)['control']['verdict'] == 'fail'
+
+
+def test_an_interrupted_control_leaves_the_failure_and_no_process():
+    os.mkfifo('fifo')
+    write(KILL, check(STARTED_ONCE + ' && exec sleep 99 >{experiment_dir}/fifo'))
+    with subprocess.Popen(['sever', 'run', 'e.yaml', '--out', 'out']) as run:
+        with open('fifo') as fifo:
+            run.send_signal(signal.SIGINT)
+            assert fifo.read() == ''
+        assert run.wait() == -signal.SIGINT
+    verdict = json.loads(Path('out/journal.json').read_text())['verdict']
+    assert verdict['verdict'] == 'fail' and 'did not finish' in str(verdict['warnings'])
+
+
+def test_a_crash_on_a_full_disk_of_the_host_is_no_failure():
+    write(KILL, before=STARTED_ONCE + ' || cat /dev/zero >{dir}/filler &&',
+          cluster={'ready': {'within': '5s'}})
+    mount = 'mkdir out && mount -t tmpfs -o size=8m,mode=755 tmpfs out && exec "$@"'
+    result = sever(CANNOT_RUN, before=['unshare', '-rm', 'sh', '-c', mount, 'sh'])
+    assert result['obstacle_cause'] == 'broken-test' and 'full' in result['obstacle']
+
+
+def test_a_node_must_serve_what_it_served_before():
+    keys = {'cluster': {'nodes': 2}, 'expect': ['serves again'], 'audit': {'within': '1s'}}
+    probe = {'shell': STARTED_ONCE, 'on_node': True, 'timeout': '10s'}
+    write(KILL, probes={'up': probe}, **keys)
+    result = sever(FAIL)
+    assert result['baseline']['nodes']['n1']['probes'] == ['up']
+    assert 'n1 had answered the probe up' in result['expectations'][0]['summary']
+    write(KILL, probes={'up': probe | {'shell': 'test {name} = n2'}}, **keys)
+    assert sever(PASS)['baseline']['nodes']['n1']['probes'] == []
+
+
+def test_a_suite_keeps_the_data_of_one_passing_seed():
+    write(KILL)
+    runs = sever(PASS, 'test', '--seeds', '2')['tests'][0]['runs']
+    assert [Path(run['directory'], 'n1/data/starts').exists() for run in runs] == [True, False]
+    assert all(Path(run['directory'], 'n1/log').exists() for run in runs)
+
+
+os.chdir(sys.argv[2])
+globals()[sys.argv[1]]()
