@@ -13,6 +13,20 @@
 
 /* ---- recording ------------------------------------------------------------------------------- */
 
+/* A node that is down reports nothing, so its last role would seem to go on. */
+static bool was_stopped(const struct observations *observed,
+                        const struct report_role_change *change, uint64_t until_ns)
+{
+    for (size_t i = 0; i < observed->record_count; i++) {
+        const struct nemesis_record *record = &observed->records[i];
+        if (record->played_ns > change->at_ns && record->played_ns < until_ns &&
+            node_set_has(record->nodes, change->node) &&
+            step_can_end(EXPERIMENT_RESTART, record->step->action))
+            return true;
+    }
+    return false;
+}
+
 /* Returns the node that last claimed to lead in the highest term, or the empty set. */
 static node_set find_observed_leader(const struct experiment_cluster *cluster,
                                      const struct observations *observed, uint64_t at_ns)
@@ -25,7 +39,8 @@ static node_set find_observed_leader(const struct experiment_cluster *cluster,
             continue;
         uint64_t term = strtoull(change->term, NULL, 10);
         seen |= node_set_of(change->node);
-        if (experiment_is_leader_role(cluster, change->role) && (!leader || term > highest)) {
+        if (experiment_is_leader_role(cluster, change->role) && (!leader || term > highest) &&
+            !was_stopped(observed, change, at_ns)) {
             leader = node_set_of(change->node);
             highest = term;
         }

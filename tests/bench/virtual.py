@@ -5,6 +5,7 @@ examples    checks each example's verdict, and compares three histories, one on 
 published   finds and shrinks the published bugs, and runs each result 20 times
 speed       compares virtual time with CPU time and wall time, for etcd and a nearly idle Redis
 comparison  measures virtual and native searches for the published bugs
+rebuilds    shrinks four bugs of raftkv, and tests the results after harmless changes and a fix
 
 The bug in etcd needs version 3.4.16 in PATH. A wrong verdict or history gives exit status 1, and
 the files are then kept."""
@@ -25,6 +26,31 @@ BUGS = [f"examples/published/{system}-search.yaml" for system in ("nats", "etcd"
 REPLAYS = 20
 PR_SET_CHILD_SUBREAPER = 36
 GOOD_RESULTS = "pass", "expected fail"
+REBUILD_BUGS = {"local-reads": "partition", "no-up-to-date-check": "partition, kill",
+                "no-truncate": "partition", "ack-before-fsync": "power-off"}
+REBUILD_EXPERIMENT = """duration: 6s
+cluster:
+  nodes: 3
+  command: "%s/server --id {name} --bind {address} --peers {peers} --data {dir}"
+  ports: {client: 6379, peer: 16379}
+  peers: "{name}={address}:{port.peer}"
+  leader: role:leader
+workload: {kind: register, clients: 3, rate: 40}
+nemesis: {faults: [%s], interval: 300ms, quiet: 2s}
+expect: [linearizable]
+"""
+REBUILD_CHANGES = {"a sleep": "usleep(7000)",
+                   "a thread": "pthread_create(&(pthread_t){0}, 0, tick, 0)",
+                   "a subprocess": 'unsetenv("LD_PRELOAD"); system("/bin/true")',
+                   "a log line": 'fputs("starting\\n", stderr)',
+                   "a random number": "getentropy(&(long){0}, sizeof(long))"}
+REBUILD_SOURCE = """#include <pthread.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <unistd.h>
+static void *tick(void *unused) { for (int i = 0; i < 9; i++) usleep(50000); return unused; }
+__attribute__((constructor)) static void change(void) { %s; }
+"""
 
 
 def cpu_seconds():
@@ -145,7 +171,39 @@ def comparison(files):
                 f"in {seeds} seeds; {cost(*runs)}")
 
 
-SECTIONS = {section.__name__: section for section in (examples, published, speed, comparison)}
+def rebuild(project, change, bug):
+    """Makes raftkv run this C code when it starts."""
+    source = REBUILD_SOURCE % change
+    subprocess.run(["cc", "-shared", "-fPIC", "-o", project / "change.so", "-xc", "-"],
+                   input=source, text=True, check=True)
+    (project / "server").write_text('#!/bin/sh\nLD_PRELOAD=${0%/*}/change.so '
+                                    f'exec raftkv "$@" {bug and "--bug " + bug}\n')
+    (project / "server").chmod(0o755)
+
+
+def rebuilds(_files):
+    for bug, faults in REBUILD_BUGS.items():
+        project = Path(WORK, bug)
+        project.mkdir()
+        (project / "test.yaml").write_text(REBUILD_EXPERIMENT % (project, faults))
+        rebuild(project, "", bug)
+        found = search(project / "test.yaml", 1, "--virtual")
+        shrunk = sever("shrink", found["directory"], "--time", ARGS.shrink_time, "--jobs", 1)
+        if not shrunk.get("reproduced"):
+            yield False, f"{bug}: not found or not shrunk"
+            continue
+        yield True, (f"{bug}: shrunk from {size(shrunk['before'])} to {size(shrunk['after'])}; "
+                     f"{shrunk['failures']} of {shrunk['repetitions']} failed; {cost(shrunk)}")
+        for name, change in *REBUILD_CHANGES.items(), ("the fix", ""):
+            rebuild(project, change, change and bug)
+            run = sever("run", shrunk["file"])
+            yield run["verdict"] == ("fail" if change else "pass") and not run["as_recorded"], (
+                f"{bug}, {name}: {run['verdict']} after "
+                f"{run.get('variations', {}).get('runs', 0)} variations; {cost(run)}")
+
+
+SECTIONS = {section.__name__: section
+            for section in (examples, published, speed, comparison, rebuilds)}
 PARSER = argparse.ArgumentParser(description=__doc__,
                                  formatter_class=argparse.RawDescriptionHelpFormatter)
 PARSER.add_argument("words", nargs="*", metavar="SECTION|FILE",

@@ -75,7 +75,7 @@ def check_store(store):
     seed = find_mistake(store, path)
     assert seed, f'No seed exposed the mistake of {store}.'
     print(f'Seed {seed} exposed the mistake of {store}.', flush=True)
-    done = run(f'{store}-{seed}/replay.yaml', f'{store}-twin', 'twin')
+    done = run(f'{store}-{seed}/replay.yaml', f'{store}-twin', 'twin', '--variations=0')
     assert done.returncode == PASS, done.stdout
     assert done.stdout.count(f'the power failed during a {STORES[store][2]}') >= 3, done.stdout
 
@@ -93,7 +93,7 @@ def test_a_replay_keeps_the_drawn_aims():
     store = 'response_before_sync'
     seed = find_mistake(store, write_experiment(store, faults))
     assert seed and 'during: ' in str(steps(f'{store}-{seed}'))
-    run(f'{store}-{seed}/replay.yaml', 'again', 'twin')
+    run(f'{store}-{seed}/replay.yaml', 'again', 'twin', '--variations=0')
     assert steps('again') == steps(f'{store}-{seed}')
 
 
@@ -105,7 +105,7 @@ def test_an_older_replay_keeps_the_first_model():
     replay = Path('new/replay.yaml')
     assert run(replay, 'same', 'mistake').returncode == FAIL
     replay.write_text(replay.read_text().replace('  disk_model: 2\n', ''))
-    done = run(replay, 'old', 'mistake')
+    done = run(replay, 'old', 'mistake', '--variations=0')
     assert done.returncode == PASS, done.stdout
 
 

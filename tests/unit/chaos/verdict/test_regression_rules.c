@@ -1,0 +1,84 @@
+#include "tests/lib/test.h"
+
+#include <string.h>
+
+#include "chaos/verdict/regression.h"
+#include "chaos/verdict/verdict.h"
+
+/* A run passes (p), fails (f), is untested (u), does not serve (n), or has crashed (c). */
+static struct run_result make_run(char letter)
+{
+    enum check_cause cause = letter == 'u'   ? CAUSE_DRAWN_FAULTS
+                             : letter == 'n' ? CAUSE_NO_SERVICE
+                                             : CAUSE_NONE;
+    json_t *object = letter == 'c' ? json_pack("{s:s}", "obstacle", "crashed")
+                                   : json_pack("{s:[{s:s, s:s, s:s}]}", "expectations",
+                                               "expectation", "linearizable", "verdict",
+                                               letter == 'p'   ? "pass"
+                                               : letter == 'f' ? "fail"
+                                                               : "unknown",
+                                               "cause", check_cause_name(cause));
+    struct run_result run = run_result_decode(object);
+    json_decref(object);
+    return run;
+}
+
+static void the_first_run_and_its_variations_decide_together(void **state)
+{
+    (void)state;
+    static const struct {
+        const char *runs;
+        enum verdict_outcome outcome;
+    } cases[] = {
+        {"ppppp", VERDICT_PASS},    {"puupu", VERDICT_PASS},    {"upppp", VERDICT_PASS},
+        {"ppf", VERDICT_FAIL},      {"uf", VERDICT_FAIL},       {"pcnf", VERDICT_FAIL},
+        {"puuuu", VERDICT_UNKNOWN}, {"ppnpp", VERDICT_UNKNOWN}, {"ppppc", VERDICT_UNKNOWN},
+        {"npppp", VERDICT_UNKNOWN}, {"unppp", VERDICT_UNKNOWN}, {"pppp", VERDICT_CANNOT_RUN}};
+    for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+        struct run_result first = make_run(cases[i].runs[0]);
+        assert_true(regression_is_open(&first));
+        first.variations.planned = 4;
+        for (const char *letter = cases[i].runs + 1; *letter; letter++) {
+            struct run_result variation = make_run(*letter);
+            regression_add(&first, &variation);
+            run_result_free(&variation);
+        }
+        regression_conclude(&first);
+        if (verdict_of_run(&first) != cases[i].outcome)
+            fail_msg("%s gives %s", cases[i].runs, verdict_outcome_name(verdict_of_run(&first)));
+        run_result_free(&first);
+    }
+}
+
+static void another_kind_of_violation_is_a_different_failure(void **state)
+{
+    (void)state;
+    struct run_result run = make_run('f');
+    struct experiment_failure recorded = regression_record(&run, &(struct experiment_failure){0});
+    regression_compare(&run, &recorded);
+    assert_false(run.is_different_failure);
+    text_append(&run.expectations->violation.kind, "corrupt-value");
+    regression_compare(&run, &recorded);
+    assert_true(run.is_different_failure);
+    run_result_free(&run);
+}
+
+static void a_rarer_failure_gets_more_variations(void **state)
+{
+    (void)state;
+    static const unsigned cases[][3] = {{10, 10, 12}, {3, 10, 40}, {0, 10, 100}, {2, 2, 40}};
+    for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+        struct experiment_failure failure = {.failures = cases[i][0], .runs = cases[i][1]};
+        assert_int_equal(failure_count_variations(&failure), cases[i][2]);
+    }
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(the_first_run_and_its_variations_decide_together),
+        cmocka_unit_test(another_kind_of_violation_is_a_different_failure),
+        cmocka_unit_test(a_rarer_failure_gets_more_variations),
+    };
+    return cmocka_run_group_tests_name("regression rules", tests, NULL, NULL);
+}
