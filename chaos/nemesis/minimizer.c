@@ -38,6 +38,7 @@ enum {
     RUNS_PER_FAILURE_MAX = 6,
     SINGLE_FAULT_RUNS = 12,
     QUICK_RUNS = 10,
+    GROUP_MIN = 4, /* Trying to omit smaller groups costs more runs than it saves. */
 };
 
 /* ---- batches --------------------------------------------------------------------------------- */
@@ -204,6 +205,18 @@ static bool try_omitting(struct minimizer *minimizer, size_t from, size_t count)
     return true;
 }
 
+/* Tries each group of this size among the first *count steps. Returns whether any was omitted. */
+static bool omit_groups(struct minimizer *minimizer, size_t size, size_t *count)
+{
+    size_t before = *count;
+    for (size_t until = before, from; until > 0; until = from) {
+        from = until > size ? until - size : 0;
+        if (try_omitting(minimizer, from, until - from))
+            *count -= until - from;
+    }
+    return *count < before;
+}
+
 /* The faults after the cause cannot matter, so a bisection finds the last one that does. Ever
  * smaller groups of those before it are then left out, beginning with the latest. */
 bool minimizer_omit(struct minimizer *minimizer)
@@ -223,12 +236,11 @@ bool minimizer_omit(struct minimizer *minimizer)
         else
             last = middle;
     }
-    for (size_t size = last; size > 0; size = size > 1 ? (size + 1) / 2 : 0)
-        for (size_t until = last, from; until > 0; until = from) {
-            from = until > size ? until - size : 0;
-            if (try_omitting(minimizer, from, until - from))
-                last -= until - from;
-        }
+    for (size_t size = last; size > 1 && last > 1;
+         size = size >= 2 * GROUP_MIN ? (size + 1) / 2 : 1)
+        omit_groups(minimizer, size, &last);
+    while (omit_groups(minimizer, 1, &last))
+        continue;
     return true;
 }
 
@@ -338,6 +350,16 @@ bool minimizer_isolate(struct minimizer *minimizer, const struct suspect_clues *
     return false;
 }
 
+/* If the first half of the variations all fail, the rest would add little. */
+static struct minimizer_tally measure_rate(struct minimizer *minimizer)
+{
+    struct minimizer_tally tally = vary(minimizer, MINIMIZER_BEST, REAL_REPETITIONS / 2, SIZE_MAX);
+    if (tally.failures == tally.runs)
+        return tally;
+    struct minimizer_tally more = vary(minimizer, MINIMIZER_BEST, REAL_REPETITIONS / 2, SIZE_MAX);
+    return (struct minimizer_tally){tally.runs + more.runs, tally.failures + more.failures};
+}
+
 /* Makes a variation that has failed the best experiment, which is then an ordinary timeline. */
 static bool accept_variation(struct minimizer *minimizer, uint64_t seed)
 {
@@ -351,14 +373,16 @@ static bool accept_variation(struct minimizer *minimizer, uint64_t seed)
 static void measure_in_virtual_time(struct minimizer *minimizer)
 {
     struct shrinker *shrinker = &minimizer->shrinker;
-    struct minimizer_tally tally = vary(minimizer, MINIMIZER_BEST, REAL_REPETITIONS, SIZE_MAX);
+    struct minimizer_tally tally = measure_rate(minimizer);
     if (tally.failures && (!minimizer->reproduced || minimizer->branch))
         accept_variation(minimizer, minimizer->failing_seed);
     if (2 * tally.failures < tally.runs &&
         shrinker->best.step_count < shrinker->versions->step_count) {
         shrinker->best = *shrinker->versions;
-        minimizer->original = vary(minimizer, MINIMIZER_BEST, REAL_REPETITIONS, SIZE_MAX);
-        if (minimizer->original.failures >= 2 * tally.failures + 2 &&
+        minimizer->original = measure_rate(minimizer);
+        if (minimizer->original.failures > 1 &&
+            minimizer->original.failures * tally.runs >=
+                (2 * tally.failures + 2) * minimizer->original.runs &&
             accept_variation(minimizer, minimizer->failing_seed))
             tally = minimizer->original;
         shrinker->best = shrinker->versions[shrinker->version_count - 1];
@@ -519,7 +543,7 @@ static struct minimizer_tally confirm_with_variations(struct minimizer *minimize
     for (size_t version = shrinker->version_count - 1; version > measured;
          version = (version + measured) / 2) {
         shrinker->best = shrinker->versions[version];
-        struct minimizer_tally tally = vary(minimizer, MINIMIZER_BEST, REAL_REPETITIONS, SIZE_MAX);
+        struct minimizer_tally tally = measure_rate(minimizer);
         if (!baseline.failures || !measured ||
             (2 * tally.runs >= baseline.runs &&
              3 * tally.failures * baseline.runs >= 2 * baseline.failures * tally.runs))

@@ -67,7 +67,7 @@ class Regression(GuestTest):
 
     def test_omitting_a_fault_keeps_the_history_before_it(self):
         self.lose_data_if("false")
-        self.run_file("test.yaml", "--virtual", status=0)
+        self.run_file("test.yaml", "--virtual", "--duration=7s", status=0)
         replay = self.result("replay.yaml")
         count = len(faults_of(replay))
         self.assertGreaterEqual(count, 4)

@@ -77,7 +77,7 @@ def test_a_suite_reports_a_fix_and_a_different_failure():
 def test_a_server_that_stays_down_is_no_fix():
     record_failure()
     output = sever(UNKNOWN, 'run bug.yaml --variations 2 --jobs 1', WORK, 'exit 1')
-    assert 'variation 1 has no verdict' in output and Path('out/variation-1/n1.log').exists()
+    assert 'variation 1 has no verdict' in output and Path('out/variation-1/n1/log').exists()
 
 
 def test_a_replay_of_the_last_release_gets_variations():

@@ -207,7 +207,7 @@ static void a_result_that_fails_often_is_preferred_to_a_smaller_one(void **state
         assert_compare(minimizer->runs, <=, 6);
         minimizer_measure(minimizer);
         minimizer_reduce(minimizer);
-        assert_int_equal(minimizer_confirm(minimizer).runs, 10);
+        assert_in_range(minimizer_confirm(minimizer).runs, 5, 10);
         assert_true(best->steps == minimizer->branch || fails_in_virtual_time(&world, best));
         reliable += percent_of(&world, best) == 70 && best->step_count <= 3;
         minimizer_free(minimizer);
