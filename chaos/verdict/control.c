@@ -92,19 +92,21 @@ void verdict_apply_control(struct run_result *result, const struct run_result *c
                            const struct run_result *bare)
 {
     bool had_doubt = verdict_open_suspects(result) & TEST_CLIENT, has_failed = false;
+    bool has_finished = control->is_complete && (!control->run_error.length ||
+                                                 control->run_error_cause == CAUSE_BROKEN_TEST);
     for (size_t i = 0; i < result->suspect_count; i++) {
         struct test_suspect *suspect = &result->suspects[i];
         if (is_open(suspect) && has_suspect(control, suspect) &&
             (!bare || suspect->part == TEST_RUN_STEP || has_suspect(bare, suspect)))
             suspect->is_broken = has_failed = true;
     }
-    const char *outcome = has_failed ? "fail" : control->is_complete ? "pass" : "cannot run";
+    const char *outcome = has_failed ? "fail" : has_finished ? "pass" : "cannot run";
     result->control = json_pack("{s:s, s:s?}", "verdict", outcome, "directory",
                                 has_failed ? text_get(&control->directory) : NULL);
     if (has_failed)
         text_append(&result->notes, "control: the same failure occurs without faults; see %s\n",
                     text_get(&control->directory));
-    else if (control->is_complete)
+    else if (has_finished)
         text_append(&result->notes, "control: this does not happen without the faults\n");
     else
         plain_append_line(
@@ -112,7 +114,7 @@ void verdict_apply_control(struct run_result *result, const struct run_result *c
             "the control run without faults did not finish, so the test itself may be "
             "broken: %s",
             run_result_describe_error(control));
-    if (had_doubt && control->is_complete && !(find_broken_parts(result) & TEST_CLIENT))
+    if (had_doubt && has_finished && !(find_broken_parts(result) & TEST_CLIENT))
         trust_client(result);
     verdict_discount_broken(result);
 }

@@ -45,6 +45,7 @@ static void expect_in_file(const char *run, const char *name, const char *part, 
     free(text);
 }
 
+/* The commands that are meant to fail do so only once, and therefore pass the control run. */
 static void a_command_passes_only_if_it_met_a_fault(void **state)
 {
     (void)state;
@@ -52,11 +53,13 @@ static void a_command_passes_only_if_it_met_a_fault(void **state)
         {"pass", SERVICE(""),
          COMMAND(PING " && test -f pass.yaml && echo $SEVER_NODES:$SEVER_PORT_CLIENT") DELAY, PASS,
          "1 fault had an effect"},
-        {"fail", SERVICE(""), COMMAND(PING "; echo it broke; exit 4") DELAY, FAIL,
+        {"fail", SERVICE(""),
+         COMMAND(PING "; mkdir first-run || exit 0; echo it broke; exit 4") DELAY, FAIL,
          "command.log were:\n    it broke"},
         {"hang", SERVICE("duration: 500ms\n"), COMMAND("sleep 600") "expect: [no node crashes]\n",
          CANNOT_RUN, "before any fault was injected"},
-        {"stuck", SERVICE("duration: 3s\n"), COMMAND(PING "; sleep 600") DELAY, FAIL,
+        {"stuck", SERVICE("duration: 3s\n"),
+         COMMAND(PING "; mkdir first-hang || exit 0; sleep 600") DELAY, FAIL,
          "did not finish within the duration of 3s"},
         {"second", SERVICE(""),
          COMMAND("(" PING "); sleep 5") DELAY "- {at: 3s, pause: db, for: 100ms}\n", UNKNOWN,
@@ -234,7 +237,7 @@ static void a_broken_test_is_not_a_finding(void **state)
         {"command-program", SERVICE(""), COMMAND(PING "; no-such-cli") DELAY, CANNOT_RUN,
          "could not find or execute a program"},
         {"command-silent", SERVICE(""), COMMAND("exit 1") DELAY, CANNOT_RUN,
-         "without sending anything to a node"},
+         "the same failure occurs without faults"},
     };
     run_trials(trials, sizeof(trials) / sizeof(trials[0]));
 }
