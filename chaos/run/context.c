@@ -292,7 +292,7 @@ void run_context_warn_of_size(const struct run_context *context)
 
 void run_context_begin(struct run_context *context)
 {
-    if (!context->options.origin)
+    if (!context->options.origin && !context->options.is_child)
         run_context_warn_of_size(context);
     struct report *report = &context->report;
     report->experiment = &context->experiment;

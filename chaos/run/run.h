@@ -41,6 +41,7 @@ struct run_options { /* The strings are borrowed. */
     bool keep_going;     /* A failure does not end the search. */
     bool shrinks;        /* A simulated search shrinks the run that it finds. */
     bool runs_once;      /* No further run follows, such as a control run or a repetition. */
+    bool is_child;       /* Another run, a search or a suite has started this one. */
     bool hold;           /* The cluster of a failed run stays up until the user ends it. */
     bool has_variations;
     unsigned variations; /* This many may follow a replay of a failure. */

@@ -70,7 +70,7 @@ unsigned children_choose_jobs(const struct experiment *experiment,
 
 _Noreturn void children_become_run(struct run_options *options)
 {
-    options->json = true;
+    options->json = options->is_child = true;
     exit((int)single_run(options));
 }
 
