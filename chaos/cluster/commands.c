@@ -223,8 +223,8 @@ int commands_poll(struct real_cluster *cluster, const struct experiment_step *st
         return -EAGAIN;
     process_kill(&command->process);
     int code = runs || command->process.status != 0 ? -ECHILD : 0;
-    if (step_is_check(step->action) &&
-        (process_could_not_execute(command->process.status) || shell_lacked_program(cluster, log)))
+    if (process_could_not_execute(command->process.status) ||
+        (step_is_check(step->action) && shell_lacked_program(cluster, log)))
         code = -ENOEXEC;
     if (code == -ECHILD && now_ns < command->retry_until_ns) {
         command->next_attempt_ns = now_ns + RETRY_PAUSE_NS;

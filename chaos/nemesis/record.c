@@ -16,6 +16,8 @@ const char *nemesis_proof_word(const struct nemesis_record *record)
     enum experiment_action action = record->step->action;
     if (record->is_skipped)
         return "NOT TRIGGERED";
+    if (record->is_interrupted && record->proof == NEMESIS_PROVED)
+        return "was interrupted";
     if (record->proof != NEMESIS_UNPROVED && record->proof != NEMESIS_VIOLATED)
         return step_type_of(action)->family == STEP_COMMAND ? "succeeded" : "took effect";
     return step_type_of(action)->on_failure == STEP_BLOCKS_PASS ? "FAILED" : "NO EFFECT";

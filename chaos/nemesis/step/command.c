@@ -1,5 +1,9 @@
 /* The steps `run` and `check`. Such a step is done as soon as its commands have started, so it
- * holds back no other step. Its proof stays pending until all of them have ended. */
+ * holds back no other step. Its proof stays pending until all of them have ended.
+ *
+ * A fault during maintenance is often an experiment's purpose. A `run` that fails after a later
+ * fault has begun therefore counts as interrupted. That fault may be on any node, because the
+ * command may depend on a leader or a quorum. The control run shows whether it fails by itself. */
 #include <assert.h>
 #include <errno.h>
 
@@ -26,6 +30,37 @@ static int start_commands(struct play *play, struct error *error)
     return 0;
 }
 
+/* Returns the first fault that was played after this `run` step, or NULL. */
+static const struct nemesis_record *find_interruption(const struct nemesis *nemesis, size_t index)
+{
+    if (step_is_check(nemesis->records[index].step->action))
+        return NULL;
+    for (size_t i = index + 1; i < nemesis->record_count; i++) {
+        const struct nemesis_record *later = &nemesis->records[i];
+        enum experiment_action action = later->step->action;
+        if (later->played_ns && !later->is_skipped && !later->is_automatic &&
+            step_type_of(action)->family != STEP_COMMAND &&
+            (!step_ends_fault(later->step) || step_starts_nodes(action)))
+            return later;
+    }
+    return NULL;
+}
+
+/* Excuses a command that has not succeeded, and returns true, if a fault has interrupted it. */
+static bool excuse(struct nemesis *nemesis, size_t index, bool is_last, const char *failure)
+{
+    const struct nemesis_record *fault = find_interruption(nemesis, index);
+    struct text evidence = {0};
+    if (!fault)
+        return false;
+    text_append(&evidence, "after '%s': %s", fault->step->text, failure);
+    nemesis->records[index].is_interrupted = true;
+    nemesis_add_evidence(nemesis, index, is_last ? NEMESIS_PROVED : NEMESIS_PENDING,
+                         text_get(&evidence));
+    text_free(&evidence);
+    return true;
+}
+
 /* A step keeps the evidence of its first failure. */
 static void poll_command(struct nemesis *nemesis, size_t index, size_t node)
 {
@@ -43,7 +78,9 @@ static void poll_command(struct nemesis *nemesis, size_t index, size_t node)
             memory_copy_text(nemesis->cluster->command_log(nemesis->context, record->step, node));
         record->status = nemesis->cluster->command_status(nemesis->context, record->step, node);
     }
-    if (code < 0 && code != -EAGAIN && record->proof == NEMESIS_PENDING)
+    bool is_excused = (code == -ECHILD || code == -EINTR) && record->proof == NEMESIS_PENDING &&
+                      excuse(nemesis, index, !record->commands, text_get(&evidence));
+    if (code < 0 && code != -EAGAIN && !is_excused && record->proof == NEMESIS_PENDING)
         nemesis_set_proof(nemesis, index, record->output ? NEMESIS_VIOLATED : NEMESIS_UNPROVED,
                           text_get(&evidence));
     else if (code == 0 && record->proof == NEMESIS_PENDING)
@@ -54,14 +91,15 @@ static void poll_command(struct nemesis *nemesis, size_t index, size_t node)
 
 void nemesis_poll_commands(struct nemesis *nemesis, bool last)
 {
+    static const char unfinished[] = "the command did not finish before the run ended";
     for (size_t index = 0; nemesis->command_count && index < nemesis->record_count; index++) {
         for (size_t i = 0; nemesis->records[index].commands && i <= CLUSTER_HOST; i++)
             if (node_set_has(nemesis->records[index].commands, i))
                 poll_command(nemesis, index, i);
         if (last && nemesis->records[index].commands &&
-            nemesis->records[index].proof == NEMESIS_PENDING)
-            nemesis_set_proof(nemesis, index, NEMESIS_UNPROVED,
-                              "the command did not finish before the run ended");
+            nemesis->records[index].proof == NEMESIS_PENDING &&
+            !excuse(nemesis, index, true, unfinished))
+            nemesis_set_proof(nemesis, index, NEMESIS_UNPROVED, unfinished);
     }
 }
 

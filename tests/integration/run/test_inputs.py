@@ -136,6 +136,26 @@ def test_a_history_that_will_be_too_long_is_announced():
         assert warning in output.splitlines()[0] and output.count(warning) == 1
 
 
+def maintain(status, script, fault_at='200ms'):
+    write(probes={'p': request(200)}, duration='3s', timeline=[
+        {'at': '0s', 'run': {'node': 'n1', 'command': ['sh', '-c', script]}},
+        {'at': fault_at, 'kill': 'n1', 'for': '100ms'}],
+        cluster={'command': ['sh', '-c', 'echo >>starts; exec ' + WEB['command']]})
+    return sever(status, TOKEN=TOKEN)
+
+
+def test_a_command_that_a_fault_interrupts_is_no_error():
+    output = maintain(None, 'sleep 1.5; test $(wc -l <starts) = 1')
+    assert "was interrupted: after 'kill: n1" in output and 'cannot run' not in output
+
+
+def test_a_command_that_fails_by_itself_is_an_error():
+    assert 'FAILED' in maintain(CANNOT_RUN, 'false', fault_at='1s')
+    assert 'could not find' in maintain(CANNOT_RUN, 'sleep 1; no-such-program')
+    assert 'was interrupted' in maintain(CANNOT_RUN, 'sleep 1; false')
+    assert Path('out/control').exists()
+
+
 def test_a_namespace_limit_suggests_virtual_time():
     limit = 'ip link set lo up; echo 0 >/proc/sys/user/max_net_namespaces; exec "$@"'
     write(cluster={'network': 'lab'})

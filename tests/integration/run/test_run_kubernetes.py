@@ -31,6 +31,7 @@ get)
 attach)
     while [ ! -e stored ]; do sleep 0.02; done
     echo $$ >inner
+    unset TOKEN
     cd "$(mktemp -d -p .)" && SEVER_KUBERNETES_SOCKET=${PWD%/*}/api exec sever --in-pod ;;
 delete)
     echo $2 >>deleted ;;
@@ -178,6 +179,17 @@ def test_a_run_passes_and_follows_a_replaced_pod():
     assert dependents['items'][1]['rules'][0]['resourceNames'] == [job['metadata']['name']]
     assert cluster.write_permissions() == []
     assert 'job' in cluster.lines('deleted') and cluster.key not in cluster.store.objects
+
+
+def test_the_pod_gets_secrets_and_the_directory_of_its_files():
+    os.environ['TOKEN'] = 'a-canary'
+    cluster = Cluster(tamper=await_answers)
+    cluster.edit("'client/echo", "'echo token $TOKEN >&2; cd /; {experiment_dir}/client/echo")
+    cluster.edit('{echo:', "{read: {get: 'http://{address}/{env.TOKEN}'}, ready: 'true', echo:")
+    cluster.expect(0, 'verdict: pass', ('run', 'e.yaml', '--out', 'out'))
+    assert 'token ********' in cluster.lines('out/db-0/clients.log')
+    assert not [path for path in cluster.path.rglob('*')
+                if path.is_file() and b'canary' in path.read_bytes()]
 
 
 def test_clients_can_use_services():
