@@ -31,10 +31,10 @@ FROM scratch AS archive
 COPY --from=build-archive /src/build/sever-*.tar.gz* /
 
 FROM build-archive AS build-release
-RUN .ci/deb /src/build && .ci/image /src/build
+RUN .ci/deb /src/build && .ci/image /src/build && .ci/linux-source /src/build
 
 FROM archive AS release
-COPY --from=build-release /src/build/*.deb /src/build/*-image.tar /
+COPY --from=build-release /src/build/*.deb /src/build/*.tar /
 
 FROM build AS build-images
 RUN .ci/image-files /src/build /images

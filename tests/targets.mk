@@ -51,14 +51,17 @@ uninstall: ## remove what make install installed
 dist: ## build an archive that runs from any directory without packages: build/sever-VERSION-ARCH.tar.gz
 	@.ci/deps build page dist
 	@$(MAKE) --no-print-directory -j$(UNIT_JOBS) all $(SIM_PAGE)
+	@.ci/linux-source '$(abspath $(BUILD))'
 	@.ci/dist '$(abspath $(BUILD))'
 deb: ## build a Debian package for this release and architecture: build/sever_VERSION_ARCHITECTURE.deb
 	@.ci/deps build page package
 	@$(MAKE) --no-print-directory -j$(UNIT_JOBS) all $(SIM_PAGE)
+	@.ci/linux-source '$(abspath $(BUILD))'
 	@.ci/deb '$(abspath $(BUILD))'
 image: ## build two container images, one with severd alone and one with all programs: build/*-image.tar
 	@.ci/deps build page image
 	@$(MAKE) --no-print-directory -j$(UNIT_JOBS) all $(SIM_PAGE)
+	@.ci/linux-source '$(abspath $(BUILD))'
 	@.ci/image '$(abspath $(BUILD))'
 
 demo: deps-build ## partition real Raft clusters to show a minority shutting down and a split brain

@@ -1,4 +1,5 @@
 # Pushing the tag vVERSION publishes a release with the archive, the package and the images.
+# They include the kernel for --virtual, whose source is a separate file of the release.
 name: release
 on:
   push: {tags: ["v*"]}
@@ -17,7 +18,7 @@ jobs:
       - name: Build the files
         run: |
           docker build --file .ci/Dockerfile --target release --output build/release \
-            --build-arg "COMMIT=$(git rev-parse --short=12 HEAD)" .
+            --build-arg VIRTUAL=true --build-arg "COMMIT=$(git rev-parse --short=12 HEAD)" .
           cd build/release
           if [ ! -f "sever-${GITHUB_REF_NAME#v}-x86_64.tar.gz" ]; then
             echo '::error::The tag does not match the version in proxy/base/version.h.'

@@ -6,7 +6,7 @@ inputs:
   args:
     description: The arguments of sever. Without any, the action only installs Sever.
   virtual:
-    description: Set this to true to also build the kernel for --virtual.
+    description: Set this to true if you use --virtual. A release always has its kernel.
     default: "false"
   archive:
     description: The path of an archive from make dist, to install instead of building Sever.
@@ -21,6 +21,8 @@ runs:
       shell: bash
       env:
         INPUT_VIRTUAL: ${{ inputs.virtual }}
+        ACTION_REPOSITORY: ${{ github.action_repository }}
+        ACTION_REF: ${{ github.action_ref }}
       run: '"$GITHUB_ACTION_PATH/install.sh" compute_key'
     - name: Restore the archive
       id: cache
@@ -29,13 +31,14 @@ runs:
       with:
         key: ${{ steps.key.outputs.key }}
         path: ${{ steps.key.outputs.directory }}
-    - name: Build the archive
+    - name: Download or build the archive
       if: inputs.archive == '' && steps.cache.outputs.cache-hit != 'true'
       shell: bash
       env:
         INPUT_VIRTUAL: ${{ inputs.virtual }}
         CACHE_DIRECTORY: ${{ steps.key.outputs.directory }}
-      run: '"$GITHUB_ACTION_PATH/install.sh" build'
+        RELEASE_URL: ${{ steps.key.outputs.release }}
+      run: '"$GITHUB_ACTION_PATH/install.sh" obtain'
     # The combined cache action would save nothing if an experiment fails.
     - name: Save the archive
       if: inputs.archive == '' && steps.cache.outputs.cache-hit != 'true'

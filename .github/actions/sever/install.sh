@@ -1,6 +1,6 @@
 #!/bin/bash
 # Implements the steps of action.yml that install Sever. The runner has downloaded the whole source
-# tree with the action, so the programs are built from exactly the revision that the workflow names.
+# tree with the action, so a revision that is not a release can be built from it.
 #   usage: install.sh FUNCTION
 set -euo pipefail
 tree=$(realpath "$(dirname "$0")/../../..")
@@ -23,9 +23,27 @@ compute_key() {
     } | sha256sum)
     key=sever-$(uname -m)-${hash:0:32}
     printf 'key=%s\ndirectory=%s\n' "$key" "$RUNNER_TEMP/$key" >>"$GITHUB_OUTPUT"
+    if [[ $ACTION_REF =~ ^v([0-9][0-9A-Za-z.-]*)$ ]]; then
+        printf 'release=%s/%s/releases/download/%s/sever-%s-%s.tar.gz\n' "$GITHUB_SERVER_URL" \
+            "$ACTION_REPOSITORY" "$ACTION_REF" "${BASH_REMATCH[1]}" "$(uname -m)" >>"$GITHUB_OUTPUT"
+    fi
 }
 
-build() {
+matches_checksum() { [ "$(sha256sum <"$1" | cut -c -64)" = "$(cut -c -64 <"$1.sha256")" ]; }
+
+# The checksum is verified here too, so that a damaged file never enters the cache.
+download() {
+    local archive=$CACHE_DIRECTORY/${RELEASE_URL##*/}
+    curl --fail --fail-early --silent --show-error --location --max-time 300 --create-dirs \
+        --output "$archive" "$RELEASE_URL" --output "$archive.sha256" "$RELEASE_URL.sha256" &&
+        matches_checksum "$archive" && return
+    rm -f "$archive" "$archive.sha256"
+    echo "::warning::Sever's release could not be downloaded intact, so it is built from source."
+    return 1
+}
+
+obtain() {
+    if [ -n "$RELEASE_URL" ] && download; then return; fi
     command -v docker >/dev/null ||
         die "Building Sever needs Docker. In a job without it, set the input 'archive'."
     DOCKER_BUILDKIT=1 docker build --file "$tree/.ci/Dockerfile" --target archive \
@@ -37,8 +55,7 @@ unpack() {
     local prefix archive=${INPUT_ARCHIVE:-$(echo "$CACHE_DIRECTORY"/sever-*.tar.gz)}
     [ -f "$archive" ] || die "The input 'archive' does not name a file."
     if [ -f "$archive.sha256" ]; then
-        [ "$(sha256sum <"$archive" | cut -c -64)" = "$(cut -c -64 <"$archive.sha256")" ] ||
-            die "Sever's archive does not match its checksum."
+        matches_checksum "$archive" || die "Sever's archive does not match its checksum."
     fi
     prefix=$(mktemp -d "$RUNNER_TEMP/sever-XXXXXX")
     chmod 755 "$prefix" # Nodes may run as other users.

@@ -5,9 +5,10 @@
 #   usage: build.sh BUILD
 set -euo pipefail
 export LC_ALL=C
-series=7.3 suite=${DEBIAN_SUITE:-trixie-backports}
 build=${1:?usage: build.sh BUILD} tarball=${LINUX_TARBALL:-}
 here=$(cd "$(dirname "$0")" && pwd)
+# shellcheck source=chaos/virtual/kernel/pin
+. "$here/pin"
 cache=$(realpath -m "${LINUX_CACHE:-${XDG_CACHE_HOME:-$HOME/.cache}/sever/linux}")
 advice="pass a source archive of Linux $series: make virtual LINUX_TARBALL=FILE"
 
@@ -21,34 +22,25 @@ find_mirror() {
     } | sed -n 1p
 }
 
-# Downloads Debian's source archive to FILE. apt verifies the signature, and uses a private state.
+# Extracts the pinned source archive to FILE. apt knows the proxies, and verifies the checksum.
 download() { # FILE
-    local keyring=/usr/share/keyrings/debian-archive-keyring.gpg mirror apt=$work/apt
-    command -v apt-get >/dev/null && [ -f $keyring ] ||
-        die "downloading needs apt and debian-archive-keyring; install them, or $advice"
-    mirror=${DEBIAN_MIRROR:-$(find_mirror)}
-    [ -n "$mirror" ] || die "apt knows no Debian mirror; set DEBIAN_MIRROR=URL, or $advice"
-    mkdir -p "$apt/lists/partial" "$apt/cache" "$apt/empty"
-    echo "deb [signed-by=$keyring target=Packages] $mirror $suite main" >"$apt/sources.list"
-    cat >"$apt/apt.conf" <<END
-#clear APT::Update;
-Dir::Etc::SourceList "$apt/sources.list";
-Dir::Etc::SourceParts "$apt/empty";
-Dir::State::Lists "$apt/lists";
-Dir::Cache "$apt/cache";
-APT::Default-Release "";
-APT::Get::AllowUnauthenticated "false";
-Acquire::AllowInsecureRepositories "false";
-END
+    local helper=/usr/lib/apt/apt-helper deb=$work/apt/source.deb site
+    [ -x $helper ] || die "downloading needs apt; $advice"
+    mkdir "$work/apt"
     chmod -R go+rX "$work"
-    [ "$(id -u)" != 0 ] || chown _apt "$apt/cache" # As root, apt downloads as this user.
-    say "downloading linux-source-$series from Debian's $suite"
-    (cd "$apt/cache" && apt-get -qq -c ../apt.conf update --error-on=any &&
-        apt-get -qq -c ../apt.conf download "linux-source-$series") ||
-        die "cannot download linux-source-$series; check DEBIAN_MIRROR and DEBIAN_SUITE, or $advice"
-    dpkg-deb --fsys-tarfile "$apt"/cache/*.deb |
-        tar -xO "./usr/src/linux-source-$series.tar.xz" >"$1.partial"
-    mv "$1.partial" "$1"
+    [ "$(id -u)" != 0 ] || chown _apt "$work/apt" # As root, apt downloads as this user.
+    for site in "${DEBIAN_MIRROR:-$(find_mirror)}" "${DEBIAN_SNAPSHOT:-$snapshot}"; do
+        [ -n "$site" ] || continue
+        say "downloading $package from ${site##*@}"
+        rm -f "$deb"
+        $helper -qq download-file "${site%/}/pool/main/l/linux/$package" "$deb" "SHA256:$sha256" ||
+            continue
+        dpkg-deb --fsys-tarfile "$deb" |
+            tar -xO "./usr/src/linux-source-$series.tar.xz" >"$1.partial"
+        mv "$1.partial" "$1"
+        return
+    done
+    die "cannot download $package with the pinned checksum; set DEBIAN_MIRROR=URL, or $advice"
 }
 
 # The environment is fixed, so that neither Sever's make variables nor the date reach the kernel.
@@ -66,9 +58,9 @@ prepare_source() {
         die "cannot unpack $tarball; it must be a tar archive, and TMPDIR needs 2 GB of space"
     version=$(kernel_make kernelversion 2>/dev/null) || die "$tarball is not Linux; $advice"
     [[ $version == "$series".* ]] || die "$tarball contains Linux $version; $advice"
-    python3 "$here/apply.py" "$work/linux" "$here"/patches/*.txt ||
-        die "the patches do not fit Linux $version; they were tested with 7.3.8"
-    cp "$here/status.h" "$work/linux/arch/um/sever"
+    python3 "$here/apply.py" "$work/linux" "$here"/patches/*.txt >"$work/sever.diff" ||
+        die "the patches do not fit Linux $version; they were written for $package"
+    cp "$here"/*.h "$work/linux/arch/um/sever"
     cp "$here/config" "$work/linux/sever.config"
     kernel_make KCONFIG_ALLCONFIG=sever.config allnoconfig
     if missing=$(grep ^CONFIG "$here/config" | grep -vxFf "$work/linux/.config"); then
@@ -85,17 +77,17 @@ compile() { # DIRECTORY
     work=$(mktemp -d -p "$(realpath "${TMPDIR:-/var/tmp}")")
     trap 'rm -rf "$work"' EXIT
     if [ -z "$tarball" ]; then
-        tarball=$cache/linux-source-$series-$suite.tar.xz copy=link_or_copy
+        tarball=$cache/${package%_all.deb}.tar.xz copy=link_or_copy
         [ -f "$tarball" ] || download "$tarball"
     fi
     prepare_source
     say "compiling the kernel, which takes about seven CPU minutes"
     kernel_make -j"$(nproc)" linux
     rm -rf "$partial"
-    mkdir -p "$partial/source"
+    mkdir -p "$partial/source" "$partial/upstream"
     strip -o "$partial/sever-linux" "$work/linux/linux"
-    $copy "$tarball" "$partial/source"
-    cp "$work/linux/COPYING" "$work/linux/LICENSES/preferred/GPL-2.0" "$partial/source"
+    $copy "$tarball" "$partial/upstream"
+    cp "$work"/{sever.diff,linux/COPYING,linux/LICENSES/preferred/GPL-2.0} "$partial/source"
     mv "$partial" "$1"
 }
 
@@ -103,9 +95,8 @@ compile() { # DIRECTORY
 [ -z "$tarball" ] || [ -f "$tarball" ] || die "LINUX_TARBALL is $tarball, which is not a file"
 # The kernel is linked with the C library, so machines that share a cache may need different ones.
 key=$({
-    echo "$suite"
     getconf GNU_LIBC_VERSION || :
-    cat "$here"/{build.sh,apply.py,config,status.h,patches/*.txt}
+    cat "$here"/{build.sh,apply.py,config,pin,*.h,patches/*.txt}
 } | sha256sum | cut -c 1-16)
 entry=$cache/$key${tarball:+-$(sha256sum <"$tarball" | cut -c 1-16)}
 # A kernel from the user's archive also serves later commands that do not name the archive.
@@ -118,8 +109,9 @@ flock -n 9 || { say "waiting for another build in $cache"; flock 9; }
 
 source=$build/share/sever/linux
 rm -rf "$source"
-mkdir -p "$build/lib" "$source"
-cp -r "$here"/{NOTICE,README.md,build.sh,apply.py,config,status.h,patches} "$source"
-for file in "$entry"/source/*; do link_or_copy "$file" "$source"; done
+mkdir -p "$build/lib" "$source/upstream"
+cp -r "$here"/{NOTICE,README.md,build.sh,apply.py,config,pin,*.h,patches} "$source"
+cp "$entry"/source/* "$source"
+link_or_copy "$entry"/upstream/* "$source/upstream"
 install -C -m 755 "$entry/sever-linux" "$build/lib/sever-linux"
 say "$build/lib/sever-linux is ready"

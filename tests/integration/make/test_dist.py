@@ -26,7 +26,7 @@ def run(*words, status=0, **variables):
 
 
 def link_build():
-    """Returns a build directory without the guest's kernel, whose source is slow to compress."""
+    """Returns a build directory without the guest's kernel."""
     for file in *BUILD.glob("bin/*"), BUILD / "lib/libsever-clock.so":
         link = "build" / file.relative_to(BUILD)
         link.parent.mkdir(parents=True, exist_ok=True)
@@ -107,6 +107,28 @@ def test_the_images_have_certificates_and_the_settings_of_the_dockerfile():
         {**common, "Entrypoint": ["/usr/bin/severd", "--no-token"], "Cmd": ["-host=0.0.0.0"],
          "Healthcheck": health},
         {**common, "Cmd": ["severd", "--no-token", "-host=0.0.0.0"]}], settings
+
+
+def test_the_action_builds_only_what_it_cannot_download():
+    mock("docker", "echo building")
+    archive = Path(f"site/a/b/releases/download/v1.2/sever-1.2-{os.uname().machine}.tar.gz")
+
+    def obtain(ref):
+        Path("output").write_text("release=\n")
+        run(ACTION / "install.sh", "compute_key", INPUT_VIRTUAL="true", ACTION_REF=ref,
+            ACTION_REPOSITORY="a/b", GITHUB_SERVER_URL=Path("site").resolve().as_uri())
+        url = re.findall("^release=(.*)", Path("output").read_text(), re.M)[-1]
+        return run(ACTION / "install.sh", "obtain", INPUT_VIRTUAL="true", RELEASE_URL=url,
+                   CACHE_DIRECTORY="cache")
+
+    assert obtain("main") == "building\n"
+    assert re.search("::warning::.*\nbuilding", obtain("v1.2"))
+    archive.parent.mkdir(parents=True)
+    archive.write_text("programs")
+    Path(f"{archive}.sha256").write_text(run("sha256sum", archive))
+    assert obtain("v1.2") == "" and Path("cache", archive.name).read_text() == "programs"
+    archive.write_text("damaged")
+    assert "building" in obtain("v1.2") and not os.listdir("cache")
 
 
 def test_the_inputs_of_the_action_stay_text():
