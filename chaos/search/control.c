@@ -143,6 +143,8 @@ void control_run(struct run_context *context)
     verdict_apply_control(&context->result, &first.result, needs_bare ? &bare.result : NULL);
     if (context->result.run_error_cause != CAUSE_BROKEN_TEST)
         discard(&first);
+    else
+        run_result_show_environment(&context->result);
     run_result_free(&first.result);
     run_result_free(&bare.result);
 }

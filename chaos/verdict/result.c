@@ -74,6 +74,7 @@ static const struct field detail_fields[] = {
     {"conditions_missed", AT(conditions.missed), TYPE_NUMBER, EMPTY_OMITTED},
     {"overview", AT(overview), TYPE_TEXT, EMPTY_OMITTED},
     {"explanation", AT(explanation), TYPE_TEXT, EMPTY_OMITTED},
+    {"environment", AT(environment), TYPE_TEXT, EMPTY_OMITTED},
     {"client_output", AT(client_output), TYPE_TEXT, EMPTY_OMITTED},
     {"notes", AT(notes), TYPE_TEXT, EMPTY_OMITTED},
     {"has_page", AT(has_page), TYPE_FLAG, EMPTY_OMITTED},
@@ -312,6 +313,12 @@ void run_result_free(struct run_result *result)
 }
 
 /* ---- access ---------------------------------------------------------------------------------- */
+
+void run_result_show_environment(struct run_result *result)
+{
+    text_append(&result->warnings, "%s", text_get(&result->environment));
+    text_clear(&result->environment);
+}
 
 void run_result_set_error(struct run_result *result, const char *message)
 {

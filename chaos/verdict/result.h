@@ -72,6 +72,7 @@ struct run_result {
     struct text overview;      /* They come before the expectations. */
     struct text explanation;   /* It explains the first failure that has a counterexample. */
     struct text client_output; /* This is the last output of external clients. */
+    struct text environment;   /* They say how a guest differed from the host. */
     struct text notes;         /* They follow the verdict, and each begins with a label. */
     bool has_page;             /* The directory has report.html. */
 
@@ -88,6 +89,8 @@ struct run_result run_result_decode(const json_t *object);
 
 /* Records a run error, unless there already is one that a search cannot excuse. */
 void run_result_set_error(struct run_result *result, const char *message);
+/* Turns the lines of `environment` into warnings. */
+void run_result_show_environment(struct run_result *result);
 /* Returns the reason for the verdict "cannot run". */
 const char *run_result_describe_error(const struct run_result *result);
 /* Returns the expectation that has this text, or NULL. */

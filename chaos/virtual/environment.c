@@ -3,6 +3,7 @@
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <fnmatch.h>
 #include <limits.h>
 #include <stdbool.h>
 #include <stdio.h>
@@ -53,6 +54,28 @@ int guest_append_environment(const char *const *names, size_t count, struct text
             text_append(out, "%s=%s%c", names[i], value, '\0');
     }
     return 0;
+}
+
+static bool is_fixed_as(const char *name, const char *value)
+{
+    for (size_t i = 0; i < sizeof(fixed_variables) / sizeof(fixed_variables[0]); i++)
+        if (strcmp(fixed_variables[i][0], name) == 0)
+            return strcmp(fixed_variables[i][1], value) == 0;
+    return false;
+}
+
+void guest_list_dropped_variables(const char *const *names, size_t count, struct text *out)
+{
+    /* These reach the guest in another way, or only describe a terminal or a CI job. */
+    static const char unimportant[] = "@(PATH|SEVER_*|_|PWD|OLDPWD|SHLVL|SHELL|*TERM|LS_COLORS|"
+                                      "SSH_*|GITHUB_*|RUNNER_*|CI_*)";
+    for (char **variable = environ; *variable; variable++) {
+        char *name = memory_must(strndup(*variable, strcspn(*variable, "=")));
+        if (!is_named(names, count, name) && !is_fixed_as(name, getenv(name) ?: "") &&
+            fnmatch(unimportant, name, FNM_EXTMATCH) != 0)
+            text_append(out, "%s%s", out->length ? ", " : "", name);
+        free(name);
+    }
 }
 
 /* ---- programs -------------------------------------------------------------------------------- */

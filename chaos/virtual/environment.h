@@ -12,6 +12,8 @@
  * of them is not set. */
 int guest_append_environment(const char *const *names, size_t count, struct text *out,
                              struct error *error);
+/* Appends the names of our variables whose values such a guest does not get, with commas. */
+void guest_list_dropped_variables(const char *const *names, size_t count, struct text *out);
 /* Fills an empty directory with the programs of `path`, which is a list like PATH. */
 int guest_link_programs(const struct guest_view *view, const char *path, int directory_fd,
                         struct error *error);

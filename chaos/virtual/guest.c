@@ -15,6 +15,7 @@
 
 #include "chaos/process/process.h"
 #include "chaos/virtual/boot.h"
+#include "chaos/virtual/differences.h"
 #include "chaos/virtual/watchdog.h"
 #include "proxy/base/array.h"
 #include "proxy/base/monotonic.h"
@@ -91,6 +92,15 @@ static bool is_computing(const struct supervisor *self)
     return read_record(self, GUEST_FD_COMPUTING, &(char){0}, 1);
 }
 
+/* Preempting the checkers would make their time limits depend on the host's speed. */
+static void allow_computing(struct supervisor *self)
+{
+    uint32_t yes = 1;
+    if (pwrite(self->boot.fds[GUEST_FD_STATUS], &yes, sizeof(yes),
+               offsetof(struct sever_status, may_compute)) < 0)
+        error_set(first_failure(self), -errno, "cannot write to the guest: %s", strerror(errno));
+}
+
 /* The status is updated only when user code resumes, which may never happen without memory. */
 static void check_memory(struct supervisor *self)
 {
@@ -106,7 +116,7 @@ static void check_memory(struct supervisor *self)
 static void check_interrupts(struct supervisor *self)
 {
     unsigned count = self->setup->count_interrupts();
-    bool is_saving = count && read_record(self, GUEST_FD_OUTPUT, &(char){0}, 1);
+    bool is_saving = count && read_record(self, GUEST_FD_SAVING, &(char){0}, 1);
     unsigned grace_s = is_saving ? SAVING_GRACE_S : INTERRUPT_GRACE_S;
     if (count && ++self->interrupted_polls > grace_s * 1000 / POLL_MS)
         error_set(first_failure(self), -ECANCELED,
@@ -196,7 +206,7 @@ static void collect_outcome(struct supervisor *self, struct guest_outcome *outco
 {
     outcome->status = self->result.status;
     outcome->hides_rdrand = self->status.hides_rdrand;
-    read_channel(self, GUEST_FD_OUTPUT, &outcome->output);
+    guest_describe_differences(self->setup, &self->status, outcome);
     list_files(&self->boot, outcome);
     sort_files(outcome);
     if (self->result.failure[0])
@@ -218,6 +228,8 @@ static void poll_guest(struct supervisor *self, struct guest_outcome *outcome)
     read_channel(self, GUEST_FD_CONSOLE, &self->console);
     read_record(self, GUEST_FD_STATUS, &self->status, sizeof(self->status));
     check_memory(self);
+    if (!self->status.may_compute && is_computing(self))
+        allow_computing(self);
     if (self->events.text.length > event_bytes)
         self->last_event_ns = self->status.now_ns;
     if (!is_done)
@@ -289,5 +301,6 @@ void guest_outcome_free(struct guest_outcome *outcome)
     for (size_t i = 0; i < outcome->file_count; i++)
         free(outcome->files[i]);
     free(outcome->files);
-    text_free(&outcome->output);
+    text_free(&outcome->warnings);
+    text_free(&outcome->differences);
 }

@@ -4,8 +4,9 @@
  *
  * The guest has one processor and no devices, so its schedule depends only on its input. This
  * module keeps that input fixed. Directories appear under fixed names (layout.h), the environment
- * is built from scratch (environment.h), and the host never interrupts a healthy guest. Instead,
- * both sides poll shared files: the host in real time, and the guest in virtual time.
+ * is built from scratch (environment.h), Sever's programs ignore the host's configuration
+ * (own_programs.h), and the guest never notices the host. Instead, both sides poll shared files:
+ * the host in real time, and the guest in virtual time.
  *
  * The guest's init (init.c) covers the host's files with an overlay in memory, starts the command,
  * and finally copies GUEST_OUT to the run's directory. The launcher (guest.c) relays the output,
@@ -49,9 +50,11 @@ struct guest_setup {
 };
 
 struct guest_outcome {
-    int status;         /* the command's wait status */
-    struct text output; /* its standard output */
+    int status; /* the command's wait status */
     bool hides_rdrand;
+    /* Each line of the first text is a warning. The second one says how the guest differed from the
+     * host, which matters only if the cluster does not work. */
+    struct text warnings, differences;
     /* These are the sorted, real host paths of the files that the guest executed or read. A guest
      * that was short of memory may have forgotten some. */
     char **files;

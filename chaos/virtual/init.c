@@ -17,12 +17,14 @@
 #include "chaos/virtual/guest.h"
 #include "chaos/virtual/layout.h"
 #include "chaos/virtual/mounts.h"
+#include "chaos/virtual/own_programs.h"
 #include "chaos/virtual/save.h"
 #include "proxy/base/array.h"
 #include "proxy/base/kernel.h"
 #include "proxy/base/kernel_file.h"
 #include "proxy/base/monotonic.h"
 
+#define SETUP_NS NS_PER_S
 #define START_NS (2 * NS_PER_S)
 #define POLL_NS (100 * NS_PER_MS)
 enum { HOSTFS_MAGIC = 0xc0ffee, OPEN_FILES_MAX = 65536 };
@@ -57,6 +59,8 @@ static int prepare_system(const char *entropy, struct error *error)
     kernel_close(&fd);
     if (code == 0)
         code = kernel_file_write("/proc/sys/vm/oom_kill_allocating_task", "1");
+    if (code == 0)
+        code = guest_isolate_own_programs();
     monotonic_sleep_until(START_NS);
     if (code == 0)
         code = kernel_file_write("/sys/module/sever/parameters/seed", entropy);
@@ -86,7 +90,7 @@ static _Noreturn void become_command(int host)
     host = fcntl(host, F_DUPFD_CLOEXEC, GUEST_FD_COUNT);
     setsid();
     inherit_as(open("/dev/null", O_RDONLY | O_CLOEXEC), STDIN_FILENO);
-    inherit_as(open_channel(host, GUEST_FD_OUTPUT, O_WRONLY), STDOUT_FILENO);
+    inherit_as(open("/dev/null", O_WRONLY | O_CLOEXEC), STDOUT_FILENO);
     inherit_as(open_channel(host, GUEST_FD_ERRORS, O_WRONLY), STDERR_FILENO);
     for (int channel = GUEST_FD_REQUEST; channel <= GUEST_FD_COMPUTING; channel++)
         inherit_as(open_channel(host, channel, O_RDWR), channel);
@@ -123,6 +127,7 @@ static int run_command(int host, int *status, struct error *error)
     if (command == 0)
         become_command(host);
     *status = supervise(host, command);
+    dprintf(open_channel(host, GUEST_FD_SAVING, O_WRONLY), "\n");
     kill(-1, SIGKILL);
     monotonic_sleep_until(monotonic_now_ns() + POLL_NS); /* This lets them release their memory. */
     return guest_save_files(GUEST_OUT, open_channel(host, GUEST_FD_OUT, O_PATH), error);
@@ -139,6 +144,9 @@ int guest_init_main(const char *entropy)
         fprintf(stderr, "sever: this command works only as the first process of a guest\n");
         return 2;
     }
+    /* This process has started with the host's libraries. The time that they took must not shift
+     * the kernel's timers that the setup starts. */
+    monotonic_sleep_until(SETUP_NS);
     int result_fd = open_channel(host, GUEST_FD_RESULT, O_WRONLY);
     if (mounts_build_root(&error) < 0 || prepare_system(entropy, &error) < 0 ||
         run_command(host, &result.status, &error) < 0)

@@ -40,9 +40,9 @@ enum guest_fd {
     GUEST_FD_LATE_REQUEST,
     GUEST_FD_EVENTS,
     GUEST_FD_COMPUTING, /* The command writes a byte here to turn off the watchdog. */
-    /* These become its standard output and standard error. */
-    GUEST_FD_OUTPUT,
-    GUEST_FD_ERRORS,
+    /* The init opens the others. */
+    GUEST_FD_SAVING,      /* It writes a byte here before it saves the files. */
+    GUEST_FD_ERRORS,      /* the command's standard error */
     GUEST_FD_ENVIRONMENT, /* Each variable ends with a NUL. */
     GUEST_FD_ORDER,       /* Its size is an enum guest_order, because sizes are not cached. */
     GUEST_FD_RESULT,      /* a struct guest_result */

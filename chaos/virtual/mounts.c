@@ -9,15 +9,17 @@
 #include <stdio.h>
 #include <string.h>
 #include <sys/mount.h>
+#include <sys/sendfile.h>
 #include <sys/stat.h>
 #include <sys/syscall.h>
 #include <unistd.h>
 
 #include "chaos/virtual/layout.h"
+#include "proxy/base/kernel.h"
 
 #define HOST_FDS "/proc/self/fd"
 #define TMPFS_OPTIONS "size=1024g,nr_inodes=1g"
-enum { NAME_BYTES = 128 };
+enum { NAME_BYTES = 128, LOADER_CACHE_BYTES = 1 << 20 };
 
 struct builder {
     struct error failure; /* the first one */
@@ -84,6 +86,21 @@ static void replace_host_files(struct builder *builder)
     write_file(builder, "upper0/etc/resolv.conf", "nameserver 127.0.0.1\n");
 }
 
+/* Every program maps this list of libraries, so its size must not change with each new package. */
+static void pad_loader_cache(struct builder *builder)
+{
+    static const char path[] = "/etc/ld.so.cache";
+    struct stat file;
+    int from = open(path, O_RDONLY | O_CLOEXEC);
+    if (from >= 0 && fstat(from, &file) == 0 && file.st_size < LOADER_CACHE_BYTES) {
+        int to = open("upper0/etc/ld.so.cache", O_WRONLY | O_CREAT | O_CLOEXEC, 0644);
+        check(builder, sendfile(to, from, NULL, LOADER_CACHE_BYTES), path);
+        check(builder, ftruncate(to, LOADER_CACHE_BYTES), path);
+        kernel_close(&to);
+    }
+    kernel_close(&from);
+}
+
 static void mount_own_files(struct builder *builder)
 {
     static const char *const files[] = {GUEST_OWN_FILES};
@@ -145,6 +162,7 @@ int mounts_build_root(struct error *error)
     mount_at(&builder, "tmpfs", "/dev", 0, TMPFS_OPTIONS);
     check(&builder, chdir("/dev"), "/dev");
     replace_host_files(&builder);
+    pad_loader_cache(&builder);
     /* Each Java program lists this directory, in which those of the host come and go. */
     mkdir("upper0/tmp", 01777);
     mkdir("upper0/tmp/hsperfdata_root", 0755);

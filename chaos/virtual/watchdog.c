@@ -43,12 +43,6 @@ int watchdog_check(struct watchdog *watchdog, const struct sever_status *status,
         watchdog->first_cpu_ns = cpu_ns;
     watchdog->idle_checks = cpu_ns == watchdog->last_cpu_ns ? watchdog->idle_checks + 1 : 0;
     watchdog->last_cpu_ns = cpu_ns;
-    if (status->is_in_user_code && cpu_ns >= watchdog->first_cpu_ns + WATCHDOG_SPIN_S * NS_PER_S)
-        return error_set(error, -ETIMEDOUT,
-                         "the program %.16s (thread %.16s) has computed for %d s without a system "
-                         "call, which stops virtual time: make its loop sleep or yield, or run "
-                         "without --virtual",
-                         status->program, status->thread, WATCHDOG_SPIN_S);
     if (watchdog->idle_checks * WATCHDOG_INTERVAL_MS >= WATCHDOG_IDLE_S * 1000 ||
         cpu_ns >= watchdog->first_cpu_ns + WATCHDOG_IDLE_S * NS_PER_S)
         return error_set(error, -ETIMEDOUT, "the guest's kernel has made no progress for %d s",

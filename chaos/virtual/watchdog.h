@@ -1,7 +1,8 @@
 /* Detects a guest that would never finish.
  *
- * Computation takes no virtual time, so a thread that spins without system calls stops the whole
- * guest. The limit is in processor time, so that a busy host cannot cause a false alarm.
+ * Computation takes no virtual time. The kernel preempts a thread that spins, but an endless series
+ * of short-lived threads can still stop the guest. The limit is in processor time, so that a busy
+ * host cannot cause a false alarm.
  *
  * A command that waits forever does not stop virtual time. Its limits are therefore in that time,
  * and do not depend on the guest's speed. */
@@ -13,7 +14,7 @@
 #include "chaos/virtual/kernel/status.h"
 #include "proxy/base/error.h"
 
-enum { WATCHDOG_INTERVAL_MS = 250, WATCHDOG_SPIN_S = 5, WATCHDOG_IDLE_S = 60 };
+enum { WATCHDOG_INTERVAL_MS = 250, WATCHDOG_IDLE_S = 60 };
 enum { WATCHDOG_SLOWDOWN_MAX = 1000, WATCHDOG_CRAWL_S = 20, WATCHDOG_SILENCES_MAX = 20 };
 
 struct watchdog {

@@ -87,6 +87,38 @@ a_virtual_run_repeats_from_another_directory() {
     grep -o '"lib/sever/bundled/libcurl[^"]*"' second/journal.json
 }
 
+# The first system records the run, and every system replays it.
+record_and_replay() { # STATUS NETWORK
+    [ -d "$2" ] || exits_with "$1" sever run static.yaml --virtual --network "$2" --out "$2"
+    exits_with "$1" sever run "$2/replay.yaml" --json --out ~/"replay-$2"
+    cmp "$2/history.jsonl" ~/"replay-$2/history.jsonl"
+    grep '"as_recorded": true' output
+}
+
+a_virtual_failure_has_the_same_history_on_every_system() {
+    cd /home/shared
+    cat >static.yaml <<'END'
+name: static
+duration: 4s
+cluster:
+  nodes: 3
+  system: raftkv
+  command: ./server --id {name} --bind {address} -p {port.client} --peer-port {port.peer}
+    --peers {peers} --data {dir} --bug ack-before-fsync
+  ports: {client: 6379, peer: 16379}
+  peers: "{name}={address}:{port.peer}"
+workload: {kind: set, clients: 3, rate: 100}
+timeline:
+  - {at: 300ms, clock: {node: n1, offset: +1h}}
+  - {at: 500ms, isolate: follower, for: 500ms}
+  - {at: 2s, power-off: all, for: 300ms}
+expect: [no acknowledged write lost]
+END
+    record_and_replay 1 lab
+    sed -i '/power-off/d' static.yaml # Routes have no disks, so this run passes.
+    record_and_replay 0 routes
+}
+
 check() { # FUNCTION
     SECONDS=0
     trap "{ cat log; echo 'FAIL  ${1//_/ }'; } >&2" EXIT
@@ -107,6 +139,7 @@ prefix=$HOME/moved
 PATH=$prefix/bin:$PATH
 check sever_with_delays_a_request
 if [ -f "$prefix/lib/sever/sever-linux" ]; then
+    check a_virtual_failure_has_the_same_history_on_every_system
     check a_virtual_run_repeats_from_another_directory
 else
     echo 'skip  --virtual, because the archive has no kernel: run make virtual first'

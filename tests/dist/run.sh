@@ -1,10 +1,11 @@
 #!/bin/bash
 # Runs checks.sh as an ordinary user on minimal Debian systems without a network. debootstrap
-# creates each system once in DIRECTORY, from DEBIAN_MIRROR if that is set.
-#   usage: tests/dist/run.sh ARCHIVE DIRECTORY SUITE...
+# creates each system once in DIRECTORY, from DEBIAN_MIRROR if that is set. SERVER is a statically
+# linked raftkv, whose failure on the first system must repeat on the others.
+#   usage: tests/dist/run.sh ARCHIVE SERVER DIRECTORY SUITE...
 set -euo pipefail
-archive=$(realpath "$1") systems=$(realpath -m "$2") here=$(dirname "$(realpath "$0")")
-shift 2
+archive=$(realpath "$1") server=$2 systems=$(realpath -m "$3") here=$(dirname "$(realpath "$0")")
+shift 3
 [ "$(id -u)" = 0 ] || { echo 'test-dist: only root can create the systems' >&2; exit 1; }
 umask 022
 
@@ -17,7 +18,7 @@ create() { # SUITE ROOT
 }
 
 # This uses pivot_root, because the kernel refuses to create user namespaces after chroot.
-enter() { # ROOT FILE...
+enter() { # ROOT SHARED FILE...
     ip link set lo up
     mount --bind "$1" "$1"
     cd "$1"
@@ -31,7 +32,9 @@ enter() { # ROOT FILE...
     find dev -type c -exec chmod 666 {} +
     mkdir -m 1777 dev/shm
     install -d -m 700 -o 1000 -g 1000 home/user
-    install -m 644 "${@:2}" home/user
+    install -m 644 "${@:3}" home/user
+    mkdir home/shared
+    mount --bind "$2" home/shared
     pivot_root . mnt
     umount -l /mnt
     cd /home/user
@@ -41,9 +44,13 @@ enter() { # ROOT FILE...
 export -f enter
 
 mkdir -p "$systems"
+shared=$(mktemp -d)
+trap 'rm -rf "$shared"' EXIT
+install "$server" "$shared/server"
+chown -R 1000:1000 "$shared"
 for suite; do
     [ -d "$systems/$suite" ] || create "$suite" "$systems/$suite"
     unshare --mount --net --pid --kill-child bash -euc 'enter "$@"' - \
-        "$systems/$suite" "$archive" "$archive.sha256" "$here/checks.sh"
+        "$systems/$suite" "$shared" "$archive" "$archive.sha256" "$here/checks.sh"
 done
 echo 'make test-dist: all checks passed'

@@ -47,11 +47,12 @@ class Endings(GuestTest):
         self.assertEqual(self.verdict()["verdict"], "cannot run")
         self.assertIn(reason, self.verdict()["obstacle"])
 
-    def test_a_spinning_program_is_named(self):
+    def test_a_node_that_spins_forever_does_not_become_ready(self):
         write(self.project / "spinner", "#!/bin/sh\necho waiting\nwhile :; do :; done\n", 0o755)
-        self.experiment(cluster={"command": "./spinner"})
+        self.experiment({"at": "300ms", "kill": "n1"},
+                        cluster={"nodes": 1, "command": "./spinner", "ready": {"within": "200ms"}})
         self.sever(status=2)
-        self.check_cannot_run("the program spinner")
+        self.check_cannot_run("n1 does not answer")
         self.assertIn("waiting", self.result("n1/log"))
 
     def test_a_run_that_waits_forever_cannot_run(self):

@@ -5,13 +5,21 @@ import pty
 import shutil
 import subprocess
 import sys
+import time
 import unittest
 from pathlib import Path
 
-from fixture import PARTITION, PATH, RAFTKV, GuestTest, shell, write
+from fixture import PARTITION, PATH, RAFTKV, SEVER, GuestTest, shell, write
 
 # This prints entropy, a process ID, the time, the environment and the mounts.
 OBSERVE = "od -N16 -x /dev/urandom; echo $$; date +%s%N; id; umask; ulimit -a; env; mount"
+
+
+def after_mounts(directory, script):
+    """Returns a program that runs a script and then Sever, in a mount namespace of their own."""
+    write(directory / "mounts", f'set -e\n{script}\nexec {SEVER} "$@"\n')
+    write(directory / "sever", f'#!/bin/sh\nexec unshare -rm sh {directory}/mounts "$@"\n', 0o755)
+    return directory / "sever"
 
 
 class Determinism(GuestTest):
@@ -58,6 +66,14 @@ class Determinism(GuestTest):
         self.check_same(cwd=shutil.copytree(self.project, self.top / "a/b/c/d/it's a, copy"),
                         sever=Path(os.environ["SEVER_BIN_DIR"]) / "sever")
 
+    def test_the_configuration_of_severs_libraries_and_new_packages_change_nothing(self):
+        for name in "ssl/openssl.cnf gnutls/config gcrypt/hwf.deny gai.conf host.conf".split():
+            write(self.top / "etc" / name, "# a comment\n" * 3000)
+        cache = Path("/etc/ld.so.cache").read_bytes()
+        (self.top / "etc/ld.so.cache").write_bytes(cache + bytes(70000))
+        self.check_same(sever=after_mounts(
+            self.top, f"mount -t overlay -o lowerdir={self.top}/etc:/etc overlay /etc"))
+
     @unittest.skipUnless(os.geteuid() == 0, "only root can change the user")
     def test_an_ordinary_user_gets_the_same_history(self):
         self.check_same(user=65534, group=65534, extra_groups=[])
@@ -86,6 +102,51 @@ class Inputs(GuestTest):
         self.experiment(shell("date"), cluster={"command": "../server " + RAFTKV["command"]})
         self.sever(env={"PATH": f"{self.top}/bin:{PATH}"})
         self.assertEqual(self.result("run-1.log"), "mine\n")
+
+    def test_programs_run_although_the_results_are_on_a_noexec_mount(self):
+        write(self.top / "bin/tool", "#!/bin/sh\necho mine\n", 0o755)
+        (self.top / "disk").mkdir()
+        self.experiment(shell("tool"))
+        self.sever(out=self.top / "disk/out", env={"PATH": f"{self.top}/bin:{PATH}"},
+                   sever=after_mounts(self.top, "mount --bind -o noexec ../disk ../disk"))
+        self.assertEqual(self.result("run-1.log"), "mine\n")
+
+    def test_programs_see_the_files_that_are_hidden_from_sever(self):
+        self.experiment(shell("cat /etc/nsswitch.conf"))
+        self.sever()
+        self.assertEqual(self.result("run-1.log"), Path("/etc/nsswitch.conf").read_text())
+
+    def test_the_date_is_fixed_unless_it_is_given_and_a_replay_keeps_it(self):
+        def date(*options, **keys):
+            self.sever(*options, **keys)
+            return int(self.result("run-1.log"))
+
+        self.experiment(shell("date +%s"))
+        startup = date() - 1800000000
+        self.assertIn(startup, range(10))
+        self.assertTrue(int(time.time()) <= date("--date", "today") - startup <= time.time())
+        self.experiment(shell("date +%s"), virtual={"date": "today"})
+        self.assertTrue(int(time.time()) <= date() - startup <= time.time())
+        self.assertNotIn("today", self.result("replay.yaml"))
+        self.assertEqual(date("--date", "2040-01-01") - startup, 2208988800)
+        self.assertIn("--date 2040-01-01T00:00:00Z", self.verdict()["again"])
+        self.assertEqual(date(file=self.out / "replay.yaml") - startup, 2208988800)
+        self.assertTrue(self.verdict()["as_recorded"])
+
+    def test_only_a_failure_that_needs_no_fault_names_the_guests_differences(self):
+        def run(script, status):
+            self.experiment(PARTITION, {"at": "end", "check": {"command": ["sh", "-c", script]}},
+                            expect=["checks pass"])
+            return self.sever(status=status, env={"NEEDED": "1"})
+
+        self.assertEqual(run("printenv NEEDED", 2).count("passes in: NEEDED"), 1)
+        self.assertNotIn("NEEDED", run("true", 0))
+
+    def test_a_wrong_date_is_refused(self):
+        self.experiment(virtual={"date": "tomorrow"})
+        self.assertRegex(self.sever(status=2), "test.yaml:1:.*'tomorrow' is not a date")
+        for date in "2027-02-29", "1970-01-01":
+            self.assertIn("--date: ", self.sever("--date", date, status=2))
 
     def test_only_named_variables_are_passed_and_their_values_are_not_recorded(self):
         self.experiment(shell('echo "$TOKEN,$OTHER" | tr a-z A-Z'))

@@ -9,11 +9,16 @@ from pathlib import Path
 from fixture import SEVER, GuestTest, shell, write
 
 HEADERS = """assert.h cpuid.h errno.h linux/filter.h linux/if_packet.h linux/seccomp.h stdio.h
-string.h sys/mman.h sys/prctl.h sys/socket.h sys/syscall.h sys/wait.h time.h unistd.h""".split()
+string.h sys/mman.h sys/prctl.h sys/socket.h sys/syscall.h sys/wait.h time.h unistd.h
+linux/io_uring.h pthread.h stdlib.h""".split()
 PRELUDE = "".join(f"#include <{name}>\n" for name in HEADERS) + """
 long ns(struct timespec t) { return t.tv_sec * 1000000000 + t.tv_nsec; }
 long now(int id) { struct timespec t; clock_gettime(id, &t); return ns(t); }
 long kernel_now(int id) { struct timespec t; syscall(SYS_clock_gettime, id, &t); return ns(t); }
+pthread_spinlock_t lock; pthread_t thread; volatile int done;
+void *finish(void *unused) {
+    usleep(100); pthread_spin_lock(&lock); done++; pthread_spin_unlock(&lock); return 0;
+}
 """
 
 
@@ -28,6 +33,70 @@ class KernelTest(GuestTest):
         self.experiment(shell(f"{self.compile(body)}"))
         self.sever()
         self.assertIn("finished", self.result("run-1.log"))
+
+    def probe_twice(self, body):
+        """Checks that the program's output and the history repeat."""
+        self.probe(body)
+        first = self.result("run-1.log"), self.result("history.jsonl")
+        self.assertNotIn("may not repeat", self.sever())
+        self.assertEqual((self.result("run-1.log"), self.result("history.jsonl")), first)
+
+    def test_a_thread_that_spins_on_a_lock_is_preempted_repeatably(self):
+        self.probe_twice("""pthread_spin_init(&lock, 0);
+            for (int round = 1, seen = 0; round <= 5; round++) {
+                pthread_create(&thread, 0, finish, 0);
+                while (seen < round) {
+                    pthread_spin_lock(&lock); seen = done; pthread_spin_unlock(&lock);
+                }
+                printf("%ld\\n", now(CLOCK_MONOTONIC));
+            }""")
+
+    def test_a_computation_that_changes_only_memory_is_not_taken_for_a_spin(self):
+        self.probe_twice("""static long left = 100000000; long start = now(CLOCK_MONOTONIC);
+            asm volatile("1: decq %0; jz 2f; xor %%eax, %%eax; jmp 1b; 2:" : "+m"(left) : : "rax");
+            assert(now(CLOCK_MONOTONIC) - start < 100000)""")
+
+    def test_a_spin_that_counts_its_rounds_goes_on_with_a_warning(self):
+        self.probe("""static volatile long rounds; pthread_spin_init(&lock, 0);
+            pthread_create(&thread, 0, finish, 0);
+            while (!done) rounds++""")
+        self.assertIn("may not repeat: the program probe", self.result("report.txt"))
+
+    def test_io_uring_repeats_with_workers_and_with_a_polling_thread(self):
+        self.probe_twice("""for (int polls = 0; polls < 2; polls++) {
+            struct io_uring_params p = {.flags = polls * IORING_SETUP_SQPOLL};
+            int fd = syscall(SYS_io_uring_setup, 4, &p), mode = PROT_READ | PROT_WRITE;
+            char *ring = mmap(0, 4096, mode, MAP_SHARED, fd, IORING_OFF_SQ_RING);
+            struct io_uring_sqe *request = mmap(0, 4096, mode, MAP_SHARED, fd, IORING_OFF_SQES);
+            *request = (struct io_uring_sqe){
+                IORING_OP_WRITE, IOSQE_ASYNC, .fd = 1, .off = -1, .addr = (long)"ring ", .len = 5};
+            ring[p.sq_off.tail] = 1;
+            assert(syscall(SYS_io_uring_enter, fd, 1, 0, IORING_ENTER_SQ_WAKEUP, 0, 0) == 1);
+            while (!ring[p.cq_off.tail]);
+            assert(((struct io_uring_cqe *)(ring + p.cq_off.cqes))->res == 5);
+            printf("%ld\\n", now(CLOCK_MONOTONIC));
+        }""")
+        self.assertIn("ring ring ", self.result("run-1.log"))
+
+    def test_sanitizers_report_their_findings(self):
+        body = """pthread_spin_init(&lock, 0);
+            pthread_create(&thread, 0, finish, 0); done++; pthread_join(thread, 0);
+            ((char *)malloc(1))[argc] = 0"""
+        for name, finding in ("address", "heap-buffer-overflow"), ("thread", "data race"):
+            self.experiment(shell(f"! {self.compile(body, f'-fsanitize={name}')}"))
+            self.sever()
+            self.assertIn(finding, self.result("run-1.log"))
+
+    def test_a_cluster_that_does_not_start_is_told_how_the_guest_differs(self):
+        program = self.compile("syscall(SYS_add_key); syscall(999); return 1")
+        self.experiment(cluster={"command": [str(program)]})
+        variables = {"JAVA_HOME": "swordfish", "PASSED": "1", "LANG": "C.UTF-8"}
+        output = self.sever("--env", "PASSED", "--date", "2020-02-02", status=2, env=variables)
+        for text in output, self.result("report.txt"):
+            self.assertRegex(text, "2020-02-02.*--date today")
+            self.assertIn("passes in: JAVA_HOME\n", text)
+            self.assertIn("in the guest: add_key (probe), number 999 (probe)\n", text)
+            self.assertNotIn("swordfish", text)
 
     def test_the_time_stamp_counter_is_virtual(self):
         self.probe("""unsigned core = 1;

@@ -379,6 +379,17 @@ static void run_again(const struct launch *first, struct run_result *result)
     free(absolute);
 }
 
+static void note_differences(const struct guest_outcome *outcome, struct run_result *result)
+{
+    enum verdict_outcome verdict = verdict_of_run(result);
+    text_append(&result->warnings, "%s", text_get(&outcome->warnings));
+    if (verdict != VERDICT_PASS)
+        text_append(&result->environment, "%s", text_get(&outcome->differences));
+    if (verdict == VERDICT_CANNOT_RUN ||
+        (verdict == VERDICT_FAIL && !json_object_size(result->faults)))
+        run_result_show_environment(result);
+}
+
 /* An interrupted run has no record, because nothing can repeat it. */
 static void check_determinism(const struct launch *launch)
 {
@@ -389,6 +400,7 @@ static void check_determinism(const struct launch *launch)
         run_result_set_error(result, error_text(&error, message, sizeof(message)));
     if (!launch->record)
         return;
+    note_differences(&launch->outcome, result);
     result->record = json_incref(launch->record);
     if (compare_with_file(launch, result))
         result->repeatable = json_true();

@@ -18,6 +18,9 @@ struct sever_status {
     uint32_t hides_rdrand; /* This is 0 if the processor cannot trap cpuid. */
     char program[16];      /* the name of the process's main thread */
     char thread[16];
+    char preempted[16];      /* the first program that was preempted at an arbitrary instruction */
+    char missing_calls[256]; /* a list of the calls that returned ENOSYS, and of their callers */
+    uint32_t may_compute;    /* The host sets this to prevent arbitrary preemption. */
 };
 
 #endif

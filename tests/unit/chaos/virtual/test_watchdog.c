@@ -47,15 +47,6 @@ static void events_postpone_a_hang_but_not_forever(void **state)
     assert_non_null(strstr(error.message, "not ended after 12000 s"));
 }
 
-static void a_spin_is_measured_in_processor_time(void **state)
-{
-    (void)state;
-    assert_int_equal(count_checks(0, 250 * NS_PER_MS, 1), 20);
-    assert_int_equal(count_checks(0, 10 * NS_PER_MS, 1), 500);
-    assert_int_equal(error.code, -ETIMEDOUT);
-    assert_non_null(strstr(error.message, "java (thread Thread-0)"));
-}
-
 static void a_stuck_kernel_is_not_blamed_on_a_program(void **state)
 {
     (void)state;
@@ -71,7 +62,6 @@ int main(void)
         cmocka_unit_test(a_slow_guest_is_not_stuck),
         cmocka_unit_test(a_rare_system_call_does_not_hide_a_spin),
         cmocka_unit_test(events_postpone_a_hang_but_not_forever),
-        cmocka_unit_test(a_spin_is_measured_in_processor_time),
         cmocka_unit_test(a_stuck_kernel_is_not_blamed_on_a_program),
     };
     return cmocka_run_group_tests_name("watchdog", tests, NULL, NULL);
