@@ -30,6 +30,10 @@ static int read_journal(struct recording *recording, const char *directory, stru
         return error_set_at(error, -EINVAL, directory,
                             "only a run in virtual time can be replayed exactly: find the failure "
                             "with sever run --virtual, or inspect a real cluster with --hold");
+    if (context->result.variations.failures)
+        return error_set_at(error, -EINVAL, directory,
+                            "only a variation of this run has failed: debug %s instead",
+                            text_get(&context->result.variations.directory));
     if (!context->result.record || access(text_get(&recording->file), F_OK) < 0)
         return error_set_at(error, -ENOENT, directory,
                             "there is no history to replay, because the run did not start or did "
