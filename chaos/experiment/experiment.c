@@ -253,7 +253,7 @@ static int parse(const char *text, size_t length, const char *file,
     int result = document_parse(text, length, file, &document, error);
     if (result)
         return result;
-    experiment->legacy = format_recognize(text, length);
+    experiment->is_legacy = format_has_header(text, length);
     result = variables_apply(&reader, overrides, &document);
     if (!result)
         result = read(&reader, &document);

@@ -43,7 +43,7 @@ struct experiment_virtual {
 
 struct experiment {
     unsigned format;
-    enum format_legacy legacy;
+    bool is_legacy; /* A release that stated no format has written the file. */
     char *name;
     uint64_t seed;
     uint64_t duration_ns;

@@ -1,6 +1,7 @@
 #include "chaos/experiment/failure.h"
 
 #include <stdio.h>
+#include <string.h>
 
 #include "chaos/experiment/reader.h"
 
@@ -26,8 +27,8 @@ int failure_read(const struct reader *reader, const struct document_node *map)
     struct experiment_failure *failure = &reader->experiment->failure;
     const char *expectation = "", *kind = "";
     int result =
-        reader_check_map(reader, map, "the failure", keys, sizeof(keys) / sizeof(keys[0]), 1);
-    if (!result)
+        reader_check_map(reader, map, "the failure", keys, sizeof(keys) / sizeof(keys[0]), 0);
+    if (!result && document_get(map, "expectation"))
         result = reader_line(reader, document_get(map, "expectation"), "expectation",
                              READER_ARGUMENT_MAX, &expectation);
     if (!result && document_get(map, "kind"))
@@ -46,28 +47,33 @@ int failure_read(const struct reader *reader, const struct document_node *map)
     if (result)
         return result;
     failure->has_variations = document_get(map, "variations") != NULL;
-    failure->expectation = memory_copy_text(expectation);
+    failure->expectation = *expectation ? memory_copy_text(expectation) : NULL;
+    failure->is_recorded = true;
     snprintf(failure->kind, sizeof(failure->kind), "%s", kind);
     return 0;
 }
 
 void failure_format(const struct experiment_failure *failure, struct text *out)
 {
-    if (!failure->expectation)
+    struct text keys = {0};
+    if (!failure->is_recorded)
         return;
-    text_append(out, "failure: {expectation: ");
-    step_append_quoted(out, failure->expectation);
+    if (failure->expectation) {
+        text_append(&keys, ", expectation: ");
+        step_append_quoted(&keys, failure->expectation);
+    }
     if (failure->kind[0]) {
-        text_append(out, ", kind: ");
-        step_append_quoted(out, failure->kind);
+        text_append(&keys, ", kind: ");
+        step_append_quoted(&keys, failure->kind);
     }
     if (failure->status)
-        text_append(out, ", status: %d", (int)failure->status);
+        text_append(&keys, ", status: %d", (int)failure->status);
     if (failure->runs)
-        text_append(out, ", failures: %u, runs: %u", failure->failures, failure->runs);
+        text_append(&keys, ", failures: %u, runs: %u", failure->failures, failure->runs);
     if (failure->has_variations)
-        text_append(out, ", variations: %u", failure->variations);
-    text_append(out, "}\n");
+        text_append(&keys, ", variations: %u", failure->variations);
+    text_append(out, "failure: {%s}\n", keys.length ? keys.data + strlen(", ") : "");
+    text_free(&keys);
 }
 
 unsigned failure_count_variations(const struct experiment_failure *failure)

@@ -11,7 +11,8 @@
 enum { FAILURE_VARIATIONS_MAX = 10000, FAILURE_KIND_MAX = 64 };
 
 struct experiment_failure {
-    char *expectation;           /* It is NULL if the file records no failure. */
+    bool is_recorded;
+    char *expectation;           /* It is NULL if the file does not say what has failed. */
     char kind[FAILURE_KIND_MAX]; /* These two are as in struct check_violation. */
     int64_t status;
     unsigned failures, runs; /* This many variations failed when the run was shrunk. */

@@ -13,14 +13,11 @@ static bool has_line(const char *text, size_t length, const char *start)
     return found && (found == text || found[-1] == '\n');
 }
 
-enum format_legacy format_recognize(const char *text, size_t length)
+bool format_has_header(const char *text, size_t length)
 {
-    if (has_line(text, length, FORMAT_SHRUNK_HEADER))
-        return FORMAT_LEGACY_SHRUNK;
-    return has_line(text, length, FORMAT_REPLAY_HEADER) ||
-                   has_line(text, length, FORMAT_VIRTUAL_HEADER)
-               ? FORMAT_LEGACY_REPLAY
-               : FORMAT_NOT_LEGACY;
+    return has_line(text, length, FORMAT_SHRUNK_HEADER) ||
+           has_line(text, length, FORMAT_REPLAY_HEADER) ||
+           has_line(text, length, FORMAT_VIRTUAL_HEADER);
 }
 
 int format_read(const struct reader *reader, const struct document_node *root)
@@ -36,7 +33,7 @@ int format_read(const struct reader *reader, const struct document_node *root)
                              "only formats up to %d: upgrade Sever",
                              version, EXPERIMENT_FORMAT);
     reader->experiment->format = (unsigned)version;
-    reader->experiment->legacy = FORMAT_NOT_LEGACY;
+    reader->experiment->is_legacy = false;
     return result;
 }
 
@@ -45,13 +42,13 @@ void format_infer(struct experiment *experiment)
 {
     if (experiment->format)
         return;
-    if (!experiment->legacy && experiment->virtual.record.count)
-        experiment->legacy = FORMAT_LEGACY_REPLAY;
+    experiment->is_legacy |= experiment->virtual.record.count > 0;
+    experiment->failure.is_recorded |= experiment->is_legacy; /* It does not state its verdict. */
     if (experiment->nemesis.is_random || experiment->virtual.is_original)
-        experiment->format = experiment->legacy ? 2 : EXPERIMENT_FORMAT;
+        experiment->format = experiment->is_legacy ? 2 : EXPERIMENT_FORMAT;
     else
         experiment->format =
-            experiment->legacy || experiment->random_faults ? 1 : EXPERIMENT_FORMAT;
+            experiment->is_legacy || experiment->random_faults ? 1 : EXPERIMENT_FORMAT;
 }
 
 void format_describe(const struct experiment *experiment, struct text *out)
@@ -77,7 +74,8 @@ void format_describe(const struct experiment *experiment, struct text *out)
         if (rules[i])
             text_append(out, "%s%s", count++ ? ", " : ", so these rules apply: ", rules[i]);
     if (count)
-        text_append(out, "; 'format: %d' selects the current rules", EXPERIMENT_FORMAT);
+        text_append(out, "; for the current rules, add 'format: %d'%s", EXPERIMENT_FORMAT,
+                    experiment->is_legacy ? " and 'failure: {}'" : "");
     else
         text_append(out, ", which has the same rules for its steps as the current one");
 }

@@ -7,6 +7,8 @@
 #ifndef SEVER_CHAOS_EXPERIMENT_FORMAT_H
 #define SEVER_CHAOS_EXPERIMENT_FORMAT_H
 
+#include <stdbool.h>
+
 #include "proxy/base/text.h"
 
 enum { EXPERIMENT_FORMAT = 2 };
@@ -15,14 +17,11 @@ enum { EXPERIMENT_FORMAT = 2 };
 #define FORMAT_VIRTUAL_HEADER "# This experiment repeats one run in virtual time."
 #define FORMAT_SHRUNK_HEADER "# Sever shrank a failed run to this experiment."
 
-/* What a file without a version is, according to its header. */
-enum format_legacy { FORMAT_NOT_LEGACY, FORMAT_LEGACY_REPLAY, FORMAT_LEGACY_SHRUNK };
-
 struct document_node;
 struct experiment;
 struct reader;
 
-enum format_legacy format_recognize(const char *text, size_t length);
+bool format_has_header(const char *text, size_t length);
 /* Reads the key `format`. It comes first, because a newer file may have unknown keys. */
 int format_read(const struct reader *reader, const struct document_node *root);
 /* Settles the version of a file that states none. Its nemesis must have been read. */

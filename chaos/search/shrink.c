@@ -87,6 +87,7 @@ static int write_best(struct shrink *shrink, struct text *out)
     int code = candidate_write(&shrink->run, &best, &attempt, &shrink->error);
     best.record = json_object_get(json_object_get(shrink->verdicts, text_get(&attempt)), "record");
     text_free(&attempt);
+    best.failure.is_recorded = true;
     best.failure.expectation = shrink->best->expectations->text;
     best.failure.status = shrink->run.violation.status;
     snprintf(best.failure.kind, sizeof(best.failure.kind), "%s",

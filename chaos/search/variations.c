@@ -30,8 +30,8 @@ struct variations {
 
 unsigned variations_count(const struct experiment *experiment, const struct run_options *options)
 {
-    if ((!experiment->failure.expectation && !experiment->legacy) || options->has_seed ||
-        options->hold || cluster_mode_of(options->mode)->is_model ||
+    if (!experiment->failure.is_recorded || options->has_seed || options->hold ||
+        cluster_mode_of(options->mode)->is_model ||
         cluster_type_of(experiment->cluster.network)->adopts_nodes)
         return 0;
     return options->has_variations ? options->variations
@@ -55,7 +55,7 @@ static bool is_older_replay_of_success(const struct run_context *context)
 {
     const char *file = context->options.file, *slash = strrchr(file, '/');
     struct text text = {0};
-    if (context->experiment.failure.expectation)
+    if (!context->experiment.is_legacy)
         return false;
     if (json_is_true(context->result.as_recorded))
         return true;
@@ -79,7 +79,7 @@ static void read_older_timeline(const char *file, struct experiment *replay,
     if (read_beside(file, VIRTUAL_TIMELINE_FILE, EXPERIMENT_TEXT_MAX, &text) &&
         experiment_parse(text_get(&text), text.length, VIRTUAL_TIMELINE_FILE, timeline,
                          &(struct error){0}) == 0 &&
-        timeline->legacy && timeline->seed == replay->seed &&
+        timeline->is_legacy && timeline->seed == replay->seed &&
         strcmp(timeline->name, replay->name) == 0) {
         replay->virtual.recording = experiment_record(timeline);
         *replay = experiment_use_recording(replay);

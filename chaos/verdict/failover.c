@@ -1,7 +1,5 @@
 #include "chaos/verdict/failover.h"
 
-#include <string.h>
-
 #include "chaos/nemesis/observations.h"
 
 /* The roles that the nodes have reported up to some moment. */
@@ -13,19 +11,13 @@ struct roles {
     bool has_moved; /* A follower has become the leader in place of another node. */
 };
 
-/* A node whose leader line is not a role gets the role "leader" from the observer. */
-static bool is_leader(const char *leader_line, const char *role)
-{
-    return strcmp(role, strncmp(leader_line, "role:", 5) == 0 ? leader_line + 5 : "leader") == 0;
-}
-
-static void advance(struct roles *roles, const char *leader_line,
+static void advance(struct roles *roles, const struct experiment_cluster *cluster,
                     const struct observations *observed, uint64_t until_ns)
 {
     for (; roles->count < observed->role_count && observed->roles[roles->count].at_ns <= until_ns;
          roles->count++) {
         const struct report_role_change *change = &observed->roles[roles->count];
-        bool leads = is_leader(leader_line, change->role);
+        bool leads = experiment_is_leader_role(cluster, change->role);
         node_set node = node_set_of(change->node);
         if (leads && !(roles->leaders & node)) {
             roles->has_moved |= (roles->followers & node) && roles->latest && roles->latest != node;
@@ -54,11 +46,11 @@ enum failover failover_find(const struct experiment_cluster *cluster,
         return FAILOVER_UNPROVOKED;
     for (size_t i = 0; i < periods->count; i++) {
         const struct check_period *period = &periods->items[i];
-        advance(&roles, cluster->leader_line, observed, period->begin_ns);
+        advance(&roles, cluster, observed, period->begin_ns);
         roles.has_moved &= had_fault;
         had_fault |= period->faulty;
         /* With a fault at the very start, the first roles arrive only during the period. */
-        advance(&roles, cluster->leader_line, observed, period->end_ns);
+        advance(&roles, cluster, observed, period->end_ns);
         was_provoked |= provokes(period, &roles);
     }
     if (had_fault && roles.has_moved)

@@ -22,8 +22,8 @@ struct experiment_failure regression_record(const struct run_result *result,
     const struct result_expectation *found = run_result_find_failure(result, NULL);
     if (!found || has_recorded_failure(result, recorded))
         return *recorded;
-    struct experiment_failure failure = {.expectation = found->text.data,
-                                         .status = found->violation.status};
+    struct experiment_failure failure = {
+        .is_recorded = true, .expectation = found->text.data, .status = found->violation.status};
     snprintf(failure.kind, sizeof(failure.kind), "%s", text_get(&found->violation.kind));
     return failure;
 }

@@ -26,8 +26,12 @@ BUGS = [f"examples/published/{system}-search.yaml" for system in ("nats", "etcd"
 REPLAYS = 20
 PR_SET_CHILD_SUBREAPER = 36
 GOOD_RESULTS = "pass", "expected fail"
-REBUILD_BUGS = {"local-reads": "partition", "no-up-to-date-check": "partition, kill",
-                "no-truncate": "partition", "ack-before-fsync": "power-off"}
+REBUILD_BUGS = {  # the network, the workload, the faults and the expectation
+    "no-up-to-date-check": ("routes", "register", "partition, kill", "linearizable"),
+    "half-quorum": ("routes", "register", "partition", "linearizable"),
+    "ack-before-fsync": ("lab", "set", "power-off", "no acknowledged write lost"),
+    "no-check-quorum": ("routes", "register", "partition", "at most one leader within 500ms"),
+}
 REBUILD_EXPERIMENT = """duration: 6s
 cluster:
   nodes: 3
@@ -35,9 +39,10 @@ cluster:
   ports: {client: 6379, peer: 16379}
   peers: "{name}={address}:{port.peer}"
   leader: role:leader
-workload: {kind: register, clients: 3, rate: 40}
+  network: %s
+workload: {kind: %s, clients: 3, rate: 40}
 nemesis: {faults: [%s], interval: 300ms, quiet: 2s}
-expect: [linearizable]
+expect: [%s]
 """
 REBUILD_CHANGES = {"a sleep": "usleep(7000)",
                    "a thread": "pthread_create(&(pthread_t){0}, 0, tick, 0)",
@@ -182,10 +187,10 @@ def rebuild(project, change, bug):
 
 
 def rebuilds(_files):
-    for bug, faults in REBUILD_BUGS.items():
+    for bug, settings in REBUILD_BUGS.items():
         project = Path(WORK, bug)
         project.mkdir()
-        (project / "test.yaml").write_text(REBUILD_EXPERIMENT % (project, faults))
+        (project / "test.yaml").write_text(REBUILD_EXPERIMENT % (project, *settings))
         rebuild(project, "", bug)
         found = search(project / "test.yaml", 1, "--virtual")
         shrunk = sever("shrink", found["directory"], "--time", ARGS.shrink_time, "--jobs", 1)

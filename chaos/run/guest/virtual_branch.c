@@ -26,7 +26,8 @@ void virtual_branch_append_steps(const struct experiment *experiment, const char
     /* As in the canonical form, these keys must not affect the history. */
     recorded.assignments = recorded.arguments = recorded.requirements =
         (struct experiment_words){0};
-    recorded.paths[PATHS_FILES] = recorded.failure.expectation = NULL;
+    recorded.paths[PATHS_FILES] = NULL;
+    recorded.failure.is_recorded = false;
     for (size_t i = 0; i < recorded.step_count; i++)
         text_append(&text, "%c", recorded.steps[i].is_omitted ? OMITTED : KEPT);
     text_append(&text, "\n");

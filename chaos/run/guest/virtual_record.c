@@ -113,7 +113,7 @@ static bool needs_new_recording(const struct run_context *context)
 {
     const struct experiment *experiment = &context->experiment;
     return experiment->nemesis.is_random && !branch_find(&experiment->virtual.recording) &&
-           (!experiment->failure.expectation || run_result_find_failure(&context->result, NULL));
+           (!experiment->failure.is_recorded || run_result_find_failure(&context->result, NULL));
 }
 
 static int write_exact_replay(const struct run_context *context, const struct text *steps,

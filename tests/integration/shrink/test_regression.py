@@ -83,6 +83,8 @@ def test_a_server_that_stays_down_is_no_fix():
 def test_a_replay_of_the_last_release_gets_variations():
     shutil.copy(STORED / '3d6919b-real-replay.yaml', 'bug.yaml')
     assert 'in variation 1' in sever(FAIL, 'test bug.yaml --jobs 1', WORK, LOSE)
+    shutil.copy('out/1-bug-1/replay.yaml', 'bug.yaml')
+    assert 'in variation 1' in sever(FAIL, 'test bug.yaml --jobs 1', WORK, LOSE)
 
 
 def test_interrupted_variations_are_no_pass():
