@@ -187,8 +187,8 @@ static void describe_core(struct debugger *self)
     text_append(&gdb, " ");
     report_append_shell_word(&gdb, text_get(&core));
     SAY(self,
-        "%s crashes at %.3f s: %s, %s. To examine its core file, run:", self->failure.crashed_node,
-        seconds_at(self, &self->crash.position), basename(name),
+        "%s crashes at %.3f s (%s). To examine its core file, run:", self->failure.crashed_node,
+        seconds_at(self, &self->crash.position),
         process_describe_status((int)self->crash.exit.status, ending, sizeof(ending)));
     SAY(self, "  %s", text_get(&gdb));
     summarize(self, "core", text_get(&core));

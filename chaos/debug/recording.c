@@ -23,6 +23,10 @@ static int read_journal(struct recording *recording, const char *directory, stru
     if (code == -ENOTDIR)
         return error_set_at(error, code, directory,
                             "expected the directory of a run: run this file with sever run first");
+    if (code == -ENOENT && fd >= 0)
+        return error_set_at(error, code, directory,
+                            "there is no journal.json here: name the directory of one run, such "
+                            "as seed-N of a search");
     if (code < 0)
         return code;
     context->result = run_result_decode(json_object_get(context->journal, "verdict"));

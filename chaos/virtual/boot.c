@@ -22,6 +22,7 @@
 #include "proxy/base/kernel.h"
 
 #define LINKS ".guest" /* This exists in the run's directory while the guest runs. */
+#define CORE_FILTER "coredump_filter=0x33" /* gdb needs the ELF headers in a core file. */
 enum { DEFAULT_MEMORY_MIB = 2048, GUESTS_PER_CORE_MAX = 64 };
 
 /* ---- Sever's own files ----------------------------------------------------------------------- */
@@ -165,9 +166,9 @@ static _Noreturn void execute_kernel(const char *kernel, const struct boot *boot
     snprintf(status, sizeof(status), "sever.status=/proc/self/fd/%d", GUEST_FD_STATUS);
     snprintf(init, sizeof(init), "init=/proc/self/fd/%d", GUEST_FD_OWN);
     execle(kernel, "sever-linux", memory, seed, status, debug, init, "time-travel=inf-cpu", date,
-           "seccomp=on", "uml_dir=.", "umid=.kernel", "rootfstype=hostfs", "ro", "con=null",
-           "con0=null,fd:1", "quiet", "--", GUEST_INIT_COMMAND, strchr(seed, '=') + 1, NULL,
-           (const char *[]){"HOME=.", NULL});
+           "seccomp=on", CORE_FILTER, "uml_dir=.", "umid=.kernel", "rootfstype=hostfs", "ro",
+           "con=null", "con0=null,fd:1", "quiet", "--", GUEST_INIT_COMMAND, strchr(seed, '=') + 1,
+           NULL, (const char *[]){"HOME=.", NULL});
     dprintf(STDERR_FILENO, "can't execute %s: %s\n", kernel, strerror(errno));
     _exit(127);
 }

@@ -74,7 +74,7 @@ class Commands(DebugTest):
         before = snapshot(self.out)
         script = ("hostname; echo $WHO; pgrep -c raftkv; hostname -I | grep -cw {address}; "
                   "tail -1 {dir}/ticks; sleep 0.5; tail -1 ticks; mv ticks $SEVER_OUT; "
-                  "echo oops >&2; exit 9")
+                  "test -f {experiment_dir}/ticker.c && echo oops >&2; exit 9")
         *facts, first, second = self.debug("--at", "500ms", "--node", "n2", "--quiet", "--",
                                            "sh", "-c", script, status=9).split()
         self.assertEqual((facts, second, self.errors), (["n2", "n2", "1", "1"], first, "oops\n"))
@@ -147,14 +147,12 @@ class Refusals(DebugTest):
         self.assert_nothing_is_left()
 
     def test_a_change_after_the_first_replay_is_refused(self):
-        write(self.project / "server", '#!/bin/sh\nexec "$@"\n', 0o755)
-        self.record(cluster={"command": "./server " + RAFTKV["command"]})
-        process = self.spawn("--at", "500ms", "--", "echo", "ran")
-        next(line for line in process.stderr if b"has the recorded history" in line)
-        write(self.project / "server", '#!/bin/sh\necho starting\nexec "$@"\n', 0o755)
-        output, errors = process.communicate(timeout=TIMEOUT_S)
-        self.assertEqual((process.returncode, output), (2, b""))
-        self.assertIn(b"two replays of this run have differed", errors)
+        kept = self.top / "kept"  # Only the last replay finds a core file here.
+        kept.mkdir()
+        self.record(shell(f"[ ! -e {kept}/core ] || echo seen"),
+                    shell("pkill -ABRT raftkv", at="300ms", node="n3"), status=1)
+        self.assertEqual(self.debug("--out", kept, "--", "echo", "ran", status=2), "")
+        self.assertRegex(self.errors, "(?s)has the recorded history.*two replays .* have differed")
 
     def test_mistakes_are_explained(self):
         self.record()
@@ -187,7 +185,9 @@ class Crashes(DebugTest):
 
     def test_a_crash_gives_a_core_and_a_shell_before_it(self):
         self.record(ticker=["90", "segv"], cluster={"user": "nobody"}, status=1, duration="2s")
-        self.assertIn("$1 = 90", self.debug(input=f"{GDB} -batch -ex 'print ticks'"))
+        output = self.debug(input=f"{GDB} -batch -ex 'p ticks' -ex 'call tick()' -ex 'p ticks'")
+        self.assertIn("$1 = 90\n$2 = 91", output)
+        self.assertNotIn("target description", self.errors)
         output = self.examine_core(re.search("^  (gdb .*)", self.errors, re.M)[1])
         self.assertRegex(output, r"(?s)SIGSEGV.* give_up .*\$1 = 90")
 
