@@ -24,6 +24,7 @@ COMMANDS = {'run': ['run'], 'shrink': ['run'], 'search': SEARCH, 'mixed-search':
             'replay': ['run'], 'virtual': ['run', '--virtual', '--memory', '512MiB'], 'test': TEST,
             'mixed-test': [*TEST, '--seeds', '2', '--jobs', '2'],
             **{way: [*TEST, '--seeds', '1'] for way in (*table.EXPECTING, *table.WITH_KNOWN_LOG)}}
+ONCE = '--seed', '1'  # Otherwise, Sever tries variations of a failure that does not recur.
 ATTEMPTS = 3
 SKIPPED = 'nothing, because they were skipped'
 
@@ -102,7 +103,7 @@ class Trial:
         if way == 'shrink':
             self.check_shrinking(verdict)
         if way == 'replay' and verdict != CANNOT_RUN:
-            verdict, runs = self.sever('run', 'out/replay.yaml', '--out', 'again')
+            verdict, runs = self.sever('run', 'out/replay.yaml', *ONCE, '--out', 'again')
             self.demand('the verdict of replay.yaml', verdict, oracle.of_seeds(runs))
         return right
 
@@ -155,7 +156,8 @@ class Trial:
         recurred = any(FAIL in oracle.of_run(run) for run in runs)
         self.demand('the result of shrinking', status, {PASS, UNKNOWN} if recurred else {UNKNOWN})
         if status == PASS:
-            verdict, runs = self.sever('run', 'out/shrunk.yaml', '--out', 'again', as_planned=False)
+            verdict, runs = self.sever('run', 'out/shrunk.yaml', *ONCE, '--out', 'again',
+                                       as_planned=False)
             self.demand('the verdict of shrunk.yaml', verdict, oracle.of_seeds(runs))
 
 

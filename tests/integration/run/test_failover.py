@@ -2,6 +2,7 @@
 # requires: namespaces
 import json
 import os
+import re
 import subprocess
 import sys
 from pathlib import Path
@@ -59,7 +60,7 @@ def test_a_nemesis_waits_for_one_failover():
     assert status in (0, 3) and WARNING not in output and 'no other node' not in output
     halted_ns = json.loads(Path('out/journal.json').read_text())['experiment']['halted_ns']
     assert halted_ns > 0 and output.count(' has taken over after ') == 1
-    assert 'isolate: "leader", until: new leader' in Path('out/replay.yaml').read_text()
+    assert re.search('until: new leader.* leader: "n', Path('out/replay.yaml').read_text())
 
 
 os.chdir(sys.argv[2])
