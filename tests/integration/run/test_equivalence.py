@@ -35,7 +35,7 @@ def sever(directory, *arguments):
 
 
 def expect_everywhere(verdict, keys):
-    unrelated = {'name': 'another name', 'paths': {'files': os.getcwd()}, 'seed': 1,
+    unrelated = {'name': 'another name', 'paths': {'files': os.getcwd(), 'programs': os.getcwd()},
                  'requires': ['true'], 'expected': 'fail', 'arguments': [], 'replay': False}
     Path('plain.yaml').write_text(json.dumps(keys))
     Path('decorated.yaml').write_text('# This is a comment.\n' + json.dumps(
