@@ -110,7 +110,7 @@ cluster:
 workload: {kind: set, clients: 3, rate: 100}
 timeline:
   - {at: 300ms, clock: {node: n1, offset: +1h}}
-  - {at: 500ms, isolate: follower, for: 500ms}
+  - {at: 500ms, isolate: n2, for: 500ms}
   - {at: 2s, power-off: all, for: 300ms}
 expect: [no acknowledged write lost]
 END

@@ -385,7 +385,7 @@ static void note_differences(const struct guest_outcome *outcome, struct run_res
     text_append(&result->warnings, "%s", text_get(&outcome->warnings));
     if (verdict != VERDICT_PASS)
         text_append(&result->environment, "%s", text_get(&outcome->differences));
-    if (verdict == VERDICT_CANNOT_RUN ||
+    if ((verdict == VERDICT_CANNOT_RUN && result->run_error_cause != CAUSE_DRAWN_FAULTS) ||
         (verdict == VERDICT_FAIL && !json_object_size(result->faults)))
         run_result_show_environment(result);
 }
