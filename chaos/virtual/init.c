@@ -25,9 +25,10 @@
 #include "proxy/base/monotonic.h"
 
 #define SETUP_NS NS_PER_S
+#define RESTART_NS (1500 * NS_PER_MS)
 #define START_NS (2 * NS_PER_S)
 #define POLL_NS (100 * NS_PER_MS)
-enum { HOSTFS_MAGIC = 0xc0ffee, OPEN_FILES_MAX = 65536 };
+enum { HOSTFS_MAGIC = 0xc0ffee, OPEN_FILES_MAX = 65536, INHERITED_HOST_FD = 63 };
 
 static int open_channel(int host, int channel, int flags)
 {
@@ -59,8 +60,6 @@ static int prepare_system(const char *entropy, struct error *error)
     kernel_close(&fd);
     if (code == 0)
         code = kernel_file_write("/proc/sys/vm/oom_kill_allocating_task", "1");
-    if (code == 0)
-        code = guest_isolate_own_programs();
     monotonic_sleep_until(START_NS);
     if (code == 0)
         code = kernel_file_write("/sys/module/sever/parameters/seed", entropy);
@@ -133,23 +132,50 @@ static int run_command(int host, int *status, struct error *error)
     return guest_save_files(GUEST_OUT, open_channel(host, GUEST_FD_OUT, O_PATH), error);
 }
 
+/* The init has started with the host's libraries and configuration, so it executes itself again
+ * without them. The sleeps hide how long each stage has taken. Returns only after a failure. */
+static int restart_in_new_root(int host, const char *entropy, struct error *error)
+{
+    monotonic_sleep_until(SETUP_NS);
+    int code = mounts_build_root(error);
+    if (code < 0)
+        return code;
+    code = guest_isolate_own_programs();
+    monotonic_sleep_until(RESTART_NS);
+    if (code == 0) {
+        inherit_as(host, INHERITED_HOST_FD);
+        execl(GUEST_BIN "/sever", "sever", GUEST_INIT_COMMAND, entropy, NULL);
+        code = -errno;
+    }
+    return error_set(error, code,
+                     "cannot set up the guest: %s; if its kernel is from another "
+                     "version of Sever, run 'make virtual'",
+                     strerror(-code));
+}
+
+/* Returns a descriptor like that of mounts_open_host, or -1 outside a guest. */
+static int find_host(void)
+{
+    struct statfs system;
+    if (getpid() != 1)
+        return -1;
+    if (fstatfs(INHERITED_HOST_FD, &system) == 0 && system.f_type == HOSTFS_MAGIC)
+        return fcntl(INHERITED_HOST_FD, F_SETFD, FD_CLOEXEC) < 0 ? -1 : INHERITED_HOST_FD;
+    return statfs("/", &system) == 0 && system.f_type == HOSTFS_MAGIC ? mounts_open_host() : -1;
+}
+
 int guest_init_main(const char *entropy)
 {
     struct guest_result result = {0};
     struct error error = {0};
-    struct statfs root;
-    bool is_guest = getpid() == 1 && statfs("/", &root) == 0 && root.f_type == HOSTFS_MAGIC;
-    int host = is_guest && entropy ? mounts_open_host() : -1;
+    int host = entropy ? find_host() : -1;
     if (host < 0) {
         fprintf(stderr, "sever: this command works only as the first process of a guest\n");
         return 2;
     }
-    /* This process has started with the host's libraries. The time that they took must not shift
-     * the kernel's timers that the setup starts. */
-    monotonic_sleep_until(SETUP_NS);
     int result_fd = open_channel(host, GUEST_FD_RESULT, O_WRONLY);
-    if (mounts_build_root(&error) < 0 || prepare_system(entropy, &error) < 0 ||
-        run_command(host, &result.status, &error) < 0)
+    if ((host != INHERITED_HOST_FD && restart_in_new_root(host, entropy, &error) < 0) ||
+        prepare_system(entropy, &error) < 0 || run_command(host, &result.status, &error) < 0)
         error_text(&error, result.failure, sizeof(result.failure));
     /* The launcher lists the kernel's open files before it gives the last order. */
     if (write(result_fd, &result, sizeof(result)) == sizeof(result))

@@ -10,7 +10,7 @@
 static const char hidden_paths[] =
     /* glibc */
     "/etc/ld.so.preload:/etc/nsswitch.conf:/etc/host.conf:/etc/gai.conf:/etc/services:"
-    "/etc/localtime:/usr/share/zoneinfo/:/usr/lib/locale/:/usr/share/locale/:"
+    "/etc/localtime:/usr/share/zoneinfo/:/usr/lib/locale/:/usr/share/locale/:/var/run/nscd:"
     /* TLS */
     "/usr/lib/ssl/openssl.cnf:/etc/ssl/openssl.cnf:/etc/pki/tls/openssl.cnf:/etc/gnutls/:"
     "/etc/gcrypt/:/etc/pkcs11/:/etc/crypto-policies/:"
