@@ -92,6 +92,14 @@ static _Noreturn void relay_input(int fd)
     _exit(0);
 }
 
+/* The guest has no debug registers, so gdb must watch memory by stepping. */
+static void configure_gdb(void)
+{
+    int fd = open(GUEST_HOME "/.gdbinit", O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0644);
+    require(fd >= 0 && dprintf(fd, "set can-use-hw-watchpoints 0\n") > 0, "write .gdbinit");
+    close(fd);
+}
+
 static void enter_node(const struct agent *agent)
 {
     errno = agent->start.init_pid ? -lab_entry_enter(agent->start.init_pid, NULL) : 0;
@@ -158,6 +166,7 @@ int agent_main(void)
         relay_input(agent.ours[STDIN_FILENO]);
     if (!agent.start.has_terminal)
         close(agent.ours[STDIN_FILENO]);
+    configure_gdb();
     enter_node(&agent);
     child = fork();
     require(child >= 0, "start a process");

@@ -29,7 +29,7 @@ int main(int count, char **words)
     give_up(words[2][0]);
 }
 """
-GDB = "gdb -q -nx -p $(pidof ticker)"
+GDB = "gdb -q -p $(pidof ticker)"
 PROMPT = r"\(sever\) n\d:\S*# "
 
 
@@ -246,6 +246,15 @@ class Terminal(DebugTest):
         self.type("kill -9 %1; sh -c 'echo $((6*9)); while :; do :; done'\r", until="54")
         self.type("\x03")
         self.leave(b"exit 5\r", 5)
+
+    def test_gdb_can_watch_and_interrupt_a_process(self):
+        self.open_shell("--at", "200ms")
+        for line in GDB, "tbreak tick", "continue", "watch ticks", "continue":
+            screen = self.type(line + "\r", until=r"\(gdb\) ")
+        self.assertIn("New value", screen)
+        self.type("delete 2\r", until=r"\(gdb\) ")
+        self.type("continue\r", until="Continuing")
+        self.type("\x03", until="received signal SIGINT")
 
     def test_time_waits_at_a_prompt_and_runs_up_to_a_breakpoint(self):
         self.open_shell("--at", "200ms", "--keep-running")
