@@ -201,6 +201,7 @@ int audit_run(const struct audit_setup *setup, struct check_audit *findings, str
     audit_complete_baseline(&audit);
     study_periods(&audit);
     set_deadline(&audit);
+    audit_await_settled_roles(&audit);
     writes_collect(&audit.writes, setup->history);
     if (experiment_workload_has_clients(&experiment->workload))
         audit_workload(&audit);

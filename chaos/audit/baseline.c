@@ -5,6 +5,7 @@
  * were left down, were removed or have exited owe nothing.
  *
  * The baseline of writes comes from the load, because a write of our own would change the data. */
+#include <stdio.h>
 #include <string.h>
 
 #include "chaos/audit/internal.h"
@@ -184,6 +185,38 @@ static void await_leader(struct audit *audit)
     }
 }
 
+void audit_await_settled_roles(struct audit *audit)
+{
+    struct check_audit *findings = audit->findings;
+    struct error reason = {0};
+    node_set leaders;
+    if (!findings->baseline.has_single_leader || !findings->service_is_expected)
+        return;
+    do {
+        if (audit_find_leaders(audit, &leaders, &reason) || node_set_count(leaders) < 2)
+            return;
+    } while (audit_retry(audit, audit->deadline_ns, reason.message));
+    snprintf(findings->warning, sizeof(findings->warning),
+             "several nodes still led at the end: expect 'at most one leader' if that is an error");
+}
+
+/* Without a baseline, a node that refuses writes may be a replica, or may be broken. */
+static void warn_of_unknown_writers(struct audit *audit)
+{
+    struct check_audit *findings = audit->findings;
+    struct outcomes before = find_outcomes(audit, SERVICE_WRITES, 0, findings->baseline.end_ns);
+    struct outcomes after = find_outcomes(audit, SERVICE_WRITES, audit->faults_end_ns, UINT64_MAX);
+    node_set unknown = after.failed & find_obliged(audit);
+    if (before.served || !unknown || findings->warning[0] ||
+        findings->service != CHECK_SERVICE_RESUMED ||
+        (findings->baseline.has_leader && node_set_count(after.served) < 2))
+        return;
+    snprintf(findings->warning, sizeof(findings->warning),
+             "%s did not accept writes at the end: begin the faults later, so that Sever can tell "
+             "whether it did before them",
+             audit_node_name(audit, node_set_first(unknown)));
+}
+
 void audit_compare_with_baseline(struct audit *audit)
 {
     const struct experiment *experiment = audit->experiment;
@@ -202,4 +235,5 @@ void audit_compare_with_baseline(struct audit *audit)
                       ~experiment->probes[i].workload.skipped_nodes);
     if (baseline->has_leader)
         await_leader(audit);
+    warn_of_unknown_writers(audit);
 }

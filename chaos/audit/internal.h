@@ -86,6 +86,8 @@ void audit_append_names(const struct audit *audit, node_set nodes, struct text *
 
 /* Completes the baseline with what the clients saw before the first fault. */
 void audit_complete_baseline(struct audit *audit);
+/* Waits until former leaders have stepped down, because they may serve only until then. */
+void audit_await_settled_roles(struct audit *audit);
 /* Waits until the cluster serves as it did then, and reports an outage if that takes too long. */
 void audit_compare_with_baseline(struct audit *audit);
 

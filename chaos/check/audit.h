@@ -23,7 +23,7 @@ struct check_baseline {
     uint64_t start_ns[EXPERIMENT_NODES_MAX]; /* how long each node took to become ready */
     node_set reads, writes;                  /* the nodes that served them */
     node_set probes[EXPERIMENT_PROBES_MAX];
-    bool has_leader;
+    bool has_leader, has_single_leader;
     bool reads_own_write;
     uint64_t end_ns; /* when the first fault began, or UINT64_MAX */
 };

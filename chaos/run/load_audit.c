@@ -102,6 +102,10 @@ void load_measure_baseline(struct load *load, const struct driver_setup *setup)
         cluster_await_ports(load->cluster, nodes & ~load->baseline.reads);
         load->baseline.reads |= audit_find_readable(&audit, nodes & ~load->baseline.reads);
     }
+    node_set leaders = 0;
+    if (experiment->cluster.leader_line && !experiment->startup_ns)
+        find_leaders(&access, nodes, &leaders, &(struct error){0});
+    load->baseline.has_single_leader = node_set_count(leaders) == 1;
     for (size_t i = 0; i < experiment->cluster.node_count; i++)
         load->baseline.start_ns[i] = cluster_node_start_ns(load->cluster, i);
 }

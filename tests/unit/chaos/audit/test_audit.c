@@ -67,6 +67,7 @@ static struct scenario scenarios[] = {
     {"writable node left down", SERVES, .readable = ALL, .down = N2, .read_only = N2 | N3},
     {"probe that one node fails", SERVES PROBE("n1, n2, n3"), .probed = ALL, .silent = N3,
      .silent_s = NEVER, .outage = "n3 had answered the probe up"},
+    {"former leader that stays", SERVES, .also_leading = N2, .warning = "several nodes still led"},
     {"no leader", SERVES, .is_leaderless = true, .outage = "no node was the leader"},
     {"hung node without a load", "workload: {}\nexpect: [serves again]\n", .silent = N2,
      .outage = "n2 had responded"},
@@ -236,7 +237,8 @@ static void audit_scenario(void **state)
     struct history history = {0}, probes = {0};
     struct model model = {.scenario = scenario};
     struct check_audit findings;
-    struct check_baseline baseline = {.reads = scenario->readable, .probes = {scenario->probed}};
+    struct check_baseline baseline = {
+        .has_single_leader = true, .reads = scenario->readable, .probes = {scenario->probed}};
     struct check_period period = {.end_ns = END_NS,
                                   .alive = ALL & ~(scenario->down | scenario->starting),
                                   .restarting = scenario->starting};
