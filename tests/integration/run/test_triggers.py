@@ -73,7 +73,7 @@ def test_a_crash_after_an_interrupted_bootstrap_fails_and_replays():
 def test_a_cluster_that_hangs_after_an_interrupted_bootstrap_fails():
     output = run(FAIL, 'out', BOOTSTRAP % 'exec sleep 600', startup='300ms', timeline=[INTERRUPT],
                  cluster={'ready': {'within': '4s'}})
-    assert 'never became ready after those of its startup' in output, output
+    assert 'never became ready after the startup faults' in output, output
 
 
 def test_a_cluster_that_never_starts_is_not_a_finding():
