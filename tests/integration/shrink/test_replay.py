@@ -102,7 +102,8 @@ def test_the_command_line_replaces_stored_arguments():
     sever(FAIL, 'run e.yaml --out run -- bug')
     sever(FAIL, 'test run/replay.yaml --out out')
     sever(FAIL, 'run run/replay.yaml -- bug')
-    assert json.loads(sever(PASS, 'run run/replay.yaml --json --seed 1 --'))['again'].endswith(' --')
+    fixed = json.loads(sever(PASS, 'run run/replay.yaml --json --seed 1 --'))
+    assert fixed['again'].endswith(' --')
 
 
 def test_another_status_is_another_cause():

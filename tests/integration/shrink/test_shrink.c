@@ -176,6 +176,7 @@ static void a_real_candidate_that_failed_by_luck_is_not_the_result(void **state)
     expect_script("grep restart luck/shrunk.yaml", PASS, "restart");
 }
 
+/* The command succeeds only in the original's own control run. */
 static void a_command_that_always_fails_is_not_shrunk(void **state)
 {
     (void)state;
@@ -184,10 +185,11 @@ static void a_command_that_always_fails_is_not_shrunk(void **state)
         "name: always\ncluster: {nodes: 1, ports: {client: 6379}, ready: {within: 30s},\n"
         "  command: 'raftkv --id n1 --bind {address} --data {dir}'}\n",
         "workload: {command: [bash, -c,\n"
-        "  'exec 3<>/dev/tcp/{address}/6379; echo PING >&3; read -u 3; exit 1']}\n"
+        "  'exec 3<>/dev/tcp/{address}/6379; echo PING >&3; read -u 3; test -e $MARK']}\n"
         "timeline: [{at: 0s, delay: {link: 'n1<->*', by: 1ms}}]\n");
-    expect_script("sever run always.yaml --out always", FAIL, "FAIL     command succeeds");
-    expect_script("sever shrink always", CANNOT_RUN, "fails even without faults");
+    expect_script("MARK=$PWD/always/control sever run always.yaml --out always", FAIL,
+                  "FAIL     command succeeds");
+    expect_script("MARK=/nonexistent sever shrink always", CANNOT_RUN, "fails even without faults");
 }
 
 /* All faults end within 190 ms, which is less than an election timeout. */
