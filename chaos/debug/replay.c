@@ -22,6 +22,7 @@ struct listener {
     struct replay *replay;
     struct replay_message message;
     uint64_t began_ns, progress_ns;
+    bool has_ended;
     int code;
 };
 
@@ -44,7 +45,9 @@ static void show_progress(struct listener *self, uint64_t guest_ns)
     char line[128];
     if (elapsed_ns < self->progress_ns)
         return;
-    if (guest_ns < replay->origin_ns)
+    if (self->has_ended)
+        snprintf(line, sizeof(line), "%s: the run has ended", replay->purpose);
+    else if (guest_ns < replay->origin_ns)
         snprintf(line, sizeof(line), "%s: the cluster is starting", replay->purpose);
     else
         snprintf(line, sizeof(line), "%s: at %.1f s", replay->purpose,
@@ -56,6 +59,7 @@ static bool handle_message(struct listener *self)
 {
     if (self->code || replay_receive(self->replay, &self->message) < 0)
         return false;
+    self->has_ended |= self->message.report.kind == SEVER_REPORT_END;
     self->code = self->replay->on_message(self->replay, &self->message);
     return !self->code;
 }
