@@ -74,7 +74,8 @@ int cluster_start_severd(struct real_cluster *cluster, const struct cluster_setu
 {
     struct text listen = {0}, log = {0}, pages = {0};
     char on_port[32], own[PATH_MAX], own_log[PATH_MAX], socket[PATH_MAX];
-    text_append(&listen, "unix:%s/severd.sock", cluster->directory);
+    bool fits = strlen(cluster->directory) + strlen("/severd.sock") <= SOCKET_PATH_MAX;
+    text_append(&listen, "unix:%s/severd.sock", fits ? cluster->directory : ".");
     text_append(&log, "%s/severd.log", cluster->directory);
     text_append(&pages, "%s/clocks", cluster->directory);
     snprintf(on_port, sizeof(on_port), "--listen=127.0.0.1:%u", setup->control_port);
@@ -82,7 +83,7 @@ int cluster_start_severd(struct real_cluster *cluster, const struct cluster_setu
     text_free(&log);
 
     int code = choose_token(cluster->token, error);
-    if (code == 0 && listen.length - strlen("unix:") > SOCKET_PATH_MAX)
+    if (code == 0 && !fits && !setup->is_unattended)
         code = error_set_at(error, -ENAMETOOLONG, cluster->directory,
                             "the path is too long for a Unix socket: use --out with a shorter one");
     if (code == 0 && mkdir(cluster_own_path(cluster, text_get(&pages), own), 0755) < 0)

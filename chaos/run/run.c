@@ -393,6 +393,7 @@ static int bring_up(struct run *run, struct error *error)
         .directory_fd = run->context->directory_fd,
         .file_directory = run->file_directory,
         .seed = experiment->seed,
+        .is_unattended = !run->context->options.hold,
         .extra_arguments = run->context->options.extra,
         .extra_count = run->context->options.extra_count,
         .abort_fd = run->context->abort_fd,

@@ -332,10 +332,15 @@ static int complete(struct real_cluster *cluster, size_t i, enum experiment_acti
     bool may_wait =
         monotonic_now_ns() < atomic_load(&cluster->nodes[i].since_ns) + PROOF_TIMEOUT_NS;
     bool has_policy = cluster->experiment->cluster.restart.delay_ns != 0;
-    if (!cluster_is_between_starts(cluster, i))
-        return code == -ESRCH && has_policy && may_wait ? -EAGAIN : code;
-    snprintf(evidence, size, "the node was waiting to be restarted");
-    return 0;
+    size_t exited;
+    if (cluster_is_between_starts(cluster, i)) {
+        snprintf(evidence, size, "the node was waiting to be restarted");
+        return 0;
+    }
+    if (code != -ESRCH)
+        return code;
+    return may_wait && (has_policy || !cluster_find_exited(&cluster->nodes[i], &exited)) ? -EAGAIN
+                                                                                         : -ECHILD;
 }
 
 static bool has_ended(struct real_cluster *cluster, size_t i, char *what, size_t size)

@@ -59,6 +59,13 @@ def test_every_report_shows_a_broken_check():
     assert sever(CANNOT_RUN, 'test')['tests'][0]['result'] == 'cannot run'
 
 
+def test_a_control_works_in_a_directory_with_a_long_path():
+    os.mkdir('d' * 120)
+    os.chdir('d' * 120)
+    write(KILL, check('false'))
+    assert sever(CANNOT_RUN)['control']['verdict'] == 'fail'
+
+
 def test_another_exit_status_is_another_failure():
     write(KILL, check('exit $((10 + $(wc -l <{dir}/starts)))'))
     sever(FAIL)
