@@ -77,8 +77,8 @@ static void suspect_operation(const struct judge *judge, enum history_function f
         const struct history_operation *operation = &history->operations[i];
         if (operation->function != function)
             continue;
-        if (history_is_answered(operation))
-            return;
+        if (operation->outcome == HISTORY_OK || operation->outcome == HISTORY_MISMATCH)
+            return; /* A wrong response is for the checkers to judge. */
         first = first ?: operation;
         attempts++;
         early += operation->settled_ns < fault_ns;

@@ -525,7 +525,7 @@ static void an_interrupted_run_leaves_nothing(void **state)
  * kills only the shell, so the reaper must kill the server. */
 static bool is_whole(size_t count)
 {
-    return count == 12;
+    return count == 13;
 }
 
 static void a_killed_run_leaves_nothing(void **state)
@@ -539,9 +539,9 @@ static void a_killed_run_leaves_nothing(void **state)
     write_experiment("shell.yaml", text_get(&shell), endless);
     start(&child, "shell.yaml", "killed", NULL);
     await_line(&child, " paused");
-    /* These are sever, severd, three shells, three servers, and a reaper for severd and each
+    /* These are sever and its standby for further runs, severd, three shells, three servers, and a reaper for severd and each
      * shell. */
-    assert_int_equal(await_processes("killed", is_whole), 12);
+    assert_int_equal(await_processes("killed", is_whole), 13);
     child_kill(&child);
     expect_no_process("killed");
     text_free(&shell);
