@@ -89,7 +89,9 @@ static void suspect_operation(const struct judge *judge, enum history_function f
     size_t enough = may_fail ? CONCLUSIVE_ATTEMPTS : 1;
     if (!first || (attempts < enough && !first->could_not_start))
         return;
-    bool has_control = fault_ns != UINT64_MAX && !is_adopted(judge);
+    if (!is_external(judge) && type->is_conditional && !early)
+ return; /* A built-in client sends it only after another operation has succeeded. */
+ bool has_control = fault_ns != UINT64_MAX && !is_adopted(judge);
     struct test_suspect suspect = {TEST_CLIENT, function,
                                    .is_broken =
                                        first->could_not_start ||

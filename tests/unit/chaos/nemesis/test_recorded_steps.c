@@ -135,7 +135,7 @@ static void play(struct fake *fake, const char *text)
     struct error error = {0};
     struct nemesis *nemesis = nemesis_create(
         &(struct nemesis_setup){.experiment = &fake->experiment,
-                                .cluster = {&operations, fake},
+                                .cluster = {&operations, .context = fake},
                                 .seed = fake->seed,
                                 .start_ns = now(fake),
                                 .branch = {branch_find(&fake->recording), fake, load, note_branch},
