@@ -84,14 +84,14 @@ static void suspect_operation(const struct judge *judge, enum history_function f
         early += operation->settled_ns < fault_ns;
         alike += strcmp(operation->reason, first->reason) == 0;
     }
-    bool may_fail = !is_external(judge) ||
-                    (type->is_conditional && !operation_takes(function, OPERATION_TAKES_OWNER));
+    bool needs_value = type->is_conditional && !operation_takes(function, OPERATION_TAKES_OWNER);
+    bool may_fail = !is_external(judge) || needs_value;
     size_t enough = may_fail ? CONCLUSIVE_ATTEMPTS : 1;
     if (!first || (attempts < enough && !first->could_not_start))
         return;
-    if (!is_external(judge) && type->is_conditional && !early)
- return; /* A built-in client sends it only after another operation has succeeded. */
- bool has_control = fault_ns != UINT64_MAX && !is_adopted(judge);
+    if (!is_external(judge) && needs_value && !early)
+        return; /* A built-in client sends it only after another operation has succeeded. */
+    bool has_control = fault_ns != UINT64_MAX && !is_adopted(judge);
     struct test_suspect suspect = {TEST_CLIENT, function,
                                    .is_broken =
                                        first->could_not_start ||
