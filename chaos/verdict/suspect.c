@@ -138,17 +138,18 @@ static void suspect_reads(const struct judge *judge)
     }
     if (is_set ? !has_failed : was_read || writes < (has_failed ? 1 : CONCLUSIVE_ATTEMPTS))
         return;
+    /* An experiment without faults asks whether the system works at all, so its violation stands. */
+    bool has_faults = fault_ns != UINT64_MAX;
     struct test_suspect suspect = {
         TEST_CLIENT, HISTORY_FUNCTIONS,
-        .is_broken = !was_read && (fault_ns == UINT64_MAX || (is_adopted(judge) && early_reads))};
+        .is_broken = !was_read && (has_faults ? is_adopted(judge) && early_reads : !has_failed)};
     judge_suspect(
         judge->findings, suspect,
         "the client cannot read its own writes: check that its requests use the same key, "
         "table or topic");
-    if (is_adopted(judge) && !suspect.is_broken && !was_read)
+    if ((is_adopted(judge) || !has_faults) && !suspect.is_broken && !was_read)
         text_append(&judge->findings->warnings,
-                    "no read ever returned a write: run the experiment without faults to check the "
-                    "client\n");
+                    "no read ever returned a write: check that the client reads what it writes\n");
 }
 
 static void suspect_client(const struct judge *judge)

@@ -80,10 +80,9 @@ static void the_client_is_suspected_only_if_it_never_reads_a_value(void **state)
                          "name: stale\nduration: 2s\nexpect: [linearizable]\n"
                          "workload: {kind: register, clients: 1, rate: 100, timeout: 20s}\n",
                          text_get(&cluster));
-        expect_code(run("stale.yaml", i ? "wrong" : "stale", NULL, &output), i ? CANNOT_RUN : FAIL,
-                    &output);
+        expect_code(run("stale.yaml", i ? "wrong" : "stale", NULL, &output), FAIL, &output);
         expect_text(text_get(&output), "This happened before any fault was injected.");
-        assert_int_equal(count_of(text_get(&output), "the test is broken"), i);
+        assert_int_equal(count_of(text_get(&output), "check that the client"), i);
         text_free(&cluster);
         text_free(&output);
     }
