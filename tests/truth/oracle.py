@@ -296,8 +296,8 @@ def of_run(run):
         return set()  # Sever has ignored the restart policy.
     if run.as_planned and cell.behaviour == 'never-starts-again' and run.find('stuck'):
         return VIOLATED if cell.expectation in ('serves-again', 'recovers') else NO_PASS
-    if cell.behaviour == 'wrong-key':
-        return {CANNOT_RUN}
+    if cell.behaviour == 'wrong-key':  # In an experiment without faults, a violation stands.
+        return VIOLATED if cell.fault == 'none' else {CANNOT_RUN}
     if cell.behaviour == 'slow-start':  # The defaults must give a healthy system its verdict.
         return HELD if run.find('restart') else set()
     if not run.work:
