@@ -154,7 +154,10 @@ class Trial:
             return self.demand('shrinking a run that did not fail', status, {CANNOT_RUN})
         # Shrinking succeeds only if the failure recurs. The time limit may end it before that.
         recurred = any(FAIL in oracle.of_run(run) for run in runs)
-        self.demand('the result of shrinking', status, {PASS, UNKNOWN} if recurred else {UNKNOWN})
+        right = {PASS, UNKNOWN} if recurred else {UNKNOWN}
+        if recurred and self.cell.behaviour in table.DEAD and experiment.is_timed(self.cell):
+            right.add(CANNOT_RUN)  # An outage that needs no fault leaves nothing to shrink.
+        self.demand('the result of shrinking', status, right)
         if status == PASS:
             verdict, runs = self.sever('run', 'out/shrunk.yaml', *ONCE, '--out', 'again',
                                        as_planned=False)
