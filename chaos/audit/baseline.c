@@ -29,9 +29,10 @@ static bool is_request_of(const struct audit *audit, size_t service,
                        audit->experiment->probes[service - SERVICE_PROBES].workload.probe);
     if (history_only_reads(history, operation))
         return service == SERVICE_READS;
-    /* A replica may answer a comparison that has nothing to write. */
+    /* A replica may answer a comparison that has nothing to write, and a leader may refuse one. */
     return service == SERVICE_WRITES &&
-           (!history_is_answered(operation) || history_is_acknowledged_write(history, operation));
+           (history_is_answered(operation) ? history_is_acknowledged_write(history, operation)
+                                           : operation->function != HISTORY_CAS);
 }
 
 /* A fault can take effect just before its period begins, so the last failures do not count. */
