@@ -118,6 +118,27 @@ static bool report_unsent(struct coverage *coverage, const struct demand *demand
                             demand->after_deadline ? " after the deadline" : "");
 }
 
+/* Overlapping faults of links, disks and clocks suspend deadlines, so the windows leave their time
+ * out. A request can show wrong data during that time too. */
+static bool was_asked_outside_windows(const struct checker *checker, const struct demand *demand)
+{
+    const struct check_timeline *timeline = checker->timeline;
+    if (demand->after_deadline || !fault_policy_of(checker->expectation)->faults_overlap)
+        return false;
+    for (size_t i = 0; i < timeline->count; i++) {
+        const struct check_period *period = &timeline->periods[i];
+        for (size_t node = 0; node < timeline->node_count; node++) {
+            if (!period->degraded || !node_set_has(period->alive & period->cut_off, node) ||
+                period->side[node] != CHECK_SIDE_MINORITY)
+                continue;
+            struct sent sent = count_sent(checker, node, period->begin_ns, period->end_ns);
+            if (!find_unsent(demand, &sent, sent.window_ns >= LONG_WINDOW_NS))
+                return true;
+        }
+    }
+    return false;
+}
+
 static bool check_windows(struct coverage *coverage, const struct demand *demand, struct sent *sum)
 {
     const struct checker *checker = &coverage->checker;
@@ -146,6 +167,7 @@ static bool check_windows(struct coverage *coverage, const struct demand *demand
         nodes++;
         asked += !kind;
     }
+    asked += nodes && !asked && was_asked_outside_windows(checker, demand);
     return coverage_is_enough(coverage, CONDITION_MINORITY_ASKED, asked, nodes) ||
            report_unsent(coverage, demand, example, missing);
 }

@@ -653,9 +653,25 @@ static void corrupt_audit_responses_do_not_show_that_the_cluster_serves(void **s
     forget(&played);
 }
 
+static void a_read_of_the_minority_counts_during_a_random_delay(void **state)
+{
+    (void)state;
+    struct played played;
+    play(RAFTKV REGISTER "format: 2\nreplay: true\nexpect: [linearizable]\n"
+                         "timeline: [{at: 1s, delay: {link: 'n2<->n3', by: 5ms}, for: 2800ms},\n"
+                         "  {at: 1s, isolate: n1, for: 3s}]\n",
+         1, &played);
+    never_send(&played, (struct selection){"n1", READS, 3.7, 4.1});
+    assert_verdict(&played, CHECK_PASS, "operations");
+    never_send(&played, (struct selection){"n1", READS, 0.9, 4.1});
+    assert_verdict(&played, CHECK_UNKNOWN, "no read was sent to n1");
+    forget(&played);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(a_read_of_the_minority_counts_during_a_random_delay),
         cmocka_unit_test(no_expectation_passes_in_a_partition_without_operations),
         cmocka_unit_test(the_minority_must_get_reads_and_writes_after_the_deadline),
         cmocka_unit_test(every_minority_node_must_get_requests_in_every_partition),
