@@ -30,9 +30,11 @@ static bool is_request_of(const struct audit *audit, size_t service,
     if (history_only_reads(history, operation))
         return service == SERVICE_READS;
     /* A replica may answer a comparison that has nothing to write, and a leader may refuse one. */
+    bool compares = operation_type_of(operation->function)->is_conditional &&
+                    !operation_takes(operation->function, OPERATION_TAKES_OWNER);
     return service == SERVICE_WRITES &&
            (history_is_answered(operation) ? history_is_acknowledged_write(history, operation)
-                                           : operation->function != HISTORY_CAS);
+                                           : !compares);
 }
 
 /* A fault can take effect just before its period begins, so the last failures do not count. */

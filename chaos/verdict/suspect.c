@@ -138,7 +138,7 @@ static void suspect_reads(const struct judge *judge)
     }
     if (is_set ? !has_failed : was_read || writes < (has_failed ? 1 : CONCLUSIVE_ATTEMPTS))
         return;
-    /* An experiment without faults asks whether the system works at all, so its violation stands. */
+    /* An experiment without faults asks whether the system works, so its violation stands. */
     bool has_faults = fault_ns != UINT64_MAX;
     struct test_suspect suspect = {
         TEST_CLIENT, HISTORY_FUNCTIONS,
