@@ -436,6 +436,18 @@ static void an_absent_server_does_not_count_as_responding(void **state)
     }
 }
 
+/* Commits wait only after the checkpointer has read the setting. The server has signalled it by the
+ * time that it accepts another connection, and a checkpoint shows that it has woken up. */
+static void require_standby(const struct postgres *postgres)
+{
+    ask(postgres->control, "ALTER SYSTEM SET synchronous_standby_names = 'nobody'");
+    ask(postgres->control, "SELECT pg_reload_conf()");
+    await_value(postgres->control, "SHOW synchronous_standby_names", "nobody");
+    PGconn *later = connect_to(postgres, NULL);
+    ask(later, "CHECKPOINT");
+    PQfinish(later);
+}
+
 static void postgres_waits_for_a_standby(void **state)
 {
     (void)state;
@@ -444,9 +456,7 @@ static void postgres_waits_for_a_standby(void **state)
     expect_prepared(&driver_postgres, &postgres.place, 1, "");
     expect_strings(&driver_postgres, postgres.place);
     expect_removals(&driver_postgres, &postgres.place);
-    ask(postgres.control, "ALTER SYSTEM SET synchronous_standby_names = 'nobody'");
-    ask(postgres.control, "SELECT pg_reload_conf()");
-    await_value(postgres.control, "SHOW synchronous_standby_names", "nobody");
+    require_standby(&postgres);
     an_unreplicated_commit_has_an_unknown_outcome(&postgres);
     abandoned_sessions_are_closed(&postgres);
     PQfinish(postgres.control);
