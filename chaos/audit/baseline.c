@@ -203,21 +203,43 @@ void audit_await_settled_roles(struct audit *audit)
              "several nodes still led at the end: expect 'at most one leader' if that is an error");
 }
 
-/* Without a baseline, a node that refuses writes may be a replica, or may be broken. */
-static void warn_of_unknown_writers(struct audit *audit)
+/* Without a baseline, a node that refuses writes may be a replica, or may be broken. It gets the
+ * usual time to recover, and then a control run decides. The built-in systems with a leader are
+ * known to need only one writer. */
+static void await_unknown_writers(struct audit *audit)
 {
+    const struct experiment_cluster *cluster = &audit->experiment->cluster;
     struct check_audit *findings = audit->findings;
     struct outcomes before = find_outcomes(audit, SERVICE_WRITES, 0, findings->baseline.end_ns);
     struct outcomes after = find_outcomes(audit, SERVICE_WRITES, audit->faults_end_ns, UINT64_MAX);
-    node_set unknown = after.failed & find_obliged(audit);
-    if (before.served || !unknown || findings->warning[0] ||
-        findings->service != CHECK_SERVICE_RESUMED ||
-        (findings->baseline.has_leader && node_set_count(after.served) < 2))
+    node_set unknown = after.failed & ~(before.served | before.failed) & find_obliged(audit);
+    bool has_one_writer = findings->baseline.has_leader && node_set_count(after.served) < 2 &&
+                          (before.served || !system_type_of(cluster->system)->answers_by_program);
+    if (!unknown || has_one_writer || findings->service != CHECK_SERVICE_RESUMED ||
+        findings->baseline.end_ns == UINT64_MAX || (before.served && before.failed))
         return;
-    snprintf(findings->warning, sizeof(findings->warning),
-             "%s did not accept writes at the end: begin the faults later, so that Sever can tell "
-             "whether it did before them",
-             audit_node_name(audit, node_set_first(unknown)));
+    if (cluster_type_of(cluster->network)->adopts_nodes || !findings->service_is_expected) {
+        if (!findings->warning[0])
+            snprintf(findings->warning, sizeof(findings->warning),
+                     "%s did not accept writes at the end: begin the faults later, so that Sever "
+                     "can tell "
+                     "whether it did before them",
+                     audit_node_name(audit, node_set_first(unknown)));
+        return;
+    }
+    do {
+        struct history_operation outcome;
+        for (size_t node = 0; node < cluster->node_count; node++)
+            if (node_set_has(find_obliged(audit) & ~after.served, node))
+                node_set_put(&after.served, node,
+                             try_service(audit, SERVICE_WRITES, node, &outcome));
+        if (!(unknown & find_obliged(audit) & ~after.served))
+            return;
+    } while (
+        audit_retry(audit, audit->deadline_ns,
+                    "some nodes refuse writes, and the faults began too early for a baseline"));
+    findings->accepting = find_obliged(audit) & after.served;
+    findings->refusing = find_obliged(audit) & ~after.served;
 }
 
 void audit_compare_with_baseline(struct audit *audit)
@@ -238,5 +260,5 @@ void audit_compare_with_baseline(struct audit *audit)
                       ~experiment->probes[i].workload.skipped_nodes);
     if (baseline->has_leader)
         await_leader(audit);
-    warn_of_unknown_writers(audit);
+    await_unknown_writers(audit);
 }

@@ -37,6 +37,9 @@ struct check_audit {
     uint64_t began_ns, ended_ns;
     node_set read;    /* the nodes that returned all their data */
     node_set lacking; /* those of them that lack acknowledged writes */
+    /* These are the nodes that accepted and refused writes at the end, if the baseline cannot tell
+     * whether that is normal. */
+    node_set accepting, refusing;
     /* Each of these sentences is empty if there is nothing to report. */
     char outage[CHECK_AUDIT_TEXT_MAX];    /* why the service has not resumed */
     char violation[CHECK_AUDIT_TEXT_MAX]; /* lost or damaged data that fails the run */

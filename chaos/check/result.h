@@ -77,7 +77,8 @@ struct check_result {
     struct check_log_place log_place;
     struct check_violation violation;
     struct check_conditions conditions;
-    bool doubts_client; /* It would be a failure, had the client ever been seen to work. */
+    bool needs_baseline; /* It holds only if no more nodes accept writes without the faults. */
+    bool doubts_client;  /* It would be a failure, had the client ever been seen to work. */
 
     /* The checkers of whole histories also say what they have checked. */
     const char *counted; /* This is "operations" or "transactions". */

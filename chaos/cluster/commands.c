@@ -7,10 +7,12 @@
 
 #include <assert.h>
 #include <errno.h>
+#include <fcntl.h>
 #include <limits.h>
 #include <regex.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "chaos/cluster/internal.h"
@@ -169,9 +171,13 @@ const char *commands_log(const struct real_cluster *cluster, const struct experi
 }
 
 int commands_status(const struct real_cluster *cluster, const struct experiment_step *step,
-                    size_t node)
+                    size_t node, bool *is_silent)
 {
     int status = find_command(cluster, step, node)->process.status;
+    struct stat log;
+    *is_silent = fstatat(cluster->directory_fd, commands_log(cluster, step, node), &log,
+                         AT_SYMLINK_NOFOLLOW) == 0 &&
+                 log.st_size == 0;
     return WIFEXITED(status) ? WEXITSTATUS(status) : -1;
 }
 

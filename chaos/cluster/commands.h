@@ -27,9 +27,10 @@ int commands_poll(struct real_cluster *cluster, const struct experiment_step *st
 /* Returns the path of a started command's log, relative to the run's directory. */
 const char *commands_log(const struct real_cluster *cluster, const struct experiment_step *step,
                          size_t node);
-/* Returns the exit status of a command that has ended, or -1 if it was killed. */
+/* Returns the exit status of a command that has ended, or -1 if it was killed. It is silent if
+ * it has printed nothing. */
 int commands_status(const struct real_cluster *cluster, const struct experiment_step *step,
-                    size_t node);
+                    size_t node, bool *is_silent);
 /* Kills the commands that are still running. */
 void commands_free(struct real_cluster *cluster);
 

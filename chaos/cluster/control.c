@@ -271,9 +271,10 @@ static int poll_command(void *context, const struct experiment_step *step, size_
     return commands_poll(cluster_of(context), step, node, evidence);
 }
 
-static int command_status(void *context, const struct experiment_step *step, size_t node)
+static int command_status(void *context, const struct experiment_step *step, size_t node,
+                          bool *is_silent)
 {
-    return commands_status(cluster_of(context), step, node);
+    return commands_status(cluster_of(context), step, node, is_silent);
 }
 
 static const char *command_log(void *context, const struct experiment_step *step, size_t node)

@@ -204,7 +204,8 @@ struct cluster_operations {
     /* Returns the name of that command's log. A `check` step requires this function. */
     const char *(*command_log)(void *context, const struct experiment_step *step, size_t node);
     /* Returns its exit status, or -1 if it was killed. A `check` step requires this one too. */
-    int (*command_status)(void *context, const struct experiment_step *step, size_t node);
+    int (*command_status)(void *context, const struct experiment_step *step, size_t node,
+                          bool *is_silent);
 
     /* Reads what a running node knows, or has reported a moment ago. Returns false if that is
      * unknown. The nemesis asks every node 50 times a second if the experiment has `membership`. */

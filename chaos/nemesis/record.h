@@ -60,6 +60,7 @@ struct nemesis_record {
     char *evidence; /* owned; NULL while there is none */
     char *output;   /* the log of a violated check, relative to the run's directory; owned */
     int status;     /* the exit status of a violated check, or -1 if it was killed */
+    bool is_silent; /* That command has printed nothing. */
 };
 
 /* Returns the phrase that reports use for a step's proof, such as "took effect" or "FAILED". */

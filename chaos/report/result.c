@@ -178,6 +178,7 @@ static struct result_expectation describe_expectation(const struct report *repor
     item.is_checked = true;
     item.subject = judge_subject(&report->experiment->expectations[index], &report->observed);
     item.dependencies = judge_dependencies(&report->experiment->expectations[index]);
+    item.needs_baseline = found->needs_baseline && found->verdict == CHECK_PASS;
     item.doubts_client = found->doubts_client;
     item.verdict = found->verdict;
     item.cause = found->cause;
@@ -212,6 +213,17 @@ static json_t *encode_baseline(const struct report *report, const struct check_b
                      baseline->reads_own_write, "nodes", nodes);
 }
 
+static json_t *encode_final_writers(const struct report *report, const struct check_audit *audit)
+{
+    const struct experiment_cluster *cluster = &report->experiment->cluster;
+    json_t *nodes = json_object();
+    for (size_t i = 0; i < cluster->node_count; i++)
+        if (node_set_has(audit->accepting | audit->refusing, i))
+            json_object_set_new(nodes, cluster->nodes[i],
+                                json_boolean(node_set_has(audit->accepting, i)));
+    return nodes;
+}
+
 /* Adds what the rules for control runs, searches and suites need to know. */
 static void add_facts(const struct report *report, struct run_result *result)
 {
@@ -225,6 +237,8 @@ static void add_facts(const struct report *report, struct run_result *result)
     result->has_lost_data = observed->audit && observed->audit->violation[0];
     if (observed->audit && !report->experiment->startup_ns)
         result->baseline = encode_baseline(report, &observed->audit->baseline);
+    if (observed->audit && observed->audit->refusing)
+        result->final_writers = encode_final_writers(report, observed->audit);
     for (size_t i = 0; i < observed->exit_count; i++)
         result->crashes += !observed->exits[i].excused;
     for (size_t i = 0; findings->results && i < findings->result_count; i++) {

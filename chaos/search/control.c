@@ -34,7 +34,8 @@ bool control_is_needed(const struct run_context *context)
         has_run_steps |= !step_is_check(experiment->steps[i].action);
     }
     uint64_t parts = verdict_open_suspects(&context->result);
-    return has_faults ? parts != 0 : has_run_steps && parts & (TEST_CLIENT | TEST_COMMAND);
+    return has_faults ? parts || verdict_needs_baseline(&context->result)
+                      : has_run_steps && parts & (TEST_CLIENT | TEST_COMMAND);
 }
 
 static uint64_t next_run(void *argument, uint64_t number, size_t running)
@@ -140,8 +141,7 @@ void control_run(struct run_context *context)
         perform(&bare);
         discard(&bare);
     }
-    verdict_apply_control(&context->result, &first.result, needs_bare ? &bare.result : NULL);
-    if (context->result.run_error_cause != CAUSE_BROKEN_TEST)
+    if (!verdict_apply_control(&context->result, &first.result, needs_bare ? &bare.result : NULL))
         discard(&first);
     else
         run_result_show_environment(&context->result);

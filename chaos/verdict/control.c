@@ -45,7 +45,7 @@ void verdict_discount_broken(struct run_result *result)
 
 static bool is_open(const struct test_suspect *suspect)
 {
-    return !suspect->is_broken && !suspect->needs_fault;
+    return !suspect->is_broken && !suspect->is_doubtful && !suspect->needs_fault;
 }
 
 uint64_t verdict_open_suspects(const struct run_result *result)
@@ -88,7 +88,53 @@ static void trust_client(struct run_result *result)
     }
 }
 
-void verdict_apply_control(struct run_result *result, const struct run_result *control,
+bool verdict_needs_baseline(const struct run_result *result)
+{
+    for (size_t i = 0; i < result->expectation_count; i++)
+        if (result->expectations[i].needs_baseline)
+            return true;
+    return false;
+}
+
+/* Returns a node that has stopped accepting writes without another one taking over, or NULL. */
+static const char *find_lost_writer(const struct run_result *result,
+                                    const struct run_result *control)
+{
+    const json_t *nodes = json_object_get(control->baseline, "nodes");
+    const char *name, *lost = NULL;
+    json_t *accepts;
+    int balance = 0;
+    json_object_foreach(result->final_writers, name, accepts)
+    {
+        bool should = json_is_true(json_object_get(json_object_get(nodes, name), "writes"));
+        balance += json_is_true(accepts) - should;
+        if (should && !json_is_true(accepts))
+            lost = lost ?: name;
+    }
+    return balance < 0 ? lost : NULL;
+}
+
+/* A run whose faults began at once takes its baseline from the control. */
+static void compare_writers(struct run_result *result, const struct run_result *control,
+                            bool has_finished)
+{
+    const char *lost = find_lost_writer(result, control);
+    for (size_t i = 0; i < result->expectation_count; i++) {
+        struct result_expectation *item = &result->expectations[i];
+        if (!item->needs_baseline || (has_finished && !lost))
+            continue;
+        text_clear(&item->summary);
+        if (lost)
+            text_append(&item->summary,
+                        "%s accepts writes without the faults, but did not do so after them", lost);
+        else
+            text_append(&item->summary,
+                        "not checked: some nodes refuse writes, and there is no baseline");
+        change(item, lost ? CAUSE_VIOLATION : CAUSE_ABORTED, "");
+    }
+}
+
+bool verdict_apply_control(struct run_result *result, const struct run_result *control,
                            const struct run_result *bare)
 {
     bool had_doubt = verdict_open_suspects(result) & TEST_CLIENT, has_failed = false;
@@ -96,16 +142,25 @@ void verdict_apply_control(struct run_result *result, const struct run_result *c
                                                  control->run_error_cause == CAUSE_BROKEN_TEST);
     for (size_t i = 0; i < result->suspect_count; i++) {
         struct test_suspect *suspect = &result->suspects[i];
-        if (is_open(suspect) && has_suspect(control, suspect) &&
-            (!bare || suspect->part == TEST_RUN_STEP || has_suspect(bare, suspect)))
-            suspect->is_broken = has_failed = true;
+        if (!is_open(suspect) || !has_suspect(control, suspect) ||
+            (bare && suspect->part != TEST_RUN_STEP && !has_suspect(bare, suspect)))
+            continue;
+        has_failed = true;
+        suspect->is_doubtful = suspect->may_need_fault;
+        suspect->is_broken = !suspect->may_need_fault;
+        if (suspect->is_doubtful)
+            plain_append_line(&result->warnings, "%s", text_get(&suspect->reason));
     }
+    compare_writers(result, control, has_finished);
     const char *outcome = has_failed ? "fail" : has_finished ? "pass" : "cannot run";
     result->control = json_pack("{s:s, s:s?}", "verdict", outcome, "directory",
                                 has_failed ? text_get(&control->directory) : NULL);
     if (has_failed)
         text_append(&result->notes, "control: the same failure occurs without faults; see %s\n",
                     text_get(&control->directory));
+    else if (has_finished && !verdict_open_suspects(result))
+        text_append(&result->notes,
+                    "control: a run without the faults has provided the baseline\n");
     else if (has_finished)
         text_append(&result->notes, "control: this does not happen without the faults\n");
     else
@@ -117,4 +172,5 @@ void verdict_apply_control(struct run_result *result, const struct run_result *c
     if (had_doubt && has_finished && !(find_broken_parts(result) & TEST_CLIENT))
         trust_client(result);
     verdict_discount_broken(result);
+    return has_failed;
 }

@@ -44,6 +44,17 @@ bool verdict_is_unexpected(const struct run_result *result,
            (expected->is_list || !is_covered(result, expected, item->subject));
 }
 
+/* Nothing has shown that these checks can pass at all. */
+static bool are_checks_doubtful(const struct run_result *result)
+{
+    size_t checks = 0, doubtful = 0;
+    for (size_t i = 0; i < result->suspect_count; i++) {
+        checks += result->suspects[i].part == TEST_CHECK;
+        doubtful += result->suspects[i].is_doubtful;
+    }
+    return doubtful && doubtful == checks;
+}
+
 /* A crash counts even without `no node crashes`, where it is only a run error. A cluster that has
  * stopped for good may have lost data that nobody can look for. */
 static enum suite_result grade_failure(const struct run_result *result,
@@ -62,7 +73,8 @@ static enum suite_result grade_failure(const struct run_result *result,
         return may_stop ? SUITE_EXPECTED_FAIL : SUITE_FAIL;
     if (is_broken)
         return SUITE_CANNOT_RUN;
-    return hides_data && !may_stop ? SUITE_UNKNOWN : SUITE_EXPECTED_FAIL;
+    return (hides_data && !may_stop) || are_checks_doubtful(result) ? SUITE_UNKNOWN
+                                                                    : SUITE_EXPECTED_FAIL;
 }
 
 enum suite_result verdict_grade(const struct run_result *result,

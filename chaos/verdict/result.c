@@ -66,6 +66,7 @@ static const struct field detail_fields[] = {
     {"leader_changes", AT(leader_changes), TYPE_NUMBER, EMPTY_OMITTED},
     {"duration_ns", AT(duration_ns), TYPE_NUMBER, EMPTY_OMITTED},
     {"faults", AT(faults), TYPE_JSON, EMPTY_OMITTED},
+    {"final_writers", AT(final_writers), TYPE_JSON, EMPTY_OMITTED},
     {"complete", AT(is_complete), TYPE_FLAG, EMPTY_OMITTED},
     {"lost_data", AT(has_lost_data), TYPE_FLAG, EMPTY_OMITTED},
     {"crashes", AT(crashes), TYPE_NUMBER, EMPTY_OMITTED},
@@ -104,6 +105,7 @@ static const struct field violation_fields[] = {
 static const struct field expectation_detail_fields[] = {
     {"subject", AT(subject), TYPE_NUMBER, EMPTY_OMITTED},
     {"dependencies", AT(dependencies), TYPE_NUMBER, EMPTY_OMITTED},
+    {"needs_baseline", AT(needs_baseline), TYPE_FLAG, EMPTY_OMITTED},
     {"doubts_client", AT(doubts_client), TYPE_FLAG, EMPTY_OMITTED},
     {0}};
 #undef AT
@@ -114,6 +116,8 @@ static const struct field suspect_fields[] = {
     {"id", AT(id), TYPE_NUMBER, EMPTY_OMITTED},
     {"status", AT(status), TYPE_NUMBER, EMPTY_OMITTED},
     {"needs_fault", AT(needs_fault), TYPE_FLAG, EMPTY_OMITTED},
+    {"may_need_fault", AT(may_need_fault), TYPE_FLAG, EMPTY_OMITTED},
+    {"is_doubtful", AT(is_doubtful), TYPE_FLAG, EMPTY_OMITTED},
     {"is_broken", AT(is_broken), TYPE_FLAG, EMPTY_OMITTED},
     {"reason", AT(reason), TYPE_TEXT, EMPTY_OMITTED},
     {0}};

@@ -31,7 +31,7 @@ struct result_expectation {
     bool is_explained;
     uint64_t subject;      /* an enum expectation_subject */
     uint64_t dependencies; /* the parts of the test that must work for a failure to count */
-    bool doubts_client;    /* See struct check_result. */
+    bool doubts_client, needs_baseline; /* See struct check_result. */
 };
 
 struct result_variations { /* See regression.h. Without variations, this is all zero. */
@@ -63,6 +63,8 @@ struct run_result {
     struct check_conditions conditions;
     struct test_suspect *suspects;
     size_t suspect_count;
+    /* If the writes have no baseline, this says whether each node accepted one at the end. */
+    json_t *final_writers;
     json_t *faults; /* the number of faults of each kind */
 
     struct result_variations variations;

@@ -202,8 +202,9 @@ static void suspect_step(const struct judge *judge, const struct nemesis_record 
     if (record->proof == NEMESIS_VIOLATED) {
         suspect.part = TEST_CHECK;
         suspect.status = record->status;
-        suspect.needs_fault =
-            step->needs_fault || (record->status != USAGE_ERROR && looks_at_effect(judge, record));
+        suspect.may_need_fault = record->status != USAGE_ERROR && looks_at_effect(judge, record);
+        /* A program that cannot do its work says why, so a silent one has given its answer. */
+        suspect.needs_fault = step->needs_fault || (suspect.may_need_fault && record->is_silent);
         judge_suspect(judge->findings, suspect,
                       "the check on line %u fails without any fault too: correct it, or add "
                       "'needs_fault: true' if it looks for the effect of a fault; a script beside "

@@ -22,6 +22,9 @@ struct test_suspect {
     uint64_t id;      /* This tells one check, step or operation from the others of its part. */
     int64_t status;   /* the exit status of a program */
     bool needs_fault; /* A control run could not change what its failure means. */
+    /* It may look for the effect of a fault, so failing without one only makes it doubtful. */
+    bool may_need_fault;
+    bool is_doubtful;
     bool is_broken;
     struct text reason; /* This becomes the run error if it is broken. */
 };

@@ -10,13 +10,16 @@
  *     conditions. chaos/experiment/policy.h says what differs under random faults.
  *  2. A pass becomes unknown if the power losses missed the data, or if a trigger or the startup
  *     never got its random fault. A cluster that starts only without faults has not recovered.
+ *     If the faults began too early for a baseline of writes, a control run provides it.
  *
  * A broken test (suspect.c, control.c)
  *  3. These are suspects: a failed check or command, an interrupted `run` step, an operation or
  *     probe that never succeeds, and a user's client that never reads a write.
  *  4. A suspect is broken if it fails in the same way without faults, which the time before the
  *     first fault or a control run shows. A full disk of the host breaks the whole test.
- *  5. There is no control on adopted nodes, without faults, or for a check of a fault's effect.
+ *  5. There is no control on adopted nodes, without faults, or for a check of a fault's effect. If
+ *     only its place suggests that, and it prints a message, a failed control makes it doubtful:
+ *     its failure stands, but is not accepted as a known one.
  *  6. The failures that depend on a broken part become unknown, and the others stand. If the
  *     control clears the client instead, a cluster that never served it has failed to recover.
  *
@@ -57,8 +60,11 @@ void verdict_discount_broken(struct run_result *result);
 uint64_t verdict_open_suspects(const struct run_result *result);
 /* Returns whether one of these suspects has failed in the same way in the control run. */
 bool verdict_control_fails(const struct run_result *result, const struct run_result *control);
-/* Amends the result. `bare` is a second control that also lacked the `run` steps, or NULL. */
-void verdict_apply_control(struct run_result *result, const struct run_result *control,
+/* Returns whether an expectation has passed only for the lack of a baseline. */
+bool verdict_needs_baseline(const struct run_result *result);
+/* Amends the result, and returns whether a suspect has failed in the control too. `bare` is a
+ * second control that also lacked the `run` steps, or NULL. */
+bool verdict_apply_control(struct run_result *result, const struct run_result *control,
                            const struct run_result *bare);
 
 /* ---- searches and suites --------------------------------------------------------------------- */

@@ -76,7 +76,8 @@ static void poll_command(struct nemesis *nemesis, size_t index, size_t node)
         step_is_check(record->step->action)) {
         record->output =
             memory_copy_text(nemesis->cluster->command_log(nemesis->context, record->step, node));
-        record->status = nemesis->cluster->command_status(nemesis->context, record->step, node);
+        record->status = nemesis->cluster->command_status(nemesis->context, record->step, node,
+                                                          &record->is_silent);
     }
     bool is_excused = (code == -ECHILD || code == -EINTR) && record->proof == NEMESIS_PENDING &&
                       excuse(nemesis, index, !record->commands, text_get(&evidence));

@@ -9,7 +9,7 @@ import sys
 import tempfile
 from pathlib import Path
 
-PASS, FAIL, CANNOT_RUN = 0, 1, 2
+PASS, FAIL, CANNOT_RUN, UNKNOWN = 0, 1, 2, 3
 RAFTKV = ('raftkv --id {name} --bind {address} --peer-port 16379 --peers {name}={address}:16379 '
           '--data {dir}/kv --election-timeout 100ms --heartbeat 20ms')
 KILL = {'at': '300ms', 'kill': 'n1', 'for': '100ms'}
@@ -76,6 +76,24 @@ def test_some_checks_get_no_control():
     for steps in [check('false')], [KILL, check('false', needs_fault=True)], during:
         write(*steps)
         assert 'control' not in sever(FAIL)
+
+
+def test_a_mistake_in_a_check_during_a_fault_is_no_known_failure():
+    mistake = {'at': '400ms', 'check': [sys.executable, '-c', 'import nosuch']}
+    write(KILL | {'for': '500ms'}, mistake, expected='fail checks pass')
+    test = sever(UNKNOWN, 'test')['tests'][0]
+    assert 'fails without any fault too' in str(test)
+
+
+def test_a_control_provides_the_baseline_after_a_fault_at_the_start():
+    for condition, status in (STARTED_ONCE, FAIL), ('test {name} = n2', PASS):
+        client = {'add': condition + ' && echo {value} >>{dir}/../../set',
+                  'final': 'cat {dir}/../../set 2>/dev/null || true', 'on_node': True}
+        write(KILL | {'at': '0s'}, cluster={'nodes': 2, 'system': 'client', 'client': client},
+              workload={'kind': 'set', 'clients': 2, 'rate': 20, 'timeout': '10s'},
+              duration='3s', expect=['serves again'], audit={'within': '1s'})
+        result = sever(status)
+        assert status == PASS or result['expectations'][0]['summary'].startswith('n1 ')
 
 
 def test_a_run_step_may_be_the_fault():
