@@ -10,6 +10,7 @@
 
 #include "chaos/check/capacity.h"
 #include "chaos/cluster/cluster.h"
+#include "chaos/experiment/expect/optional.h"
 #include "chaos/experiment/expect/type.h"
 #include "chaos/experiment/type.h"
 #include "chaos/run/directory.h"
@@ -92,7 +93,8 @@ static int omit_invariants(struct run_context *context, struct error *error)
         if (expectation_type_of(here->kind)->input != INPUT_NODE_STATE)
             continue;
         snprintf(place, sizeof(place), "%s:%u:%u", context->options.file, here->line, here->column);
-        if (!here->in_simulation || experiment->expectation_count == 1)
+        if (!expectation_is_optional(here) &&
+            (!here->in_simulation || expectation_count_required(experiment) == 1))
             return error_set_at(error, -EOPNOTSUPP, place,
                                 "only sever sim can check invariants: use it, or write 'invariants "
                                 "hold in simulation' beside an expectation for real nodes");

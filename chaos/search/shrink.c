@@ -14,6 +14,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "chaos/experiment/expect/optional.h"
 #include "chaos/experiment/step/step.h"
 #include "chaos/nemesis/minimizer.h"
 #include "chaos/report/json_fields.h"
@@ -43,6 +44,7 @@ enum { SIMULATED_BUDGET = 500 }; /* This is a multiple of the original run's dur
 struct shrink {
     struct shrink_setup setup;
     struct failed_run run;
+    struct experiment relaxed; /* This shallow copy has the expectations of the candidates. */
     struct minimizer minimizer;
     const struct experiment *best;       /* It belongs to the shrinker. */
     const struct experiment_step *saved; /* the steps of the version that is in shrunk.yaml */
@@ -63,6 +65,12 @@ struct shrink {
 };
 
 /* ---- writing experiments --------------------------------------------------------------------- */
+
+/* A branch keeps the original's wording, in which the failed expectation may be optional. */
+static char *failed_expectation(const struct shrink *shrink, bool is_branch)
+{
+    return (is_branch ? &shrink->run.experiment : shrink->best)->expectations->text;
+}
 
 static int write_attempt(struct shrink *shrink, uint64_t number, struct text *out)
 {
@@ -88,7 +96,7 @@ static int write_best(struct shrink *shrink, struct text *out)
     best.record = json_object_get(json_object_get(shrink->verdicts, text_get(&attempt)), "record");
     text_free(&attempt);
     best.failure.is_recorded = true;
-    best.failure.expectation = shrink->best->expectations->text;
+    best.failure.expectation = failed_expectation(shrink, best.whole != NULL);
     best.failure.status = shrink->run.violation.status;
     snprintf(best.failure.kind, sizeof(best.failure.kind), "%s",
              text_get(&shrink->run.violation.kind));
@@ -290,7 +298,7 @@ static bool take_attempt(void *context, struct child_result *result)
     const struct minimizer_attempt *attempt = &shrink->minimizer.attempts[result->number];
     const char *run_error = text_get(&result->run.run_error);
     const struct result_expectation *entry =
-        run_result_find(&result->run, shrink->best->expectations->text);
+        run_result_find(&result->run, failed_expectation(shrink, attempt->is_branch));
     if (shrink->verdicts)
         store_verdict(shrink, result);
     if (result->cancelled)
@@ -389,18 +397,18 @@ static int prepare(struct shrink *shrink)
     if (shrink->lock_fd < 0)
         return shrink->lock_fd;
     const struct cluster_mode_type *mode = cluster_mode_of(run->options.mode);
-    struct experiment experiment = run->experiment;
-    experiment.expectation_count = 1;
+    shrink->relaxed = run->experiment;
+    optional_relax_others(&shrink->relaxed, run->experiment.expectations);
     shrink->verdicts = mode->runs_in_guest ? json_object() : NULL;
     run->options.jobs = setup->jobs;
-    setup->jobs = children_choose_jobs(&experiment, &run->options);
+    setup->jobs = children_choose_jobs(&shrink->relaxed, &run->options);
     setup->time_ns = setup->time_ns || mode->has_simulated_time ? setup->time_ns : REAL_TIME_NS;
     shrink->minimizer = (struct minimizer){
-        .shrinker = shrinker_create(&experiment, run->roles, run->role_count,
+        .shrinker = shrinker_create(&shrink->relaxed, run->roles, run->role_count,
                                     mode->has_simulated_time ? 0 : REAL_FAULT_MIN_NS),
         .is_deterministic = mode->is_deterministic,
         .is_slow = mode->runs_in_guest,
-        .budget_ns = setup->time_ns ? UINT64_MAX : SIMULATED_BUDGET * experiment.duration_ns,
+        .budget_ns = setup->time_ns ? UINT64_MAX : SIMULATED_BUDGET * run->experiment.duration_ns,
         .context = shrink,
         .run = run_batch};
     shrink->best = &shrink->minimizer.shrinker.best;
@@ -520,6 +528,7 @@ json_t *shrink_run(const struct shrink_setup *setup)
     signals_catch(false);
     kernel_close(&shrink.lock_fd);
     minimizer_free(&shrink.minimizer);
+    optional_free(&shrink.relaxed);
     failed_run_free(&shrink.run);
     json_decref(shrink.verdicts);
     json_decref(shrink.repetition);

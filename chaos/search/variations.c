@@ -9,6 +9,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "chaos/experiment/expect/optional.h"
 #include "chaos/experiment/write.h"
 #include "chaos/nemesis/variation.h"
 #include "chaos/run/directory.h"
@@ -95,6 +96,20 @@ bool variations_are_needed(const struct run_context *context)
 
 /* ---- the runs -------------------------------------------------------------------------------- */
 
+/* A shrunk file that omits steps must keep the original's wording, so that its history repeats.
+ * Returns the only expectation that such a file has to test, or NULL for any other file. */
+static const struct experiment_expectation *find_required(const struct experiment *recorded)
+{
+    const char *failed = recorded->failure.expectation;
+    bool omits = false;
+    for (size_t i = 0; i < recorded->step_count; i++)
+        omits |= recorded->steps[i].is_omitted;
+    for (size_t i = 0; omits && failed && i < recorded->expectation_count; i++)
+        if (strcmp(recorded->expectations[i].text, failed) == 0)
+            return &recorded->expectations[i];
+    return NULL;
+}
+
 /* Without recorded steps, a variation is just another seed of the random nemesis. */
 static int write_variation(const struct variations *variations, uint64_t seed, struct text *out,
                            struct error *error)
@@ -111,9 +126,14 @@ static int write_variation(const struct variations *variations, uint64_t seed, s
     for (size_t i = 0; i < recorded->step_count; i++)
         if (!recorded->steps[i].is_omitted)
             varied.steps[varied.step_count++] = recorded->steps[i];
+    const struct experiment_expectation *failed = find_required(recorded);
+    if (failed)
+        optional_relax_others(&varied, failed);
     variation_apply(&varied, seed);
     int code = experiment_write(text_get(&context->text), context->text.length, &varied, NULL, 0,
                                 out, error);
+    if (failed)
+        optional_free(&varied);
     free(varied.steps);
     return code;
 }
@@ -223,6 +243,8 @@ void variations_run(struct run_context *context)
                                    .show_progress = show_progress,
                                    .jobs = children_choose_jobs(recorded, options)});
     run_context_show_progress(context, NULL, 0);
+    if (find_required(recorded))
+        regression_waive_others(&context->result, recorded->failure.expectation);
     regression_conclude(&context->result);
     for (size_t i = 0; i < PATHS_COUNT; i++)
         free(recorded->paths[i]);

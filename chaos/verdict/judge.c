@@ -5,6 +5,7 @@
 #include <stdlib.h>
 
 #include "chaos/check/log_search.h"
+#include "chaos/experiment/expect/optional.h"
 #include "chaos/experiment/expect/type.h"
 #include "chaos/experiment/type.h"
 #include "chaos/verdict/input.h"
@@ -129,6 +130,17 @@ static const char *find_idle_trigger(const struct judge *judge)
     return NULL;
 }
 
+/* An optional expectation needs no coverage, unless the cluster has stopped serving. */
+static void waive_coverage(const struct check_audit *audit, struct check_result *result)
+{
+    bool is_healthy =
+        audit && !audit->found_garbage &&
+        (audit->service == CHECK_SERVICE_RESUMED || audit->service == CHECK_SERVICE_NODES_DOWN);
+    result->conditions = (struct check_conditions){0};
+    if (check_cause_is_untested(result->cause) && (result->cause != CAUSE_NO_SERVICE || is_healthy))
+        check_result_set(result, CAUSE_NONE, "not tested by this run");
+}
+
 void judge_qualify(const struct judge *judge, const struct experiment_expectation *expectation,
                    struct check_result *result)
 {
@@ -157,6 +169,8 @@ void judge_qualify(const struct judge *judge, const struct experiment_expectatio
                          "not tested: no fault had an effect during the startup; make 'startup' "
                          "longer, or list other 'faults'");
     }
+    if (expectation_is_optional(expectation))
+        waive_coverage(observed->audit, result);
 }
 
 static void evaluate(const struct judge *judge, size_t index, struct check_timeline timeline,

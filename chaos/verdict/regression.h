@@ -27,5 +27,7 @@ bool regression_is_open(const struct run_result *first);
 bool regression_add(struct run_result *first, const struct run_result *variation);
 /* Applies the remaining rules, and writes the summary. */
 void regression_conclude(struct run_result *first);
+/* Lets the other expectations pass if they only lack coverage. It comes before the conclusion. */
+void regression_waive_others(struct run_result *first, const char *required);
 
 #endif

@@ -65,6 +65,22 @@ class Regression(GuestTest):
         self.assertIn("nemesis:", self.find_again("old/replay.yaml"))
         self.assertEqual(faults_of(self.find_again("old/shrunk.yaml")), ["kill"])
 
+    def test_a_shrunk_file_keeps_the_other_expectations(self):
+        write(self.project / "test.yaml", EXPERIMENT.split("nemesis")[0] + """timeline:
+  - {at: 500ms, kill: n1, for: 100ms}
+  - {at: 2s, pause: n1, for: 100ms}
+expect: [no acknowledged write lost, minority stops within 1s, logs never match "BUG"]
+""")
+        self.run_file("test.yaml", "--virtual")
+        subprocess.run([SEVER, "shrink", self.out, "--time=30s"], cwd=self.project, check=True,
+                       env={"PATH": PATH, "HOME": self.top}, capture_output=True)
+        write(self.project / "bug.yaml", self.result("shrunk.yaml"))
+        self.assertTrue(self.run_file("bug.yaml")["as_recorded"])
+        self.lose_data_if("false")
+        self.run_file("bug.yaml", "--variations=2", status=0)
+        self.lose_data_if("! echo BUG")
+        self.assertTrue(self.run_file("bug.yaml")["different_failure"])
+
     def test_omitting_a_fault_keeps_the_history_before_it(self):
         self.lose_data_if("false")
         self.run_file("test.yaml", "--virtual", "--duration=7s", status=0)

@@ -6,6 +6,7 @@
 #include <string.h>
 #include <strings.h>
 
+#include "chaos/experiment/expect/optional.h"
 #include "chaos/experiment/expect/phrases.h"
 #include "chaos/experiment/expect/sentence.h"
 #include "chaos/experiment/expect/type.h"
@@ -293,9 +294,11 @@ static int read_expectation(const struct reader *reader, const struct document_n
 {
     struct sentence sentence = {.reader = reader, .node = node};
     const char *text;
-    int result = reader_line(reader, node, "an expectation", SENTENCE_MAX, &text);
+    size_t prefix_length =
+        node->kind == DOCUMENT_SCALAR ? (size_t)(optional_skip_prefix(node->text) - node->text) : 0;
+    int result = reader_line(reader, node, "an expectation", SENTENCE_MAX + prefix_length, &text);
     if (!result)
-        result = split_words(&sentence, text);
+        result = split_words(&sentence, text + prefix_length);
     if (!result)
         result = take_in_any_order(&sentence, expectation);
     if (!result && expectation_type_of(expectation->kind)->input == INPUT_LOGS)
@@ -345,7 +348,8 @@ int experiment_read_expectations(const struct reader *reader, const struct docum
         experiment->expectation_count++;
         result = read_expectation(reader, node->items[i], here);
         for (size_t j = 0; j < i && !result; j++)
-            if (strcmp(experiment->expectations[j].text, here->text) == 0)
+            if (strcmp(optional_skip_prefix(experiment->expectations[j].text),
+                       optional_skip_prefix(here->text)) == 0)
                 result = reader_refuse(reader, node->items[i],
                                        "duplicate expectation '%s' (first on line %u): remove one",
                                        here->text, experiment->expectations[j].line);
@@ -357,5 +361,9 @@ int experiment_read_expectations(const struct reader *reader, const struct docum
             imply(experiment, EXPECT_CHECKS, "checks pass");
     if (!result && fault_policy_of(experiment)->demands_full_recovery)
         imply(experiment, EXPECT_NO_CRASH, "no node crashes");
+    if (!result && !expectation_count_required(experiment))
+        return reader_refuse(reader, node,
+                             "this experiment could pass without testing anything: remove 'if "
+                             "tested' from one expectation");
     return result;
 }
