@@ -103,6 +103,15 @@ static void append_head(struct text *out, const struct experiment *experiment)
     append_invocation(experiment, out);
 }
 
+static void append_expectations(const struct experiment *experiment, struct text *out)
+{
+    for (size_t i = 0; i < experiment->expectation_count; i++) {
+        text_append(out, "%s  - ", i ? "" : "expect:\n");
+        append_string(out, experiment->expectations[i].text);
+        text_append(out, "\n");
+    }
+}
+
 int experiment_write(const char *text, size_t length, const struct experiment *experiment,
                      const struct experiment_edit *edits, size_t edit_count, struct text *out,
                      struct error *error)
@@ -133,11 +142,7 @@ int experiment_write(const char *text, size_t length, const struct experiment *e
         step_format(&experiment->steps[i], out);
         text_append(out, "\n");
     }
-    for (size_t i = 0; i < experiment->expectation_count; i++) {
-        text_append(out, "%s  - ", i ? "" : "expect:\n");
-        append_string(out, experiment->expectations[i].text);
-        text_append(out, "\n");
-    }
+    append_expectations(experiment, out);
     document_free(&document);
     return 0;
 }
@@ -219,6 +224,10 @@ int experiment_write_canonical(const char *text, size_t length, const struct exp
         for (size_t i = 0; i < root->count; i += 2)
             if (!is_left_out(root->items[i]->text))
                 append_entry(out, root->items[i]->text, root->items[i + 1], &network);
+        /* A default that `expected` names keeps its text, although that key is left out. */
+        if (!document_get(root, "expect") && experiment->expectation_count &&
+            experiment_expected_names(&experiment->expected, experiment->expectations->text))
+            append_expectations(experiment, out);
     }
     document_free(&document);
     return code;

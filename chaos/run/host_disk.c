@@ -11,10 +11,18 @@
 /* A node that allocates a large file at once fails earlier, and then says why. */
 enum { FULL_BYTES = 64 << 10, SCARCE_BYTES = 1 << 30 };
 
+static bool fills_disks(const struct experiment *experiment)
+{
+    for (size_t i = 0; i < experiment->step_count; i++)
+        if (experiment->steps[i].disk.kind == DISK_FULL)
+            return true;
+    return experiment->nemesis.is_random && experiment->nemesis.kinds >> NEMESIS_DISK_FULL & 1;
+}
+
 static bool blames_space(const struct report *report, const struct nemesis_exit *exit)
 {
     struct text log = {0};
-    if (exit && !exit->excused)
+    if (exit && !exit->excused && !fills_disks(report->experiment))
         node_logs_append_tail(report, exit->node, exit->at_ns, &log);
     bool blames = strcasestr(text_get(&log), strerror(ENOSPC));
     text_free(&log);

@@ -192,6 +192,8 @@ static struct run_result choose(const struct search *search)
         text_append(&result.run_error, " seeds");
     }
     search->context->report.options.seed = result.seed;
+    if (verdict_of_run(&result) == VERDICT_CANNOT_RUN && !result.run_error.length)
+        run_result_set_error(&result, run_result_describe_error(&result));
     if (result.expectation_count)
         return result;
     struct run_result unchecked = report_result(&search->context->report);

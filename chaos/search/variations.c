@@ -216,8 +216,20 @@ static void show_progress(void *argument)
                                                                  now_ns - variations->began_ns);
 }
 
+/* The first run may have adapted a default deadline in another process. */
+static void copy_default_deadline(struct run_context *context)
+{
+    struct experiment *experiment = &context->experiment;
+    if (!experiment->has_default_deadline || !context->result.expectation_count)
+        return;
+    free(experiment->expectations->text);
+    experiment->expectations->text =
+        memory_copy_text(text_get(&context->result.expectations->text));
+}
+
 void variations_run(struct run_context *context)
 {
+    copy_default_deadline(context);
     const struct run_options *options = &context->options;
     struct variations variations = {context, experiment_use_recording(&context->experiment),
                                     monotonic_now_ns(), monotonic_now_ns() + RUN_PROGRESS_NS};

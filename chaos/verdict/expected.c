@@ -69,8 +69,8 @@ static enum suite_result grade_failure(const struct run_result *result,
         hides_data |= item->subject == SUBJECT_DATA && item->cause == CAUSE_NO_SERVICE;
     }
     bool may_stop = is_covered(result, expected, SUBJECT_CRASH);
-    if (result->crashes)
-        return may_stop ? SUITE_EXPECTED_FAIL : SUITE_FAIL;
+    if (result->crashes && !may_stop)
+        return SUITE_FAIL;
     if (is_broken)
         return SUITE_CANNOT_RUN;
     return (hides_data && !may_stop) || are_checks_doubtful(result) ? SUITE_UNKNOWN

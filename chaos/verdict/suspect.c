@@ -212,7 +212,15 @@ static void suspect_step(const struct judge *judge, const struct nemesis_record 
                       step->line);
     } else if (record->is_interrupted || (record->proof == NEMESIS_UNPROVED &&
                                           !record->is_skipped && !step_is_check(step->action))) {
-        suspect.needs_fault = !record->is_interrupted; /* It blocks a pass anyway. */
+        bool has_control = !is_adopted(judge) && !step_uses(step, EXPERIMENT_NODE_WRITER) &&
+                           !step_uses(step, EXPERIMENT_NODE_REST);
+        if (record->is_interrupted && !has_control)
+            text_append(&judge->findings->warnings,
+                        "the command on line %u failed after a fault, and cannot be tried without "
+                        "one: check its output\n",
+                        step->line);
+        /* A command that was not interrupted blocks a pass anyway. */
+        suspect.needs_fault = !record->is_interrupted || !has_control;
         judge_suspect(judge->findings, suspect,
                       "the command on line %u fails even if no fault interrupts it", step->line);
     }

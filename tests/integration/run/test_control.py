@@ -101,6 +101,11 @@ def test_a_run_step_may_be_the_fault():
     sever(FAIL)
 
 
+def test_a_run_step_may_prepare_a_broken_check():
+    write({'at': '0s', 'run': command('touch {dir}/dump')}, KILL, check('grep typo {dir}/dump'))
+    sever(CANNOT_RUN)
+
+
 def test_an_unprivileged_user_gets_a_control():
     user = {} if os.getuid() else {'user': 65534, 'group': 65534, 'extra_groups': []}
     with tempfile.TemporaryDirectory(dir='/tmp') as directory:

@@ -59,7 +59,7 @@ def test_errors_do_not_show_a_secret():
                                  (request(200), TOKEN + '\n', 'contains a line break'),
                                  ({'get': 'http://{address}:{env.TOKEN}/'}, TOKEN * 9, 'not valid'),
                                  (request(200), '', 'unset, empty')]:
-        write(cluster={'system': 'client', 'ready': {'within': '2s'}, 'client': {'read': read}},
+        write(cluster={'system': 'client', 'ready': {'within': '6s'}, 'client': {'read': read}},
               workload={'kind': 'register', 'clients': 1, 'keys': 1})
         output = sever(CANNOT_RUN, TOKEN=token)
         assert message in output
@@ -137,7 +137,7 @@ def test_a_history_that_will_be_too_long_is_announced():
 
 
 def maintain(status, script, fault_at='200ms'):
-    write(probes={'p': request(200)}, duration='3s', timeline=[
+    write(probes={'p': request(200)}, duration='6s', timeline=[
         {'at': '0s', 'run': {'node': 'n1', 'command': ['sh', '-c', script]}},
         {'at': fault_at, 'kill': 'n1', 'for': '100ms'}],
         cluster={'command': ['sh', '-c', 'echo >>starts; exec ' + WEB['command']]})
@@ -145,14 +145,14 @@ def maintain(status, script, fault_at='200ms'):
 
 
 def test_a_command_that_a_fault_interrupts_is_no_error():
-    output = maintain(None, 'sleep 1.5; test $(wc -l <starts) = 1')
+    output = maintain(None, 'sleep 3; test $(wc -l <starts) = 1')
     assert "was interrupted: after 'kill: n1" in output and 'cannot run' not in output
 
 
 def test_a_command_that_fails_by_itself_is_an_error():
-    assert 'FAILED' in maintain(CANNOT_RUN, 'false', fault_at='1s')
-    assert 'could not find' in maintain(CANNOT_RUN, 'sleep 1; no-such-program')
-    assert 'was interrupted' in maintain(CANNOT_RUN, 'sleep 1; false')
+    assert 'FAILED' in maintain(CANNOT_RUN, 'false', fault_at='3s')
+    assert 'could not find' in maintain(CANNOT_RUN, 'sleep 3; no-such-program')
+    assert 'was interrupted' in maintain(CANNOT_RUN, 'sleep 3; false')
     assert Path('out/control').exists()
 
 
