@@ -164,7 +164,7 @@ void regression_conclude(struct run_result *first)
     if (counts->failures || counts->has_doubt)
         return;
     bool suffices = 4 * counts->passes >= counts->planned,
-         excuses = suffices && verdict_is_untested(first);
+         excuses = suffices && (verdict_is_untested(first) || !find_doubt(first));
     for (size_t i = 0; i < first->expectation_count; i++) {
         struct result_expectation *item = &first->expectations[i];
         if (!suffices && item->verdict == CHECK_PASS)

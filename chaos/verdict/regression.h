@@ -7,7 +7,7 @@
  *  2. If the variations were cut short, the test cannot run.
  *  3. If a variation could not run, or the system did not serve in it, the test is unknown.
  *  4. Other variations may merely test too little. Unless a quarter pass, the test is unknown.
- *  5. The first run's verdict stands. As in a search, it passes if it only drew weak faults. */
+ *  5. The first run's verdict stands. As in a search, it passes if it only tested too little. */
 #ifndef SEVER_CHAOS_VERDICT_REGRESSION_H
 #define SEVER_CHAOS_VERDICT_REGRESSION_H
 

@@ -5,10 +5,11 @@
 #include "chaos/verdict/regression.h"
 #include "chaos/verdict/verdict.h"
 
-/* A run passes (p), fails (f), is untested (u), does not serve (n), or has crashed (c). */
+/* A run passes (p), fails (f), is untested (u or e), does not serve (n), or has crashed (c). */
 static struct run_result make_run(char letter)
 {
     enum check_cause cause = letter == 'u'   ? CAUSE_DRAWN_FAULTS
+                             : letter == 'e' ? CAUSE_EXPERIMENT
                              : letter == 'n' ? CAUSE_NO_SERVICE
                                              : CAUSE_NONE;
     json_t *object = letter == 'c' ? json_pack("{s:s}", "obstacle", "crashed")
@@ -30,10 +31,11 @@ static void the_first_run_and_its_variations_decide_together(void **state)
         const char *runs;
         enum verdict_outcome outcome;
     } cases[] = {
-        {"ppppp", VERDICT_PASS},    {"puupu", VERDICT_PASS},    {"upppp", VERDICT_PASS},
-        {"ppf", VERDICT_FAIL},      {"uf", VERDICT_FAIL},       {"pcnf", VERDICT_FAIL},
-        {"puuuu", VERDICT_UNKNOWN}, {"ppnpp", VERDICT_UNKNOWN}, {"ppppc", VERDICT_UNKNOWN},
-        {"npppp", VERDICT_UNKNOWN}, {"unppp", VERDICT_UNKNOWN}, {"pppp", VERDICT_CANNOT_RUN}};
+        {"ppppp", VERDICT_PASS},    {"puupu", VERDICT_PASS},     {"upppp", VERDICT_PASS},
+        {"epepe", VERDICT_PASS},    {"eeeee", VERDICT_UNKNOWN},  {"ppf", VERDICT_FAIL},
+        {"uf", VERDICT_FAIL},       {"pcnf", VERDICT_FAIL},      {"puuuu", VERDICT_UNKNOWN},
+        {"ppnpp", VERDICT_UNKNOWN}, {"ppppc", VERDICT_UNKNOWN},  {"npppp", VERDICT_UNKNOWN},
+        {"unppp", VERDICT_UNKNOWN}, {"pppp", VERDICT_CANNOT_RUN}};
     for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
         struct run_result first = make_run(cases[i].runs[0]);
         assert_true(regression_is_open(&first));
