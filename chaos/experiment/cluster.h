@@ -68,6 +68,7 @@ struct experiment_cluster {
     enum experiment_network network;
     char (*nodes)[RULESET_NAME_MAX];
     size_t node_count;                  /* 0 while the nodes await adoption */
+    size_t job_count;                   /* The jobs follow the nodes in `nodes` and `launches`. */
     struct experiment_words targets;    /* the adoption targets, in severd's syntax */
     char prefix[EXPERIMENT_PREFIX_MAX]; /* prefixes a run's keys and tables if adopted, or is "" */
     struct experiment_launch *launches; /* one per node, or NULL for an adopted cluster */
@@ -110,6 +111,11 @@ struct experiment_adoption {
     char prefix[EXPERIMENT_PREFIX_MAX];
     struct experiment_named_groups groups;
 };
+
+static inline size_t experiment_launch_count(const struct experiment_cluster *cluster)
+{
+    return cluster->node_count + cluster->job_count;
+}
 
 /* Returns the node or the nodes of the group with this name, which may be none. */
 node_set experiment_find_nodes(const struct experiment_cluster *cluster, const char *name);
