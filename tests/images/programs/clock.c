@@ -25,7 +25,9 @@ int main(int argc, char **argv)
         return 1;
     }
     while ((client = accept(server, NULL, NULL)) >= 0) {
-        dprintf(client, "%lld\n", (long long)time(NULL));
+        struct timespec now;
+        timespec_get(&now, TIME_UTC);
+        dprintf(client, "%lld\n", (long long)now.tv_sec);
         close(client);
     }
     perror("cannot accept");
