@@ -3,6 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "chaos/experiment/image.h"
 #include "chaos/experiment/reader.h"
 #include "chaos/experiment/type.h"
 #include "proxy/base/monotonic.h"
@@ -388,8 +389,9 @@ static const char *const cluster_keys[] = {"nodes",
                                            "restart",
                                            "without_clients",
                                            "silent_power_off",
-                                           "disk_model"};
-enum { KEYS = sizeof(cluster_keys) / sizeof(cluster_keys[0]), REQUIRED = 2 };
+                                           "disk_model",
+                                           "image"};
+enum { KEYS = sizeof(cluster_keys) / sizeof(cluster_keys[0]), REQUIRED = 1 };
 
 int experiment_read_cluster(const struct reader *reader, const struct document_node *node)
 {
@@ -398,6 +400,8 @@ int experiment_read_cluster(const struct reader *reader, const struct document_n
     cluster->disk.memory_bytes = DISK_MEMORY_DEFAULT;
     const char *text;
     int result = reader_check_map(reader, node, "the cluster", cluster_keys, KEYS, 0);
+    if (!result && experiment_names_image(node))
+        result = experiment_parse_network("lab", &cluster->network, reader->error);
     if (!result)
         result = read_network(reader, document_get(node, "network"));
     bool adopts = !result && (reader_adopts(reader) || document_get(node, "adopt") ||

@@ -24,6 +24,7 @@ struct experiment_process {
 
 /* What runs on a node. */
 struct experiment_launch {
+    struct experiment_image *image; /* This may be NULL. With an image, `command` may be empty. */
     struct experiment_words command, init; /* `init` may be empty. */
     struct experiment_words files; /* literal paths, relative to the experiment's directory */
     struct experiment_process *also;

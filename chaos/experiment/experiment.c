@@ -9,6 +9,7 @@
 #include <string.h>
 
 #include "chaos/experiment/defaults.h"
+#include "chaos/experiment/image.h"
 #include "chaos/experiment/reader.h"
 #include "chaos/experiment/variables.h"
 #include "proxy/base/array.h"
@@ -345,6 +346,7 @@ void experiment_free_step(struct experiment_step *step)
 
 static void free_launch(struct experiment_launch *launch)
 {
+    experiment_free_image(launch->image);
     experiment_free_words(&launch->command);
     experiment_free_words(&launch->joining);
     experiment_free_words(&launch->init);

@@ -18,6 +18,8 @@ static const struct {
     {FIELD_COMMAND, {"cluster", "also", "*"}},
     {FIELD_COMMAND, {"cluster", "overrides", "*", "command init"}},
     {FIELD_COMMAND, {"cluster", "overrides", "*", "also", "*"}},
+    {FIELD_COMMAND, {"cluster", "image", "entrypoint"}},
+    {FIELD_COMMAND, {"cluster", "overrides", "*", "image", "entrypoint"}},
     {FIELD_COMMAND, {"cluster", "membership", "members join add remove transfer snapshot"}},
     {FIELD_COMMAND, {"cluster", "client", "command"}},
     {FIELD_COMMAND, {"workload", "command"}},

@@ -4,13 +4,14 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "chaos/experiment/image.h"
 #include "chaos/experiment/reader.h"
 #include "chaos/experiment/shorthand.h"
 #include "proxy/base/text.h"
 
 enum { COMMAND_MAX = 256, FILE_MAX = 1024 };
 
-static const char *const parts[] = {"command", "init", "files", "also"};
+static const char *const parts[] = {"command", "init", "files", "also", "image"};
 enum { PARTS = sizeof(parts) / sizeof(parts[0]) };
 
 /* Returns the node's override of a key, or else the cluster's value, or NULL. */
@@ -148,7 +149,12 @@ static int read_launch(const struct reader *reader, const struct document_node *
                        const char *name, struct experiment_launch *launch)
 {
     const struct document_node *part = find_part(cluster, name, "command");
-    int result = read_words(reader, part, "command", &launch->command);
+    int result = experiment_read_image(reader, find_part(cluster, name, "image"), &launch->image);
+    if (!result && part)
+        result = read_words(reader, part, "command", &launch->command);
+    else if (!result && !launch->image)
+        return reader_refuse(reader, cluster,
+                             "the cluster needs the key 'command' or 'image' for %s", name);
     part = find_part(cluster, name, "init");
     /* An override switches init off with an empty list or value. */
     if (!result && part && (part->count > 0 || (part->text && !part->empty && part->text[0])))

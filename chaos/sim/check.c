@@ -45,6 +45,9 @@ static int check_cluster(const struct experiment_cluster *cluster, struct error 
                             "sever sim starts no programs: use sever run");
     for (size_t i = 0; i < cluster->node_count; i++) {
         const struct experiment_launch *launch = &cluster->launches[i];
+        if (launch->image)
+            return error_set_at(error, -EOPNOTSUPP, "cluster.image",
+                                "sever sim starts no programs: use sever run");
         if (launch->command.count == 0 || !is_program(launch->command.items[0], system->program))
             return error_set_at(error, -EOPNOTSUPP, "cluster.command",
                                 "sever sim simulates its built-in %s and starts no programs: begin "

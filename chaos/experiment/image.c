@@ -1,0 +1,205 @@
+#include "chaos/experiment/image.h"
+
+#include <stdlib.h>
+#include <string.h>
+#include <strings.h>
+
+#include "chaos/experiment/reader.h"
+
+enum { TEXT_MAX = 1024, FIRST_REAL_TIME_SIGNAL = 34, LAST_SIGNAL = 64 };
+
+int experiment_parse_signal(const char *text)
+{
+    char *end;
+    text += strncasecmp(text, "SIG", 3) == 0 ? 3 : 0;
+    for (int number = 1; number < FIRST_REAL_TIME_SIGNAL; number++)
+        if (sigabbrev_np(number) && strcasecmp(text, sigabbrev_np(number)) == 0)
+            return number;
+    int base = strncasecmp(text, "RTMIN", 5) == 0 ? FIRST_REAL_TIME_SIGNAL : 0;
+    long offset = strtol(base ? text + 5 : text, &end, 10);
+    return *end || offset < 0 || offset > LAST_SIGNAL - base ? 0 : base + (int)offset;
+}
+
+static int read_text(const struct reader *reader, const struct document_node *node,
+                     const char *what, char **out)
+{
+    const char *text = NULL;
+    int result = node ? reader_line(reader, node, what, TEXT_MAX, &text) : 0;
+    if (node && !result)
+        *out = memory_copy_text(text);
+    return result;
+}
+
+static int read_path(const struct reader *reader, const struct document_node *node,
+                     const char *what, char **out)
+{
+    int result = read_text(reader, node, what, out);
+    char *path = *out;
+    if (!path)
+        return result;
+    for (size_t length = strlen(path); length > 1 && path[length - 1] == '/';)
+        path[--length] = '\0';
+    if (path[0] != '/' || strstr(path, "/../") || strcmp(strrchr(path, '/'), "/..") == 0)
+        return reader_refuse(reader, node, "%s must be absolute and without '..', such as /data",
+                             what);
+    return 0;
+}
+
+static int read_volume(const struct reader *reader, const struct document_node *map,
+                       struct experiment_volume *volume)
+{
+    static const char *const keys[] = {"path", "name", "copy", "content", "tmpfs", "read_only"};
+    int result = reader_check_map(reader, map, "a volume", keys, sizeof(keys) / sizeof(keys[0]), 1);
+    if (result || (result = read_path(reader, document_get(map, "path"), "path", &volume->path)) ||
+        (result = read_text(reader, document_get(map, "name"), "name", &volume->name)) ||
+        (result = read_text(reader, document_get(map, "copy"), "copy", &volume->copy)) ||
+        (result = reader_flag(reader, document_get(map, "tmpfs"), "tmpfs", &volume->is_tmpfs)))
+        return result;
+    const struct document_node *content = document_get(map, "content");
+    if (content && content->kind != DOCUMENT_SCALAR)
+        return reader_refuse(reader, content, "content must be a string");
+    volume->content = content ? memory_copy_text(content->text) : NULL;
+    if (!!volume->name + !!volume->copy + !!content + volume->is_tmpfs > 1)
+        return reader_refuse(reader, map,
+                             "a volume may have only one of name, copy, content and tmpfs");
+    if (strcmp(volume->path, "/") == 0)
+        return reader_refuse(reader, map, "a volume can't replace /: write a path such as /data");
+    return reader_flag(reader, document_get(map, "read_only"), "read_only", &volume->is_read_only);
+}
+
+static int read_volumes(const struct reader *reader, const struct document_node *list,
+                        struct experiment_image *image)
+{
+    int result = reader_check_list(reader, list, "volumes", 0, EXPERIMENT_VOLUMES_MAX);
+    image->volumes = memory_allocate_zeroed(list->count + 1, sizeof(image->volumes[0]));
+    for (size_t i = 0; !result && i < list->count; i++) {
+        result = read_volume(reader, list->items[i], &image->volumes[image->volume_count++]);
+        for (size_t k = 0; !result && k < i; k++)
+            if (strcmp(image->volumes[k].path, image->volumes[i].path) == 0)
+                result = reader_refuse(reader, list->items[i], "two volumes have the path %.200s",
+                                       image->volumes[i].path);
+    }
+    return result;
+}
+
+static int read_groups(const struct reader *reader, const struct document_node *list,
+                       struct experiment_image *image)
+{
+    struct experiment_words *groups = &image->groups;
+    int result = reader_check_list(reader, list, "groups", 0, EXPERIMENT_IMAGE_GROUPS_MAX);
+    groups->items = memory_allocate_zeroed(list->count + 1, sizeof(groups->items[0]));
+    for (size_t i = 0; !result && i < list->count; i++)
+        result = read_text(reader, list->items[i], "a group", &groups->items[groups->count++]);
+    return result;
+}
+
+static bool is_empty(const struct document_node *node)
+{
+    return !node || (node->kind == DOCUMENT_SCALAR && (node->empty || !node->text[0]));
+}
+
+static int read_entrypoint(const struct reader *reader, const struct document_node *node,
+                           struct experiment_image *image)
+{
+    image->has_entrypoint = true;
+    if (is_empty(node) || (node->kind == DOCUMENT_LIST && node->count == 0))
+        return 0;
+    return experiment_read_command(reader, node, "entrypoint", experiment_check_argument,
+                                   &image->entrypoint);
+}
+
+static int read_pull(const struct reader *reader, const struct document_node *node,
+                     struct experiment_image *image)
+{
+    static const char *const policies[] = {"missing", "always", "never"};
+    const char *text;
+    unsigned policy = 0;
+    int result = reader_line(reader, node, "pull", 60, &text);
+    if (!result)
+        result = reader_one_of(reader, node, "pull policy", policies, 3, &policy);
+    image->pull = (enum experiment_pull)policy;
+    return result;
+}
+
+static int read_stop_signal(const struct reader *reader, const struct document_node *node,
+                            struct experiment_image *image)
+{
+    const char *text;
+    int result = reader_line(reader, node, "stop_signal", 60, &text);
+    if (!result && !(image->stop_signal = experiment_parse_signal(text)))
+        return reader_refuse(reader, node, "unknown signal '%s': write one such as SIGINT", text);
+    return result;
+}
+
+static int read_map(const struct reader *reader, const struct document_node *map,
+                    struct experiment_image *image)
+{
+    static const char *const keys[] = {"name",      "pull",        "entrypoint", "user",   "groups",
+                                       "directory", "stop_signal", "read_only",  "volumes"};
+    static const struct {
+        const char *key;
+        int (*read)(const struct reader *reader, const struct document_node *node,
+                    struct experiment_image *image);
+    } parts[] = {{"pull", read_pull},
+                 {"entrypoint", read_entrypoint},
+                 {"groups", read_groups},
+                 {"stop_signal", read_stop_signal},
+                 {"volumes", read_volumes}};
+    int result = reader_check_map(reader, map, "the image", keys, sizeof(keys) / sizeof(keys[0]), 1);
+    for (size_t i = 0; !result && i < sizeof(parts) / sizeof(parts[0]); i++) {
+        const struct document_node *part = document_get(map, parts[i].key);
+        result = part ? parts[i].read(reader, part, image) : 0;
+    }
+    if (result || (result = read_text(reader, document_get(map, "name"), "name", &image->name)) ||
+        (result = read_text(reader, document_get(map, "user"), "user", &image->user)) ||
+        (result = read_path(reader, document_get(map, "directory"), "directory", &image->directory)))
+        return result;
+    return reader_flag(reader, document_get(map, "read_only"), "read_only", &image->is_read_only);
+}
+
+int experiment_read_image(const struct reader *reader, const struct document_node *node,
+                          struct experiment_image **out)
+{
+    if (is_empty(node))
+        return 0;
+    if (!cluster_type_of(reader->experiment->cluster.network)->creates_namespaces)
+        return reader_refuse(reader, node, "an image runs only in a lab: write 'network: lab'");
+    *out = memory_allocate_zeroed(1, sizeof(**out));
+    return node->kind == DOCUMENT_MAP ? read_map(reader, node, *out)
+                                      : read_text(reader, node, "image", &(*out)->name);
+}
+
+void experiment_free_image(struct experiment_image *image)
+{
+    if (!image)
+        return;
+    for (size_t i = 0; i < image->volume_count; i++) {
+        free(image->volumes[i].path);
+        free(image->volumes[i].name);
+        free(image->volumes[i].copy);
+        free(image->volumes[i].content);
+    }
+    experiment_free_words(&image->entrypoint);
+    experiment_free_words(&image->groups);
+    free(image->volumes);
+    free(image->name);
+    free(image->user);
+    free(image->directory);
+    free(image);
+}
+
+bool experiment_names_image(const struct document_node *cluster)
+{
+    const struct document_node *overrides = document_get(cluster, "overrides");
+    for (size_t i = 1; overrides && overrides->kind == DOCUMENT_MAP && i < overrides->count; i += 2)
+        if (overrides->items[i]->kind == DOCUMENT_MAP &&
+            !is_empty(document_get(overrides->items[i], "image")))
+            return true;
+    return !is_empty(document_get(cluster, "image"));
+}
+
+const struct experiment_image *experiment_image_of(const struct experiment_cluster *cluster,
+                                                   size_t node)
+{
+    return cluster->launches ? cluster->launches[node].image : NULL;
+}
