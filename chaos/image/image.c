@@ -1,0 +1,61 @@
+#include "chaos/image/image.h"
+
+#include <errno.h>
+#include <stdlib.h>
+
+#include "chaos/image/cache.h"
+#include "chaos/image/owners.h"
+#include "proxy/base/kernel_file.h"
+#include "proxy/base/text_file.h"
+
+enum { OWNERS_BYTES_MAX = 1 << 30 };
+
+static int fill_layer(void *image, const char *work, struct error *error)
+{
+    return image_owners_make_layer(image, image_path_join(work, "entry").text, error);
+}
+
+/* The layer's owners on the disk depend on how this namespace maps IDs. */
+static int add_owned_layer(const char *digest, struct image *image, struct text *layers,
+                           struct error *error)
+{
+    char users[1024], groups[1024];
+    struct text key = {0};
+    text_append(&key, "%s\n%s\n%s", digest,
+                kernel_file_read("/proc/self/uid_map", users, sizeof(users)),
+                kernel_file_read("/proc/self/gid_map", groups, sizeof(groups)));
+    struct image_path layer = image_cache_keyed("owned", text_get(&key));
+    text_free(&key);
+    text_append(layers, "%s:", layer.text);
+    return image_cache_make(layer.text, fill_layer, image, NULL, error);
+}
+
+int image_open(const char *digest, struct image *image, struct error *error)
+{
+    struct image_path entry = image_cache_unpacked(digest);
+    struct text layers = {0};
+    json_t *config = json_load_file(image_path_join(entry.text, "config.json").text, 0, NULL);
+    *image = (struct image){.root = memory_copy_text(image_path_join(entry.text, "root").text),
+                            .config = config};
+    int code = text_file_read(image_path_join(entry.text, "owners").text, OWNERS_BYTES_MAX,
+                              &image->owners, error);
+    if (code < 0 || !image->config)
+        code = error_set(error, -EIO, "the cached image %s is damaged; run 'sever images --clear'",
+                         digest);
+    if (code == 0 && image->owners.length && image_cache_is_writable())
+        code = add_owned_layer(digest, image, &layers, error);
+    text_append(&layers, "%s", image->root);
+    image->layers = layers.data;
+    if (code < 0)
+        image_close(image);
+    return code;
+}
+
+void image_close(struct image *image)
+{
+    free(image->root);
+    free(image->layers);
+    json_decref(image->config);
+    text_free(&image->owners);
+    *image = (struct image){0};
+}

@@ -1,0 +1,1 @@
+$(eval $(call module,chaos/image,proxy/base chaos/process,jansson))
