@@ -242,8 +242,8 @@ static int count_affected(struct wire_client *client, const struct cluster_rule 
 static bool may_be_avoided(const struct cluster_rule *rule)
 {
     const struct ruleset_fault *fault = rule->faults;
-    return rule->fault_count && fault->type == RULESET_IDLE_TIMEOUT && !fault->spared_ppb &&
-           !fault->first_connections && !fault->open_now && !fault->after_ns && !fault->match[0];
+    return rule->fault_count && fault->type == RULESET_IDLE_TIMEOUT &&
+           ruleset_same_reach(fault, &(struct ruleset_fault){0});
 }
 
 static bool is_end(const char *end, const char *name)

@@ -57,7 +57,11 @@ static int set(struct fault_reading *self, const char *key, const char *text)
                          "'%s' belongs to another model: write model=NAME before it", key);
     if (row->kind == RULESET_PARAMETER_TABLE)
         return read_table(self, row, text);
-    return ruleset_parameter_write(row, self->rule, text, self->error);
+    int code = ruleset_parameter_write(row, self->rule, text, self->error);
+    if (ruleset_fault_has_point(self->rule) || self->rule->connection)
+        return error_set(self->error, -EINVAL,
+                         "a simulated link does not tell connections or requests apart");
+    return code;
 }
 
 static int read_word(struct fault_reading *self, char *word)

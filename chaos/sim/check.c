@@ -92,6 +92,8 @@ static int check_step(const void *context, const struct experiment_step *step, s
         why = "a simulated node has no separate processes";
     else if (fault->match[0])
         why = "simulated packets have no headers for 'match' to inspect";
+    else if (ruleset_fault_has_point(fault) || fault->connection)
+        why = "a simulated link does not tell connections or requests apart";
     if (!why)
         return 0;
     char place[ERROR_PLACE_MAX];

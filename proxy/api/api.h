@@ -12,6 +12,7 @@
 
 #include "proxy/base/address.h"
 #include "proxy/base/error.h"
+#include "proxy/fault/requests.h"
 #include "proxy/fault/ruleset.h"
 #include "proxy/wire/lab.h"
 
@@ -196,6 +197,9 @@ struct api_backend {
     void (*link_state)(void *context, const char *from, const char *to, struct api_link_state *out);
     uint64_t (*fault_touched)(void *context, const char *fault);
     uint64_t (*fault_significant)(void *context, const char *fault); /* This may be NULL. */
+    /* Returns the log of requests, and the number that marks this fault's. It may be NULL. */
+    const struct fault_requests *(*fault_requests)(void *context, const char *fault,
+                                                   uint64_t *identity);
     /* The text of the result is valid until the next call. */
     struct api_applied (*fault_applied)(void *context, const struct ruleset_fault *fault);
     /* Returns the route's bound address, or "". `buffer` has ADDRESS_TEXT_MAX bytes. */

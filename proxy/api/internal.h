@@ -191,6 +191,7 @@ int api_remove_route(struct api_call *call, struct error *error);
 int api_list_faults(struct api_call *call, struct error *error);
 int api_add_fault(struct api_call *call, struct error *error);
 int api_get_fault(struct api_call *call, struct error *error);
+int api_list_requests(struct api_call *call, struct error *error);
 int api_patch_fault(struct api_call *call, struct error *error);
 int api_remove_fault(struct api_call *call, struct error *error);
 int api_remove_faults(struct api_call *call, struct error *error);

@@ -1,5 +1,5 @@
 $(eval $(call module,proxy/api,proxy/base proxy/fault/ruleset.h proxy/fault/ruleset_parameters.h \
     proxy/fault/ruleset_parameter_text.h proxy/fault/ruleset_text.h proxy/fault/type.h \
-    proxy/wire,libmicrohttpd))
+    proxy/fault/requests.h proxy/wire,libmicrohttpd))
 $(eval $(call tests,unit,proxy/api,proxy/api proxy/io,))
 $(BUILD)/obj/proxy/api/v1/openapi.o: proxy/api/v1/openapi.json

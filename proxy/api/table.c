@@ -20,6 +20,7 @@ static const struct api_query query_link[] = {{"link", "n1->n2"}, {NULL, NULL}},
 
 static const struct api_need changing = {"changing a lab", API_SCOPE_LAB},
                              watching = {"inspecting a lab's traffic", API_SCOPE_PACKETS},
+                             reading = {"listing recorded requests", API_SCOPE_LAB},
                              adopting = {"adopting containers", API_SCOPE_ADOPTED};
 
 const struct api_path api_paths[] = {
@@ -45,6 +46,7 @@ const struct api_path api_paths[] = {
     {"GET", "/v1/faults/{name}", api_get_fault, NULL, NULL},
     {"PATCH", "/v1/faults/{name}", api_patch_fault, NULL, NULL},
     {"DELETE", "/v1/faults/{name}", api_remove_fault, NULL, NULL},
+    {"GET", "/v1/faults/{name}/requests", api_list_requests, NULL, &reading},
     {"GET", "/v1/partitions", api_list_partitions, NULL, NULL},
     {"POST", "/v1/partitions", api_add_partition, NULL, NULL},
     {"DELETE", "/v1/partitions", api_remove_partitions, NULL, NULL},

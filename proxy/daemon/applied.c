@@ -193,9 +193,14 @@ static unsigned can_act(const struct ruleset_fault *fault,
         *why = "this fault would corrupt a stream";
     else if (!(can & UDP))
         *why = "this fault acts only on streams";
+    if (fault->point.at_byte && (can & UDP)) {
+        *why = can & STREAMS ? "at_byte applies only to TCP" : "with at_byte, it needs TCP packets";
+        can &= ~(unsigned)UDP;
+    }
     if ((can & STREAMS) && ruleset_fault_needs_packets(fault)) {
         *why = fault->match[0] ? "a match filter selects only packets and datagrams"
-                               : "tcp routes cannot send ICMP errors";
+               : ruleset_fault_has_point(fault) ? "on tcp routes it cannot begin at a request"
+                                                : "tcp routes cannot send ICMP errors";
         return can & (UDP | PACKETS);
     }
     if (fault->open_now && fault_type_of(fault->type)->of_connections && !resets_open(fault)) {

@@ -271,6 +271,7 @@ int backend_create(const struct backend_options *options, const struct ruleset *
     backend->options = *options;
     backend->started_ns = monotonic_now_ns();
     backend->states = memory_allocate_zeroed(1, sizeof(*backend->states));
+    backend->states->requests = memory_allocate_zeroed(1, sizeof(*backend->states->requests));
     backend->clocks = clocks_create(options->directory, options->keep_pages);
     backend->ruleset.version = initial->version > 0 ? initial->version - 1 : 0;
     int result = backend_lab_create(backend, error);
@@ -306,6 +307,7 @@ fail:
     captures_destroy(backend->captures);
     backend_lab_destroy(backend);
     clocks_destroy(backend->clocks);
+    free(backend->states->requests);
     free(backend->states);
     free(backend);
     return result;
@@ -328,6 +330,7 @@ void backend_destroy(struct backend *backend)
     fault_plan_destroy(backend->plan);
     clocks_destroy(backend->clocks);
     ruleset_free(&backend->ruleset);
+    free(backend->states->requests);
     free(backend->states);
     free(backend);
 }
@@ -393,6 +396,16 @@ static uint64_t backend_fault_touched(void *context, const char *fault)
     const struct backend *backend = context;
     uint16_t slot = fault_plan_fault_slot(backend->plan, fault, NULL);
     return slot == SLOT_NONE ? 0 : touched_sum(backend, slot) - backend->touched_baseline[slot];
+}
+
+static const struct fault_requests *backend_fault_requests(void *context, const char *fault,
+                                                           uint64_t *identity)
+{
+    const struct backend *backend = context;
+    uint32_t generation = 0;
+    uint16_t slot = fault_plan_fault_slot(backend->plan, fault, &generation);
+    *identity = fault_identity(slot, generation);
+    return backend->states->requests;
 }
 
 static uint64_t backend_fault_significant(void *context, const char *fault)
@@ -526,6 +539,7 @@ struct api_backend backend_api(struct backend *backend)
         .link_state = backend_link_state,
         .fault_touched = backend_fault_touched,
         .fault_significant = backend_fault_significant,
+        .fault_requests = backend_fault_requests,
         .fault_applied = backend_fault_applied,
         .route_listening = backend_route_listening,
         .clock_page = backend_clock_page,

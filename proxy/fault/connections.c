@@ -70,6 +70,11 @@ static bool claim_entry(struct fault_connection *entry, uint64_t key,
     STORE(entry->seen_ns, now_ns);
     STORE(entry->handshake, packet->handshake);
     STORE(entry->active_ns, 0);
+    STORE(entry->reached_ns, UINT64_MAX);
+    for (size_t side = 0; side < 2; side++) {
+        STORE(entry->senders[side].role, FAULT_ROLE_UNKNOWN);
+        STORE(entry->senders[side].requests, 0);
+    }
     STORE(entry->number, is_start(packet) ? NUMBER_NONE : FAULT_REACH_UNCOUNTED);
     atomic_store_explicit(&entry->key, key, memory_order_release);
     return true;
@@ -117,6 +122,28 @@ struct fault_connection *fault_connections_add_older(struct fault_connections *t
                                                      uint64_t begun_ns)
 {
     return track(table, fault, packet, true, begun_ns);
+}
+
+/* A FIN has an entry of its own. This takes the place of the fault in its key. */
+static uint64_t fin_identity(uint32_t acknowledged)
+{
+    return UINT64_C(1) << 63 | acknowledged;
+}
+
+void fault_connections_note_fin(struct fault_connections *table, const struct fault_packet *packet,
+                                uint64_t now_ns)
+{
+    struct fault_connection *entry =
+        track(table, fin_identity(packet->data_end + 1), packet, true, now_ns);
+    if (entry)
+        note_packet(entry, packet, now_ns); /* It is replaced before any open connection. */
+}
+
+bool fault_connections_acknowledges_fin(struct fault_connections *table,
+                                        const struct fault_packet *packet)
+{
+    struct fault_packet fin = {.kind = FAULT_PACKET_FIN, .connection = packet->connection};
+    return track(table, fin_identity(packet->acknowledged), &fin, false, 0) != NULL;
 }
 
 bool fault_connection_number(struct fault_connection *connection, struct fault_state *state,

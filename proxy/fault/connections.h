@@ -34,9 +34,23 @@ enum fault_packet_kind {
 /* Describes a packet for connection tracking. */
 struct fault_packet {
     enum fault_packet_kind kind;
-    uint64_t connection; /* a hash that is the same in both directions */
-    uint32_t handshake;  /* for a SYN, the client's initial sequence number */
-    bool refuses;        /* It is the RST that answers a SYN. */
+    uint64_t connection;   /* a hash that is the same in both directions */
+    uint32_t handshake;    /* for a SYN, the client's initial sequence number */
+    bool refuses;          /* It is the RST that answers a SYN. */
+    bool accepts;          /* It is a SYN-ACK. */
+    bool has_data;         /* It is a TCP segment with data, and neither a SYN nor a RST. */
+    uint8_t side;          /* This is 0 in one direction of the connection, and 1 in the other. */
+    uint32_t data_end;     /* the sequence number that follows the segment's SYN or data */
+    uint32_t acknowledged; /* the segment's acknowledgement number */
+};
+
+enum fault_role { FAULT_ROLE_UNKNOWN, FAULT_ROLE_CLIENT, FAULT_ROLE_SERVER };
+
+/* Describes what one end of a connection has sent. Only pipeline_point.c uses it. */
+struct fault_sender {
+    _Atomic uint32_t role;     /* an enum fault_role */
+    _Atomic uint32_t requests; /* the requests that it has sent or answered, or its datagrams */
+    _Atomic uint32_t data_end, acknowledged; /* from its latest segment with new data */
 };
 
 struct fault_connection {
@@ -46,6 +60,8 @@ struct fault_connection {
     _Atomic uint64_t active_ns; /* It starts as 0, and only stage/idle_timeout.c uses it. */
     _Atomic uint32_t handshake;
     _Atomic uint32_t number;
+    _Atomic uint64_t reached_ns;    /* when it reached the fault's point, or UINT64_MAX */
+    struct fault_sender senders[2]; /* indexed by fault_packet.side */
 };
 
 /* Zeroed memory is an empty table. */
@@ -67,6 +83,13 @@ struct fault_connection *fault_connections_add_older(struct fault_connections *t
                                                      uint64_t fault,
                                                      const struct fault_packet *packet,
                                                      uint64_t begun_ns);
+
+/* A FIN takes a sequence number, so its acknowledgement looks like that of one more byte. The first
+ * function remembers a FIN, and the second recognizes it from the opposite direction. */
+void fault_connections_note_fin(struct fault_connections *table, const struct fault_packet *packet,
+                                uint64_t now_ns);
+bool fault_connections_acknowledges_fin(struct fault_connections *table,
+                                        const struct fault_packet *packet);
 
 /* Stores the connection's number among those that the fault has seen. The first call allocates it
  * from `state`. Returns false while another worker is allocating it. */

@@ -89,7 +89,10 @@ static enum stage_verdict decide(const struct fault_pipeline *pipeline, struct f
 {
     if (stage->per_connection)
         return pipeline_push_per_connection(pipeline, stage, unit, outcome);
-    return pipeline_matches(pipeline, stage, unit)
+    bool names_datagram =
+        ruleset_fault_has_point(stage->spec) && pipeline->flow.medium == FAULT_DATAGRAM;
+    return pipeline_matches(pipeline, stage, unit) &&
+                   (!names_datagram || pipeline_selects_datagram(pipeline, stage))
                ? pipeline_push_stage(pipeline, stage, unit, outcome)
                : STAGE_PASS;
 }
@@ -151,6 +154,8 @@ static void forward(struct fault_pipeline *pipeline, size_t index, struct fault_
         struct fault_stage *stage = &pipeline->stages[i];
         struct stage_outcome outcome = {.cause = FAULT_CAUSES};
         release(pipeline, i, unit->at_ns);
+        if (stage->point.phase == FAULT_POINT_REACHED)
+            pipeline_begin_at_point(pipeline, stage, unit->at_ns);
         if (!stage->acts || stage->idle || unit->at_ns < stage->from_ns)
             continue;
         enum stage_verdict verdict = decide(pipeline, stage, unit, &outcome);
@@ -282,9 +287,11 @@ uint32_t fault_pipeline_next_chunk(const struct fault_pipeline *pipeline, uint32
     for (size_t i = 0; i < pipeline->stage_count; i++) {
         const struct fault_stage *stage = &pipeline->stages[i];
         const struct stage_operations *type = stage_operations_of(stage->type);
-        if (!type->chunk || !stage->acts || stage->idle)
+        if (!stage->acts || stage->idle)
             continue;
-        uint64_t wanted = type->chunk(stage, pipeline);
+        uint64_t wanted = type->chunk ? type->chunk(stage, pipeline) : UINT64_MAX;
+        uint64_t before = pipeline_bytes_before_point(pipeline, stage);
+        chunk = before < chunk ? before : chunk;
         chunk = wanted < chunk ? wanted : chunk;
     }
     return chunk > 0 ? (uint32_t)chunk : 1;

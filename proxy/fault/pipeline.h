@@ -16,7 +16,7 @@
  * bypasses a stage, and is not part of its sequence, if it arrives before after_ns, does not match,
  * or is of a medium that the fault ignores. The end of a stream can only be delayed. On a link that
  * carries packets, these restrictions, reset_peer and idle_timeout apply to each packet's
- * connection instead (pipeline_packets.c).
+ * connection instead (pipeline_packets.c). A fault can also wait for a request (pipeline_point.c).
  *
  * The stages treat a unit that arrives at time t as follows.
  *
@@ -202,6 +202,14 @@ struct fault_reach {
     bool is_later;          /* The connection began after the fault was set. */
 };
 
+/* Says where a stream is in relation to a fault's point. */
+enum fault_point_phase {
+    FAULT_POINT_BEGUN, /* The fault has begun, or has no point to wait for. */
+    FAULT_POINT_WAITING,
+    FAULT_POINT_REACHED, /* The fault begins with the first unit that is pushed from now on. */
+    FAULT_POINT_MISSED,  /* The fault spared the connection at its point. */
+};
+
 /* Holds the state of one fault on one flow. Only type, fault_slot and idle may be used outside
  * proxy/fault. */
 struct fault_stage {
@@ -221,6 +229,10 @@ struct fault_stage {
     uint64_t table_edition;
     struct fault_queue queue;
     struct fault_reach reach;
+    struct {
+        enum fault_point_phase phase;
+        uint64_t units; /* a stream's older units that are still to come, or the datagrams seen */
+    } point;
     uint64_t met_ns;      /* the time at which the stage was added or stopped being idle */
     uint64_t from_ns;     /* Units that arrive earlier pass unchanged (after_ns). */
     uint64_t alarm_ns;    /* the time at which it ends the connection, or FAULT_NEVER */
@@ -273,6 +285,19 @@ struct fault_flow {
 /* Returns whether the flow's connection began after the entry's fault was set. */
 bool fault_flow_is_later(const struct fault_flow *flow, const struct fault_entry *entry);
 
+/* Counts what the client of a stream has sent. */
+struct fault_progress {
+    uint64_t requests, client_bytes;
+    bool awaits_reply; /* The latest data came from the client. */
+};
+
+/* Describes data that was read from one end of a stream's connection. */
+struct fault_read {
+    const unsigned char *data;
+    size_t length;
+    bool is_from_client;
+};
+
 struct fault_pipeline {
     struct fault_stage stages[FAULT_CHAIN_MAX];
     size_t stage_count;
@@ -281,6 +306,7 @@ struct fault_pipeline {
     bool ended;             /* sink.end has been called. */
     struct fault_flow flow; /* Its ordinal is folded into each stage's key. */
     struct fault_sink sink;
+    struct fault_progress progress;
 };
 
 void fault_pipeline_init(struct fault_pipeline *pipeline, const struct fault_flow *flow,
@@ -320,6 +346,11 @@ enum { FAULT_SUMMARY_MAX = 256 };
 bool fault_pipeline_report(const struct fault_pipeline *pipeline, bool cut, uint64_t *reported,
                            char summary[FAULT_SUMMARY_MAX]);
 
+/* Returns whether the fault counts a stream's requests. While one does, report each read of either
+ * direction to both of the connection's pipelines, before pushing its data. */
+bool fault_counts_requests(const struct ruleset_fault *spec);
+void fault_pipeline_observe(struct fault_pipeline *pipeline, const struct fault_read *read);
+
 /* Adds a unit that arrived at now_ns to the pipeline, and may call the sink. The caller must set
  * unit->bytes and unit->segments. now_ns is the actual time of reading, so it may be later than the
  * event loop's cached time, which run and apply receive. */
@@ -338,7 +369,7 @@ void fault_pipeline_clear(struct fault_pipeline *pipeline, enum fault_cause caus
 uint64_t fault_pipeline_held_bytes(const struct fault_pipeline *pipeline);
 
 /* Returns the size of a stream's next chunk, between 1 and `limit`. It is about 10 ms of the lowest
- * rate in the chain, so that data flows evenly, and is no larger than the slicer's next piece. The
+ * rate in the chain, so that data flows evenly, and is no larger than the slicer's next piece. It ends before a fault's at_byte. The
  * caller may push less if it has less. */
 uint32_t fault_pipeline_next_chunk(const struct fault_pipeline *pipeline, uint32_t limit);
 

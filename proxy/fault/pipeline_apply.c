@@ -65,6 +65,16 @@ static struct fault_reach draw_reach(const struct fault_pipeline *pipeline,
     return fault_reach_meet(entry, flow, stage->key);
 }
 
+/* Returns the time before which units bypass the stage. */
+static uint64_t start_of(const struct fault_stage *stage, const struct fault_flow *flow)
+{
+    if (stage->point.phase != FAULT_POINT_BEGUN)
+        return FAULT_NEVER;
+    return stage->spec->after_ns && !stage->per_connection
+               ? stage_time_add(flow->begun_ns, stage->spec->after_ns)
+               : 0;
+}
+
 /* Gives an existing or zeroed stage the parameters of its entry. */
 static void configure(const struct fault_pipeline *pipeline, struct fault_stage *stage,
                       const struct fault_entry *entry, uint64_t now_ns)
@@ -91,13 +101,13 @@ static void configure(const struct fault_pipeline *pipeline, struct fault_stage 
     stage->acts = stage_acts(stage, pipeline) || (stage->per_connection && type->push_segment);
     stage->idle = !stage->per_connection && fault_reach_spares(&stage->reach, entry->spec);
     stage->met_ns = was_idle ? now_ns : stage->met_ns;
-    stage->from_ns = entry->spec->after_ns && !stage->per_connection
-                         ? stage_time_add(flow->begun_ns, entry->spec->after_ns)
-                         : 0;
+    if (is_new && flow->medium == FAULT_STREAM && ruleset_fault_has_point(entry->spec))
+        stage->point.phase = FAULT_POINT_WAITING;
+    stage->from_ns = start_of(stage, flow);
     if (is_new && type->begin)
         type->begin(stage, pipeline);
-    bool has_alarm =
-        type->alarm && stage->acts && !stage->idle && !pipeline->ended && !stage->per_connection;
+    bool has_alarm = type->alarm && is_acting(stage, FAULT_NEVER - 1) && !pipeline->ended &&
+                     !stage->per_connection;
     stage->alarm_ns = has_alarm ? type->alarm(stage) : FAULT_NEVER;
 }
 

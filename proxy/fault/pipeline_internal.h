@@ -31,4 +31,23 @@ enum stage_verdict pipeline_push_per_connection(const struct fault_pipeline *pip
                                                 struct fault_stage *stage, struct fault_unit *unit,
                                                 struct stage_outcome *outcome);
 
+/* These are defined in pipeline_point.c. */
+
+/* Returns how many more bytes of a stream precede the fault's at_byte, or UINT64_MAX if none do. */
+uint64_t pipeline_bytes_before_point(const struct fault_pipeline *pipeline,
+                                     const struct fault_stage *stage);
+/* Handles a stream's unit that arrives at a stage in the phase FAULT_POINT_REACHED. */
+void pipeline_begin_at_point(const struct fault_pipeline *pipeline, struct fault_stage *stage,
+                             uint64_t at_ns);
+/* Counts a datagram of a route, and returns whether it is the one that the fault names. */
+bool pipeline_selects_datagram(const struct fault_pipeline *pipeline, struct fault_stage *stage);
+/* Counts a TCP segment, and sets the connection's reached_ns at the fault's point. */
+void pipeline_count_segment(const struct fault_pipeline *pipeline, const struct fault_stage *stage,
+                            struct fault_connection *connection, const struct fault_packet *packet,
+                            uint64_t at_ns);
+/* Returns whether a fault with a point applies to the packet. It counts a datagram. */
+bool pipeline_selects_packet(const struct fault_pipeline *pipeline, const struct fault_stage *stage,
+                             struct fault_connection *connection,
+                             const struct fault_packet *packet);
+
 #endif

@@ -1,7 +1,7 @@
 /* Faults that act per connection on a link that carries packets.
  *
  * Theory of operation. Such a link has one pipeline for all its connections. A stage whose fault
- * is restricted by toxicity, first_connections, open_now or after_ns is therefore never idle.
+ * is restricted to some connections, or to a part of each, is therefore never idle.
  * Instead, it looks up the connection of each packet (connections.h), and decides for that packet.
  *
  * The toxicity is drawn from the seed, the fault's name and the connection's number. Neither the
@@ -22,7 +22,7 @@ bool pipeline_is_per_connection(const struct fault_pipeline *pipeline,
     if (!pipeline->flow.connections || !fault_acts_on_packets(spec->type))
         return false;
     return fault_type_of(spec->type)->on_segments || spec->spared_ppb || spec->first_connections ||
-           spec->open_now || spec->after_ns;
+           spec->open_now || spec->after_ns || spec->connection || ruleset_fault_has_point(spec);
 }
 
 static bool is_spared(const struct fault_pipeline *pipeline, const struct fault_stage *stage,
@@ -49,18 +49,25 @@ enum stage_verdict pipeline_push_per_connection(const struct fault_pipeline *pip
         return STAGE_PASS;
     /* The filter may not match the SYN, so every connection is tracked. Only those with a packet
      * that matches get a number. */
-    uint64_t fault = (uint64_t)stage->generation << 16 | stage->fault_slot;
+    uint64_t fault = fault_identity(stage->fault_slot, stage->generation);
     struct fault_connection *connection =
         fault_connections_track(pipeline->flow.connections, fault, &packet, unit->at_ns);
     if (!connection && type->tracks_all && !packet.refuses)
         connection = fault_connections_add_older(pipeline->flow.connections, fault, &packet,
                                                  stage->tracked_ns);
+    bool has_point = connection && ruleset_fault_has_point(stage->spec);
+    if (has_point)
+        pipeline_count_segment(pipeline, stage, connection, &packet, unit->at_ns);
     if (!pipeline_matches(pipeline, stage, unit) || is_spared(pipeline, stage, &packet, connection))
+        return STAGE_PASS;
+    if (has_point && !pipeline_selects_packet(pipeline, stage, connection, &packet))
         return STAGE_PASS;
     uint64_t begun_ns = connection
                             ? atomic_load_explicit(&connection->begun_ns, memory_order_relaxed)
                             : stage->tracked_ns;
-    uint64_t from_ns = stage_time_add(begun_ns, stage->spec->after_ns);
+    uint64_t from_ns = has_point
+                           ? atomic_load_explicit(&connection->reached_ns, memory_order_relaxed)
+                           : stage_time_add(begun_ns, stage->spec->after_ns);
     if (stage->spec->after_ns && unit->at_ns < from_ns)
         return STAGE_PASS;
     if (!type->push_segment)

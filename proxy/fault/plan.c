@@ -60,7 +60,7 @@ struct fault_plan {
     uint32_t types; /* one bit for each fault type in use */
     uint64_t cut[RULESET_NODES_MAX][FAULT_NODE_WORDS];
     uint64_t cut_with[RULESET_NODES_MAX][FAULT_NODE_WORDS]; /* the pairs cut in either direction */
-    bool has_cuts, has_groups;
+    bool has_cuts, has_groups, has_points;
     uint64_t covers[ENDS][FAULT_NODE_WORDS]; /* the nodes that each end of a link stands for */
     /* These mark the handover routes, and the links that they continue. */
     bool is_handover[RULESET_ROUTES_MAX];
@@ -78,12 +78,13 @@ struct fault_plan {
 };
 
 /* Returns whether two faults have the same type and target. They must also agree in open_now, so
- * that enabling it selects the connections that are open at that moment. */
+ * that enabling it selects the connections that are open at that moment, and in their point, so that a new one is counted afresh. */
 static bool same_target(const struct ruleset_fault *a, const struct ruleset_fault *b)
 {
     return a->type == b->type && a->both_ways == b->both_ways && a->direction == b->direction &&
            strcmp(a->link.from, b->link.from) == 0 && strcmp(a->link.to, b->link.to) == 0 &&
-           strcmp(a->route, b->route) == 0 && a->open_now == b->open_now;
+           strcmp(a->route, b->route) == 0 && a->open_now == b->open_now &&
+           a->point.request == b->point.request && a->point.at_byte == b->point.at_byte;
 }
 
 /* Returns the name's slot, or SLOTS_NONE. */
@@ -343,6 +344,7 @@ static int compile_lists(struct fault_plan *plan, const struct ruleset *ruleset)
     memset(lists->by_route, 0xff, (plan->routes.size + 1) * sizeof(*lists->by_route));
     for (size_t f = count; f-- > 0;) {
         const struct ruleset_fault *spec = &plan->specs[f];
+        plan->has_points |= ruleset_fault_has_point(spec);
         if (spec->route[0]) {
             uint16_t route = slot_by_name(&plan->routes, &plan->route_names, spec->route);
             assert(route < plan->routes.size);
@@ -597,6 +599,11 @@ uint64_t fault_plan_best_second(const struct ruleset_table *table)
 bool fault_plan_has_type(const struct fault_plan *plan, enum ruleset_fault_type type)
 {
     return plan->types >> type & 1;
+}
+
+bool fault_plan_has_points(const struct fault_plan *plan)
+{
+    return plan->has_points;
 }
 
 bool fault_plan_has_cuts(const struct fault_plan *plan)

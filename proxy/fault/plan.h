@@ -57,6 +57,8 @@ enum { FAULT_NODE_WORDS = RULESET_NODES_MAX / 64 };
 void fault_plan_cut_with(const struct fault_plan *plan, uint16_t node,
                          uint64_t nodes[FAULT_NODE_WORDS]);
 bool fault_plan_has_cuts(const struct fault_plan *plan);
+/* Returns whether any fault begins at a request or a byte. */
+bool fault_plan_has_points(const struct fault_plan *plan);
 /* Returns whether a handover route continues the link, and the lab's switch has no cut or fault to
  * apply in either direction. */
 bool fault_plan_is_direct(const struct fault_plan *plan, uint16_t from, uint16_t to);

@@ -45,6 +45,7 @@ enum {
 #define RULESET_PIECE_MAX (UINT64_C(1) << 30)                /* bytes of a slicer's piece */
 #define RULESET_LIMIT_MAX (UINT64_C(1) << 62)                /* bytes of limit_data */
 #define RULESET_CONNECTIONS_MAX UINT32_C(1000000000)         /* the limit of first_connections */
+#define RULESET_POINT_MAX UINT32_C(1000000000)               /* requests or bytes */
 #define RULESET_SPAN_NS_MAX (UINT64_C(365) * 86400000000000) /* a year */
 
 enum ruleset_node_kind { RULESET_NODE_MEMBER, RULESET_NODE_CLIENT };
@@ -180,6 +181,14 @@ enum ruleset_reply {
 /* On a route, upstream means client->server, and downstream means server->client. */
 enum ruleset_direction { RULESET_BOTH, RULESET_UPSTREAM, RULESET_DOWNSTREAM };
 
+/* A point is the place in a connection at which a fault begins (pipeline_point.c). Both numbers
+ * count from 1, and at most one of them is set. */
+struct ruleset_point {
+    uint32_t request; /* a request, or on UDP the only datagram that is affected */
+    uint32_t at_byte; /* a byte that the client sends */
+    bool once;        /* Only the first connection that reaches the point is affected. */
+};
+
 /* Probabilities are parts per billion (_ppb), at most RULESET_PROBABILITY_MAX. A correlation is how
  * likely the previous draw is to be repeated (pipeline.h). */
 struct ruleset_fault {
@@ -197,6 +206,9 @@ struct ruleset_fault {
     uint32_t spared_ppb;
     /* It affects only this many new connections, or all if this is 0. */
     uint32_t first_connections;
+    uint32_t
+        connection; /* It affects only this new connection, counted from 1, unless this is 0. */
+    struct ruleset_point point;
     bool open_now;     /* It affects only the connections that began before it was set. */
     uint64_t after_ns; /* It affects a connection only once that has been open for this long. */
     /* This libpcap expression selects packets or datagrams, but not streams. "" selects all. */
@@ -469,7 +481,17 @@ bool ruleset_fault_acts_on(enum ruleset_fault_type type, enum ruleset_protocol p
 
 /* Returns whether faults of this type act on a link that carries packets. */
 bool fault_acts_on_packets(enum ruleset_fault_type type);
-/* Returns whether a parameter keeps the fault from acting on streams: a match or an ICMP reply. */
+static inline bool ruleset_fault_has_point(const struct ruleset_fault *fault)
+{
+    return fault->point.request || fault->point.at_byte;
+}
+/* Returns whether two faults are restricted to the same connections, times and units. */
+bool ruleset_same_reach(const struct ruleset_fault *a, const struct ruleset_fault *b);
+/* Checks that a fault's restrictions suit each other and its type. Returns NULL, or an error
+ * message with the invalid parameter in *key. */
+const char *ruleset_check_reach(const struct ruleset_fault *fault, const char **key);
+/* Returns whether a parameter keeps the fault from acting on streams: a match, an ICMP reply, or a
+ * point for a type that does not act on a stream's data. */
 bool ruleset_fault_needs_packets(const struct ruleset_fault *fault);
 /* Returns whether a link's fault acts on the handover route that continues the link. The other
  * faults act in the lab's switch, so that none acts twice. */

@@ -10,8 +10,8 @@
 #include "proxy/base/text.h"
 #include "proxy/fault/ruleset_parameters.h"
 
-/* These rows describe the parameters that restrict any fault: toxicity, first_connections,
- * after_ns, match and open_now. The field of match is longer than a table's name. */
+/* These rows describe the parameters that restrict any fault, such as toxicity and request.
+ * The field of match is longer than a table's name. */
 extern const struct ruleset_parameter ruleset_reach[];
 extern const size_t ruleset_reach_count;
 

@@ -11,6 +11,7 @@
 #include <stdint.h>
 
 #include "proxy/fault/plan.h"
+#include "proxy/fault/requests.h"
 #include "proxy/fault/ruleset.h"
 
 /* The virtual clock of a rate (stage/rate.c). */
@@ -31,12 +32,15 @@ struct fault_state {
     _Atomic uint64_t since_ns;         /* the monotonic time at which the fault was set */
     _Atomic uint64_t since_version;    /* the version of the plan that set it */
     _Atomic uint32_t connections;      /* the number of new connections that it has seen */
+    _Atomic uint32_t owner;            /* the connection, counted from 1, that `once` chose, or 0 */
     struct fault_shared_rate rates[2]; /* upstream, downstream */
 };
 
 struct fault_states {
     uint32_t generation[RULESET_FAULTS_MAX]; /* control thread only */
     struct fault_state by_slot[RULESET_FAULTS_MAX];
+    struct fault_requests *requests; /* This is borrowed. If it is NULL, nothing is recorded. */
+    bool is_recording;               /* The latest plan has a record fault (control thread only). */
 };
 
 /* Resets the slots of the faults that are new in `plan`. A fault keeps its state if only its

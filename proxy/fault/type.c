@@ -1,6 +1,8 @@
 /* Finds the description of a fault type by its number. */
 #include "proxy/fault/type.h"
 
+#include "proxy/fault/stage/stage.h"
+
 #include <assert.h>
 
 #define ROW(NAME, name) extern const struct fault_type fault_type_##name;
@@ -42,6 +44,7 @@ bool fault_acts_on_packets(enum ruleset_fault_type type)
 bool ruleset_fault_needs_packets(const struct ruleset_fault *fault)
 {
     return fault->match[0] ||
+           (ruleset_fault_has_point(fault) && !stage_operations_of(fault->type)->on_streams) ||
            (fault->type == RULESET_REJECT && fault->reject.with != RULESET_REPLY_REFUSED);
 }
 

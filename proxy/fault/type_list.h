@@ -24,6 +24,7 @@
     TYPE(NTP, ntp)                                                                                 \
     TYPE(IDLE_TIMEOUT, idle_timeout)                                                               \
     TYPE(MTU, mtu)                                                                                 \
-    TYPE(DNS, dns)
+    TYPE(DNS, dns)                                                                                 \
+    TYPE(RECORD, record)
 
 #endif

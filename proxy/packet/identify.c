@@ -16,19 +16,23 @@ static bool is_echo(uint8_t protocol, uint8_t type)
                : protocol == IPPROTO_ICMPV6 && (type == REQUEST6 || type == REPLY6);
 }
 
-static void read_tcp(const unsigned char *tcp, bool has_data, struct fault_packet *packet)
+static void read_tcp(const unsigned char *tcp, uint32_t data_bytes, struct fault_packet *packet)
 {
     unsigned flags = tcp[13];
+    packet->has_data = data_bytes > 0 && !(flags & (TCP_SYN | TCP_RST));
+    packet->data_end = bytes_get32(tcp + 4) + (flags & TCP_SYN ? 1 : data_bytes);
+    packet->acknowledged = bytes_get32(tcp + 8);
     if (flags & TCP_RST) {
         packet->kind = FAULT_PACKET_RST;
         packet->refuses = (flags & TCP_ACK) && bytes_get32(tcp + 4) == 0; /* RFC 9293, 3.10.7.1 */
     } else if (flags & TCP_SYN) {
         packet->kind = FAULT_PACKET_SYN;
+        packet->accepts = flags & TCP_ACK;
         packet->handshake = flags & TCP_ACK ? bytes_get32(tcp + 8) - 1 : bytes_get32(tcp + 4);
     } else if (flags & TCP_FIN) {
         packet->kind = FAULT_PACKET_FIN;
     } else {
-        packet->kind = has_data ? FAULT_PACKET_DATA : FAULT_PACKET_ACK;
+        packet->kind = data_bytes ? FAULT_PACKET_DATA : FAULT_PACKET_ACK;
     }
 }
 
@@ -47,9 +51,12 @@ bool identify_packet(const unsigned char *bytes, const struct frame *frame, uint
     uint64_t ends = sender < receiver ? sender << 32 | receiver : receiver << 32 | sender;
     *packet = (struct fault_packet){
         .kind = FAULT_PACKET_SESSION,
+        .side = sender < receiver,
         .connection = random_key_fold((uint64_t)frame->kind << 8 | frame->protocol, ends)};
     if (frame->protocol == IPPROTO_TCP)
-        read_tcp(header, frame->transport_end > frame->payload, packet);
+        read_tcp(header,
+                 frame->transport_end > frame->payload ? frame->transport_end - frame->payload : 0,
+                 packet);
     return true;
 }
 
@@ -66,9 +73,9 @@ enum identify_purpose identify_purpose(const unsigned char *bytes, uint32_t leng
         return IDENTIFY_DATAGRAM;
     if (frame.protocol != IPPROTO_TCP)
         return is_echo(frame.protocol, bytes[frame.transport]) ? IDENTIFY_DATA : IDENTIFY_CONTROL;
-    read_tcp(bytes + frame.transport, false, &packet);
+    read_tcp(bytes + frame.transport, 0, &packet);
     if (packet.kind == FAULT_PACKET_SYN)
-        return bytes[frame.transport + 13] & TCP_ACK ? IDENTIFY_ACCEPTANCE : IDENTIFY_ATTEMPT;
+        return packet.accepts ? IDENTIFY_ACCEPTANCE : IDENTIFY_ATTEMPT;
     if (frame.transport_end > frame.payload)
         return IDENTIFY_DATA;
     return packet.refuses ? IDENTIFY_REFUSAL : IDENTIFY_CONTROL;

@@ -87,6 +87,7 @@ struct packet_link {
     struct packet_recent recent;
     uint16_t from, to;
     bool pipeline_ready, piped, cut;
+    bool notes_fins;     /* The opposite link must tell FINs from data (fault/connections.h). */
     bool whole;          /* No fault on the link needs GSO packets to be segmented. */
     bool has_all_faults; /* This caches far_end_has_all_faults. */
     bool unsettled;      /* The link is in the plane's `unsettled` list. */

@@ -358,7 +358,22 @@ static bool keeps_whole(const struct ruleset_fault *spec)
 {
     const struct fault_type *type = fault_type_of(spec->type);
     return !(type->on_datagrams || type->on_packets) ||
-           (type->takes_whole && type->takes_whole(spec) && !spec->match[0]);
+           (type->takes_whole && type->takes_whole(spec) && !spec->match[0] &&
+            !spec->point.request);
+}
+
+/* Returns whether a fault of the opposite link counts requests or bytes. */
+static bool opposite_has_point(const struct packet_link *link)
+{
+    const struct packet_plane *plane = link->plane;
+    struct fault_entry entries[FAULT_CHAIN_MAX];
+    if (!fault_plan_has_points(plane->plan))
+        return false;
+    size_t count = packet_cables_chain(plane->cables, plane->plan, link->to, link->from, entries);
+    for (size_t i = 0; i < count; i++)
+        if (ruleset_fault_has_point(entries[i].spec))
+            return true;
+    return false;
 }
 
 static void link_apply(struct packet_link *link)
@@ -370,6 +385,7 @@ static void link_apply(struct packet_link *link)
     if (link->cut && !cut)
         link->healed_ns = plane->applied_ns;
     link->cut = cut;
+    link->notes_fins = opposite_has_point(link);
     if (count > 0 && !link->pipeline_ready)
         link_start_pipeline(link);
     if (!link->pipeline_ready)
@@ -492,10 +508,22 @@ static void hold_segments(struct packet_link *link, const struct packet_view *vi
         drop_segments(link, view, held);
 }
 
+static void note_fin(const struct packet_link *link, const struct packet_view *view)
+{
+    struct frame frame;
+    struct fault_packet packet;
+    frame_parse(view->bytes, view->length, &frame);
+    if (identify_packet(view->bytes, &frame, link->from, link->to, &packet) &&
+        packet.kind == FAULT_PACKET_FIN)
+        fault_connections_note_fin(link->plane->connections, &packet, link->plane->arrived_ns);
+}
+
 void packet_link_take(struct packet_link *link, const struct packet_view *view)
 {
     assert(link->plane != NULL && link->from != link->to);
     bool is_control = !packet_link_count_arrival(link, view);
+    if (link->notes_fins)
+        note_fin(link, view);
     if (link->cut || link->plane->arrived_ns < link->healed_ns) {
         drop_view(link, view, FAULT_CAUSE_CUT);
     } else if (!link->piped) {

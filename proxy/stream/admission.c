@@ -20,7 +20,8 @@ static bool is_unbounded_reject(const struct ruleset_fault *fault)
 {
     return fault->type == RULESET_REJECT &&
            fault->reject.probability_ppb >= RULESET_PROBABILITY_MAX && fault->after_ns == 0 &&
-           fault->first_connections == 0 && !ruleset_fault_needs_packets(fault);
+           fault->first_connections == 0 && fault->connection == 0 &&
+           !ruleset_fault_needs_packets(fault);
 }
 
 bool stream_fault_refuses_all(const struct ruleset_fault *fault)

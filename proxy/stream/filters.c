@@ -390,7 +390,8 @@ static uint32_t syn_loss_ppb(const struct stream_listener *listener, uint16_t fr
     for (size_t i = 0; i < count; i++) {
         const struct ruleset_fault *fault = entries[i].spec;
         if (fault->type != RULESET_LOSS || fault->spared_ppb || fault->first_connections ||
-            fault->after_ns || fault->open_now || ruleset_fault_needs_packets(fault))
+            fault->connection || fault->after_ns || fault->open_now ||
+            ruleset_fault_needs_packets(fault))
             continue;
         if (ppb == 0)
             *slot = entries[i].slot;

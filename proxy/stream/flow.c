@@ -223,6 +223,8 @@ static void flow_set_chain(struct stream_flow *flow, const struct fault_entry *e
     if (!flow->connection->pipelines_ready)
         flow_init_pipelines(flow->connection);
     fault_pipeline_apply(flow->pipeline, entries, count, loop_now_ns(loop));
+    for (size_t i = 0; i < count; i++)
+        flow->connection->counts_requests |= fault_counts_requests(entries[i].spec);
     flow->chained = count > 0;
     flow->piped =
         fault_pipeline_is_needed(flow->pipeline) || fault_pipeline_held_bytes(flow->pipeline) > 0;

@@ -137,6 +137,7 @@ struct stream_connection {
     bool is_handed_over;       /* It came with its server's socket, so it is never dialled. */
     bool has_request;          /* The client has sent data or a FIN. */
     bool lacks_server;         /* The upstream's port was closed, and has not answered since. */
+    bool counts_requests;      /* Its reads are reported to the pipelines. */
     bool admitted;             /* The admission check has run. */
     bool pipelines_ready;      /* The pipelines have been initialised for this connection. */
     struct stream_listener *listener;

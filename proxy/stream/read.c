@@ -25,10 +25,13 @@
 
 #include "proxy/stream/internal.h"
 
-static void count_received(struct stream_flow *flow, uint64_t bytes)
+static void count_received(struct stream_flow *flow, const unsigned char *data, size_t bytes)
 {
     relaxed_add(&flow->route->received[flow->way], bytes);
     relaxed_add(&flow->counters->significant, 1);
+    for (int i = 0; flow->connection->counts_requests && i < STREAM_FLOWS; i++)
+        fault_pipeline_observe(flow->connection->flows[i].pipeline,
+                               &(struct fault_read){data, bytes, flow->way == STREAM_UP});
 }
 
 enum {
@@ -103,7 +106,7 @@ static bool flow_read_plain(struct stream_flow *flow, size_t room)
     if (length == 0)
         return alive;
     stream_flow_restore(flow, plane->scratch, length, true);
-    count_received(flow, length);
+    count_received(flow, plane->scratch, length);
     if (!flow_send_scratch(flow, length, &sent)) {
         stream_flow_count_dropped(flow, length, FAULT_CAUSES);
         return stream_end_broken(flow->sink);
@@ -134,8 +137,8 @@ static bool flow_read_peek(struct stream_flow *flow)
         return stream_end_broken(flow->sink);
     if (sent > 0) {
         ssize_t consumed = recv(flow->source->fd, plane->scratch, sent, MSG_DONTWAIT);
-        count_received(flow, sent);
         stream_flow_restore(flow, plane->scratch, sent, true);
+        count_received(flow, plane->scratch, sent);
         /* This is unexpected, and continuing would duplicate data. */
         if (consumed != (ssize_t)sent)
             return stream_end_reset(flow->source);
@@ -179,8 +182,8 @@ static bool flow_may_batch(const struct stream_flow *flow)
 static void flow_push_piece(struct stream_flow *flow, struct stream_chunk *chunk, uint32_t length,
                             uint64_t arrival_ns)
 {
-    count_received(flow, length);
     stream_flow_restore(flow, stream_chunk_data(chunk), length, true);
+    count_received(flow, stream_chunk_data(chunk), length);
     chunk = stream_chunk_fill(flow, chunk, length);
     if (flow->stopped || flow->connection->ending) /* An earlier chunk of the batch ended it. */
         stream_chunk_drop(flow, chunk, FAULT_CAUSE_DISCARD);
@@ -229,6 +232,9 @@ static bool flow_read_piped(struct stream_flow *flow)
         if (!alive)
             return false;
         total += length;
+        /* The bytes before a point must be written before a reset at that point discards them. */
+        if (flow->connection->counts_requests && flow->ready_head)
+            break;
         if (length < count * room || !stream_flow_wants_read(flow))
             break;
     }

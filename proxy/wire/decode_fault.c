@@ -6,11 +6,11 @@
 #include <string.h>
 
 #include "proxy/base/random.h"
-#include "proxy/fault/ruleset_parameters.h"
+#include "proxy/fault/ruleset_parameter_text.h"
 #include "proxy/wire/codec.h"
 #include "proxy/wire/reader.h"
 
-enum { KEYS_MAX = 32 };
+enum { KEYS_MAX = 40 };
 
 READER_PARSER(fault_type)
 READER_PARSER(direction)
@@ -57,11 +57,12 @@ static void read_target(struct reader *reader, struct ruleset_fault *fault)
 /* Lists the allowed keys: the common ones, followed by the type's parameters. */
 static void list_keys(enum ruleset_fault_type type, const char *keys[KEYS_MAX])
 {
-    static const char *const common[] = {"name",      "type",      "link",
-                                         "route",     "direction", "set_by",
-                                         "set_at_ns", "toxicity",  "first_connections",
-                                         "after_ns",  "match",     "for_ns",
-                                         "open_now"};
+    static const char *const common[] = {"name",      "type",       "link",
+                                         "route",     "direction",  "set_by",
+                                         "set_at_ns", "toxicity",   "first_connections",
+                                         "after_ns",  "match",      "for_ns",
+                                         "open_now",  "connection", "request",
+                                         "at_byte",   "once"};
     size_t rows, count = sizeof(common) / sizeof(common[0]);
     const struct ruleset_parameter *parameters = ruleset_parameters(type, &rows);
     memcpy(keys, common, sizeof(common));
@@ -176,6 +177,12 @@ static void read_parameters(struct reader *reader, bool is_new, struct ruleset_f
         drop_other_dns_effects(reader, fault);
 }
 
+/* Reads a number that counts from 1. A 0 would silently lift the restriction, so it is refused. */
+static void read_ordinal(struct reader *reader, const char *key, struct ruleset_fault *fault)
+{
+    read_number(reader, ruleset_parameter_find(fault->type, key, strlen(key)), false, fault);
+}
+
 /* Reads the keys that limit a fault to certain connections, times or packets. */
 static void read_reach(struct reader *reader, struct ruleset_fault *fault)
 {
@@ -188,6 +195,10 @@ static void read_reach(struct reader *reader, struct ruleset_fault *fault)
     reader_bool(reader, "open_now", &fault->open_now);
     reader_unsigned(reader, "after_ns", false, &fault->after_ns);
     reader_text(reader, "match", false, fault->match, sizeof(fault->match));
+    read_ordinal(reader, "connection", fault);
+    read_ordinal(reader, "request", fault);
+    read_ordinal(reader, "at_byte", fault);
+    reader_bool(reader, "once", &fault->point.once);
     fault->spared_ppb = RANDOM_PPB_ONE - toxicity_ppb;
     fault->first_connections = (uint32_t)first;
 }

@@ -200,6 +200,14 @@ static void set_reach(json_t *json, const struct ruleset_fault *fault)
         set(json, "match", json_string(fault->match));
     if (fault->open_now)
         set(json, "open_now", json_true());
+    if (fault->connection)
+        set(json, "connection", encode_count(fault->connection));
+    if (fault->point.request)
+        set(json, "request", encode_count(fault->point.request));
+    if (fault->point.at_byte)
+        set(json, "at_byte", encode_count(fault->point.at_byte));
+    if (fault->point.once)
+        set(json, "once", json_true());
 }
 
 json_t *wire_encode_fault(const struct ruleset_fault *fault)

@@ -180,6 +180,8 @@ static const char *useless(const struct ruleset_fault *fault)
         return "this fault acts on packets, but routes carry TCP streams (it needs network: lab)";
     if (fault->type == RULESET_REJECT && fault->reject.with != RULESET_REPLY_REFUSED)
         return "routes carry TCP streams and cannot send ICMP errors (it needs network: lab)";
+    if (!fault->match[0] && ruleset_fault_needs_packets(fault))
+        return "on routes, this fault cannot begin at a request (it needs network: lab)";
     return fault->match[0]
                ? "a match selects packets, but routes carry TCP streams (it needs network: lab)"
                : NULL;

@@ -215,6 +215,8 @@ static int read_fault(const struct reader *reader, const struct document_node *v
                                "'shared' applies only to a route, and this fault is on a link");
     const struct fault_type *type = fault_type_of(step->fault.type);
     const char *key, *wrong = !result && type->check ? type->check(&step->fault, &key) : NULL;
+    if (!result && !wrong)
+        wrong = ruleset_check_reach(&step->fault, &key);
     if (wrong)
         result = reader_refuse(reader, value, "%s", wrong);
     return result;

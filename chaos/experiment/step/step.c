@@ -227,9 +227,7 @@ static bool same_group(const struct experiment_group *a, const struct experiment
 
 static bool same_fault(const struct ruleset_fault *a, const struct ruleset_fault *b)
 {
-    return a->type == b->type && ruleset_same_parameters(a, b) && a->spared_ppb == b->spared_ppb &&
-           a->first_connections == b->first_connections && a->open_now == b->open_now &&
-           a->after_ns == b->after_ns && strcmp(a->match, b->match) == 0;
+    return a->type == b->type && ruleset_same_parameters(a, b) && ruleset_same_reach(a, b);
 }
 
 static bool same_disk(const struct disk_fault *a, const struct disk_fault *b)

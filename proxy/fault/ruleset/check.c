@@ -408,6 +408,42 @@ static int check_suits_target(struct checker *checker, const struct ruleset_faul
     return check_queue(checker, fault, route, index);
 }
 
+static int check_suits_route(struct checker *checker, const struct ruleset_fault *fault,
+                             const struct ruleset_route *route, size_t index)
+{
+    if (fault_type_of(fault->type)->on_packets)
+        return refuse(
+            checker, -EINVAL,
+            "this fault acts on IP packets, so it needs a link in a lab or between adopted nodes",
+            "faults[%zu].type", index);
+    if (!ruleset_fault_acts_on(fault->type, route->protocol))
+        return refuse(checker, -EINVAL,
+                      route->protocol == RULESET_UDP
+                          ? "this fault is for streams, but the route carries datagrams"
+                          : "this fault is for datagrams, but the route carries a stream",
+                      "faults[%zu].type", index);
+    if (fault->match[0] && route->protocol == RULESET_TCP)
+        return refuse(checker, -EINVAL,
+                      "a match applies only to datagrams and packets; select a stream by its route "
+                      "and direction",
+                      "faults[%zu].match", index);
+    if (fault->point.at_byte && route->protocol == RULESET_UDP)
+        return refuse(checker, -EINVAL, "at_byte applies only to TCP; name a datagram with request",
+                      "faults[%zu].at_byte", index);
+    if (ruleset_fault_has_point(fault) && ruleset_fault_needs_packets(fault) &&
+        route->protocol == RULESET_TCP)
+        return refuse(
+            checker, -EINVAL,
+            "on a TCP route, this fault cannot begin at a request; use timeout or reset_peer",
+            "faults[%zu].type", index);
+    if (ruleset_fault_needs_packets(fault) && route->protocol == RULESET_TCP)
+        return refuse(checker, -EINVAL,
+                      "a TCP route can refuse a connection only with a reset; an ICMP error needs "
+                      "a lab or adopted nodes",
+                      "faults[%zu].with", index);
+    return 0;
+}
+
 /* Checks the fields that select which connections and units the fault affects. */
 static int check_reach(struct checker *checker, const struct ruleset_fault *fault, size_t index)
 {
@@ -420,11 +456,9 @@ static int check_reach(struct checker *checker, const struct ruleset_fault *faul
     if (fault->first_connections > RULESET_CONNECTIONS_MAX)
         return refuse(checker, -EINVAL, "first_connections must be at most 10^9",
                       "faults[%zu].first_connections", index);
-    if (fault->open_now && fault->first_connections)
-        return refuse(checker, -EINVAL,
-                      "open_now selects the open connections and first selects the next ones, so "
-                      "they can't be combined",
-                      "faults[%zu].open_now", index);
+    const char *key, *wrong = ruleset_check_reach(fault, &key);
+    if (wrong)
+        return refuse(checker, -EINVAL, wrong, "faults[%zu].%s", index, key);
     if (fault->after_ns > RULESET_DELAY_NS_MAX)
         return refuse(checker, -EINVAL, "after_ns must be at most one hour", "faults[%zu].after_ns",
                       index);
@@ -433,28 +467,8 @@ static int check_reach(struct checker *checker, const struct ruleset_fault *faul
     if (!text_is_valid(fault->match, sizeof(fault->match), true))
         return refuse(checker, -EINVAL, "a match must be printable text of at most 255 bytes",
                       "faults[%zu].match", index);
-    if (route && fault_type_of(fault->type)->on_packets)
-        return refuse(
-            checker, -EINVAL,
-            "this fault acts on IP packets, so it needs a link in a lab or between adopted nodes",
-            "faults[%zu].type", index);
-    if (route && !ruleset_fault_acts_on(fault->type, route->protocol))
-        return refuse(checker, -EINVAL,
-                      route->protocol == RULESET_UDP
-                          ? "this fault is for streams, but the route carries datagrams"
-                          : "this fault is for datagrams, but the route carries a stream",
-                      "faults[%zu].type", index);
-    if (fault->match[0] && route && route->protocol == RULESET_TCP)
-        return refuse(checker, -EINVAL,
-                      "a match applies only to datagrams and packets; select a stream by its route "
-                      "and direction",
-                      "faults[%zu].match", index);
-    if (ruleset_fault_needs_packets(fault) && route && route->protocol == RULESET_TCP)
-        return refuse(checker, -EINVAL,
-                      "a TCP route can refuse a connection only with a reset; an ICMP error needs "
-                      "a lab or adopted nodes",
-                      "faults[%zu].with", index);
-    return check_suits_target(checker, fault, route, index);
+    int code = route ? check_suits_route(checker, fault, route, index) : 0;
+    return code < 0 ? code : check_suits_target(checker, fault, route, index);
 }
 
 static int check_fault(struct checker *checker, const struct ruleset_fault *fault, size_t index)

@@ -19,6 +19,13 @@ const struct ruleset_parameter ruleset_reach[] = {
     {"match", RULESET_PARAMETER_TABLE, AT(match), 0, 0, false, 0,
      "a match must be a libpcap filter expression"},
     {"open_now", RULESET_PARAMETER_FLAG, AT(open_now), 0, 1, false, 0, "true or false"},
+    {"connection", RULESET_PARAMETER_COUNT, AT(connection), 1, RULESET_CONNECTIONS_MAX, false, 0,
+     "connection must be between 1 and 10^9"},
+    {"request", RULESET_PARAMETER_COUNT, AT(point.request), 1, RULESET_POINT_MAX, false, 0,
+     "request must be between 1 and 10^9"},
+    {"at_byte", RULESET_PARAMETER_COUNT, AT(point.at_byte), 1, RULESET_POINT_MAX, false, 0,
+     "at_byte must be between 1 and 10^9"},
+    {"once", RULESET_PARAMETER_FLAG, AT(point.once), 0, 1, false, 0, "true or false"},
 };
 const size_t ruleset_reach_count = sizeof(ruleset_reach) / sizeof(ruleset_reach[0]);
 

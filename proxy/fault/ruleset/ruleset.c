@@ -187,9 +187,7 @@ bool ruleset_same_fault(const struct ruleset_fault *a, const struct ruleset_faul
 {
     return a->type == b->type && same_link(&a->link, &b->link) && a->both_ways == b->both_ways &&
            strcmp(a->route, b->route) == 0 && a->direction == b->direction &&
-           a->spared_ppb == b->spared_ppb && a->first_connections == b->first_connections &&
-           a->open_now == b->open_now && a->after_ns == b->after_ns &&
-           strcmp(a->match, b->match) == 0 && a->span.for_ns == b->span.for_ns &&
+           ruleset_same_reach(a, b) && a->span.for_ns == b->span.for_ns &&
            ruleset_same_parameters(a, b);
 }
 

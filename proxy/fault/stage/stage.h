@@ -45,6 +45,9 @@ struct stage_operations {
     enum stage_verdict (*push_segment)(const struct fault_stage *stage, struct fault_unit *unit,
                                        const struct stage_segment *segment,
                                        struct stage_outcome *outcome);
+    /* Sees the data of both directions of a stream, after pipeline->progress has counted it. */
+    void (*observe)(struct fault_stage *stage, const struct fault_pipeline *pipeline,
+                    const struct fault_read *read);
     bool tracks_all; /* It needs an entry even for a connection whose SYN was not seen. */
     /* Initialises a new stage, whose spec, table, key and met_ns are already set. */
     void (*begin)(struct fault_stage *stage, const struct fault_pipeline *pipeline);

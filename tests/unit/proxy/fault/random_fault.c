@@ -68,4 +68,8 @@ void random_reach(struct random_stream *dice, struct ruleset_fault *fault)
     if (random_below(random_next(dice), 2))
         fault->span.for_ns = random_within(dice, RULESET_SPAN_NS_MAX / 2, RULESET_SPAN_NS_MAX);
     fault->open_now = !fault->first_connections && random_below(random_next(dice), 2);
+    if (fault->type == RULESET_RECORD) {
+        fault->open_now = false;
+        fault->after_ns = 0;
+    }
 }

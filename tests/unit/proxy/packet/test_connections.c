@@ -244,6 +244,61 @@ static void open_now_leaves_later_connections_alone(void **state)
     rig_close(&rig);
 }
 
+static void a_reset_begins_at_a_request_or_at_its_reply(void **state)
+{
+    (void)state;
+    static const struct ruleset_point points[] = {{.request = 3}, {.at_byte = 3}};
+    for (unsigned i = 0; i < 4; i++) {
+        struct rig rig;
+        char byte;
+        bool loses_reply = i / 2;
+        struct ruleset_fault fault = {
+            .name = "f", .type = RULESET_RESET_PEER, .point = points[i % 2]};
+        rig_open(&rig, two_workers);
+        struct connection older = connect_nodes(&rig, 0, 1, families[i % 2]);
+        /* The reset sees each segment twice, as if it were retransmitted. */
+        rig_add_fault(&rig, 0, 1,
+                      (struct ruleset_fault){.name = "twice",
+                                             .type = RULESET_DUPLICATE,
+                                             .both_ways = true,
+                                             .duplicate.probability_ppb = RULESET_PROBABILITY_MAX});
+        rig_add_fault(&rig, loses_reply, !loses_reply, fault);
+        struct connection later = connect_nodes(&rig, 0, 1, families[i % 2]);
+        assert_int_equal(send(later.server, "+", 1, 0), 1); /* A greeting answers no request. */
+        await(&rig, recv(later.client, &byte, 1, 0) == 1);
+        for (int k = 0; k < 6; k++)
+            exchange(&rig, k < 2 ? &later : &older);
+        if (loses_reply) {
+            assert_int_equal(send(later.client, "?", 1, 0), 1);
+            await(&rig, recv(later.server, &byte, 1, 0) == 1);
+            later = (struct connection){.client = later.server, .server = later.client};
+        }
+        expect_reset(&rig, &later);
+        disconnect(&older);
+        disconnect(&later);
+        rig_close(&rig);
+    }
+}
+
+static void a_fin_is_not_a_request(void **state)
+{
+    (void)state;
+    struct rig rig;
+    char byte;
+    struct ruleset_fault fault = {.name = "f", .type = RULESET_RESET_PEER, .point.request = 2};
+    rig_open(&rig, two_workers);
+    rig_add_fault(&rig, 1, 0, fault);
+    struct connection connection = connect_nodes(&rig, 0, 1, AF_INET);
+    exchange(&rig, &connection);
+    assert_int_equal(shutdown(connection.client, SHUT_WR), 0);
+    await(&rig, recv(connection.server, &byte, 1, 0) == 0);
+    assert_int_equal(send(connection.server, "!", 1, 0), 1);
+    await(&rig, recv(connection.client, &byte, 1, 0) == 1);
+    assert_int_equal(rig_touched(&rig, "f"), 0);
+    disconnect(&connection);
+    rig_close(&rig);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -255,6 +310,8 @@ int main(void)
         cmocka_unit_test(a_reset_that_waits_for_data_loses_only_the_response),
         cmocka_unit_test(an_idle_timeout_drops_or_resets_a_connection),
         cmocka_unit_test(open_now_leaves_later_connections_alone),
+        cmocka_unit_test(a_reset_begins_at_a_request_or_at_its_reply),
+        cmocka_unit_test(a_fin_is_not_a_request),
     };
     return cmocka_run_group_tests_name("proxy/packet/connections", tests, NULL, NULL);
 }

@@ -1,0 +1,33 @@
+/* Holds the requests that record faults have seen, in one bounded log that all workers share.
+ *
+ * A worker takes the next entry with an atomic increment, fills it in, and publishes it by storing
+ * its `fault`. Afterwards, only the two sizes change. Zeroed memory is an empty log. */
+#ifndef SEVER_FAULT_REQUESTS_H
+#define SEVER_FAULT_REQUESTS_H
+
+#include <stdatomic.h>
+#include <stdint.h>
+
+enum { FAULT_REQUESTS_MAX = 16384, FAULT_PREVIEW_MAX = 64 };
+
+struct fault_request {
+    _Atomic uint64_t fault; /* the result of fault_identity, or 0 */
+    _Atomic uint64_t bytes, reply_bytes;
+    uint64_t request, at_byte; /* These are 0 for what a server sends before the first request. */
+    uint32_t connection;
+    uint32_t fingerprint;
+    char preview[FAULT_PREVIEW_MAX + 1];
+};
+
+struct fault_requests {
+    _Atomic uint64_t count; /* It includes the requests for which there was no room. */
+    struct fault_request entries[FAULT_REQUESTS_MAX];
+};
+
+/* Returns a number that no other fault has had, and that is never 0. */
+static inline uint64_t fault_identity(uint16_t slot, uint32_t generation)
+{
+    return ((uint64_t)generation << 16 | slot) + 1;
+}
+
+#endif
