@@ -369,8 +369,8 @@ void fault_pipeline_clear(struct fault_pipeline *pipeline, enum fault_cause caus
 uint64_t fault_pipeline_held_bytes(const struct fault_pipeline *pipeline);
 
 /* Returns the size of a stream's next chunk, between 1 and `limit`. It is about 10 ms of the lowest
- * rate in the chain, so that data flows evenly, and is no larger than the slicer's next piece. It ends before a fault's at_byte. The
- * caller may push less if it has less. */
+ * rate in the chain, so that data flows evenly, and is no larger than the slicer's next piece. It
+ * ends before a fault's at_byte. The caller may push less if it has less. */
 uint32_t fault_pipeline_next_chunk(const struct fault_pipeline *pipeline, uint32_t limit);
 
 /* These support loss on streams, where a socket filter can only drop segments independently at

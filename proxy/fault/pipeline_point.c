@@ -54,7 +54,7 @@ void fault_pipeline_observe(struct fault_pipeline *pipeline, const struct fault_
     for (size_t i = 0; i < pipeline->stage_count; i++) {
         struct fault_stage *stage = &pipeline->stages[i];
         const struct stage_operations *type = stage_operations_of(stage->type);
-        if (type->observe && !stage->idle)
+        if (type->observe && !stage->idle && !stage->spec->match[0])
             type->observe(stage, pipeline, read);
         if (stage->point.phase != FAULT_POINT_WAITING ||
             !is_reached(&stage->spec->point, progress->requests, progress->client_bytes))

@@ -78,7 +78,8 @@ struct fault_plan {
 };
 
 /* Returns whether two faults have the same type and target. They must also agree in open_now, so
- * that enabling it selects the connections that are open at that moment, and in their point, so that a new one is counted afresh. */
+ * that enabling it selects the connections that are open at that moment, and in their point, so
+ * that a new one is counted afresh. */
 static bool same_target(const struct ruleset_fault *a, const struct ruleset_fault *b)
 {
     return a->type == b->type && a->both_ways == b->both_ways && a->direction == b->direction &&

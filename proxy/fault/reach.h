@@ -1,4 +1,4 @@
-/* Decides from toxicity, first_connections and open_now whether a fault acts on a connection. This
+/* Decides from a fault's restrictions, such as toxicity, whether it acts on a connection. This
  * header is internal to proxy/fault, where pipelines and admission use it.
  *
  * The random draw and the connection's number are fixed when the fault first sees the connection,

@@ -1,5 +1,5 @@
 /* The record fault changes nothing, but lists the requests of new connections (requests.h). Because
- * it is a fault, it numbers connections and requests exactly as another fault on its target would. */
+ * it is a fault, it numbers connections and requests as another fault on its target would. */
 #include "proxy/base/random.h"
 #include "proxy/base/relaxed.h"
 #include "proxy/fault/stage/parameter_rows.h"
@@ -23,11 +23,21 @@ static void describe(struct fault_request *entry, const struct fault_read *read,
     entry->fingerprint = (uint32_t)hash;
 }
 
+/* Either direction sees all data, so a fault on both records only upstream. */
+static bool is_redundant(const struct fault_stage *stage, const struct fault_pipeline *pipeline)
+{
+    const struct fault_pipeline *upstream = pipeline->flow.opposite;
+    for (size_t i = 0; stage->downstream && i < upstream->stage_count; i++)
+        if (upstream->stages[i].fault_slot == stage->fault_slot)
+            return true;
+    return false;
+}
+
 static void observe(struct fault_stage *stage, const struct fault_pipeline *pipeline,
                     const struct fault_read *read)
 {
     const struct fault_progress *progress = &pipeline->progress;
-    if (stage->downstream || !stage->reach.is_later || !pipeline->flow.states->requests)
+    if (is_redundant(stage, pipeline) || !stage->reach.is_later || !pipeline->flow.states->requests)
         return;
     struct fault_requests *log = pipeline->flow.states->requests;
     bool is_new = progress->requests >= stage->own[NEXT_REQUEST];
@@ -52,15 +62,11 @@ static void observe(struct fault_stage *stage, const struct fault_pipeline *pipe
 
 static const char *check(const struct ruleset_fault *fault, const char **key)
 {
-    *key = fault->after_ns   ? "after_ns"
-           : fault->open_now ? "open_now"
-           : fault->match[0] ? "match"
-                             : "direction";
-    return fault->after_ns || fault->open_now || fault->match[0] ||
-                   fault->direction == RULESET_DOWNSTREAM
-               ? "record lists all that clients send on new connections, so it takes neither "
-                 "after, open_now, match nor the downstream direction"
-               : NULL;
+    if (!fault->after_ns && !fault->open_now)
+        return NULL;
+    *key = fault->after_ns ? "after_ns" : "open_now";
+    return "record follows new connections from their start, so it takes neither after nor "
+           "open_now";
 }
 
 static const struct stage_operations stage = {.observe = observe};

@@ -20,6 +20,20 @@ TIMEOUT_S = 60
 SCRIPT = os.path.abspath(__file__)
 NETWORKS = 'lab', 'routes'
 LINES = [b'login\n', b'insert\n', b'commit\n']
+EXPERIMENT = """
+name: a slow request
+duration: 4s
+cluster:
+  nodes: 3
+  command: [raftkv, --id, "{name}", --bind, "{address}", -p, "{port.client}",
+            --peer-port, "{port.peer}", --peers, "{peers}", --data, "{dir}"]
+  ports: {client: 6379, peer: 16379}
+  peers: "{name}={address}:{port.peer}"
+workload: {kind: register}
+timeline:
+  - {at: 0s, fault: {type: latency, link: n1<->n2, delay: 1ms, request: 1}}
+expect: [linearizable]
+"""
 
 
 class Lines(socketserver.BaseRequestHandler):
@@ -98,8 +112,8 @@ def use_older_and_newer():
 
 def record():
     older = connect()
-    severctl('faults add record app->db --name plain')
-    severctl('faults add record app->db preview=7B --name shown')
+    severctl('faults add record app<->db --name plain')
+    severctl('faults add record db->app preview=7B --name shown')
     talk(older)
     talk(connect(), [b'get 1\n', b'get 22\n', b'\xffput 1234\n'])
     plain, shown = (get(f'faults/{name}/requests')['requests'] for name in ('plain', 'shown'))
@@ -204,6 +218,13 @@ def test_dtls_survives_one_lost_datagram():
                       'shake_hands_over_dtls()')
             finally:
                 server.kill()
+
+
+def test_the_simulator_refuses_a_request():
+    with open('point.yaml', 'w') as file:
+        file.write(EXPERIMENT)
+    result = subprocess.run(['sever', 'sim', 'point.yaml'], capture_output=True, text=True)
+    assert result.returncode == 2 and 'requests apart' in result.stderr, result
 
 
 if sys.argv[1] == 'client':

@@ -68,6 +68,16 @@ void random_reach(struct random_stream *dice, struct ruleset_fault *fault)
     if (random_below(random_next(dice), 2))
         fault->span.for_ns = random_within(dice, RULESET_SPAN_NS_MAX / 2, RULESET_SPAN_NS_MAX);
     fault->open_now = !fault->first_connections && random_below(random_next(dice), 2);
+    const char *key;
+    struct ruleset_fault pointed = *fault;
+    uint32_t *place =
+        random_below(random_next(dice), 2) ? &pointed.point.request : &pointed.point.at_byte;
+    *place = (uint32_t)random_within(dice, 1, RULESET_POINT_MAX);
+    pointed.point.once = random_below(random_next(dice), 2);
+    pointed.connection = (uint32_t)random_below(random_next(dice), 3);
+    if (!ruleset_fault_acts_on(fault->type, RULESET_UDP) &&
+        !ruleset_fault_needs_packets(&pointed) && !ruleset_check_reach(&pointed, &key))
+        *fault = pointed;
     if (fault->type == RULESET_RECORD) {
         fault->open_now = false;
         fault->after_ns = 0;

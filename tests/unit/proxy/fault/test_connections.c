@@ -29,7 +29,8 @@ static int tear_down(void **state)
 static int64_t track(enum fault_packet_kind kind, uint64_t connection, uint32_t handshake,
                      uint64_t now_ns)
 {
-    const struct fault_packet packet = {kind, connection, handshake, false};
+    const struct fault_packet packet = {
+        .kind = kind, .connection = connection, .handshake = handshake};
     struct fault_connection *found = fault_connections_track(table, 1, &packet, now_ns);
     uint32_t number;
     if (!found)

@@ -128,6 +128,16 @@ static void draw_reach(struct trial *trial, struct ruleset_fault *fault)
     fault->first_connections = below(trial, 6) ? 0 : 1;
     fault->after_ns = below(trial, 6) ? 0 : below(trial, 500 * MS);
     put(fault->match, below(trial, 8) || fault->route[0] ? "" : "large");
+    const char *key;
+    fault->point = (struct ruleset_point){.once = below(trial, 2)};
+    if (below(trial, 2))
+        fault->point.request = (uint32_t)below(trial, 8);
+    else
+        fault->point.at_byte = (uint32_t)below(trial, 50000);
+    if (below(trial, 3) || ruleset_check_reach(fault, &key))
+        fault->point = (struct ruleset_point){0};
+    if (fault->type == RULESET_RECORD)
+        fault->after_ns = 0;
 }
 
 static struct ruleset_fault draw_fault(struct trial *trial, const char *name)
@@ -186,6 +196,8 @@ static void change_ruleset(struct trial *trial)
             draw_parameters(trial, found);
         }
     }
+    if (trial->harness) /* A fault with a point acts only if it takes the flow for a new one. */
+        trial->harness->pipeline.flow.begun_version = below(trial, 2) ? UINT64_MAX : 0;
     world_publish(trial->world);
 }
 
@@ -321,6 +333,10 @@ static void step(struct trial *trial)
         break;
     default: /* A push need not be preceded by a run. */
         world->now_ns += below(trial, 2) * below(trial, 2 * MS);
+        if (trial->medium == FAULT_STREAM)
+            fault_pipeline_observe(&trial->harness->pipeline,
+                                   &(struct fault_read){.length = 1 + below(trial, 3000),
+                                                        .is_from_client = below(trial, 2)});
         push(trial);
     }
     check(trial);

@@ -50,12 +50,14 @@ static void type_specific_parameters_are_listed_first(void **state)
     (void)state;
     struct text text = {0};
     ruleset_parameter_list(RULESET_CORRUPT, &text);
-    assert_string_equal(
-        text_get(&text),
-        "probability, correlation, repair, toxicity, first, after, match, open_now");
+    assert_string_equal(text_get(&text),
+                        "probability, correlation, repair, toxicity, first, after, match, "
+                        "open_now, connection, request, at_byte, once");
     text_clear(&text);
     ruleset_parameter_list(RULESET_NOOP, &text);
-    assert_string_equal(text_get(&text), "toxicity, first, after, match, open_now");
+    assert_string_equal(
+        text_get(&text),
+        "toxicity, first, after, match, open_now, connection, request, at_byte, once");
     text_free(&text);
 }
 
