@@ -12,6 +12,7 @@ int cli_debug(int argc, char **argv); /* returns the exit code of the command th
 int cli_test(int argc, char **argv);
 int cli_validate(int argc, char **argv);
 int cli_doctor(int argc, char **argv);
+int cli_images(int argc, char **argv);
 int cli_page(int argc, char **argv);
 int cli_check(int argc, char **argv);
 int cli_report(int argc, char **argv);

@@ -29,6 +29,7 @@ static const struct subcommand {
     {"test", cli_test, "run all experiments in files and directories, with one verdict"},
     {"validate", cli_validate, "check experiments and their programs without starting anything"},
     {"doctor", cli_doctor, "report which features this machine allows"},
+    {"images", cli_images, "list or clear the cache of container images"},
     {"page", cli_page, "open the simulator in a browser"},
     {"check", cli_check, "check recorded histories against a consistency model"},
     {"report", cli_report, "rebuild the HTML report of a run"},

@@ -1,5 +1,5 @@
 $(eval $(call module,chaos/cli,proxy/base chaos/terminal chaos/verdict proxy/wire chaos/check chaos/cluster \
-    chaos/process chaos/disk/fault.h chaos/driver chaos/driver/external chaos/experiment chaos/history \
+    chaos/process chaos/image chaos/disk/fault.h chaos/driver chaos/driver/external chaos/experiment chaos/history \
     chaos/maelstrom/live chaos/report chaos/report/html chaos/run chaos/sim \
     chaos/debug chaos/search chaos/virtual chaos/with proxy/fault/type.h,))
 $(eval $(call tests,unit,chaos/cli,chaos/cli,))

@@ -23,6 +23,7 @@
 #include "chaos/process/process.h"
 #include "chaos/run/command.h"
 #include "chaos/run/directory.h"
+#include "chaos/run/images.h"
 #include "chaos/terminal/signals.h"
 #include "chaos/terminal/terminal.h"
 #include "proxy/base/address.h"
@@ -395,7 +396,11 @@ static enum verdict_outcome perform(struct wrap *wrap)
     struct error error = {0};
     enum verdict_outcome outcome = VERDICT_CANNOT_RUN;
     create_record(wrap);
-    int code = bring_up(wrap, &error);
+    int code = run_images_fetch(&wrap->experiment, wrap->options.file, &error);
+    code = code ?: bring_up(wrap, &error);
+    const char *advice = run_images_advise(&wrap->experiment);
+    if (advice)
+        terminal_print_line(stderr, "sever: warning: %s", advice);
     if (wrap->options.json)
         close(wrap->json_fd);
     if (code < 0)

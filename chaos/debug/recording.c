@@ -9,6 +9,7 @@
 
 #include "chaos/run/directory.h"
 #include "chaos/run/guest/virtual.h"
+#include "chaos/run/images.h"
 #include "chaos/terminal/terminal.h"
 #include "chaos/virtual/record.h"
 #include "proxy/base/safe_path.h"
@@ -91,6 +92,8 @@ int recording_open(struct recording *recording, const struct debug_options *opti
         code = run_context_check(context, NULL, error);
     if (code == 0)
         code = run_virtual_check(&context->experiment, &context->options, error);
+    if (code == 0)
+        code = run_images_fetch(&context->experiment, context->options.file, error);
     return code < 0 ? code : make_directory(recording, options, error);
 }
 

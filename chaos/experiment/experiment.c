@@ -170,6 +170,8 @@ static int read_sections(const struct reader *reader, const struct document_node
         defaults_note_expectations(reader->experiment);
     if (!result && (node = document_get(root, "virtual")) && (node = document_get(node, "steps")))
         result = experiment_read_recording(reader, node);
+    if (!result && (node = document_get(root, "digests")))
+        result = experiment_read_digests(reader, node);
     document_free(&defaults);
     return result;
 }
@@ -194,10 +196,11 @@ static int read_suite_keys(const struct reader *reader, const struct document_no
 
 static int read_root(const struct reader *reader, const struct document *document)
 {
-    static const char *const keys[] = {
-        "name",    "duration", "cluster", "workload",  "expect",  "seed",     "timeline",
-        "nemesis", "replay",   "paths",   "vars",      "matrix",  "expected", "requires",
-        "probes",  "audit",    "startup", "arguments", "virtual", "format",   "failure"};
+    static const char *const keys[] = {"name",    "duration", "cluster",   "workload", "expect",
+                                       "seed",    "timeline", "nemesis",   "replay",   "paths",
+                                       "vars",    "matrix",   "expected",  "requires", "probes",
+                                       "audit",   "startup",  "arguments", "virtual",  "format",
+                                       "failure", "digests"};
     enum { KEYS = sizeof(keys) / sizeof(keys[0]) };
     const struct document_node nothing = {.line = 1, .column = 1};
     const struct document_node *root = document->root;

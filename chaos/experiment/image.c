@@ -5,6 +5,7 @@
 #include <strings.h>
 
 #include "chaos/experiment/reader.h"
+#include "proxy/base/array.h"
 
 enum { TEXT_MAX = 1024, FIRST_REAL_TIME_SIGNAL = 34, LAST_SIGNAL = 64 };
 
@@ -131,29 +132,66 @@ static int read_stop_signal(const struct reader *reader, const struct document_n
     return result;
 }
 
+static int read_build_arguments(const struct reader *reader, const struct document_node *map,
+                                struct experiment_words *words)
+{
+    if (map->kind != DOCUMENT_MAP)
+        return reader_refuse(reader, map, "args must be a map such as {VERSION: 2}");
+    for (size_t i = 0; i < map->count; i += 2) {
+        struct text word = {0};
+        if (map->items[i + 1]->kind != DOCUMENT_SCALAR)
+            return reader_refuse(reader, map->items[i + 1], "a build argument must be a string");
+        text_append(&word, "%s=%s", map->items[i]->text, map->items[i + 1]->text);
+        ARRAY_APPEND(words->items, words->count, word.data);
+    }
+    return 0;
+}
+
+static int read_build(const struct reader *reader, const struct document_node *node,
+                      struct experiment_image *image)
+{
+    static const char *const keys[] = {"context", "dockerfile", "target", "args"};
+    struct experiment_build *build = &image->build;
+    char **texts[] = {&build->context, &build->dockerfile, &build->target};
+    if (node->kind != DOCUMENT_MAP)
+        return read_text(reader, node, "build", &build->context);
+    int result =
+        reader_check_map(reader, node, "the build", keys, sizeof(keys) / sizeof(keys[0]), 1);
+    for (size_t i = 0; !result && i < sizeof(texts) / sizeof(texts[0]); i++)
+        result = read_text(reader, document_get(node, keys[i]), keys[i], texts[i]);
+    const struct document_node *arguments = document_get(node, "args");
+    return result || !arguments ? result
+                                : read_build_arguments(reader, arguments, &build->arguments);
+}
+
 static int read_map(const struct reader *reader, const struct document_node *map,
                     struct experiment_image *image)
 {
-    static const char *const keys[] = {"name",      "pull",        "entrypoint", "user",   "groups",
-                                       "directory", "stop_signal", "read_only",  "volumes"};
+    static const char *const keys[] = {"name",    "pull",      "entrypoint",  "user",
+                                       "groups",  "directory", "stop_signal", "read_only",
+                                       "volumes", "build"};
     static const struct {
         const char *key;
         int (*read)(const struct reader *reader, const struct document_node *node,
                     struct experiment_image *image);
     } parts[] = {{"pull", read_pull},
+                 {"build", read_build},
                  {"entrypoint", read_entrypoint},
                  {"groups", read_groups},
                  {"stop_signal", read_stop_signal},
                  {"volumes", read_volumes}};
-    int result = reader_check_map(reader, map, "the image", keys, sizeof(keys) / sizeof(keys[0]), 1);
+    int result = reader_check_map(reader, map, "the image", keys, sizeof(keys) / sizeof(keys[0]),
+                                  !document_get(map, "build"));
     for (size_t i = 0; !result && i < sizeof(parts) / sizeof(parts[0]); i++) {
         const struct document_node *part = document_get(map, parts[i].key);
         result = part ? parts[i].read(reader, part, image) : 0;
     }
     if (result || (result = read_text(reader, document_get(map, "name"), "name", &image->name)) ||
         (result = read_text(reader, document_get(map, "user"), "user", &image->user)) ||
-        (result = read_path(reader, document_get(map, "directory"), "directory", &image->directory)))
+        (result =
+             read_path(reader, document_get(map, "directory"), "directory", &image->directory)))
         return result;
+    image->name = image->name ?: memory_copy_text(image->build.context);
     return reader_flag(reader, document_get(map, "read_only"), "read_only", &image->is_read_only);
 }
 
@@ -181,6 +219,11 @@ void experiment_free_image(struct experiment_image *image)
     }
     experiment_free_words(&image->entrypoint);
     experiment_free_words(&image->groups);
+    experiment_free_words(&image->build.arguments);
+    free(image->build.context);
+    free(image->build.dockerfile);
+    free(image->build.target);
+    free(image->recorded_digest);
     free(image->volumes);
     free(image->name);
     free(image->user);
@@ -202,4 +245,39 @@ const struct experiment_image *experiment_image_of(const struct experiment_clust
                                                    size_t node)
 {
     return cluster->launches ? cluster->launches[node].image : NULL;
+}
+
+bool experiment_has_images(const struct experiment_cluster *cluster)
+{
+    for (size_t i = 0; i < experiment_launch_count(cluster); i++)
+        if (experiment_image_of(cluster, i))
+            return true;
+    return false;
+}
+
+/* The map may name nodes that have since been removed. */
+int experiment_read_digests(const struct reader *reader, const struct document_node *map)
+{
+    const struct experiment_cluster *cluster = &reader->experiment->cluster;
+    int result = 0;
+    if (map->kind != DOCUMENT_MAP)
+        return reader_refuse(reader, map, "digests must map nodes to the digests of their images");
+    for (size_t i = 0; !result && i < experiment_launch_count(cluster); i++)
+        if (experiment_image_of(cluster, i))
+            result = read_text(reader, document_get(map, cluster->nodes[i]), "a digest",
+                               &cluster->launches[i].image->recorded_digest);
+    return result;
+}
+
+void experiment_write_digests(const struct experiment_cluster *cluster, struct text *out)
+{
+    size_t start = out->length;
+    for (size_t i = 0; i < experiment_launch_count(cluster); i++) {
+        const struct experiment_image *image = experiment_image_of(cluster, i);
+        if (!image || (!image->digest[0] && !image->recorded_digest))
+            continue;
+        text_append(out, "%s  %s: ", out->length == start ? "digests:\n" : "", cluster->nodes[i]);
+        step_append_quoted(out, image->digest[0] ? image->digest : image->recorded_digest);
+        text_append(out, "\n");
+    }
 }

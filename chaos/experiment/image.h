@@ -3,6 +3,7 @@
 #define SEVER_CHAOS_EXPERIMENT_IMAGE_H
 
 #include "chaos/experiment/cluster.h"
+#include "proxy/base/text.h"
 
 enum { EXPERIMENT_VOLUMES_MAX = 64, EXPERIMENT_IMAGE_GROUPS_MAX = 16 };
 
@@ -17,10 +18,18 @@ struct experiment_volume {
 
 enum experiment_pull { EXPERIMENT_PULL_MISSING, EXPERIMENT_PULL_ALWAYS, EXPERIMENT_PULL_NEVER };
 
+struct experiment_build {
+    char *context; /* This is NULL unless the image is built. */
+    char *dockerfile, *target;
+    struct experiment_words arguments; /* Each is NAME=VALUE. */
+};
+
 /* A member that is NULL or 0 leaves the choice to the image. */
 struct experiment_image {
     char *name;
-    char digest[72]; /* This is empty until the image has been fetched. */
+    char digest[72];       /* This is empty until the image has been fetched. */
+    char *recorded_digest; /* the digest in the file's key `digests` */
+    struct experiment_build build;
     enum experiment_pull pull;
     bool has_entrypoint; /* `entrypoint` replaces the image's, even if it is empty. */
     struct experiment_words entrypoint, groups;
@@ -42,6 +51,10 @@ bool experiment_names_image(const struct document_node *cluster);
 /* Returns NULL for a node without an image. */
 const struct experiment_image *experiment_image_of(const struct experiment_cluster *cluster,
                                                    size_t node);
+bool experiment_has_images(const struct experiment_cluster *cluster);
+/* These read and write the key `digests` of a generated file. Read it after the cluster. */
+int experiment_read_digests(const struct reader *reader, const struct document_node *map);
+void experiment_write_digests(const struct experiment_cluster *cluster, struct text *out);
 /* Parses a signal such as SIGINT, INT, 2 or SIGRTMIN+3. Returns 0 if it is unknown. */
 int experiment_parse_signal(const char *text);
 

@@ -7,6 +7,7 @@
 
 #include "chaos/experiment/document.h"
 #include "chaos/experiment/experiment.h"
+#include "chaos/experiment/image.h"
 #include "chaos/experiment/step/step.h"
 #include "chaos/experiment/type.h"
 #include "chaos/experiment/variables.h"
@@ -77,6 +78,7 @@ static void append_words(struct text *out, const char *key, const struct experim
 static void append_invocation(const struct experiment *experiment, struct text *out)
 {
     failure_format(&experiment->failure, out);
+    experiment_write_digests(&experiment->cluster, out);
     append_words(out, "arguments", &experiment->arguments);
     append_words(out, "requires", &experiment->requirements);
     if (!experiment->paths[PATHS_FILES])
@@ -179,8 +181,8 @@ static int compare_keys(const void *a, const void *b)
 
 static bool is_left_out(const char *key)
 {
-    static const char *const keys[] = {"seed",    "arguments", "requires", "paths",  "expected",
-                                       "virtual", "duration",  "format",   "failure"};
+    static const char *const keys[] = {"seed",    "arguments", "requires", "paths",   "expected",
+                                       "virtual", "duration",  "format",   "failure", "digests"};
     for (size_t i = 0; i < sizeof(keys) / sizeof(keys[0]); i++)
         if (strcmp(key, keys[i]) == 0)
             return true;

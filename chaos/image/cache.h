@@ -2,7 +2,7 @@
  *
  * Theory of operation
  *
- *     unpacked/DIGEST/   has root/, image.json, config.json and the list `owners` (owners.h)
+ *     images/DIGEST/     has root/, image.json, config.json and the list `owners` (owners.h)
  *     owned/KEY/         is an image's layer of files with their real owners (owners.h)
  *     names/KEY          is a symbolic link whose text is the digest that a name had last
  *     partial/KEY/       holds an entry while it is being made, and serves as its lock
@@ -19,7 +19,7 @@
 #include "chaos/image/progress.h"
 #include "proxy/base/text.h"
 
-#define IMAGE_CACHE_UNPACKED "unpacked"
+#define IMAGE_CACHE_UNPACKED "images"
 enum { IMAGE_DIGEST_BYTES = 72 };
 
 struct image_path {

@@ -16,6 +16,7 @@
 #include "chaos/run/directory.h"
 #include "chaos/run/experiment_file.h"
 #include "chaos/run/guest/virtual.h"
+#include "chaos/run/images.h"
 #include "chaos/run/out_of_memory.h"
 #include "chaos/run/project.h"
 #include "chaos/run/publish.h"
@@ -325,13 +326,15 @@ bool run_context_start(struct run_context *context, const struct run_options *op
         code = run_context_check(context, NULL, &error);
     code = code ?: run_virtual_check(&context->experiment, &context->options, &error);
     code = code ?: check_search(context, &error);
+    signals_catch(code == 0);
+    if (code == 0 && !runs_in_process)
+        code = run_images_fetch(&context->experiment, context->options.file, &error);
     if (code == 0 && (options->out || !runs_in_process))
         code = run_context_make_directory(context, &error);
     if (code < 0) {
         run_publish_refusal(options, &error);
         return false;
     }
-    signals_catch(true);
     run_context_begin(context);
     if (runs_in_process)
         out_of_memory_catch(run_publish_without_memory, context);

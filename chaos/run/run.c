@@ -31,6 +31,7 @@
 #include "chaos/run/guest/virtual.h"
 #include "chaos/run/hold.h"
 #include "chaos/run/host_disk.h"
+#include "chaos/run/images.h"
 #include "chaos/run/load.h"
 #include "chaos/run/pod/kubernetes.h"
 #include "chaos/run/publish.h"
@@ -651,6 +652,16 @@ static int find_file_directory(const struct run_context *context, char **directo
     return *directory ? 0 : directory_of_file(context->options.file, directory, error);
 }
 
+static void note_images(struct run_context *context)
+{
+    struct run_result *result = &context->result;
+    const char *advice = run_images_advise(&context->experiment);
+    result->digests = result->digests ?: run_images_encode(&context->experiment);
+    run_images_append_changes(&context->experiment, &result->warnings);
+    if (advice && !result->is_virtual && !signals_count() && verdict_of_run(result) != VERDICT_PASS)
+        text_append(&result->warnings, "%s\n", advice);
+}
+
 void run_perform(struct run_context *context)
 {
     const struct cluster_mode_type *mode = cluster_mode_of(context->options.mode);
@@ -677,6 +688,7 @@ void run_perform(struct run_context *context)
         report_set_run_error(&context->report, &error);
         run_context_conclude(context);
     }
+    note_images(context);
 }
 
 enum verdict_outcome run_for_origin(const struct run_options *options)

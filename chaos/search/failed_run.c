@@ -9,6 +9,7 @@
 #include "chaos/report/json_fields.h"
 #include "chaos/run/guest/virtual.h"
 #include "chaos/run/guest/virtual_record.h"
+#include "chaos/run/images.h"
 #include "chaos/run/project.h"
 #include "chaos/verdict/input.h"
 #include "chaos/verdict/result.h"
@@ -58,6 +59,8 @@ static int read_replay(const char *path, const char *failed, struct failed_run *
         code = run_virtual_merge_options(experiment, &run->options, error);
     if (code == 0)
         code = run_virtual_check(experiment, &run->options, error);
+    if (code == 0 && !cluster_mode_of(run->options.mode)->runs_in_process)
+        code = run_images_fetch(experiment, run->options.file, error);
     for (size_t i = 0; code == 0 && i < experiment->expectation_count; i++) {
         struct experiment_expectation expectation = experiment->expectations[i];
         if (strcmp(expectation.text, failed) != 0)

@@ -14,6 +14,7 @@
 #include "chaos/run/context.h"
 #include "chaos/run/directory.h"
 #include "chaos/run/guest/virtual.h"
+#include "chaos/run/images.h"
 #include "chaos/run/project.h"
 #include "chaos/search/children.h"
 #include "chaos/search/suite.h"
@@ -113,6 +114,9 @@ static enum suite_result check(const struct plan *plan, struct run_context *cont
     }
     int code = runs_in_process ? sim_check(&(struct sim_setup){.experiment = experiment}, error)
                                : suite_check_requirements(experiment, options->file, error);
+    if (code == 0 && !runs_in_process &&
+        run_images_fetch(&context->experiment, options->file, error) < 0)
+        return SUITE_CANNOT_RUN;
     if (code == 0)
         return SUITE_PASS;
     return code == (runs_in_process ? -EOPNOTSUPP : -ENOENT) ? SUITE_SKIPPED : SUITE_CANNOT_RUN;

@@ -42,6 +42,7 @@ static const struct field run_fields[] = {
     {"as_recorded", AT(as_recorded), TYPE_JSON, EMPTY_OMITTED},
     {"repeatable", AT(repeatable), TYPE_JSON, EMPTY_OMITTED},
     {"changed_inputs", AT(changed_inputs), TYPE_JSON, EMPTY_OMITTED},
+    {"digests", AT(digests), TYPE_JSON, EMPTY_OMITTED},
     {"record", AT(record), TYPE_JSON, EMPTY_OMITTED},
     {"different_failure", AT(is_different_failure), TYPE_FLAG, EMPTY_OMITTED},
     {"searched", AT(searched), TYPE_JSON, EMPTY_OMITTED},

@@ -79,7 +79,7 @@ struct run_result {
     bool has_page;             /* The directory has report.html. */
 
     /* These may be NULL. chaos/doc/SEVER.md and VIRTUAL.md describe them. */
-    json_t *baseline, *control, *audit, *searched, *shrunk;
+    json_t *baseline, *control, *audit, *searched, *shrunk, *digests;
     json_t *record, *as_recorded, *repeatable, *changed_inputs;
 };
 void run_result_free(struct run_result *result);

@@ -90,6 +90,7 @@ static int open_descriptors(const struct guest_setup *setup, struct boot *boot, 
         fds[GUEST_FD_PATH] = openat(setup->directory_fd, LINKS, O_PATH | O_CLOEXEC);
     fds[GUEST_FD_PROJECT] = open(setup->view.project, O_PATH | O_CLOEXEC);
     fds[GUEST_FD_WORK] = open(setup->view.work, O_PATH | O_CLOEXEC);
+    fds[GUEST_FD_IMAGES] = open(setup->images ?: "/dev/null", O_PATH | O_CLOEXEC);
     int debug_fd = setup->debugger ? setup->debugger->fd : fds[STDIN_FILENO];
     fds[GUEST_FD_DEBUG] = fcntl(debug_fd, F_DUPFD_CLOEXEC, 0);
     if (setup->debugger)

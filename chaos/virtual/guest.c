@@ -168,7 +168,7 @@ static int compare_paths(const void *a, const void *b)
 }
 
 /* The kernel keeps a descriptor for each host file that the guest has opened and still caches. */
-static void list_files(const struct boot *boot, struct guest_outcome *outcome)
+static void list_files(const struct boot *boot, const char *images, struct guest_outcome *outcome)
 {
     char path[PATH_MAX];
     snprintf(path, sizeof(path), "/proc/self/fd/%d", boot->fds[GUEST_FD_PATH]);
@@ -180,7 +180,8 @@ static void list_files(const struct boot *boot, struct guest_outcome *outcome)
         ssize_t length = readlinkat(dirfd(listing), entry->d_name, path, sizeof(path) - 1);
         path[length > 0 ? length : 0] = '\0';
         if (strtol(entry->d_name, NULL, 10) >= GUEST_FD_COUNT && stat(path, &file) == 0 &&
-            S_ISREG(file.st_mode) && strncmp(path, links, strlen(links)) != 0)
+            S_ISREG(file.st_mode) && strncmp(path, links, strlen(links)) != 0 &&
+            (!images || strncmp(path, images, strlen(images)) != 0))
             ARRAY_APPEND(outcome->files, outcome->file_count, memory_copy_text(path));
     }
     if (listing)
@@ -207,7 +208,7 @@ static void collect_outcome(struct supervisor *self, struct guest_outcome *outco
     outcome->status = self->result.status;
     outcome->hides_rdrand = self->status.hides_rdrand;
     guest_describe_differences(self->setup, &self->status, outcome);
-    list_files(&self->boot, outcome);
+    list_files(&self->boot, self->setup->images, outcome);
     sort_files(outcome);
     if (self->result.failure[0])
         error_set(first_failure(self), -EIO, "%.*s", (int)sizeof(self->result.failure),

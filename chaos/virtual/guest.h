@@ -32,6 +32,9 @@ struct guest_debugger {
 struct guest_setup {
     struct guest_view view;
     int directory_fd; /* This directory receives the contents of GUEST_OUT. */
+    /* This real path appears as GUEST_IMAGES, unless it is NULL. Its files are not listed in the
+     * outcome, because their digests identify them. */
+    const char *images;
     uint64_t entropy;
     uint64_t date_s;              /* the wall clock at boot, in seconds since 1970 */
     uint64_t memory_bytes;        /* 0 selects the default */

@@ -10,6 +10,7 @@
 #define GUEST_BIN GUEST_TOP "/bin"
 #define GUEST_PATH GUEST_TOP "/path"
 #define GUEST_OUT GUEST_TOP "/out"
+#define GUEST_IMAGES GUEST_TOP "/images"
 #define GUEST_HOME GUEST_TOP "/home"
 #define GUEST_TMP GUEST_TOP "/tmp"
 #define GUEST_SYSTEM_PATH "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"
@@ -54,7 +55,8 @@ enum guest_fd {
     GUEST_FD_WORK,
     GUEST_FD_BUNDLED, /* This is /dev/null if there are no bundled libraries. */
     GUEST_FD_OWN,
-    GUEST_FD_DEBUG = GUEST_FD_OWN + GUEST_OWN_COUNT, /* Only the kernel uses this one. */
+    GUEST_FD_IMAGES = GUEST_FD_OWN + GUEST_OWN_COUNT, /* This is /dev/null without images. */
+    GUEST_FD_DEBUG,                                   /* Only the kernel uses this one. */
     GUEST_FD_COUNT,
 };
 

@@ -131,6 +131,16 @@ static void mount_bundled_libraries(struct builder *builder)
     mount_overlay(builder, source, "root" GUEST_TOP "/lib/sever/" GUEST_BUNDLED);
 }
 
+/* Images get no overlay here, because the nodes need both levels that the kernel allows. */
+static void mount_images(struct builder *builder)
+{
+    char source[NAME_BYTES];
+    struct stat file;
+    snprintf(source, sizeof(source), HOST_FDS "/%d", GUEST_FD_IMAGES);
+    if (stat(source, &file) == 0 && S_ISDIR(file.st_mode))
+        mount_at(builder, "hostfs", "root" GUEST_IMAGES, MS_RDONLY, source);
+}
+
 static void mount_system(struct builder *builder)
 {
     static const char *const links[][2] = {{"/proc/self/fd", "root/dev/fd"},
@@ -176,6 +186,7 @@ int mounts_build_root(struct error *error)
     mount_with_parents(&builder, GUEST_FD_WORK, GUEST_WORK);
     mount_own_files(&builder);
     mount_bundled_libraries(&builder);
+    mount_images(&builder);
     mount_system(&builder);
     if (chdir("root") < 0 || syscall(SYS_pivot_root, ".", ".") < 0 || umount2(".", MNT_DETACH) < 0)
         check(&builder, -1, "its root");

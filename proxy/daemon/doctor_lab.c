@@ -152,7 +152,7 @@ static int try_disk(void *context)
     const char **what = context;
     struct error ignored = {0};
     bool user_namespace;
-    int result = namespaces_enter(&user_namespace, &ignored);
+    int result = namespaces_enter(false, &user_namespace, &ignored);
     if (result)
         return result;
     *what = LAB_DISK_DEVICE " can't be opened";

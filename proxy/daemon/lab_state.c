@@ -142,6 +142,7 @@ int lab_state_start(struct lab_state *state, const struct wire_lab_wanted *wante
     const struct lab_options options = {.subnet = wanted->subnet,
                                         .subnet6 = wanted->subnet6,
                                         .subnet6_optional = wanted->subnet6_optional,
+                                        .maps_root = wanted->maps_root,
                                         .mtu = wanted->mtu,
                                         .ring_bytes = wanted->ring_bytes,
                                         .private_directories = wanted->private_directories,

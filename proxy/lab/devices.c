@@ -367,11 +367,12 @@ static int configure_here(struct nl_sock *socket, const struct device_spec *spec
     return check_overlap(spec, index, error);
 }
 
-/* Allows unprivileged ping for all groups, or else for the only group in this user namespace. */
+/* Allows unprivileged ping for all groups, or else for those that this user namespace has. */
 static void allow_ping(void)
 {
     char range[32];
-    if (kernel_file_write("/proc/sys/net/ipv4/ping_group_range", "0 2147483647") == 0)
+    if (kernel_file_write("/proc/sys/net/ipv4/ping_group_range", "0 2147483647") == 0 ||
+        kernel_file_write("/proc/sys/net/ipv4/ping_group_range", "0 65535") == 0)
         return;
     snprintf(range, sizeof(range), "%u %u", (unsigned)getegid(), (unsigned)getegid());
     kernel_file_write("/proc/sys/net/ipv4/ping_group_range", range);

@@ -50,6 +50,7 @@ struct lab_options {
      * NULL. */
     const char *private_directories;
     const char *shared_directories; /* These stay shared, even inside a private directory. */
+    bool maps_root;                 /* See namespaces_enter. */
 };
 
 /* Describes a node that has been created. */

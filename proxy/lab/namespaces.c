@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #include "proxy/base/kernel_file.h"
+#include "proxy/base/subordinate.h"
 #include "proxy/lab/advice.h"
 
 static int refuse(const struct advice_facts *facts, int code, const char *what, struct error *error)
@@ -18,25 +19,27 @@ static int refuse(const struct advice_facts *facts, int code, const char *what, 
                      advice);
 }
 
-/* Maps the caller's IDs to themselves. This needs no privileges if only its own IDs are mapped and
- * setgroups is denied. */
-static int map_ids(unsigned uid, unsigned gid)
+/* Maps the caller's own ID, unless the map has been written. This needs no privileges. */
+static int map_id(const char *path, unsigned inside, unsigned outside)
 {
     char map[64];
-    snprintf(map, sizeof(map), "%u %u 1", uid, uid);
-    int result = kernel_file_write("/proc/self/uid_map", map);
-    if (result == 0)
-        result = kernel_file_write("/proc/self/setgroups", "deny");
-    snprintf(map, sizeof(map), "%u %u 1", gid, gid);
-    return result ? result : kernel_file_write("/proc/self/gid_map", map);
+    if (*kernel_file_read(path, map, sizeof(map)))
+        return 0;
+    snprintf(map, sizeof(map), "%u %u 1", inside, outside);
+    return kernel_file_write(path, map);
 }
 
-static int enter_user_namespace(const struct advice_facts *facts, struct error *error)
+static int enter_user_namespace(const struct advice_facts *facts, bool maps_root,
+                                struct error *error)
 {
     unsigned uid = geteuid(), gid = getegid();
-    if (unshare(CLONE_NEWUSER))
-        return refuse(facts, -errno, "a user namespace", error);
-    int result = map_ids(uid, gid);
+    int result = maps_root ? subordinate_enter_namespace() : unshare(CLONE_NEWUSER) ? -errno : 0;
+    if (result)
+        return refuse(facts, result, "a user namespace", error);
+    /* Mapping our group requires this. It has no effect once subordinate groups are mapped. */
+    kernel_file_write("/proc/self/setgroups", "deny");
+    result = map_id("/proc/self/uid_map", maps_root ? 0 : uid, uid);
+    result = result ?: map_id("/proc/self/gid_map", maps_root ? 0 : gid, gid);
     if (result)
         return refuse(facts, result, "the ID map of a user namespace", error);
     if (unshare(CLONE_NEWNET | CLONE_NEWNS))
@@ -44,7 +47,7 @@ static int enter_user_namespace(const struct advice_facts *facts, struct error *
     return 0;
 }
 
-int namespaces_enter(bool *user_namespace, struct error *error)
+int namespaces_enter(bool maps_root, bool *user_namespace, struct error *error)
 {
     struct advice_facts facts;
     advice_observe(&facts);
@@ -53,7 +56,7 @@ int namespaces_enter(bool *user_namespace, struct error *error)
         if (errno != EPERM)
             return refuse(&facts, -errno, "network and mount namespaces", error);
         *user_namespace = true;
-        int result = enter_user_namespace(&facts, error);
+        int result = enter_user_namespace(&facts, maps_root, error);
         if (result)
             return result;
     } else if ((facts.effective & ADVICE_NETWORK) != ADVICE_NETWORK) {

@@ -66,13 +66,13 @@ static void close_if_open(int fd)
     kernel_close(&fd);
 }
 
-static int start(struct supervisor *supervisor, const struct directories *directories,
+static int start(struct supervisor *supervisor, const struct supervisor_request *request,
                  struct supervisor_reply *reply)
 {
     struct error *error = &reply->error;
-    supervisor->directories = *directories;
+    supervisor->directories = request->directories;
     supervisor->host_network = open("/proc/self/ns/net", O_RDONLY | O_CLOEXEC);
-    int result = namespaces_enter(&reply->user_namespace, error);
+    int result = namespaces_enter(request->maps_root, &reply->user_namespace, error);
     prctl(PR_SET_PDEATHSIG, SIGKILL); /* Entering a user namespace clears this setting. */
     if (reply->user_namespace)
         message_close_fds(&supervisor->host_network, 1);
@@ -201,7 +201,7 @@ static int serve(struct supervisor *supervisor, const struct supervisor_request 
     struct node *node;
     switch (request->verb) {
     case SUPERVISOR_START:
-        return start(supervisor, &request->directories, reply);
+        return start(supervisor, request, reply);
     case SUPERVISOR_ADD:
         return add(supervisor, request, reply, fds);
     case SUPERVISOR_REMOVE:

@@ -38,6 +38,7 @@ struct supervisor_request {
     struct address listen;
     struct address name_server; /* ADD may set this. */
     struct directories directories;
+    bool maps_root; /* START may set this. */
 };
 
 /* A response to SUPERVISOR_ADD carries the port's sockets and then the sock_diag sockets. One to

@@ -157,8 +157,8 @@ static void read_directories(struct reader *reader, const char *key,
 
 int wire_decode_lab_wanted(json_t *json, struct wire_lab_wanted *out, struct error *error)
 {
-    static const char *const keys[] = {"nodes",      "subnet",  "subnet6", "mtu",
-                                       "ring_bytes", "private", "shared",  NULL};
+    static const char *const keys[] = {"nodes",   "subnet", "subnet6",  "mtu", "ring_bytes",
+                                       "private", "shared", "map_root", NULL};
     struct wire_lab_wanted wanted;
     struct error ignored = {0};
     struct reader reader;
@@ -172,6 +172,7 @@ int wire_decode_lab_wanted(json_t *json, struct wire_lab_wanted *out, struct err
     reader_unsigned(&reader, "ring_bytes", false, &wanted.ring_bytes);
     read_directories(&reader, "private", wanted.private_directories);
     read_directories(&reader, "shared", wanted.shared_directories);
+    reader_bool(&reader, "map_root", &wanted.maps_root);
     wanted.mtu = (uint32_t)mtu;
     if (reader.code == 0)
         *out = wanted;
@@ -363,6 +364,8 @@ json_t *wire_encode_lab_wanted(const struct wire_lab_wanted *wanted)
     json_object_set_new(json, "ring_bytes", count(wanted->ring_bytes));
     encode_directories(json, "private", wanted->private_directories);
     encode_directories(json, "shared", wanted->shared_directories);
+    if (wanted->maps_root)
+        json_object_set_new(json, "map_root", json_true());
     return json;
 }
 

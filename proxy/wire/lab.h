@@ -48,6 +48,7 @@ struct wire_lab_wanted {
     size_t node_count;
     /* An empty subnet6 disables IPv6. */
     char subnet[WIRE_LAB_ADDRESS_MAX], subnet6[WIRE_LAB_ADDRESS_MAX];
+    bool maps_root;        /* An ordinary user is root in the lab, and has subordinate IDs. */
     bool subnet6_optional; /* subnet6 was not given, so IPv6 is used only if it is available. */
     uint32_t mtu;
     uint64_t ring_bytes; /* the ring size per node, or 0 for the default */

@@ -15,8 +15,11 @@
 
 #include "chaos/cluster/backend.h"
 #include "chaos/cluster/local/internal.h"
+#include "chaos/cluster/local/reclaim.h"
 #include "chaos/experiment/experiment.h"
+#include "chaos/experiment/image.h"
 #include "chaos/experiment/type.h"
+#include "chaos/image/owners.h"
 #include "proxy/wire/lab.h"
 #include "proxy/wire/lab_entry.h"
 
@@ -25,6 +28,7 @@ enum { CLIENT_NODES_MAX = 64 }; /* This must be at least EXPERIMENT_NODES_MAX. *
 struct lab_state {
     const char *wanted_subnet; /* An empty string selects the default. */
     char subnet[WIRE_LAB_ADDRESS_MAX];
+    bool reclaims_files; /* See reclaim.h. */
 };
 
 static struct lab_state *lab_of(const struct real_cluster *cluster)
@@ -43,6 +47,8 @@ static int acquire(struct real_cluster *cluster, const struct cluster_setup *set
 
 static void release(struct real_cluster *cluster)
 {
+    if (lab_of(cluster)->reclaims_files)
+        image_owners_reclaim(cluster->directory_fd);
     free(cluster->client_init_pids);
 }
 
@@ -113,6 +119,7 @@ static json_t *encode_wanted(const struct real_cluster *cluster, struct error *e
 {
     struct wire_lab_wanted *wanted = memory_allocate_zeroed(1, sizeof(*wanted));
     wire_lab_wanted_init(wanted);
+    wanted->maps_root = experiment_has_images(&cluster->experiment->cluster);
     for (size_t i = 0; i < cluster->node_count; i++)
         snprintf(wanted->nodes[wanted->node_count++].name, RULESET_NAME_MAX, "%s",
                  cluster_node_name(cluster, i));
@@ -192,6 +199,10 @@ static int build(struct real_cluster *cluster, struct error *error)
         code = wire_decode_lab(response, made, error);
     if (code == 0)
         code = record_nodes(cluster, made, error);
+    if (code == 0 && made->user_namespace && experiment_has_images(&cluster->experiment->cluster)) {
+        lab_of(cluster)->reclaims_files = true;
+        reclaim_after_death(cluster->directory_fd, cluster->severd.process.reaper);
+    }
     free(made);
     json_decref(response);
     return code;

@@ -11,10 +11,12 @@
 #include "chaos/cluster/secrets.h"
 #include "chaos/driver/driver.h"
 #include "chaos/experiment/write.h"
+#include "chaos/image/cache.h"
 #include "chaos/process/process.h"
 #include "chaos/run/directory.h"
 #include "chaos/run/guest/virtual_branch.h"
 #include "chaos/run/guest/virtual_record.h"
+#include "chaos/run/images.h"
 #include "chaos/run/project.h"
 #include "chaos/run/request.h"
 #include "chaos/terminal/signals.h"
@@ -143,6 +145,7 @@ static json_t *encode_request(const struct launch *launch, const char *file_dire
                   "places", encode_places(experiment), "marker",
                   has_programs ? NULL : experiment->paths[PATHS_MARKER], "files", files, "work",
                   work, "programs", has_programs ? work : experiment->program_directory);
+    json_object_set_new(request, "digests", run_images_encode(experiment));
     json_object_set_new(request, "branch", virtual_branch_encode_place(experiment));
     free(files);
     free(work);
@@ -241,6 +244,9 @@ static json_t *make_record(const struct launch *launch, const struct guest_setup
                   "memory", json_sprintf("%" PRIu64 "MiB", setup->memory_bytes >> 20));
     json_object_set_new(record, "project",
                         json_string(launch->is_repository ? "repository" : "directory"));
+    if (setup->images)
+        json_object_set_new(record, "images",
+                            hash_value(json_incref(json_object_get(request, "digests"))));
     record_add_secret(record, "SEVER_USER", driver_user());
     record_add_secret(record, "SEVER_PASSWORD", driver_password());
     const struct experiment_words *secrets = &launch->context->experiment.secrets;
@@ -284,9 +290,11 @@ static int execute(struct launch *launch, struct error *error)
     struct virtual_options options = launch->context->options.virtual;
     qsort(options.variables, options.variable_count, sizeof(char *), compare_names);
     char *request = json_dumps(launch->request, JSON_COMPACT), *late = encode_late_request(launch);
+    struct image_path images = image_path_join(image_cache_directory(), IMAGE_CACHE_UNPACKED);
     struct guest_setup setup = {
         .view = launch->view,
         .directory_fd = launch->directory_fd,
+        .images = json_object_get(launch->request, "digests") ? images.text : NULL,
         .entropy = launch->context->experiment.seed,
         .memory_bytes = options.memory_bytes ?: VIRTUAL_MEMORY_DEFAULT,
         .date_s = options.date_s ?: VIRTUAL_DATE_DEFAULT,

@@ -5,8 +5,10 @@
 #include <unistd.h>
 
 #include "chaos/cluster/layout.h"
+#include "chaos/image/cache.h"
 #include "chaos/run/guest/virtual.h"
 #include "chaos/run/guest/virtual_branch.h"
+#include "chaos/run/images.h"
 #include "chaos/run/request.h"
 #include "chaos/virtual/kernel/debug.h"
 #include "chaos/virtual/layout.h"
@@ -45,6 +47,8 @@ static void prepare_run(struct run_context *context)
     places = read_place(places, &experiment->nemesis.line, &experiment->nemesis.column);
     for (size_t i = 0; i < experiment->step_count; i++)
         places = read_place(places, &experiment->steps[i].line, &experiment->steps[i].column);
+    image_cache_attach(GUEST_TOP);
+    run_images_decode(json_object_get(request, "digests"), experiment);
     origin.branch = virtual_branch_open(json_text_at(request, "branch"), experiment);
     if (json_object_get(request, "marker"))
         experiment->paths[PATHS_MARKER] = memory_copy_text(json_text_at(request, "marker"));

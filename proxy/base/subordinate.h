@@ -1,0 +1,19 @@
+/* Gives an ordinary user a namespace with further users, through subordinate IDs (subuid(5)). */
+#ifndef SEVER_BASE_SUBORDINATE_H
+#define SEVER_BASE_SUBORDINATE_H
+
+#include <stdbool.h>
+
+#define SUBORDINATE_ADVICE                                                                         \
+    "install newuidmap (the package uidmap), and give this user 65536 IDs in /etc/subuid and "     \
+    "/etc/subgid, as with 'sudo usermod --add-subuids 1000000-1065535 --add-subgids "              \
+    "1000000-1065535 $USER'; or use --virtual"
+
+/* Moves the single-threaded caller into a new user namespace, in which it is root and its
+ * subordinate IDs are the users and groups from 1 on. A map that this cannot set up stays empty.
+ * Returns 0, or -errno if there is no new namespace. */
+int subordinate_enter_namespace(void);
+/* Returns whether the caller's user namespace has more than one user and more than one group. */
+bool subordinate_has_other_ids(void);
+
+#endif
