@@ -258,3 +258,22 @@ int sock_diag_is_open(int fd, int interface, uint8_t protocol, const struct addr
         result = find(fd, interface, protocol, server, &remote, &found);
     return result == -ECANCELED ? 1 : result == -ENOENT ? 0 : result;
 }
+
+static bool note_any(void *context, const struct sock_diag_socket *found)
+{
+    (void)found;
+    *(bool *)context = true;
+    return true;
+}
+
+bool sock_diag_connects_ports(int fd, uint16_t local, uint16_t remote)
+{
+    struct inet_diag_req_v2 body = {
+        .sdiag_protocol = IPPROTO_UDP,
+        .idiag_states = 1U << TCP_ESTABLISHED,
+        .id = {.idiag_sport = htons(local), .idiag_dport = htons(remote)}};
+    bool exists = false;
+    if (local && remote) /* The kernel takes 0 for any port. */
+        list(fd, body, note_any, &exists);
+    return exists;
+}

@@ -51,6 +51,9 @@ bool sock_diag_supports(uint8_t protocol);
  * share `fd` if they use it for nothing else. -EAGAIN means that they collided repeatedly. */
 int sock_diag_is_open(int fd, int interface, uint8_t protocol, const struct address *server,
                       const struct address *client);
+/* Returns whether a UDP socket in that namespace connects these ports, whatever its addresses are.
+ * This walks the kernel's table. It may miss the socket if threads collide on `fd`. */
+bool sock_diag_connects_ports(int fd, uint16_t local, uint16_t remote);
 
 /* Calls fn for each socket in one datagram of the response with this sequence number. Returns 1 if
  * more datagrams follow, 0 at the end, -ECANCELED if fn returned false, the kernel's -errno, or

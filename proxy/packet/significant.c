@@ -61,6 +61,10 @@ static bool may_reach_socket(struct packet_link *link, const struct packet_view 
     if (result == -EAGAIN)
         return false; /* Contention between the workers must not create a proof. */
     if (protocol == IPPROTO_UDP) {
+        /* Behind NAT, as under `sever with`, a reply does not have its socket's addresses. */
+        if (result == 0)
+            result = sock_diag_connects_ports(receiver->lookup_fd, address_port(&server),
+                                              address_port(&client));
         recent->lookup_ns = now_ns;
         recent->closed_port = result ? 0 : address_port(&server);
     }
