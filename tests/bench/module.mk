@@ -16,6 +16,7 @@ endef
 $(eval $(call benchmark,throughput,))
 $(eval $(call benchmark,roundtrip,))
 $(eval $(call benchmark,connections,))
+$(eval $(call benchmark,exchanges,))
 $(eval $(call benchmark,idle,))
 $(eval $(call benchmark,datagrams,))
 $(eval $(call benchmark,delay,))

@@ -137,8 +137,13 @@ function print_with(    i, n, target) {
     n = split("loopback;service;service, 1 ms", target, ";")
     for (i = 1; i <= n; i++)
         printf "%-60s %9s\n", "sever with, Gbit/s: " target[i], cell("with", target[i], "gbit_per_s", "%.2f", 1)
+    n = split("connection, loopback;connection, service;datagram, loopback;datagram, service", target, ";")
+    for (i = 1; i <= n; i++)
+        printf "%-60s %9s\n", "sever with, CPU us per exchange: " target[i], cell("with", target[i], "cpu_us", "%.0f", 1)
 }
 function with_goals() {
+    if (has("with", "connection, service", "cpu_us"))
+        goal("sever with, CPU for a connection, ms", median("with", "connection, service", "cpu_us") / 1000, 1, 0.3, "%.2f")
     if (has("with", "start", "us"))
         goal("sever with, until the command starts, ms", median("with", "start", "us") / 1000, 1, 100, "%.0f")
     if (has("with", "service", "gbit_per_s") && has("with", "loopback", "gbit_per_s"))

@@ -100,11 +100,18 @@ measure_with() {
         record with start us $((started - ${begun/[.,]/}))
         return
         ;;
+    connection* | datagram*) measure_exchanges "$1"; return ;;
     loopback) launcher=() ;;
     service) launcher+=(--) ;;
     *) launcher+=(--delay 1ms --) ;;
     esac
     measure with "$1" throughput -r -c "$sink" -s "${seconds}s"
+}
+measure_exchanges() {
+    local launcher=() udp=() wrapper=("$build/bin/sever" with --network lab --port "$sink" --port "$sink/udp" --)
+    [[ $1 != *loopback ]] || wrapper=()
+    [[ $1 != datagram* ]] || udp=(-u)
+    measure with "$1" exchanges "${udp[@]}" -s "${seconds}s" -- "${wrapper[@]}" "$build/bench/exchanges" "${udp[@]}" -c "$sink"
 }
 measure_streams() {
     # shellcheck disable=SC2046
@@ -298,7 +305,7 @@ targets_of() { # SECTION
     raft) printf '%s\n' raftkv etcd; return ;;
     steps) printf '%s\n' 'routes, node' 'routes, majority' 'lab, node'; return ;;
     disks) echo sever-disk; return ;;
-    with) printf '%s\n' start loopback service 'service, 1 ms'; return ;;
+    with) printf '%s\n' start loopback service 'service, 1 ms' {connection,datagram}', '{loopback,service}; return ;;
     maelstrom) printf '%s\n' start messages; return ;;
     esac
     for target in "${list[@]}"; do

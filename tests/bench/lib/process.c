@@ -46,6 +46,17 @@ static bool read_stat(const char *pid, struct process_stat *stat)
     return true;
 }
 
+static bool is_in_family(struct process_stat stat, pid_t head)
+{
+    char parent[16];
+    while (stat.pid != head) {
+        snprintf(parent, sizeof(parent), "%d", (int)stat.parent);
+        if (!read_stat(parent, &stat))
+            return false;
+    }
+    return true;
+}
+
 typedef void (*visit_fn)(const char *name, const struct process_stat *stat, uint64_t *sum);
 
 static uint64_t sum_family(pid_t pid, visit_fn visit)
@@ -58,7 +69,7 @@ static uint64_t sum_family(pid_t pid, visit_fn visit)
     for (struct dirent *entry; (entry = readdir(directory));) {
         struct process_stat stat;
         if (entry->d_name[0] < '0' || entry->d_name[0] > '9' || !read_stat(entry->d_name, &stat) ||
-            (stat.pid != pid && stat.parent != pid))
+            !is_in_family(stat, pid))
             continue;
         found = found || stat.pid == pid;
         visit(entry->d_name, &stat, &sum);

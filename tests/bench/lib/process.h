@@ -1,4 +1,4 @@
-/* Reads the resource use of a process and its children, such as nginx's workers, from /proc. The
+/* Reads the resource use of a process and its descendants, such as nginx's workers, from /proc. The
  * functions return 0 for pid 0, and exit if the process has ended. */
 #ifndef SEVER_TESTS_BENCH_PROCESS_H
 #define SEVER_TESTS_BENCH_PROCESS_H
