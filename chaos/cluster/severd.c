@@ -36,6 +36,7 @@ static int spawn(const struct severd_setup *setup, int ready_fd, struct severd *
                                     .environment = environ,
                                     .directory = setup->directory,
                                     .log_fd = severd->log_fd,
+                                    .input = setup->input,
                                     .output = ready_fd,
                                     .cleans_up = setup->cleans_up};
     int code = process_start(&process, &severd->process, error);

@@ -4,7 +4,10 @@
 
 #include <errno.h>
 #include <stdlib.h>
+#include <string.h>
+#include <sys/eventfd.h>
 
+#include "proxy/base/kernel.h"
 #include "proxy/base/monotonic.h"
 #include "proxy/wire/token.h"
 
@@ -18,16 +21,19 @@ int with_daemon_check(struct with_daemon *daemon, struct error *error)
 int with_daemon_start(struct with_daemon *daemon, const struct with_plan *plan, struct error *error)
 {
     char token[WIRE_TOKEN_MAX];
-    *daemon = (struct with_daemon){0};
+    *daemon = (struct with_daemon){.change_fd = eventfd(0, EFD_NONBLOCK | EFD_CLOEXEC)};
+    if (daemon->change_fd < 0)
+        return error_set(error, -errno, "cannot start severd: %s", strerror(errno));
     if (wire_token_make(token, error) < 0)
         return -EIO;
     /* This severd keeps its clock pages in a temporary directory, which it has to remove. */
     struct severd_setup setup = {
-        .options = {"--listen=127.0.0.1:0", "--workers=1", "--trust-user",
+        .options = {"--listen=127.0.0.1:0", "--workers=1", "--trust-user", "--change-fd=0",
                     plan->has_clock ? "--only-clock=" WITH_APP : "--only-clock=-"},
         .seed = plan->seed,
         .token = token,
         .cleans_up = true,
+        .input = daemon->change_fd,
         .abort_fd = -1};
     int code = severd_start(&setup, &daemon->severd, error);
     if (code < 0)
@@ -43,6 +49,7 @@ void with_daemon_stop(struct with_daemon *daemon)
     wire_client_destroy(daemon->client);
     daemon->client = NULL;
     severd_stop(&daemon->severd, STOP_NS);
+    kernel_close(&daemon->change_fd);
 }
 
 int with_daemon_send(struct with_daemon *daemon, const char *method, const char *path, json_t *body,

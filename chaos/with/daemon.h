@@ -13,6 +13,7 @@
 struct with_daemon {
     struct severd severd;
     struct wire_client *client;
+    int change_fd; /* This non-blocking eventfd is raised before each change of the ruleset. */
 };
 
 /* Sets SEVER_URL and SEVER_TOKEN in the environment. Call with_daemon_stop even after a failure. */

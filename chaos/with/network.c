@@ -59,7 +59,7 @@ static int build_lab(const struct with_plan *plan, struct with_daemon *daemon,
     int code = with_daemon_send(daemon, "PUT", "/v1/lab", lab, NULL, error);
     if (code < 0)
         return code;
-    code = with_gateway_create(plan, daemon->client, &path->gateway, error);
+    code = with_gateway_create(plan, daemon, &path->gateway, error);
     if (code == 0) {
         path->node = with_gateway_node(path->gateway);
         return 0;

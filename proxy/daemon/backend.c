@@ -10,6 +10,7 @@
 #include <assert.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/eventfd.h>
 
 #include "proxy/base/log.h"
 #include "proxy/base/monotonic.h"
@@ -238,6 +239,8 @@ int backend_change(void *context, const struct ruleset *next, const char *by, st
     struct backend *backend = context;
     struct prepared prepared = {0};
     uint64_t begin_ns = monotonic_now_ns();
+    if (backend->options.change_fd)
+        eventfd_write(*backend->options.change_fd, 1);
     int result = prepare(backend, next, by, &prepared, error);
     if (result)
         return result;

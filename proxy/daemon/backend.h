@@ -19,6 +19,9 @@ struct backend_options {
     const char *clock_library; /* the preload library's path, or "" if unknown (borrowed) */
     const char *adopt_by;      /* "ebpf", "nftables", or NULL to choose automatically */
     bool cluster_member;       /* Other hosts adopt the nodes that are not adopted here. */
+    /* Unless this is NULL, the eventfd is raised before a change begins. A client that resets it
+     * before it reads the ruleset therefore has a current copy for as long as it stays zero. */
+    const int *change_fd;
     struct applied_mechanisms mechanisms; /* Responses about faults report these abilities. */
 };
 

@@ -214,6 +214,8 @@ static int run(struct daemon *daemon, struct error *error)
                                       .directory = daemon->directory.path,
                                       .keep_pages = !daemon->directory.made,
                                       .only_clock = options->only_clock,
+                                      .change_fd =
+                                          options->has_change_fd ? &options->change_fd : NULL,
                                       .clock_library = daemon->clock_library};
     result = choose_token(daemon, error);
     if (!result && (result = backend_create(&backend, &daemon->ruleset, &daemon->backend, error)))
@@ -237,7 +239,9 @@ int main(int argc, char **argv)
     lab_supervisor_main(argc, argv);
     int result = options_parse(argc, argv, count_cores(), &daemon.options, &error);
     if (!result && daemon.options.ready_fd)
-        result = ready_check(daemon.options.ready_fd, &error);
+        result = ready_check("--ready-fd", daemon.options.ready_fd, &error);
+    if (!result && daemon.options.has_change_fd)
+        result = ready_check("--change-fd", daemon.options.change_fd, &error);
     if (result) {
         fprintf(stderr, "severd: %s\n", error_text(&error, text, sizeof(text)));
         return EXIT_BAD_USAGE;

@@ -40,6 +40,8 @@ struct options {
     bool die_with_parent;
     pid_t parent; /* the argument of --die-with-parent, or 0 */
     int ready_fd; /* This is 0 if --ready-fd was not given. */
+    int change_fd;
+    bool has_change_fd;
     enum log_level log_level;
     bool log_level_given;
 };

@@ -12,12 +12,12 @@
 
 #include "proxy/base/text.h"
 
-int ready_check(int fd, struct error *error)
+int ready_check(const char *option, int fd, struct error *error)
 {
     int flags = fcntl(fd, F_GETFL);
     if (flags < 0 || (flags & O_ACCMODE) == O_RDONLY)
-        return error_set_at(error, -EBADF, "--ready-fd",
-                            "file descriptor %d is not open for writing", fd);
+        return error_set_at(error, -EBADF, option, "file descriptor %d is not open for writing",
+                            fd);
     return 0;
 }
 

@@ -10,7 +10,7 @@
 
 /* Checks that `fd` is open for writing. Call this before severd opens anything, because one of its
  * own files could otherwise get that number. */
-int ready_check(int fd, struct error *error);
+int ready_check(const char *option, int fd, struct error *error);
 
 /* Writes one line of JSON with the control addresses and the routes of `ruleset`, and closes `fd`.
  * Standard error stays open for the log. Returns 0 or -errno. */

@@ -10,7 +10,6 @@
 #include "proxy/base/kernel.h"
 #include "proxy/base/monotonic.h"
 #include "proxy/base/sock_diag.h"
-#include "proxy/io/handover.h"
 #include "proxy/io/socket.h"
 
 #define ADDRESS_TIMEOUT_NS (2 * NS_PER_S) /* It applies to each address except the last. */
@@ -112,22 +111,6 @@ void gateway_dial(struct gateway_flow *flow)
 
 /* ---- the client's side ----------------------------------------------------------------------- */
 
-/* The route may have closed during the handshake, and its name may now belong to another user. */
-static bool hand_over(const struct gateway_flow *flow, int client)
-{
-    const struct gateway_service *service = flow->service;
-    char name[sizeof(service->route.handover)];
-    memcpy(name, service->route.handover, sizeof(name));
-    int fd = handover_connect(name);
-    if (fd < 0)
-        return false;
-    bool is_sent = gateway_read_services(flow->gateway) && service->exists &&
-                   service->route.enabled && strcmp(service->route.handover, name) == 0 &&
-                   handover_send(fd, client, flow->server.fd) == 0;
-    close(fd);
-    return is_sent;
-}
-
 static void join_outbound(const struct gateway_listener *listener, int fd,
                           const struct address *peer)
 {
@@ -140,7 +123,7 @@ static void join_outbound(const struct gateway_listener *listener, int fd,
     if (!flow->service) {
         lab_relay_join(fd, flow->server.fd);
         flow->server.fd = -1;
-    } else if (hand_over(flow, fd)) {
+    } else if (gateway_hand_over(flow, fd)) {
         close(fd);
         kernel_close(&flow->server.fd);
     } else {

@@ -108,19 +108,20 @@ static int check_kernel(struct with_gateway *gateway, struct error *error)
     return 0;
 }
 
-int with_gateway_create(const struct with_plan *plan, const struct wire_client *client,
+int with_gateway_create(const struct with_plan *plan, const struct with_daemon *daemon,
                         struct with_gateway **out, struct error *error)
 {
     struct with_gateway *gateway = *out = memory_allocate(sizeof(*gateway));
     *gateway = (struct with_gateway){.plan = plan,
+                                     .change_fd = daemon->change_fd,
                                      .netfilter = -1,
                                      .sockets = -1,
                                      .routing = -1,
                                      .host_sockets = -1,
                                      .host_changes = -1,
                                      .lock = PTHREAD_MUTEX_INITIALIZER};
-    address_parse(wire_client_url(client) + strlen("http://"), &gateway->api, NULL);
-    if (wire_client_create_second(client, &gateway->client, error) < 0 ||
+    address_parse(wire_client_url(daemon->client) + strlen("http://"), &gateway->api, NULL);
+    if (wire_client_create_second(daemon->client, &gateway->client, error) < 0 ||
         loop_create(&gateway->loop, error) < 0 ||
         resolver_create(gateway->loop, &gateway->resolver, error) < 0 ||
         !(gateway->app = gateway_get_node(gateway, WITH_APP, error)) ||

@@ -20,8 +20,8 @@
 #ifndef SEVER_CHAOS_WITH_GATEWAY_GATEWAY_H
 #define SEVER_CHAOS_WITH_GATEWAY_GATEWAY_H
 
+#include "chaos/with/daemon.h"
 #include "chaos/with/plan.h"
-#include "proxy/wire/client.h"
 
 struct with_gateway;
 
@@ -35,9 +35,9 @@ struct with_traffic {
     uint64_t refused;     /* These found none. */
 };
 
-/* Prepares the lab of this severd, whose handover routes are the services. The plan must outlive
- * the gateway. The caller destroys *gateway even after a failure. */
-int with_gateway_create(const struct with_plan *plan, const struct wire_client *client,
+/* Prepares the lab of this severd, whose handover routes are the services. The plan and the daemon
+ * must outlive the gateway. The caller destroys *gateway even after a failure. */
+int with_gateway_create(const struct with_plan *plan, const struct with_daemon *daemon,
                         struct with_gateway **gateway, struct error *error);
 /* Returns the init process of the command's node. */
 pid_t with_gateway_node(const struct with_gateway *gateway);

@@ -50,6 +50,7 @@ struct gateway_service {
     uint16_t upstream_port;
     struct address *known; /* These are all addresses that the upstream has had. */
     size_t known_count;
+    int handover_fd;                /* This is connected to its route, or -1. */
     json_int_t repeated_rejections; /* See decide.c. */
     struct resolver_waiter waiter;
 };
@@ -115,7 +116,8 @@ struct with_gateway {
     int host_sockets, host_changes;  /* These are on the host. */
     struct gateway_address *addresses;
     size_t address_count;
-    json_t *routes; /* the last response to GET /v1/routes */
+    int change_fd;       /* See struct with_daemon. */
+    bool knows_services; /* The list has been read since that eventfd was last reset. */
     LIST_HEAD(gateway_node_list, gateway_node) nodes;
     LIST_HEAD(gateway_listener_list, gateway_listener) listeners, published;
     LIST_HEAD(gateway_service_list, gateway_service) services;
@@ -167,9 +169,11 @@ bool gateway_stays_in_lab(const struct with_gateway *gateway, const struct addre
 
 /* services.c */
 
-/* Reads the services from severd, because the command may change them at any time. Returns
- * false if the request failed. */
+/* Reads the services from severd if the ruleset has changed, which the command may cause at any
+ * time. Returns false if the request failed. */
 bool gateway_read_services(struct with_gateway *gateway);
+/* Passes copies of both sockets to the service's route. Returns false if that fails. */
+bool gateway_hand_over(struct gateway_flow *flow, int client);
 /* Sets the flow's service and targets, and then calls gateway_route_flow, possibly later. */
 void gateway_find_service(struct gateway_flow *flow);
 struct gateway_service *gateway_service_named(const struct with_gateway *gateway, const char *name);

@@ -5,10 +5,13 @@
  * the right port of an unknown address. Its earlier addresses still count, because the command may
  * have cached them. */
 #include <string.h>
+#include <sys/eventfd.h>
 
 #include "chaos/with/gateway/internal.h"
 #include "proxy/base/array.h"
 #include "proxy/base/json_text.h"
+#include "proxy/base/kernel.h"
+#include "proxy/io/handover.h"
 #include "proxy/wire/codec.h"
 
 static bool is_known(const struct gateway_service *service, const struct address *address)
@@ -61,6 +64,7 @@ static void update_service(struct with_gateway *gateway, const struct ruleset_ro
     struct address listen = {0};
     if (!service) {
         service = memory_allocate_zeroed(1, sizeof(*service));
+        service->handover_fd = -1;
         LIST_INSERT_HEAD(&gateway->services, service, link);
     }
     service->exists = true;
@@ -87,24 +91,43 @@ static void update_service(struct with_gateway *gateway, const struct ruleset_ro
 bool gateway_read_services(struct with_gateway *gateway)
 {
     json_t *response = NULL;
-    int code = wire_client_request(gateway->client, "GET", "/v1/routes", NULL, &response,
-                                   &(struct error){0});
-    if (code < 0 || json_equal(response, gateway->routes)) {
+    if (eventfd_read(gateway->change_fd, &(eventfd_t){0}) < 0 && gateway->knows_services)
+        return true;
+    gateway->knows_services = wire_client_request(gateway->client, "GET", "/v1/routes", NULL,
+                                                  &response, &(struct error){0}) >= 0;
+    if (!gateway->knows_services) {
         json_decref(response);
-        return code >= 0;
+        return false;
     }
-    json_decref(gateway->routes);
-    gateway->routes = response;
     for (struct gateway_service *old = LIST_FIRST(&gateway->services); old;
-         old = LIST_NEXT(old, link))
+         old = LIST_NEXT(old, link)) {
         old->exists = false;
+        kernel_close(&old->handover_fd);
+    }
     json_t *routes = json_object_get(response, "routes");
     for (size_t i = 0; i < json_array_size(routes); i++) {
         struct ruleset_route route;
         if (wire_decode_route(json_array_get(routes, i), &route, NULL) == 0 && route.handover[0])
             update_service(gateway, &route);
     }
+    json_decref(response);
     return true;
+}
+
+/* While a route is closed, another user can take its socket's name. A connection to that name is
+ * therefore used only if the ruleset has not changed since the route was seen to be open. */
+bool gateway_hand_over(struct gateway_flow *flow, int client)
+{
+    struct gateway_service *service = flow->service;
+    while (gateway_read_services(flow->gateway) && service->exists && service->route.enabled) {
+        if (service->handover_fd >= 0)
+            return handover_send(service->handover_fd, client, flow->server.fd) == 0;
+        int fd = handover_connect(service->route.handover);
+        if (fd < 0)
+            break;
+        service->handover_fd = fd;
+    }
+    return false;
 }
 
 void gateway_free_services(struct with_gateway *gateway)
@@ -113,10 +136,10 @@ void gateway_free_services(struct with_gateway *gateway)
          service = next) {
         next = LIST_NEXT(service, link);
         resolver_cancel(&service->waiter);
+        kernel_close(&service->handover_fd);
         free(service->known);
         free(service);
     }
-    json_decref(gateway->routes);
 }
 
 /* ---- the service of a flow ------------------------------------------------------------------- */
