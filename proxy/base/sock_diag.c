@@ -133,11 +133,12 @@ int sock_diag_list_in(int fd, uint32_t states, sock_diag_fn fn, void *context)
     return list(fd, body, fn, context);
 }
 
-int sock_diag_list_servers(int fd, uint8_t protocol, sock_diag_fn fn, void *context)
+int sock_diag_list_servers(int fd, uint8_t family, uint8_t protocol, sock_diag_fn fn, void *context)
 {
     uint32_t states = 1U << (protocol == IPPROTO_TCP ? TCP_LISTEN : TCP_CLOSE);
-    return list(fd, (struct inet_diag_req_v2){.sdiag_protocol = protocol, .idiag_states = states},
-                fn, context);
+    struct inet_diag_req_v2 body = {
+        .sdiag_family = family, .sdiag_protocol = protocol, .idiag_states = states};
+    return query(fd, NLM_F_DUMP, body, fn, context);
 }
 
 int sock_diag_list(uint32_t states, sock_diag_fn fn, void *context)

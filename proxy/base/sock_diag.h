@@ -31,7 +31,8 @@ int sock_diag_list(uint32_t states, sock_diag_fn fn, void *context);
 /* Lists the sockets of the namespace in which the NETLINK_SOCK_DIAG socket `fd` was created. */
 int sock_diag_list_in(int fd, uint32_t states, sock_diag_fn fn, void *context);
 /* Lists that namespace's TCP listeners, or its UDP sockets that are bound but not connected. */
-int sock_diag_list_servers(int fd, uint8_t protocol, sock_diag_fn fn, void *context);
+int sock_diag_list_servers(int fd, uint8_t family, uint8_t protocol, sock_diag_fn fn,
+                           void *context);
 /* Aborts all TCP connections of this network namespace. It needs CAP_NET_ADMIN and a kernel with
  * CONFIG_INET_DIAG_DESTROY, and does nothing otherwise. */
 void sock_diag_destroy_connections(void);

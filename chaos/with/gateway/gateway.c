@@ -102,6 +102,7 @@ static int check_kernel(struct with_gateway *gateway, struct error *error)
                                &(struct sock_diag_socket){0}))
             return error_set(error, -EOPNOTSUPP, "the kernel lacks the module %s_diag",
                              i ? "udp" : "tcp");
+        gateway_close_listener(LIST_FIRST(&gateway->listeners));
     }
     if (conntrack_find(gateway->netfilter, &key, &(struct conntrack_entry){0}) != -ENOENT)
         return error_set(error, -EOPNOTSUPP, "the kernel lacks the module nf_conntrack_netlink");
@@ -119,6 +120,7 @@ int with_gateway_create(const struct with_plan *plan, const struct with_daemon *
                                      .routing = -1,
                                      .host_sockets = -1,
                                      .host_changes = -1,
+                                     .sockstat = {-1, -1},
                                      .lock = PTHREAD_MUTEX_INITIALIZER};
     address_parse(wire_client_url(daemon->client) + strlen("http://"), &gateway->api, NULL);
     if (wire_client_create_second(daemon->client, &gateway->client, error) < 0 ||
@@ -189,6 +191,8 @@ static void close_sockets(struct with_gateway *gateway)
     kernel_close(&gateway->routing);
     kernel_close(&gateway->host_sockets);
     kernel_close(&gateway->host_changes);
+    kernel_close(&gateway->sockstat[0]);
+    kernel_close(&gateway->sockstat[1]);
 }
 
 static void *serve(void *context)

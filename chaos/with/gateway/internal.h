@@ -114,6 +114,7 @@ struct with_gateway {
     struct gateway_node *app;
     int netfilter, sockets, routing; /* These netlink sockets are in the command's node. */
     int host_sockets, host_changes;  /* These are on the host. */
+    int sockstat[2];                 /* the node's socket counts for IPv4 and IPv6, or -1 */
     struct gateway_address *addresses;
     size_t address_count;
     int change_fd;       /* See struct with_daemon. */

@@ -3,6 +3,7 @@
  * A socket stays in the network namespace where it was created, but a thread cannot enter a user's
  * lab. A short-lived process that shares this one's memory and descriptors does so instead. */
 #include <errno.h>
+#include <fcntl.h>
 #include <sched.h>
 #include <string.h>
 #include <unistd.h>
@@ -134,6 +135,8 @@ static int prepare_app(struct with_gateway *gateway)
         (gateway->sockets = socket(AF_NETLINK, type, NETLINK_SOCK_DIAG)) < 0 ||
         (gateway->routing = socket(AF_NETLINK, type, NETLINK_ROUTE)) < 0)
         return -errno;
+    gateway->sockstat[0] = open("/proc/self/net/sockstat", O_RDONLY | O_CLOEXEC);
+    gateway->sockstat[1] = open("/proc/self/net/sockstat6", O_RDONLY | O_CLOEXEC);
     return with_nat_keep_groups_inside();
 }
 

@@ -5,12 +5,13 @@
 #include <stdio.h>
 #include <string.h>
 #include <sys/ioctl.h>
+#include <unistd.h>
 
 #include "chaos/terminal/terminal.h"
 #include "chaos/with/gateway/internal.h"
 #include "proxy/base/sock_diag.h"
 
-enum { FIRST_EPHEMERAL_PORT = 32768 };
+enum { FIRST_EPHEMERAL_PORT = 32768, SOCKSTAT_BYTES = 256 };
 
 struct scan {
     struct with_gateway *gateway;
@@ -60,14 +61,29 @@ static bool note_server(void *context, const struct sock_diag_socket *found)
     return true;
 }
 
+/* A listing walks a table of the whole machine, so it is skipped if the node has no such socket.
+ * The kernel's counts are not atomic, and therefore never decide that a published port closes. */
+static void list_servers(struct with_gateway *gateway, uint8_t family)
+{
+    static const char *const empty[2][2] = {{"TCP: inuse 0", "UDP: inuse 0"},
+                                            {"TCP6: inuse 0", "UDP6: inuse 0"}};
+    char counts[SOCKSTAT_BYTES] = "";
+    bool is_ipv6 = family == AF_INET6;
+    bool has_counts = LIST_EMPTY(&gateway->published) &&
+                      pread(gateway->sockstat[is_ipv6], counts, sizeof(counts) - 1, 0) > 0;
+    for (int i = 0; i < 2; i++) {
+        struct scan scan = {gateway, i ? IPPROTO_UDP : IPPROTO_TCP};
+        if (!has_counts || !strstr(counts, empty[is_ipv6][i]))
+            sock_diag_list_servers(gateway->sockets, family, scan.protocol, note_server, &scan);
+    }
+}
+
 /* Old ports close first, because a new server may have taken one of them with another address. */
 void gateway_publish(struct with_gateway *gateway)
 {
     gateway->is_published = true;
-    sock_diag_list_servers(gateway->sockets, IPPROTO_TCP, note_server,
-                           &(struct scan){gateway, IPPROTO_TCP});
-    sock_diag_list_servers(gateway->sockets, IPPROTO_UDP, note_server,
-                           &(struct scan){gateway, IPPROTO_UDP});
+    list_servers(gateway, AF_INET);
+    list_servers(gateway, AF_INET6);
     for (struct gateway_listener *port = LIST_FIRST(&gateway->published), *next; port;
          port = next) {
         next = LIST_NEXT(port, link);
