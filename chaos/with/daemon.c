@@ -7,8 +7,10 @@
 #include <string.h>
 #include <sys/eventfd.h>
 
+#include "chaos/terminal/terminal.h"
 #include "proxy/base/kernel.h"
 #include "proxy/base/monotonic.h"
+#include "proxy/io/route.h"
 #include "proxy/wire/token.h"
 
 #define STOP_NS (10 * NS_PER_S)
@@ -16,6 +18,27 @@
 int with_daemon_check(struct with_daemon *daemon, struct error *error)
 {
     return severd_check(&daemon->severd, error);
+}
+
+void with_daemon_name_limit(struct with_daemon *daemon)
+{
+    json_t *status = NULL;
+    if (daemon->has_named_limit)
+        return;
+    with_daemon_send(daemon, "GET", "/v1/status", NULL, &status, &(struct error){0});
+    long long limit = json_integer_value(
+        json_object_get(json_object_get(status, "connections"), "limit_reached"));
+    json_decref(status);
+    daemon->has_named_limit = limit > 0;
+    if (limit > 0)
+        terminal_print_line(
+            stderr,
+            "sever: warning: the command has reached Sever's limit of %lld open connections to its "
+            "services, so further ones wait or are reset. %s",
+            limit,
+            limit < ROUTE_CONNECTIONS_MAX
+                ? "Raise the hard limit on open files (ulimit -Hn)."
+                : "Close idle connections, or divide the tests among several runs.");
 }
 
 int with_daemon_start(struct with_daemon *daemon, const struct with_plan *plan, struct error *error)

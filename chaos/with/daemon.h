@@ -14,6 +14,7 @@ struct with_daemon {
     struct severd severd;
     struct wire_client *client;
     int change_fd; /* This non-blocking eventfd is raised before each change of the ruleset. */
+    bool has_named_limit;
 };
 
 /* Sets SEVER_URL and SEVER_TOKEN in the environment. Call with_daemon_stop even after a failure. */
@@ -21,6 +22,8 @@ int with_daemon_start(struct with_daemon *daemon, const struct with_plan *plan,
                       struct error *error);
 /* Returns -ECHILD, with the end of its log, if severd has exited. */
 int with_daemon_check(struct with_daemon *daemon, struct error *error);
+/* Warns once if severd has run out of room for connections, which would look like a fault. */
+void with_daemon_name_limit(struct with_daemon *daemon);
 /* Returns when severd and its lab are gone. */
 void with_daemon_stop(struct with_daemon *daemon);
 

@@ -35,7 +35,7 @@ struct with_faults {
     const struct with_command *command;
     bool has_lab;
     struct with_effects effects;
-    uint64_t start_ns;
+    uint64_t start_ns, limit_check_ns;
     char nodes[2 + WITH_SERVICES_MAX][RULESET_NAME_MAX]; /* the command, the services and DNS */
     struct experiment_step steps[WITH_FAULTS_MAX];
     struct experiment timeline, round;
@@ -61,7 +61,12 @@ static enum cluster_node_state state(void *context, size_t node)
 
 static int check(void *context, struct error *error)
 {
-    return with_daemon_check(((struct with_faults *)context)->daemon, error);
+    struct with_faults *faults = context;
+    if (monotonic_now_ns() >= faults->limit_check_ns) {
+        faults->limit_check_ns = monotonic_now_ns() + NS_PER_S;
+        with_daemon_name_limit(faults->daemon);
+    }
+    return with_daemon_check(faults->daemon, error);
 }
 
 /* Returns the option that made the rule, or NULL for a random fault. */
@@ -418,6 +423,7 @@ int with_faults_finish(struct with_faults *faults, struct error *error)
         print_random_effect(faults, seconds);
         idle += faults->random_effective == 0;
     }
+    with_daemon_name_limit(faults->daemon);
     code = with_effects_print(&faults->effects, error);
     return code < 0 ? code : idle;
 }

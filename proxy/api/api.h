@@ -58,6 +58,7 @@ struct api_status {
     uint64_t uptime_ns;
     unsigned workers;
     uint64_t connections_open, connections_total;
+    uint64_t limit_reached; /* the open connections when there last was no room for more, or 0 */
     uint64_t sessions_open, sessions_total;
     uint64_t buffer_bytes;         /* the memory used by data in flight */
     const char *cut_tcp, *cut_udp; /* how partitions work on TCP and UDP routes */

@@ -497,6 +497,7 @@ static void backend_status(void *context, struct api_status *out)
         .buffer_bytes = totals.buffer_bytes,
         .connections_open = totals.connections_open,
         .connections_total = totals.connections_total,
+        .limit_reached = totals.limit_reached,
         .sessions_open = totals.sessions_open,
         .sessions_total = totals.sessions_total,
         .cut_tcp = applied_describe_cut(&backend->ruleset, &mechanisms, backend->cut),

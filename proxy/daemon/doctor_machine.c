@@ -22,9 +22,9 @@
 #include "proxy/daemon/doctor_probes.h"
 #include "proxy/io/descriptors.h"
 #include "proxy/io/loop.h"
+#include "proxy/io/route.h"
 
 enum {
-    CONNECTIONS_MAX = 8192, /* the limit per worker */
     /* A limit of 1024 files allows fewer connections than this, which is too few in practice. */
     CONNECTIONS_FEW = 260,
     TIMERS = 50,
@@ -42,7 +42,7 @@ bool doctor_open_files(const struct doctor *doctor, char *found)
     getrlimit(RLIMIT_NOFILE, &limit);
     descriptors_open(&descriptors);
     uint64_t connections = (uint64_t)atomic_load(&descriptors.left) / 2;
-    uint64_t most = (uint64_t)doctor->options->workers * CONNECTIONS_MAX;
+    uint64_t most = (uint64_t)doctor->options->workers * ROUTE_CONNECTIONS_MAX;
     snprintf(found, API_CHECK_FOUND_MAX, "%" PRIu64 ": %" PRIu64 " connections of %" PRIu64,
              (uint64_t)limit.rlim_cur, connections < most ? connections : most, most);
     return connections >= CONNECTIONS_FEW;

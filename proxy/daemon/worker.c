@@ -259,6 +259,7 @@ void workers_get_totals(const struct workers *workers, struct workers_totals *to
         struct loop_lateness lateness;
         totals->buffer_bytes += pool_used_bytes(worker->pool);
         totals->connections_open += stream_plane_open(worker->stream);
+        totals->limit_reached += stream_plane_limit_reached(worker->stream);
         totals->connections_total += stream_plane_total(worker->stream);
         totals->sessions_open += datagram_plane_open(worker->datagram);
         totals->sessions_total += datagram_plane_total(worker->datagram);

@@ -83,7 +83,8 @@ const struct fault_counters *workers_counters(const struct workers *workers, uns
 
 struct workers_totals {
     uint64_t connections_open, connections_total, sessions_open, sessions_total;
-    uint64_t buffer_bytes; /* the memory in use in all pools */
+    uint64_t limit_reached; /* the sum of stream_plane_limit_reached */
+    uint64_t buffer_bytes;  /* the memory in use in all pools */
     struct loop_lateness lateness;
 };
 void workers_get_totals(const struct workers *workers, struct workers_totals *totals);

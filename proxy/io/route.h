@@ -10,6 +10,8 @@
 
 #include "proxy/base/address.h"
 
+enum { ROUTE_CONNECTIONS_MAX = 8192 }; /* the TCP connections of all routes on one worker */
+
 enum { ROUTE_SLOTS_MAX = 4096, ROUTE_NODE_SLOTS = 129 };
 
 /* A slot that means "no node of the ruleset" (the same as the plan's FAULT_NO_NODE). */

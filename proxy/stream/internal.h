@@ -209,7 +209,7 @@ struct stream_plane {
     uint64_t kept_charge;           /* pool bytes of all flows' copies */
     struct stream_filters *filters; /* If this is NULL, a cut only stalls connections. */
     bool may_filter; /* Without this, `filters` serves only connections with silent cuts. */
-    _Atomic uint64_t open_count, total_count;
+    _Atomic uint64_t open_count, total_count, limit_reached;
     unsigned char scratch[STREAM_SCRATCH_BYTES];
 };
 

@@ -80,6 +80,7 @@ static void pause_accepting(struct stream_plane *plane, const char *why)
         log_warn("accept: %s; trying again when a connection ends", why);
         plane->accept_logged_ns = now_ns;
     }
+    atomic_store_explicit(&plane->limit_reached, stream_plane_open(plane), memory_order_relaxed);
     set_accepting(plane, false);
     loop_timer_set(plane->loop, &plane->accept_timer, now_ns + ACCEPT_RETRY_NS);
 }

@@ -16,7 +16,6 @@
 #include "proxy/io/sparse.h"
 #include "proxy/stream/internal.h"
 
-enum { DEFAULT_CONNECTIONS = 8192 };
 #define STARVED_RETRY_NS (10 * NS_PER_MS) /* Another plane may also free memory. */
 
 static void starved_on_timer(struct loop_timer *timer);
@@ -24,7 +23,7 @@ static void starved_on_timer(struct loop_timer *timer);
 int stream_plane_create(const struct stream_options *options, struct stream_plane **out,
                         struct error *error)
 {
-    uint32_t count = options->connections_max ? options->connections_max : DEFAULT_CONNECTIONS;
+    uint32_t count = options->connections_max ? options->connections_max : ROUTE_CONNECTIONS_MAX;
     struct stream_plane *plane = calloc(1, sizeof(*plane));
     if (!plane)
         return error_set(error, -ENOMEM, "out of memory for TCP routes");
@@ -89,6 +88,11 @@ uint64_t stream_plane_open(const struct stream_plane *plane)
 uint64_t stream_plane_total(const struct stream_plane *plane)
 {
     return atomic_load_explicit(&plane->total_count, memory_order_relaxed);
+}
+
+uint64_t stream_plane_limit_reached(const struct stream_plane *plane)
+{
+    return atomic_load_explicit(&plane->limit_reached, memory_order_relaxed);
 }
 
 /* Retries each starved flow. A flow that still gets no memory rejoins the list. */

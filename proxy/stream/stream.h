@@ -81,6 +81,9 @@ void stream_plane_settle(struct stream_plane *plane);
  * them. */
 uint64_t stream_plane_open(const struct stream_plane *plane);
 uint64_t stream_plane_total(const struct stream_plane *plane);
+/* Returns how many connections were open when the plane last had no room for another, or 0. Any
+ * thread may call it. */
+uint64_t stream_plane_limit_reached(const struct stream_plane *plane);
 /* Returns how many unread bytes in sockets have a saved copy. These arrive intact even if the
  * sender overwrites its pages. */
 uint64_t stream_plane_kept_bytes(const struct stream_plane *plane);

@@ -371,8 +371,9 @@ int api_get_status(struct api_call *call, struct error *error)
                   count(ruleset->fault_count), "cut_links", count(count_cut_links(ruleset)));
     json_object_set_new(call->result, "ending", encode_ending(ruleset));
     json_object_set_new(call->result, "connections",
-                        json_pack("{s:o, s:o}", "open", count(status.connections_open), "total",
-                                  count(status.connections_total)));
+                        json_pack("{s:o, s:o, s:o*}", "open", count(status.connections_open),
+                                  "total", count(status.connections_total), "limit_reached",
+                                  status.limit_reached ? count(status.limit_reached) : NULL));
     json_object_set_new(call->result, "sessions",
                         json_pack("{s:o, s:o}", "open", count(status.sessions_open), "total",
                                   count(status.sessions_total)));

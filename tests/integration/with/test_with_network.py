@@ -9,6 +9,7 @@ import contextlib
 import errno
 import http.client
 import os
+import resource
 import select
 import shutil
 import socket
@@ -325,6 +326,42 @@ def test_a_route_reaches_a_server_whose_port_is_translated():
           'tcp dport 7000 redirect to 7001; }; }"')
     with sever_with('--port db=7000', network='routes') as inside:
         inside('for _ in range(2): echo(dial(int(os.environ["SEVER_PORT_DB"])))')
+
+
+def count_bytes_sent_to_the_api():
+    port = os.environ['SEVER_URL'].split(':')[2]
+    words = shell(f'ss -Hti dport = :{port}').split()
+    return sum(int(word.split(':')[1]) for word in words if word.startswith('bytes_acked:'))
+
+
+def test_traffic_needs_no_requests_but_changes_apply_at_once():
+    listener = socket.create_server(('', 7001))
+    serve(7000)
+    with sever_with('--port db=7000 --port stats=7000/udp') as inside:
+        inside('dial(7001).send(os.environ["SEVER_URL"].encode()); udp = dial(7000, udp=True)')
+        os.environ['SEVER_URL'] = listener.accept()[0].recv(99).decode()
+        before = count_bytes_sent_to_the_api()
+        inside('for _ in range(200): echo(dial(7000)); echo(udp)')
+        # A request has over 100 bytes, and Sever sends one each second.
+        assert before and count_bytes_sent_to_the_api() - before < 200 * 100
+        for name, connection in ('db', 'dial(7000)'), ('stats', 'udp'):
+            inside(f'shell("severctl routes disable {name}"); '
+                   f'assert failure(lambda: echo({connection})) == "ECONNREFUSED"',
+                   f'shell("severctl routes enable {name}"); echo({connection})')
+
+
+def test_the_limit_on_connections_is_named():
+    listener = socket.create_server(('', 7000), backlog=99)
+    resource.setrlimit(resource.RLIMIT_NOFILE, (256, 256))
+    with listener, sever_with('--port 7000', "Sever's limit of 64 open connections") as inside:
+        inside('held = [dial(7000) for _ in range(65)]',
+               'wait_until(lambda: b"limit_reached" in call_api("GET", "status").read())')
+
+
+def test_a_reply_to_a_connected_udp_socket_proves_a_fault():
+    serve(7000)
+    with sever_with('--port db=7000/udp --delay db->app,1ms', 'took effect') as inside:
+        inside('echo(dial(7000, udp=True))')
 
 
 def test_the_last_data_arrives_after_the_command_has_ended():
