@@ -32,7 +32,8 @@ int command_parse(const struct command_line *line, int argc, char **argv, void *
     if (line->has_rest)
         snprintf(advice + length, sizeof(advice) - length, ", and put %s after --",
                  line->rest_name ? line->rest_name : "the nodes' arguments");
-    struct option_syntax syntax = {{line->options[0], line->options[1], help}, .advice = advice};
+    struct option_syntax syntax = {{line->options[0], line->options[1], line->options[2], help},
+                                   .advice = advice};
     syntax.style = line->options[0] ? OPTION_STYLE_DASHES_NO_VALUE : OPTION_STYLE_DASHED_OPERANDS;
     if (option_parse(&syntax, argc, argv, target, words, error) < 0)
         return asks_for_help(argc, argv) ? COMMAND_HELP : -EINVAL;
@@ -54,7 +55,7 @@ int command_stop(const struct command_line *line, int code, const struct error *
     text_append(&help, "%s\n", line->usage);
     if (line->append_list)
         line->append_list(&help);
-    for (size_t i = 0; i < 2 && line->options[i]; i++)
+    for (size_t i = 0; i < 3 && line->options[i]; i++)
         option_append_help(line->options[i], HELP_COLUMN, &help);
     if (line->notes)
         text_append(&help, "%s%s", line->options[0] || line->append_list ? "\n" : "", line->notes);

@@ -29,7 +29,7 @@ int cli_maelstrom_serve(struct error *error); /* returns 0 or -errno */
 struct command_line {
     const char *usage;
     void (*append_list)(struct text *out);
-    const struct option_row *options[2];
+    const struct option_row *options[3];
     const char *notes;
     size_t minimum, maximum; /* the number of operands */
     bool has_rest;         /* the words after "--" are for the nodes; otherwise they are operands */

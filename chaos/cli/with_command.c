@@ -7,6 +7,7 @@
 #include <unistd.h>
 
 #include "chaos/cli/commands.h"
+#include "chaos/sweep/sweep.h"
 #include "chaos/with/network.h"
 #include "chaos/with/with.h"
 #include "proxy/base/monotonic.h"
@@ -18,7 +19,8 @@ enum { OPTION_TEXT_MAX = 96, SEEDS = 1000000 };
 
 struct with_options {
     struct with_plan plan;
-    bool has_seed;
+    struct sweep_options sweep;
+    bool has_seed, is_sweep, needs_sweep;
     const char *added;
     /* The fault options are parsed once all ports are known. */
     struct option_value faults[WITH_FAULTS_MAX];
@@ -72,6 +74,32 @@ static const struct option_row rows[] = {
      .read = note_fault},
     {0}};
 
+#define SWEEP_AT(member) AT(sweep.member), .given = offsetof(struct with_options, needs_sweep)
+static const struct option_row sweep_rows[] = {
+    {"--sweep", NULL, "run the command once for each of its requests and each of four faults",
+     option_read_flag, AT(is_sweep)},
+    {"--setup", "COMMAND", "reset the state with this shell command before each run of a sweep",
+     option_read_nonempty, SWEEP_AT(setup)},
+    {"--check", "COMMAND",
+     "judge each run with this shell command, which gets $SEVER_STATUS and the file $SEVER_OUTPUT",
+     option_read_nonempty, SWEEP_AT(check)},
+    {"--must-succeed", NULL, "treat any exit status other than 0 as a finding", option_read_flag,
+     SWEEP_AT(must_succeed)},
+    {"--deadline", "DURATION",
+     "treat a command, setup or check as hung after this time (default: 10s plus three times "
+     "what it takes without faults)",
+     option_read_duration, SWEEP_AT(timeout_ns), .minimum = 1, .maximum = RULESET_SPAN_NS_MAX},
+    {"--time", "DURATION", "try no further faults after this time", option_read_duration,
+     SWEEP_AT(time_ns), .minimum = 1, .maximum = RULESET_SPAN_NS_MAX},
+    {"--only", "POINT", "repeat one finding; the sweep prints this option", option_read_nonempty,
+     SWEEP_AT(only)},
+    {"--show-requests", NULL, "show the first bytes of each request, which may hold passwords",
+     option_read_flag, SWEEP_AT(shows_requests)},
+    {"--out", "DIR", "write a sweep's results to this new or empty directory", option_read_nonempty,
+     SWEEP_AT(out)},
+    {"--json", NULL, "print a sweep's result as one JSON object", option_read_flag, SWEEP_AT(json)},
+    {0}};
+
 /* Turns severctl's "LINK UP [DOWN] | LINK MODEL" into "UP[,DOWN]". */
 static void describe_values(const char *arguments, char *out)
 {
@@ -110,6 +138,12 @@ static int complete_plan(struct with_options *options, const struct option_words
     if (words->operand_count || !words->rest_count)
         return error_set(error, -EINVAL,
                          "write the command after --, as in: sever with --port 6379 -- npm test");
+    if (options->needs_sweep && !options->is_sweep)
+        return error_set(error, -EINVAL,
+                         "some of these options apply only to a sweep: add --sweep");
+    if (options->is_sweep && (options->fault_count || plan->is_random))
+        return error_set_at(error, -EINVAL, "--sweep",
+                            "a sweep injects one fault at a time: remove the other faults");
     if (plan->covers_all && with_plan_add_service(plan, WITH_OTHER, error) < 0)
         return -EINVAL;
     if (plan->service_count == 0 && (options->fault_count == 0 || plan->is_random))
@@ -131,7 +165,7 @@ static int add_service(struct with_options *options, const struct option_words *
     struct with_plan *plan = &options->plan;
     uint16_t port = 0;
     if (words->operand_count || words->rest_count || plan->service_count || options->fault_count ||
-        plan->covers_all || plan->is_random)
+        options->is_sweep || options->needs_sweep || plan->covers_all || plan->is_random)
         return error_set(error, -EINVAL, "--add takes no other option and no command");
     int code = with_plan_add_service(plan, options->added, error);
     if (code == 0 && !plan->services[0].port)
@@ -147,7 +181,7 @@ int cli_with(int argc, char **argv)
     const struct command_line line = {
         .usage = "usage: sever with --port PORT... [OPTION]... -- COMMAND...\n"
                  "Runs a command, such as a test suite, with faults between it and its services.\n",
-        .options = {rows, options->fault_rows},
+        .options = {rows, options->fault_rows, sweep_rows},
         .notes =
             "A fault's value is [TARGET,]VALUE,...[,KEY=VALUE,...][,FOR@AT]. The values and keys\n"
             "are those of severctl. TARGET is a service's name, dns, or one direction such as\n"
@@ -156,9 +190,11 @@ int cli_with(int argc, char **argv)
             "\n"
             "  sever with --port 6379 --delay 200ms --cut 3s@2s -- npm test\n"
             "  sever with --port db=5432 --port cache=6379 --loss db,5%,10s@1s -- pytest\n"
+            "  sever with --port 5432 --sweep --check ./no-duplicates.sh -- node checkout.js\n"
             "\n"
             "The command gets SEVER_URL and SEVER_TOKEN, so it can change faults with severctl.\n"
-            "exit status: the command's, but 2 if it passed and a fault had no effect\n",
+            "exit status: the command's, but 2 if it passed and a fault had no effect\n"
+            "of a sweep: 0 pass, 1 a finding, 2 cannot run, 3 unknown\n",
         .maximum = SIZE_MAX,
         .has_rest = true,
         .rest_name = "the command"};
@@ -172,6 +208,8 @@ int cli_with(int argc, char **argv)
         code = (options->added ? add_service : complete_plan)(options, &words, &error);
     if (code != 0)
         code = command_stop(&line, code, &error);
+    else if (options->is_sweep)
+        code = (int)sweep_run(&options->plan, &options->sweep, words.rest);
     else if (!options->added)
         code = with_run(&options->plan, words.rest);
     with_plan_free(&options->plan);

@@ -142,6 +142,43 @@ static int perform(struct session *session, char *const *words, struct error *er
     return code < 0 ? code : supervise(session, next_ns, error);
 }
 
+static int await_exit(struct session *session, uint64_t timeout_ns, struct with_exit *ending,
+                      struct error *error)
+{
+    uint64_t start_ns = monotonic_now_ns();
+    int code = with_gateway_start(session->path.gateway, error);
+    ending->timed_out = code == 0 && !with_command_wait(&session->command, start_ns + timeout_ns);
+    ending->duration_ns = monotonic_now_ns() - start_ns;
+    do
+        with_command_signal(&session->command, SIGKILL);
+    while (!with_command_wait(&session->command, monotonic_now_ns() + EXIT_TIMEOUT_NS));
+    ending->status = session->command.status;
+    ending->why_no_lab = session->path.why_no_lab;
+    with_gateway_flush(session->path.gateway);
+    return code < 0 ? code : with_daemon_check(&session->daemon, error);
+}
+
+int with_observe(const struct with_plan *plan, char *const *words,
+                 const struct with_observer *observer, struct with_exit *ending,
+                 struct error *error)
+{
+    struct session session = {.plan = plan, .command.inherited = observer->inherited};
+    int code = with_daemon_start(&session.daemon, plan, error);
+    if (code == 0)
+        code = with_network_build(plan, &session.daemon, &session.path, error);
+    if (code == 0)
+        code = observer->before(observer->context, &session.daemon, error);
+    if (code == 0)
+        code = start_command(&session, words, error);
+    if (code == 0)
+        code = await_exit(&session, observer->timeout_ns, ending, error);
+    with_gateway_destroy(session.path.gateway); /* This delivers the last request to severd. */
+    if (code == 0)
+        code = observer->after(observer->context, &session.daemon, error);
+    with_daemon_stop(&session.daemon);
+    return code;
+}
+
 int with_run(const struct with_plan *plan, char *const *words)
 {
     struct session session = {.plan = plan, .command.tracer = -1};

@@ -1,0 +1,143 @@
+#include "chaos/sweep/point.h"
+
+#include <errno.h>
+#include <inttypes.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "proxy/base/array.h"
+#include "proxy/base/units.h"
+
+const char *sweep_fault_name(enum sweep_fault fault)
+{
+    static const char *const names[SWEEP_FAULTS] = {"request-lost", "reply-lost", "half-reply",
+                                                    "silence"};
+    return names[fault];
+}
+
+bool sweep_point_exists(struct sweep_point point)
+{
+    const bool exists[SWEEP_FAULTS] = {[SWEEP_REQUEST_LOST] = point.request->bytes > 0,
+                                       [SWEEP_REPLY_LOST] = point.request->reply_bytes > 0,
+                                       [SWEEP_HALF_REPLY] = point.request->reply_bytes > 1,
+                                       [SWEEP_SILENCE] = true};
+    return exists[point.fault];
+}
+
+static bool is_at_aim(const struct sweep_request *wanted, enum sweep_aim aim,
+                      const struct sweep_request *seen)
+{
+    if (seen->service != wanted->service ||
+        (aim != SWEEP_ANY_CONNECTION && seen->connection != wanted->connection))
+        return false;
+    return aim == SWEEP_BY_NUMBER
+               ? seen->number == wanted->number
+               : seen->offset == wanted->offset && !seen->bytes == !wanted->bytes;
+}
+
+bool sweep_point_was_hit(struct sweep_point point, enum sweep_aim aim,
+                         const struct sweep_listing *seen)
+{
+    const struct sweep_request *request = point.request;
+    uint64_t slack = aim == SWEEP_BY_NUMBER ? request->bytes / 4 : 0;
+    for (size_t i = 0; i < seen->count; i++) {
+        const struct sweep_request *other = &seen->requests[i];
+        if (!is_at_aim(request, aim, other))
+            continue;
+        /* A reset may cut a request short, and a client may go on sending into silence. */
+        return (other->bytes + slack >= request->bytes || point.fault == SWEEP_REQUEST_LOST) &&
+               (other->bytes <= request->bytes + slack || point.fault == SWEEP_SILENCE) &&
+               (!request->fingerprint || request->fingerprint == other->fingerprint);
+    }
+    return false;
+}
+
+bool sweep_requests_look_alike(const struct sweep_request *one, const struct sweep_request *other)
+{
+    return one->service == other->service && one->fingerprint == other->fingerprint &&
+           (one->fingerprint || one->bytes == other->bytes);
+}
+
+void sweep_listing_compare(struct sweep_listing *listing, const struct sweep_listing *earlier)
+{
+    for (size_t i = 0; i < listing->count; i++) {
+        bool repeats = false;
+        for (size_t j = 0; !repeats && j < earlier->count; j++)
+            repeats = earlier->requests[j].fingerprint == listing->requests[i].fingerprint;
+        if (!repeats)
+            listing->requests[i].fingerprint = 0;
+    }
+}
+
+struct sweep_point *sweep_listing_order(const struct sweep_listing *listing, size_t *count)
+{
+    /* A lost reply finds the most, and silence takes the longest. */
+    static const enum sweep_fault order[SWEEP_FAULTS] = {SWEEP_REPLY_LOST, SWEEP_REQUEST_LOST,
+                                                         SWEEP_HALF_REPLY, SWEEP_SILENCE};
+    struct sweep_point *points = NULL;
+    size_t *ranks = memory_allocate_zeroed(listing->count + 1, sizeof(*ranks)), last = 0;
+    for (size_t i = 0; i < listing->count; i++) {
+        for (size_t j = 0; j < i; j++)
+            ranks[i] += sweep_requests_look_alike(&listing->requests[i], &listing->requests[j]);
+        last = ranks[i] > last ? ranks[i] : last;
+    }
+    *count = 0;
+    for (size_t round = 0; round < (last + 1) * SWEEP_FAULTS; round++)
+        for (size_t i = 0; i < listing->count; i++) {
+            struct sweep_point point = {&listing->requests[i], order[round % SWEEP_FAULTS]};
+            if (ranks[i] == round / SWEEP_FAULTS && sweep_point_exists(point))
+                ARRAY_APPEND(points, *count, point);
+        }
+    free(ranks);
+    return points;
+}
+
+void sweep_point_append(const struct with_plan *plan, struct sweep_point point, struct text *out)
+{
+    const struct sweep_request *request = point.request;
+    text_append(out,
+                "%s,%s,connection=%" PRIu64 ",request=%" PRIu64 ",offset=%" PRIu64 ",bytes=%" PRIu64
+                ",reply=%" PRIu64,
+                plan->services[request->service].name, sweep_fault_name(point.fault),
+                request->connection, request->number, request->offset, request->bytes,
+                request->reply_bytes);
+}
+
+static bool take_number(char **rest, const char *key, uint64_t *value)
+{
+    const char *word = strsep(rest, ",");
+    return word && strncmp(word, key, strlen(key)) == 0 &&
+           units_parse_unsigned(word + strlen(key), key, value, NULL) == 0 &&
+           *value < INT64_MAX / 2;
+}
+
+int sweep_point_parse(const struct with_plan *plan, const char *text, struct sweep_request *request,
+                      enum sweep_fault *fault, struct error *error)
+{
+    char *copy = memory_copy_text(text), *rest = copy;
+    const char *service = strsep(&rest, ","), *name = strsep(&rest, ",") ?: "";
+    unsigned index = 0;
+    *request = (struct sweep_request){0};
+    while (request->service < plan->service_count &&
+           strcmp(plan->services[request->service].name, service) != 0)
+        request->service++;
+    while (index < SWEEP_FAULTS && strcmp(sweep_fault_name(index), name) != 0)
+        index++;
+    bool is_valid = index < SWEEP_FAULTS &&
+                    take_number(&rest, "connection=", &request->connection) &&
+                    take_number(&rest, "request=", &request->number) &&
+                    take_number(&rest, "offset=", &request->offset) &&
+                    take_number(&rest, "bytes=", &request->bytes) &&
+                    take_number(&rest, "reply=", &request->reply_bytes) && !rest &&
+                    request->connection && !request->number == !request->bytes &&
+                    sweep_point_exists((struct sweep_point){request, index});
+    free(copy);
+    if (!is_valid)
+        return error_set_at(error, -EINVAL, "--only",
+                            "this is not a point: copy one from a sweep's result, such as "
+                            "db,reply-lost,connection=1,request=3,offset=120,bytes=12,reply=18");
+    if (request->service == plan->service_count)
+        return error_set_at(error, -EINVAL, "--only", "no --port names this point's service");
+    *fault = index;
+    return 0;
+}

@@ -1,0 +1,182 @@
+#include "chaos/sweep/result.h"
+
+#include <errno.h>
+#include <signal.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/wait.h>
+
+#include "proxy/base/units.h"
+
+enum { STATUS_TIMED_OUT = 124, STATUS_BY_SIGNAL = 128 };
+
+const char *sweep_phase_name(enum sweep_phase phase)
+{
+    static const char *const names[SWEEP_PHASES] = {"setup", "command", "check"};
+    return names[phase];
+}
+
+const char *sweep_outcome_name(enum sweep_outcome outcome)
+{
+    static const char *const names[SWEEP_OUTCOMES] = {
+        "-",           "left out", "not reached", "unconfirmed",  "ok",
+        "clean error", "hang",     "crash",       "check failed", "failed"};
+    return names[outcome];
+}
+
+bool sweep_is_finding(enum sweep_outcome outcome)
+{
+    return outcome >= SWEEP_HANG;
+}
+
+bool sweep_is_survival(enum sweep_outcome outcome)
+{
+    return outcome == SWEEP_OK || outcome == SWEEP_CLEAN_ERROR;
+}
+
+/* ---- one run --------------------------------------------------------------------------------- */
+
+bool sweep_has_succeeded(const struct with_exit *ending)
+{
+    return !ending->timed_out && ending->status == 0;
+}
+
+int sweep_shell_status(const struct with_exit *ending)
+{
+    if (ending->timed_out)
+        return STATUS_TIMED_OUT;
+    return WIFSIGNALED(ending->status) ? STATUS_BY_SIGNAL + WTERMSIG(ending->status)
+                                       : WEXITSTATUS(ending->status);
+}
+
+/* A shell or npm reports the signal that killed its child as 128 plus its number. */
+static int fatal_signal(int status)
+{
+    int number = WEXITSTATUS(status) - STATUS_BY_SIGNAL;
+    if (WIFSIGNALED(status))
+        return WTERMSIG(status);
+    return (number > 0 && number <= SIGTERM) || number == SIGSYS ? number : 0;
+}
+
+enum sweep_outcome sweep_judge_run(const struct with_exit endings[SWEEP_PHASES], bool must_succeed)
+{
+    const struct with_exit *command = &endings[SWEEP_COMMAND];
+    if (command->timed_out)
+        return SWEEP_HANG;
+    if (fatal_signal(command->status))
+        return SWEEP_CRASH;
+    if (command->status && must_succeed)
+        return SWEEP_FAILED;
+    if (!sweep_has_succeeded(&endings[SWEEP_CHECK]))
+        return SWEEP_CHECK_FAILED;
+    return command->status ? SWEEP_CLEAN_ERROR : SWEEP_OK;
+}
+
+void sweep_append_ending(const struct sweep_result *result, enum sweep_phase phase,
+                         const struct with_exit *ending, struct text *out)
+{
+    char time[UNITS_TEXT_MAX];
+    int number = fatal_signal(ending->status);
+    text_append(out, "the %s ", sweep_phase_name(phase));
+    if (ending->timed_out)
+        text_append(out, "did not end within the --deadline of %s",
+                    units_format_duration(result->timeouts_ns[phase], time));
+    else if (WIFSIGNALED(ending->status))
+        text_append(out, "was killed by signal %d (%s)", number, strsignal(number));
+    else if (number)
+        text_append(out, "exited with status %d, which stands for signal %d (%s)",
+                    WEXITSTATUS(ending->status), number, strsignal(number));
+    else
+        text_append(out, "exited with status %d", WEXITSTATUS(ending->status));
+}
+
+/* ---- the whole sweep ------------------------------------------------------------------------- */
+
+struct sweep_totals sweep_count(const struct sweep_result *result)
+{
+    struct sweep_totals totals = {0};
+    for (size_t i = 0; i < result->listing.count; i++)
+        for (size_t fault = 0; fault < SWEEP_FAULTS; fault++) {
+            const struct sweep_cell *cell = &result->cells[i][fault];
+            totals.of[cell->outcome]++;
+            totals.points += cell->outcome != SWEEP_NO_POINT;
+            totals.survived += sweep_is_survival(cell->outcome);
+            totals.findings += sweep_is_finding(cell->outcome);
+            totals.inexact += cell->is_inexact;
+        }
+    return totals;
+}
+
+/* A pool divides its work differently in each run, so some of its points may never come again. */
+static bool was_tested_on_other_connection(const struct sweep_result *result,
+                                           const struct sweep_request *request, size_t fault)
+{
+    for (size_t i = 0; i < result->listing.count; i++) {
+        const struct sweep_request *other = &result->listing.requests[i];
+        const struct sweep_cell *cell = &result->cells[i][fault];
+        if (other->connection != request->connection && sweep_requests_look_alike(request, other) &&
+            sweep_is_survival(cell->outcome) && !cell->is_inexact)
+            return true;
+    }
+    return false;
+}
+
+static void append_coverage_gaps(const struct sweep_result *result, struct text *gaps)
+{
+    bool is_used[WITH_SERVICES_MAX] = {0}, has_missed = false;
+    for (size_t i = 0; i < result->listing.count; i++) {
+        const struct sweep_request *request = &result->listing.requests[i];
+        is_used[request->service] = true;
+        for (size_t fault = 0; fault < SWEEP_FAULTS; fault++)
+            has_missed |= result->cells[i][fault].outcome == SWEEP_NOT_REACHED &&
+                          !was_tested_on_other_connection(result, request, fault);
+    }
+    if (has_missed)
+        text_append(
+            gaps,
+            "Some points were not reached. Make the command send the same requests in each run.\n");
+    for (size_t i = 0; !result->options->only && i < result->plan->service_count; i++)
+        if (!is_used[i] && strcmp(result->plan->services[i].name, WITH_OTHER) != 0)
+            text_append(
+                gaps,
+                "No request to the service '%s' was listed. Check its --port, or remove it.\n",
+                result->plan->services[i].name);
+    if (result->listing.is_truncated)
+        text_append(gaps, "Only the first %zu requests were listed. Sweep a shorter scenario.\n",
+                    result->listing.count);
+    if (result->listing.lacks_service)
+        text_append(
+            gaps,
+            "The command added a service that was not swept. Announce it with --port NAME.\n");
+}
+
+enum verdict_outcome sweep_judge(const struct sweep_result *result, struct text *gaps)
+{
+    struct sweep_totals totals = sweep_count(result);
+    if (result->error.code) {
+        char line[ERROR_PLACE_MAX + ERROR_MESSAGE_MAX];
+        struct error error = error_without_details(&result->error);
+        text_append(gaps, "There is no complete result: %s.\n",
+                    error_text(&error, line, sizeof(line)));
+        if (error.code != -EINTR)
+            return VERDICT_CANNOT_RUN;
+    } else {
+        append_coverage_gaps(result, gaps);
+        if (totals.of[SWEEP_LEFT_OUT] == totals.points)
+            text_append(gaps, "No point was tried. Give a longer --time.\n");
+    }
+    if (totals.of[SWEEP_UNCONFIRMED])
+        text_append(gaps,
+                    "Some failures did not repeat. Their logs may show a race or a flaky check.\n");
+    return totals.findings ? VERDICT_FAIL : gaps->length ? VERDICT_UNKNOWN : VERDICT_PASS;
+}
+
+void sweep_result_free(struct sweep_result *result)
+{
+    for (size_t i = 0; i < result->listing.count; i++)
+        for (size_t fault = 0; fault < SWEEP_FAULTS; fault++) {
+            free(result->cells[i][fault].reason);
+            free(result->cells[i][fault].tail);
+        }
+    free(result->directory);
+}

@@ -1,0 +1,37 @@
+/* `sever with --sweep` runs a command once for each point, which is one fault at one request.
+ *
+ * Theory of operation. Every run has a new severd and a new lab, so connections are always numbered
+ * from 1. Runs are sequential, because they share the state of the user's services.
+ *
+ * A control run has no fault. It must succeed and pass its check, or the sweep ends without a
+ * verdict. Control runs protect both verdicts:
+ *
+ *   - Two come first. The second fails if the state is not reset, and it lists the requests.
+ *   - One comes between a failure and its confirmation, so that no point is blamed for the damage
+ *     that an earlier one did.
+ *   - One comes last, because a broken service would turn every later point into a clean error.
+ *     If a failure did not repeat, more follow, to expose a check that fails by chance.
+ *   - A run whose fault did not fire is a control run too.
+ *
+ * Traffic varies between runs. Pipelining changes the numbers of requests, values of varying length
+ * change their offsets, and a pool changes their connections. Each run therefore lists its requests
+ * again. If the fault missed its request, the next attempt aims in another way (enum sweep_aim). */
+#ifndef SEVER_CHAOS_SWEEP_SWEEP_H
+#define SEVER_CHAOS_SWEEP_SWEEP_H
+
+#include "chaos/verdict/outcome.h"
+#include "chaos/with/plan.h"
+
+/* An option that was not given is NULL or 0. */
+struct sweep_options {
+    const char *setup, *check, *only, *out;
+    uint64_t timeout_ns, time_ns;
+    bool must_succeed, shows_requests, json;
+};
+
+/* Sweeps the command, whose words end with NULL, and prints the result. This process must have one
+ * thread. After a signal such as SIGINT, it reports what it has, and dies by that signal. */
+enum verdict_outcome sweep_run(const struct with_plan *plan, const struct sweep_options *options,
+                               char *const *words);
+
+#endif
