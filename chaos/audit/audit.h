@@ -35,7 +35,7 @@ struct audit_operations {
     int (*probe)(void *context, size_t probe, size_t node, struct workload_request *request,
                  uint64_t deadline_ns);
     /* Returns whether the node responds as it must after a start. This function may be NULL. */
-    bool (*responds)(void *context, size_t node);
+    bool (*responds)(void *context, size_t node, struct history_operation *outcome);
 };
 
 struct audit_setup {

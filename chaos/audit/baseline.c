@@ -119,7 +119,7 @@ static bool try_service(struct audit *audit, size_t service, size_t node,
     if (service >= SERVICE_PROBES)
         return audit_try_probe(audit, service - SERVICE_PROBES, node, outcome);
     if (service == SERVICE_RESPONSES)
-        return audit->setup.operations->responds(audit->setup.context, node);
+        return audit->setup.operations->responds(audit->setup.context, node, outcome);
     if (service == SERVICE_READS)
         return audit_try_read(audit, node, outcome);
     return workload_type_of(audit->experiment->workload.kind)->data == WORKLOAD_DATA_LOCKS
@@ -250,7 +250,8 @@ void audit_compare_with_baseline(struct audit *audit)
         return;
     if (experiment->workload.is_absent && !audit->up)
         audit_report_outage(audit, "");
-    if (experiment->workload.is_absent && audit->setup.operations->responds)
+    if ((experiment->workload.is_absent || experiment->cluster.is_stack) &&
+        audit->setup.operations->responds)
         await_service(audit, SERVICE_RESPONSES, audit->up, 0);
     await_service(audit, SERVICE_READS, baseline->reads,
                   audit->running & ~experiment->cluster.clientless);

@@ -209,15 +209,18 @@ int cluster_clients_prepare(struct real_cluster *cluster, struct error *error)
         code = prepare_programs(cluster, &experiment->cluster.client, cluster->clients, error);
     cluster->programs = cluster->clients->programs;
     for (size_t i = 0; code == 0 && i < experiment->probe_count; i++)
-        code = prepare_programs(cluster, &experiment->probes[i].client, &cluster->clients[1 + i],
-                                error);
+        if (!experiment->probes[i].is_health)
+            code = prepare_programs(cluster, &experiment->probes[i].client,
+                                    &cluster->clients[1 + i], error);
     return code;
 }
 
-struct programs *cluster_probe_programs(const struct real_cluster *cluster, size_t probe)
+void cluster_set_up_probe(const struct real_cluster *cluster, size_t probe,
+                          struct driver_setup *setup)
 {
     assert(probe < cluster->experiment->probe_count);
-    return cluster->clients[1 + probe].programs;
+    setup->programs = cluster->clients[1 + probe].programs;
+    setup->driver = cluster->experiment->probes[probe].is_health ? &health_driver : &driver_probe;
 }
 
 int cluster_clients_move(struct real_cluster *cluster, size_t node, int network,

@@ -152,7 +152,8 @@ int cluster_create(const struct cluster_setup *setup, struct real_cluster **out,
     cluster->backend = backend_of(setup->experiment->cluster.network);
     cluster->state = memory_allocate_zeroed(1, cluster->backend->state_size);
     cluster->node_count = setup->experiment->cluster.node_count;
-    assert(cluster->node_count <= EXPERIMENT_NODES_MAX);
+    cluster->job_count = setup->experiment->cluster.job_count;
+    assert(cluster->node_count + cluster->job_count <= EXPERIMENT_NODES_MAX);
     cluster->nodes = memory_allocate_zeroed(EXPERIMENT_NODES_MAX, sizeof(*cluster->nodes));
     cluster->places = memory_allocate_zeroed(EXPERIMENT_NODES_MAX, sizeof(*cluster->places));
     for (size_t i = 0; i < EXPERIMENT_NODES_MAX; i++)

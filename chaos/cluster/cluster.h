@@ -72,7 +72,7 @@ int cluster_leave(struct real_cluster *cluster, struct error *error);
 void cluster_destroy(struct real_cluster *cluster);
 
 /* Starts every node that is not adopted: writes its files, runs its init, and starts its processes.
- * `first` must respond before the others start. Fails with -ETIMEDOUT, -ECANCELED or -ECHILD. */
+ * It keeps the start order and runs the jobs. Fails with -ETIMEDOUT, -ECANCELED or -ECHILD. */
 int cluster_start_nodes(struct real_cluster *cluster, uint64_t deadline_ns, struct error *error);
 /* Sends SIGTERM to every node's processes. cluster_poll_exit reports when they exit. */
 void cluster_terminate(struct real_cluster *cluster);
@@ -109,6 +109,8 @@ enum cluster_node_state cluster_node_state(const struct real_cluster *cluster, s
 const struct address *cluster_public_addresses(const struct real_cluster *cluster);
 /* Returns 0 if there is none. */
 uint16_t cluster_sentinel_port(const struct real_cluster *cluster);
+/* Returns the nodes that run a Redis Sentinel, which are known once the cluster is ready. */
+node_set cluster_sentinels(const struct real_cluster *cluster);
 /* Returns the client programs of `system: client`, and otherwise NULL. */
 struct programs *cluster_programs(const struct real_cluster *cluster);
 /* Appends the last line that the client programs of each node wrote to standard error. */

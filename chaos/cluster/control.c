@@ -64,7 +64,7 @@ static bool leads(void *context, size_t node, uint64_t *term)
     const struct real_cluster *cluster = cluster_of(context);
     struct status_client *client = &((struct cluster_control *)context)->status_clients[node];
     struct text info = {0};
-    bool result = !is_silent(&cluster->nodes[node]) &&
+    bool result = cluster_is_queried(cluster, node) && !is_silent(&cluster->nodes[node]) &&
                   status_client_query(client, cluster, node, INFO_TIMEOUT_NS, &info) == 0 &&
                   nemesis_info_leads(&cluster->experiment->cluster, &info, term);
     text_free(&info);
@@ -78,7 +78,7 @@ static bool responds(void *context, size_t node)
 {
     struct cluster_node *subject = &cluster_of(context)->nodes[node];
     bool may_wait =
-        !cluster_is_queried(cluster_of(context), node) ||
+        cluster_is_watched_by_listener(cluster_of(context), node) ||
         (!cluster_of(context)->experiment->has_triggers && !cluster_of(context)->plays_startup);
     bool serves = atomic_load(&subject->answered_ns) > atomic_load(&subject->since_ns) ||
                   (may_wait && cluster_node_serves(cluster_of(context), node, RESPONSE_TIMEOUT_NS));

@@ -57,7 +57,8 @@ static bool still_serves(struct real_cluster *cluster, size_t i)
     const struct experiment_cluster *described = &cluster->experiment->cluster;
     if (!system_type_of(described->system)->answers_by_program)
         return cluster_node_responds(cluster, i, SILENCE_NS);
-    return cluster_node_state(cluster, i) == CLUSTER_DOWN && described->port_count > 0 &&
+    return cluster_node_state(cluster, i) == CLUSTER_DOWN &&
+           experiment_node_has_ports(described, i) &&
            cluster_ports_are_open(cluster, i, SILENCE_NS);
 }
 

@@ -7,6 +7,7 @@
 
 #include "chaos/cluster/cluster.h"
 #include "chaos/cluster/crash.h"
+#include "chaos/cluster/health.h"
 #include "chaos/cluster/severd.h"
 #include "chaos/driver/external/programs.h"
 #include "chaos/experiment/placeholders.h"
@@ -42,6 +43,7 @@ struct cluster_silence_test {
 struct cluster_node {
     struct local_node *local; /* This is private to local/. See local/node.h. */
     struct cluster_silence_test silence_test;
+    struct health health;
     char *directory;
     char *log_path;
     _Atomic int state;     /* an enum cluster_node_state, which other threads read */
@@ -51,7 +53,7 @@ struct cluster_node {
     /* the inodes of its listening sockets at the last cluster_has_closed_port */
     uint32_t *listeners;
     size_t listener_count;
-    bool must_listen; /* It is not queried, so an open port shows that it has started. */
+    bool must_listen;                          /* See cluster_is_watched_by_listener. */
     struct cluster_location *_Atomic location; /* This is NULL if the node never moves. */
     uint64_t start_ns;              /* how long it took to become ready for the first time */
     _Atomic uint64_t since_ns;      /* when its state last changed */
@@ -93,7 +95,9 @@ struct real_cluster {
     json_t *status;
     struct cluster_node *nodes;
     size_t node_count;
-    struct local_cluster *local; /* This is private to local/. */
+    size_t job_count;                  /* The jobs follow the nodes in `nodes` and `places`. */
+    _Atomic uint64_t without_sentinel; /* These nodes hold data, and others run the Sentinels. */
+    struct local_cluster *local;       /* This is private to local/. */
     struct crash_watch crashes;
     struct cluster_command *commands; /* the commands of `run` steps, latest first */
     struct resp_client *requests[CLUSTER_REQUESTS_MAX]; /* the connections of steps such as `add` */
@@ -133,6 +137,15 @@ void cluster_explain_busy_port(const struct real_cluster *cluster, size_t node,
                                struct error *error);
 /* Fails with -ECHILD if a node or severd has exited. This is used until all nodes are ready. */
 int cluster_check_alive(struct real_cluster *cluster, struct error *error);
+/* Waits during the startup. Returns -ECANCELED if the run is interrupted. */
+int cluster_pause(const struct real_cluster *cluster, int pause_ms, struct error *error);
+/* Returns whether the nodes that wait for this one to be healthy may start. The second function
+ * explains why not, and returns -ETIMEDOUT. */
+bool cluster_has_started(struct real_cluster *cluster, size_t node);
+int cluster_report_not_started(struct real_cluster *cluster, size_t node, struct error *error);
+/* Returns whether neither a driver nor a known port shows when the node has restarted. If it had a
+ * listening socket at first, it must then have one again. Only the main thread can check that. */
+bool cluster_is_watched_by_listener(const struct real_cluster *cluster, size_t node);
 /* These connect to the node's ports directly, and return whether all or any of them are open. */
 bool cluster_ports_are_open(struct real_cluster *cluster, size_t node, uint64_t timeout_ns);
 bool cluster_any_port_is_open(struct real_cluster *cluster, size_t node, uint64_t timeout_ns);
@@ -141,6 +154,10 @@ bool cluster_any_port_is_open(struct real_cluster *cluster, size_t node, uint64_
 bool cluster_has_closed_port(struct real_cluster *cluster, size_t node);
 /* Returns false for a node that has no role and no data, such as a witness. */
 bool cluster_is_queried(const struct real_cluster *cluster, size_t node);
+/* Returns whether the node runs a Redis Sentinel and holds no data. */
+bool cluster_is_sentinel(const struct real_cluster *cluster, size_t node);
+/* If there are such nodes, this finds out which of the others have no Sentinel. */
+void cluster_find_sentinels(struct real_cluster *cluster, uint64_t timeout_ns);
 /* Returns whether the node listens on any TCP port. For an adopted one, only `ports` count. */
 bool cluster_listens(struct real_cluster *cluster, size_t node, uint64_t timeout_ns);
 uint16_t cluster_workload_port(const struct experiment *experiment);

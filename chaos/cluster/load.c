@@ -1,5 +1,6 @@
 /* Runs the workload's command. It takes the place of the last client, so its traffic crosses
- * severd. Like a client program, it runs as sever's user in the experiment's directory.
+ * severd. Like a client program, it runs as sever's user in the experiment's directory. A
+ * `service` is a job instead, whose namespaces are those of that client.
  *
  * The counters of that client's links prove that the command met a fault, so nothing else may use
  * these links. In a lab, the client is a network namespace. On routes, every program that chooses
@@ -16,6 +17,7 @@
 
 #include "chaos/cluster/backend.h"
 #include "chaos/cluster/internal.h"
+#include "chaos/cluster/local/node.h"
 #include "chaos/experiment/experiment.h"
 #include "chaos/experiment/type.h"
 #include "proxy/base/json_text.h"
@@ -82,8 +84,22 @@ static int expand(const struct real_cluster *cluster, const struct template_plac
     return cluster_check_visible(cluster, program, error);
 }
 
+static int start_service(struct real_cluster *cluster, struct cluster_node *job,
+                         struct error *error)
+{
+    struct text log = {0};
+    text_append(&log, "%s/" CLUSTER_LOAD_LOG, cluster->directory);
+    int code = cluster_launch_in_node(cluster, job, local_node_command(job), text_get(&log), false,
+                                      &cluster->load, error);
+    text_free(&log);
+    return code;
+}
+
 int cluster_start_load(struct real_cluster *cluster, struct error *error)
 {
+    size_t job = cluster->experiment->cluster.load_job;
+    if (job)
+        return start_service(cluster, &cluster->nodes[job], error);
     struct template_place places[EXPERIMENT_NODES_MAX];
     find_places(cluster, places);
     char own[PATH_MAX], **arguments = NULL, **environment = make_environment(cluster, places);

@@ -5,11 +5,13 @@
 
 #include "chaos/cluster/cluster.h"
 #include "chaos/cluster/rules.h"
+#include "chaos/driver/threads.h"
 
 #define CLUSTER_LOAD_LOG "command.log"
 
-/* Returns the programs that send the probe with this index. */
-struct programs *cluster_probe_programs(const struct real_cluster *cluster, size_t probe);
+/* Sets the driver and the programs that send the probe with this index. */
+void cluster_set_up_probe(const struct real_cluster *cluster, size_t probe,
+                          struct driver_setup *setup);
 
 /* Starts the workload's command. Its output goes to CLUSTER_LOAD_LOG in the run's directory. */
 int cluster_start_load(struct real_cluster *cluster, struct error *error);

@@ -39,7 +39,7 @@ void cluster_free_nodes(struct real_cluster *cluster)
     cluster_free_requests(cluster);
     cluster_clients_free(cluster);
     local_node_free_all(cluster);
-    for (size_t i = 0; i < cluster->node_count; i++) {
+    for (size_t i = 0; i < cluster->node_count + cluster->job_count; i++) {
         struct cluster_node *node = &cluster->nodes[i];
         free(node->listeners);
         free(node->directory);

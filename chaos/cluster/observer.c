@@ -194,7 +194,6 @@ static bool watch_here(struct watched *self)
         .target = cluster_private_address(observer->cluster, self->node),
         .abort_fd = observer->stop_fd,
         .node_count = cluster_node_count(observer->cluster),
-        .sentinel_port = cluster_sentinel_port(observer->cluster),
         .programs = cluster_programs(observer->cluster),
         .node = self->node,
     };

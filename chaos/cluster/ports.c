@@ -64,6 +64,46 @@ bool cluster_has_closed_port(struct real_cluster *cluster, size_t index)
     return closed;
 }
 
+/* The calling thread must be in the node's network. */
+static bool is_open(const struct real_cluster *cluster, size_t node, uint16_t port,
+                    uint64_t deadline_ns)
+{
+    struct address target = *cluster_private_address(cluster, node);
+    struct resp_connection connection;
+    resp_init(&connection);
+    address_set_port(&target, port);
+    bool open = resp_connect(&connection, &target, NULL, deadline_ns, cluster->abort_fd, NULL) == 0;
+    resp_close(&connection);
+    return open;
+}
+
+static node_set find_sentinel_nodes(const struct real_cluster *cluster)
+{
+    const struct experiment_cluster *section = &cluster->experiment->cluster;
+    return cluster_sentinel_port(cluster) ? section->unqueried & ~section->non_voters : 0;
+}
+
+bool cluster_is_sentinel(const struct real_cluster *cluster, size_t node)
+{
+    return node_set_has(find_sentinel_nodes(cluster), node);
+}
+
+void cluster_find_sentinels(struct real_cluster *cluster, uint64_t timeout_ns)
+{
+    node_set without = 0;
+    for (size_t i = 0; find_sentinel_nodes(cluster) && i < cluster->node_count; i++)
+        if (cluster_is_queried(cluster, i) && cluster_go_to_node(cluster, i, NULL) == 0 &&
+            !is_open(cluster, i, cluster_sentinel_port(cluster), monotonic_now_ns() + timeout_ns))
+            without |= node_set_of(i);
+    cluster->without_sentinel = (uint64_t)without;
+}
+
+node_set cluster_sentinels(const struct real_cluster *cluster)
+{
+    node_set voters = node_set_all(cluster->node_count) & ~cluster->experiment->cluster.non_voters;
+    return cluster_sentinel_port(cluster) ? voters & ~cluster->without_sentinel : 0;
+}
+
 /* Returns whether all of the node's ports are open or, if `any` is set, at least one. */
 static bool try_ports(struct real_cluster *cluster, size_t node, bool any, uint64_t timeout_ns)
 {
@@ -73,12 +113,8 @@ static bool try_ports(struct real_cluster *cluster, size_t node, bool any, uint6
     if (cluster_go_to_node(cluster, node, NULL) < 0)
         return false;
     for (size_t i = 0; open != any && i < section->port_count; i++) {
-        struct address target = *cluster_private_address(cluster, node);
-        struct resp_connection connection;
-        resp_init(&connection);
-        address_set_port(&target, section->ports[i].port);
-        open = resp_connect(&connection, &target, NULL, deadline_ns, cluster->abort_fd, NULL) == 0;
-        resp_close(&connection);
+        if (experiment_node_has_port(section, node, i))
+            open = is_open(cluster, node, section->ports[i].port, deadline_ns);
     }
     return open;
 }

@@ -1,7 +1,6 @@
-/* Starts a cluster for the first time. It runs `init`, starts the nodes in order, runs `once`, and
- * waits until all nodes are ready.
- *
- * Readiness does not depend on logs: each node must respond to a direct PING, as clients need. */
+/* Starts a cluster for the first time. Each node and job starts, after its `init`, as soon as the
+ * start order allows it. `once` runs when all nodes have started, and then the remaining jobs have
+ * to complete. */
 #include <errno.h>
 #include <poll.h>
 #include <stdio.h>
@@ -13,19 +12,14 @@
 #include "chaos/cluster/local/disks.h"
 #include "chaos/cluster/local/node.h"
 #include "chaos/cluster/local/power.h"
-#include "chaos/driver/driver.h"
+#include "chaos/cluster/nodes.h"
 #include "chaos/experiment/experiment.h"
 #include "chaos/experiment/placeholders.h"
-#include "chaos/experiment/type.h"
 #include "proxy/base/monotonic.h"
 
-#define PORTS_WAIT_NS (10 * NS_PER_S)
-#define LISTEN_WAIT_NS (3 * NS_PER_S)
-#define QUERY_TIMEOUT_NS (500 * NS_PER_MS)
 enum { INIT_PAUSE_MS = 10, ONCE_PAUSE_MS = 200, READY_PAUSE_MS = 20 };
 
-/* Returns -ECANCELED if the run is interrupted. */
-static int pause_for(const struct real_cluster *cluster, int pause_ms, struct error *error)
+int cluster_pause(const struct real_cluster *cluster, int pause_ms, struct error *error)
 {
     struct pollfd wait = {.fd = cluster->abort_fd, .events = POLLIN};
     if (cluster->plays_startup)
@@ -38,7 +32,7 @@ static int await_end(struct real_cluster *cluster, struct process *process,
 {
     while (process_poll(process)) {
         cluster_report_wait(cluster, progress);
-        int code = pause_for(cluster, INIT_PAUSE_MS, error);
+        int code = cluster_pause(cluster, INIT_PAUSE_MS, error);
         if (code < 0)
             return code;
         if (monotonic_now_ns() >= deadline_ns)
@@ -102,7 +96,7 @@ static int run_once(struct real_cluster *cluster, char *const *arguments, const 
         if (alive < 0)
             return alive;
         if (code == 0 && monotonic_now_ns() < deadline_ns) {
-            code = pause_for(cluster, ONCE_PAUSE_MS, error);
+            code = cluster_pause(cluster, ONCE_PAUSE_MS, error);
             if (code < 0)
                 return code;
             continue;
@@ -131,94 +125,25 @@ static int launch_once(struct real_cluster *cluster, uint64_t deadline_ns, struc
     return code;
 }
 
-static bool status_has_line(struct real_cluster *cluster, size_t node, const char *line)
-{
-    struct text info = {0};
-    bool result = cluster_query_info(cluster, node, QUERY_TIMEOUT_NS, &info) == 0 &&
-                  resp_info_has_line(text_get(&info), info.length, line);
-    text_free(&info);
-    return result;
-}
-
-static bool lacks_system(const struct real_cluster *cluster)
-{
-    const struct experiment_cluster *section = &cluster->experiment->cluster;
-    return system_type_of(section->system)->answers_by_program && !section->has_system;
-}
-
-/* The nodes may run different programs, so each needs only one of the cluster's ports. */
-bool cluster_node_serves(struct real_cluster *cluster, size_t node, uint64_t timeout_ns)
-{
-    if (local_node_is_on_standby(&cluster->nodes[node]))
-        return true;
-    if (!cluster_is_queried(cluster, node))
-        return !cluster->nodes[node].must_listen || cluster_listens(cluster, node, timeout_ns);
-    return lacks_system(cluster) ? cluster_any_port_is_open(cluster, node, timeout_ns)
-                                 : cluster_node_responds(cluster, node, timeout_ns);
-}
-
-static bool reports_ready(const struct real_cluster *cluster)
-{
-    return system_type_of(cluster->experiment->cluster.system)->reports_ready &&
-           !lacks_system(cluster);
-}
-
-/* A witness or a proxy may never open a TCP port, so the wait for one is short, unless it is the
- * `first` node. If it opens one, it has to do so after each restart too. */
-static bool has_unqueried_started(struct real_cluster *cluster, size_t index)
-{
-    struct cluster_node *node = &cluster->nodes[index];
-    bool is_first =
-        strcmp(cluster_node_name(cluster, index), cluster->experiment->cluster.first) == 0;
-    node->must_listen |= is_first || cluster_listens(cluster, index, QUERY_TIMEOUT_NS);
-    return node->must_listen ? cluster_listens(cluster, index, QUERY_TIMEOUT_NS)
-                             : monotonic_now_ns() >= atomic_load(&node->since_ns) + LISTEN_WAIT_NS;
-}
-
-static bool is_ready(struct real_cluster *cluster, size_t node)
-{
-    /* A spare may be unable to respond to its clients before it is added. */
-    if (cluster->members &&
-        node >= cluster->node_count - cluster->experiment->cluster.membership.spares)
-        return local_node_is_on_standby(&cluster->nodes[node]) ||
-               cluster_any_port_is_open(cluster, node, QUERY_TIMEOUT_NS);
-    if (!cluster_is_queried(cluster, node))
-        return has_unqueried_started(cluster, node);
-    return reports_ready(cluster) ? status_has_line(cluster, node, "ready:1")
-                                  : cluster_node_serves(cluster, node, QUERY_TIMEOUT_NS);
-}
-
-/* A client without `ready`, `read` or `final` cannot tell whether the server has started. */
-static bool is_client_blind(const struct real_cluster *cluster)
-{
-    const bool *answers = cluster->programs ? programs_client(cluster->programs)->answers : NULL;
-    return answers && !lacks_system(cluster) && !answers[EXPERIMENT_REQUEST_READY] &&
-           !answers[EXPERIMENT_REQUEST_READ] && !answers[EXPERIMENT_REQUEST_FINAL];
-}
-
-static bool has_leader(struct real_cluster *cluster)
-{
-    for (size_t i = 0; i < cluster->node_count; i++) {
-        if (status_has_line(cluster, i, cluster->experiment->cluster.leader_line))
-            return true;
-    }
-    return false;
-}
-
 int cluster_check_alive(struct real_cluster *cluster, struct error *error)
 {
     char what[CLUSTER_EXIT_TEXT_MAX];
     if (cluster->plays_startup)
-        return pause_for(cluster, 0, error);
+        return cluster_pause(cluster, 0, error);
     int node = cluster_poll_exit(cluster, what, sizeof(what));
     if (node < 0)
         return cluster_check_severd(cluster, error);
     int status = cluster_node_status(cluster, (size_t)node);
     if (WIFEXITED(status) &&
-        restart_policy_expects(&cluster->experiment->cluster.restart, WEXITSTATUS(status))) {
+        restart_policy_expects(experiment_restart_of(&cluster->experiment->cluster, (size_t)node),
+                               WEXITSTATUS(status))) {
         cluster->nodes[node].early_restarts += cluster_apply_restart_policy(cluster, (size_t)node);
         return 0;
     }
+    /* `sever wrap`, which has no duration, gives no verdict. A job need not be declared there. */
+    if (status == 0 && cluster->experiment->cluster.is_stack && !cluster->experiment->duration_ns &&
+        !node_set_has(cluster->experiment->cluster.order.awaited, (size_t)node))
+        return 0;
     error_set(error, -ECHILD, "before it was ready, %s %s",
               cluster_node_name(cluster, (size_t)node), what);
     cluster_explain_busy_port(cluster, (size_t)node, error);
@@ -227,7 +152,7 @@ int cluster_check_alive(struct real_cluster *cluster, struct error *error)
 
 void cluster_warn_of_early_restarts(const struct real_cluster *cluster, struct text *warnings)
 {
-    for (size_t i = 0; i < cluster->node_count; i++) {
+    for (size_t i = 0; i < cluster->node_count + cluster->job_count; i++) {
         size_t count = cluster->nodes[i].early_restarts;
         if (count)
             text_append(warnings, "%s exited and was restarted %zu time%s during the startup\n",
@@ -235,205 +160,130 @@ void cluster_warn_of_early_restarts(const struct real_cluster *cluster, struct t
     }
 }
 
-/* Reports what node `i` is still waiting for, if that is known, and its log tail. */
-static int report_not_ready(struct real_cluster *cluster, size_t i, struct error *error)
-{
-    char waiting[ERROR_MESSAGE_MAX / 2] = "";
-    struct text info = {0}, why = {0};
-    int code = cluster_query_info(cluster, i, QUERY_TIMEOUT_NS, &info);
-    if (resp_info_field(text_get(&info), info.length, "refused", waiting, sizeof(waiting)))
-        text_append(&why, "is not ready: it answers %s", waiting);
-    else if (lacks_system(cluster) || !cluster_is_queried(cluster, i))
-        text_append(&why, "has opened none of its ports");
-    else if (!reports_ready(cluster))
-        text_append(&why, "does not answer PING");
-    else if (code < 0)
-        text_append(&why, "is not ready: it does not answer");
-    else if (resp_info_field(text_get(&info), info.length, "waiting", waiting, sizeof(waiting)))
-        text_append(&why, "is not ready: %s%s", cluster->programs ? "" : "it is waiting for ",
-                    waiting);
-    else
-        text_append(&why, "is not ready");
-    if (cluster->type->adopts_nodes)
-        text_append(&why,
-                    "; sever contacts it at %s (if it is not a server of the cluster, leave it out "
-                    "of '%s')",
-                    cluster_node_address(cluster, i), cluster->type->targets_key);
-    error_set(error, -ETIMEDOUT, "%s %s", cluster_node_name(cluster, i), text_get(&why));
-    text_clear(&why);
-    if (!cluster->type->adopts_nodes)
-        text_append(&why, " (its log: %s%s)", cluster->nodes[i].log_path,
-                    cluster->programs ? "; see also clients.log in the same directory" : "");
-    cluster_append_log_tail(cluster, cluster->nodes[i].log_path, &why);
-    error_append_details(error, "%s", text_get(&why));
-    cluster_explain_busy_port(cluster, i, error);
-    text_free(&info);
-    text_free(&why);
-    return -ETIMEDOUT;
-}
+/* ---- the start order ------------------------------------------------------------------------- */
 
-/* Returns whether its ports show that a node is ready for others to join. A client's check of the
- * whole cluster cannot pass yet, and most servers open their port once they work. */
-static bool starts_by_port(const struct real_cluster *cluster)
-{
-    const struct experiment_cluster *section = &cluster->experiment->cluster;
-    return section->port_count > 0 && !lacks_system(cluster) &&
-           (!section->has_system || system_type_of(section->system)->answers_by_program);
-}
-
-static bool has_started(struct real_cluster *cluster, size_t node)
-{
-    if (local_node_is_on_standby(&cluster->nodes[node]))
-        return true;
-    if (!cluster_is_queried(cluster, node))
-        return has_unqueried_started(cluster, node);
-    return starts_by_port(cluster) ? cluster_ports_are_open(cluster, node, QUERY_TIMEOUT_NS)
-                                   : cluster_node_serves(cluster, node, QUERY_TIMEOUT_NS);
-}
-
-static int report_closed_ports(const struct real_cluster *cluster, size_t node, struct error *error)
-{
-    struct text tail = {0};
-    cluster_append_log_tail(cluster, cluster->nodes[node].log_path, &tail);
-    error_set(error, -ETIMEDOUT, "%s has not opened all of its ports",
-              cluster_node_name(cluster, node));
-    error_append_details(error, " (its log: %s)%s", cluster->nodes[node].log_path, text_get(&tail));
-    cluster_explain_busy_port(cluster, node, error);
-    text_free(&tail);
-    return -ETIMEDOUT;
-}
-
-static int await_start(struct real_cluster *cluster, size_t node, uint64_t deadline_ns,
-                       struct error *error)
-{
-    char what[RULESET_NAME_MAX + 16];
-    struct cluster_wait wait = {.what = what};
-    snprintf(what, sizeof(what), "starting %s", cluster_node_name(cluster, node));
-    for (;;) {
-        cluster_report_wait(cluster, &wait);
-        int code = cluster_check_alive(cluster, error);
-        if (code < 0 || has_started(cluster, node))
-            return code;
-        if (monotonic_now_ns() >= deadline_ns)
-            return starts_by_port(cluster) ? report_closed_ports(cluster, node, error)
-                                           : report_not_ready(cluster, node, error);
-        code = pause_for(cluster, READY_PAUSE_MS, error);
-        if (code < 0)
-            return code;
-    }
-}
+/* The nodes and jobs that have met each condition so far. */
+typedef node_set start_progress[AFTER_CONDITIONS];
 
 static int begin(struct real_cluster *cluster, size_t i, uint64_t deadline_ns, struct error *error)
 {
     int code = run_init(cluster, i, deadline_ns, error);
-    code = code < 0 ? code : power_save(cluster, i, error);
-    code = code < 0 ? code : cluster_mount_disk(cluster, i, error);
+    if (code == 0 && i < cluster->node_count)
+        code = power_save(cluster, i, error) ?: cluster_mount_disk(cluster, i, error);
     cluster->plays_startup = cluster->play_startup != NULL;
-    code = code < 0 ? code : pause_for(cluster, 0, error);
+    code = code < 0 ? code : cluster_pause(cluster, 0, error);
     return code < 0 ? code : cluster_start_node(cluster, i, error);
+}
+
+static node_set find_unmet(const node_set wanted[AFTER_CONDITIONS], const start_progress met)
+{
+    node_set unmet = 0;
+    for (size_t k = 0; k < AFTER_CONDITIONS; k++)
+        unmet |= wanted[k] & ~met[k];
+    return unmet;
+}
+
+/* A job that has completed also counts as healthy. One that fails may be restarted. */
+static int poll_job(struct real_cluster *cluster, size_t i, start_progress met, struct error *error)
+{
+    struct cluster_node *job = &cluster->nodes[i];
+    char what[CLUSTER_EXIT_TEXT_MAX];
+    if (!nodes_local.has_ended(cluster, i, what, sizeof(what)))
+        return 0;
+    cluster_set_state(job, CLUSTER_DOWN);
+    process_kill(&job->health.attempt.process);
+    if (job->status == 0) {
+        met[AFTER_HEALTHY] |= node_set_of(i);
+        met[AFTER_COMPLETED] |= node_set_of(i);
+    } else if (cluster_apply_restart_policy(cluster, i)) {
+        job->early_restarts++;
+    } else {
+        error_set(error, -ECHILD, "the job %s failed: it %s", cluster_node_name(cluster, i), what);
+        error_append_details(error, " (its log: %s)", job->log_path);
+        return -ECHILD;
+    }
+    return 0;
+}
+
+static int advance(struct real_cluster *cluster, size_t i, start_progress met, uint64_t deadline_ns,
+                   struct error *error)
+{
+    const struct experiment_order *order = &cluster->experiment->cluster.order;
+    bool is_job = i >= cluster->node_count;
+    if (node_set_has(met[AFTER_COMPLETED], i) || find_unmet(order->after[i], met))
+        return 0;
+    if (!node_set_has(met[AFTER_STARTED], i)) {
+        met[AFTER_STARTED] |= node_set_of(i);
+        return begin(cluster, i, deadline_ns, error);
+    }
+    if (node_set_has(order->awaited & ~met[AFTER_HEALTHY], i) &&
+        (!is_job || cluster->nodes[i].health.arguments))
+        node_set_put(&met[AFTER_HEALTHY], i, cluster_has_started(cluster, i));
+    return is_job ? poll_job(cluster, i, met, error) : 0;
+}
+
+/* Follows the dependencies of one of the `unmet` to a node or job that runs. */
+static size_t find_obstacle(const struct experiment_order *order, node_set unmet,
+                            const start_progress met)
+{
+    size_t i = 0;
+    for (; unmet; unmet = find_unmet(order->after[i], met))
+        i = node_set_first(unmet);
+    return i;
+}
+
+static int report_unfinished_job(const struct real_cluster *cluster, size_t i, struct error *error)
+{
+    const struct cluster_node *job = &cluster->nodes[i];
+    struct text tail = {0};
+    cluster_append_log_tail(cluster, job->log_path, &tail);
+    error_set(error, -ETIMEDOUT, "the job %s %s", cluster_node_name(cluster, i),
+              job->early_restarts ? "kept failing"
+                                  : "did not finish in time: allow more, as in ready: {within: "
+                                    "60s}, or leave it out of 'jobs' if it is a server");
+    error_append_details(error, " (its log: %s)%s", job->log_path, text_get(&tail));
+    text_free(&tail);
+    return -ETIMEDOUT;
+}
+
+static int reach(struct real_cluster *cluster, const start_progress goal, start_progress met,
+                 uint64_t deadline_ns, struct error *error)
+{
+    const struct experiment_order *order = &cluster->experiment->cluster.order;
+    char what[RULESET_NAME_MAX + 24];
+    struct cluster_wait wait = {.what = what};
+    int code = 0;
+    while (code == 0 && find_unmet(goal, met)) {
+        for (size_t k = 0; code == 0 && k < cluster->node_count + cluster->job_count; k++)
+            code = advance(cluster, order->sequence[k], met, deadline_ns, error);
+        if (code < 0 || !find_unmet(goal, met) || (code = cluster_check_alive(cluster, error)) < 0)
+            break;
+        size_t i = find_obstacle(order, find_unmet(goal, met), met);
+        bool is_job = i >= cluster->node_count;
+        if (monotonic_now_ns() >= deadline_ns)
+            return is_job ? report_unfinished_job(cluster, i, error)
+                          : cluster_report_not_started(cluster, i, error);
+        snprintf(what, sizeof(what), "%s %s", is_job ? "running the job" : "starting",
+                 cluster_node_name(cluster, i));
+        cluster_report_wait(cluster, &wait);
+        code = cluster_pause(cluster, READY_PAUSE_MS, error);
+    }
+    return code;
 }
 
 int cluster_start_nodes(struct real_cluster *cluster, uint64_t deadline_ns, struct error *error)
 {
-    const char *first = cluster->experiment->cluster.first;
-    bool one_by_one = cluster->experiment->cluster.one_by_one;
-    int code = 0;
+    const struct experiment_cluster *section = &cluster->experiment->cluster;
+    node_set nodes = node_set_all(cluster->node_count);
+    start_progress goal = {
+        [AFTER_STARTED] = nodes, [AFTER_HEALTHY] = section->order.awaited & nodes};
+    /* The workload's job is not a part of the startup. */
+    start_progress met = {[AFTER_COMPLETED] =
+                              section->load_job ? node_set_of(section->load_job) : 0};
     if (cluster->type->adopts_nodes)
         return 0;
-    for (size_t i = 0; code == 0 && i < cluster->node_count; i++) {
-        if (strcmp(cluster_node_name(cluster, i), first) != 0)
-            continue;
-        code = begin(cluster, i, deadline_ns, error);
-        if (code == 0)
-            code = await_start(cluster, i, deadline_ns, error);
-    }
-    for (size_t i = 0; code == 0 && i < cluster->node_count; i++) {
-        if (strcmp(cluster_node_name(cluster, i), first) == 0)
-            continue;
-        code = begin(cluster, i, deadline_ns, error);
-        if (code == 0 && one_by_one)
-            code = await_start(cluster, i, deadline_ns, error);
-    }
-    return code < 0 ? code : launch_once(cluster, deadline_ns, error);
-}
-
-/* Reports that there is no leader, with the role of each node that has one. */
-static int report_no_leader(struct real_cluster *cluster, struct error *error)
-{
-    struct text roles = {0};
-    for (size_t i = 0; i < cluster->node_count; i++) {
-        struct text info = {0};
-        char role[100] = "";
-        cluster_query_info(cluster, i, QUERY_TIMEOUT_NS, &info);
-        if (resp_info_field(text_get(&info), info.length, "role", role, sizeof(role)) ||
-            resp_info_field(text_get(&info), info.length, "no_role", role, sizeof(role)))
-            text_append(&roles, "%s%s: %s", roles.length ? "; " : "", cluster_node_name(cluster, i),
-                        role);
-        text_free(&info);
-    }
-    error_set(error, -ETIMEDOUT, "there is no leader: no node reports %s%s%s%s",
-              cluster->experiment->cluster.leader_line, roles.length ? " (" : "", text_get(&roles),
-              roles.length ? ")" : "");
-    text_free(&roles);
-    return -ETIMEDOUT;
-}
-
-/* Nodes are asked in turn, so this is an upper bound. */
-static void note_ready(struct real_cluster *cluster, size_t index)
-{
-    struct cluster_node *node = &cluster->nodes[index];
-    if (!node->start_ns && !cluster->type->adopts_nodes && atomic_load(&node->since_ns))
-        node->start_ns = monotonic_now_ns() - atomic_load(&node->since_ns);
-}
-
-void cluster_await_ports(struct real_cluster *cluster, node_set nodes)
-{
-    const struct experiment_cluster *section = &cluster->experiment->cluster;
-    struct cluster_wait wait = {.what = "waiting for the ports of all nodes"};
-    uint64_t until_ns = monotonic_now_ns() + PORTS_WAIT_NS;
-    if (!cluster->programs ||
-        programs_client(cluster->programs)->answers[EXPERIMENT_REQUEST_READY] ||
-        cluster->type->adopts_nodes)
-        return;
-    for (size_t i = 0; i < cluster->node_count - section->membership.spares; i++) {
-        uint64_t began_ns = monotonic_now_ns();
-        while (node_set_has(nodes, i) && !cluster_any_port_is_open(cluster, i, QUERY_TIMEOUT_NS)) {
-            cluster_report_wait(cluster, &wait);
-            if (monotonic_now_ns() >= until_ns || pause_for(cluster, READY_PAUSE_MS, NULL) < 0)
-                return;
-        }
-        cluster->nodes[i].start_ns += monotonic_now_ns() - began_ns;
-    }
-}
-
-uint64_t cluster_node_start_ns(const struct real_cluster *cluster, size_t node)
-{
-    return cluster->nodes[node].start_ns;
-}
-
-int cluster_wait_ready(struct real_cluster *cluster, bool needs_leader, uint64_t deadline_ns,
-                       struct error *error)
-{
-    needs_leader = needs_leader && cluster->experiment->cluster.leader_line;
-    size_t ready = 0; /* The nodes before this index are ready. */
-    /* The wait for open ports has its own limit, because a port may be for UDP or never open. */
-    uint64_t ports_until_ns = is_client_blind(cluster) ? monotonic_now_ns() + PORTS_WAIT_NS : 0;
-    for (;;) {
-        int code = cluster_check_alive(cluster, error);
-        if (code < 0)
-            return code;
-        bool by_port = monotonic_now_ns() < ports_until_ns && monotonic_now_ns() < deadline_ns;
-        while (ready < cluster->node_count && is_ready(cluster, ready) &&
-               (!by_port || !cluster_is_queried(cluster, ready) ||
-                cluster_ports_are_open(cluster, ready, QUERY_TIMEOUT_NS)))
-            note_ready(cluster, ready++);
-        if (ready == cluster->node_count && (!needs_leader || has_leader(cluster)))
-            return 0;
-        if (!by_port && monotonic_now_ns() >= deadline_ns)
-            return ready < cluster->node_count ? report_not_ready(cluster, ready, error)
-                                               : report_no_leader(cluster, error);
-        code = pause_for(cluster, READY_PAUSE_MS, error);
-        if (code < 0)
-            return code;
-    }
+    int code =
+        reach(cluster, goal, met, deadline_ns, error) ?: launch_once(cluster, deadline_ns, error);
+    goal[AFTER_COMPLETED] = node_set_all(experiment_launch_count(section)) & ~nodes;
+    return code < 0 ? code : reach(cluster, goal, met, deadline_ns, error);
 }

@@ -15,12 +15,14 @@ static void *open_client(const struct real_cluster *cluster, size_t i)
         .target = cluster_private_address(cluster, i),
         .abort_fd = cluster->abort_fd,
         .node_count = cluster->node_count - node_set_count(section->unqueried),
-        .witness_count = node_set_count(section->unqueried & ~section->non_voters),
+        .sentinels = cluster_sentinels(cluster),
+        .holds_no_data = !cluster_is_queried(cluster, i),
         .sentinel_port = cluster_sentinel_port(cluster),
         .programs = cluster->programs,
         .node = i,
     };
-    if (!cluster_is_queried(cluster, i) || cluster_go_to_node(cluster, i, NULL) < 0)
+    if ((place.holds_no_data && !cluster_is_sentinel(cluster, i)) ||
+        cluster_go_to_node(cluster, i, NULL) < 0)
         return NULL;
     return driver_of(cluster->experiment->cluster.system)->open(&place);
 }
@@ -28,7 +30,7 @@ static void *open_client(const struct real_cluster *cluster, size_t i)
 bool cluster_node_responds(struct real_cluster *cluster, size_t node, uint64_t timeout_ns)
 {
     const struct driver *driver = driver_of(cluster->experiment->cluster.system);
-    void *client = open_client(cluster, node);
+    void *client = cluster_is_queried(cluster, node) ? open_client(cluster, node) : NULL;
     if (!client)
         return false;
     bool answers = driver->ping(client, monotonic_now_ns() + timeout_ns);

@@ -58,7 +58,8 @@ static bool can_launch(const struct real_cluster *cluster, size_t node, struct e
 {
     const struct experiment_launch *launch = &cluster->experiment->cluster.launches[node];
     bool ok = has_program(cluster, &launch->command, "cluster.command", error) &&
-              has_program(cluster, &launch->init, "cluster.init", error);
+              has_program(cluster, &launch->init, "cluster.init", error) &&
+              has_program(cluster, &launch->settings.health.command, "cluster.health", error);
     for (size_t i = 0; ok && i < launch->also_count; i++)
         ok = has_program(cluster, &launch->also[i].command, "cluster.also", error);
     for (size_t i = 0; ok && i < launch->files.count; i++) {
@@ -75,7 +76,7 @@ static bool can_run_here(const struct real_cluster *cluster, struct error *error
     const struct experiment_cluster *section = &experiment->cluster;
     const struct experiment_membership *membership = &section->membership;
     bool ok = true;
-    for (size_t i = 0; ok && section->launches && i < section->node_count; i++)
+    for (size_t i = 0; ok && section->launches && i < experiment_launch_count(section); i++)
         ok = can_launch(cluster, i, error);
     for (size_t i = 0; ok && i < experiment->step_count; i++)
         ok = has_program(cluster, &experiment->steps[i].command, "timeline", error);
@@ -84,7 +85,8 @@ static bool can_run_here(const struct real_cluster *cluster, struct error *error
     return ok && has_program(cluster, &membership->members, "cluster.membership", error) &&
            has_program(cluster, &section->once, "cluster.once", error) &&
            has_client(cluster, &section->client.command, "cluster.client.command", error) &&
-           has_client(cluster, &experiment->workload.command, "workload.command", error);
+           (section->load_job ||
+            has_client(cluster, &experiment->workload.command, "workload.command", error));
 }
 
 /* The other programs are in the pod's image. */

@@ -46,6 +46,9 @@ static int visit_node(struct visit *visit, size_t node, uint64_t timeout_ns, uin
         .abort_fd = visit->abort_fd,
         .node_count = setup->node_count - node_set_count(setup->unqueried),
         .sentinel_port = setup->sentinel_port,
+        .sentinels = setup->sentinels,
+        .holds_no_data = node_set_has(setup->unqueried, node),
+        .context = setup->context,
         .programs = setup->programs,
         .workload = setup->workload,
         .node = node,
@@ -173,16 +176,16 @@ void direct_end_abandoned(const struct driver_setup *setup, node_set nodes)
 static bool refers_to_node(const struct driver_setup *setup, const char *status, size_t node)
 {
     struct address address;
-    size_t length = strlen(setup->nodes[node]);
-    if (strncmp(status, setup->nodes[node], length) == 0 && status[length] == ':')
+    char host[ADDRESS_TEXT_MAX];
+    snprintf(host, sizeof(host), "%.*s", (int)strcspn(status, ":"), status);
+    if (experiment_node_is_called(setup->cluster, node, host))
         return true;
     return address_parse(status, &address, NULL) == 0 &&
            (address_same_host(&address, &setup->targets[node]) ||
             address_same_host(&address, direct_address(setup, node)));
 }
 
-/* More than half of the sentinels must respond, and all of those must name the leader. That of a
- * witness is not queried, and counts as responding. */
+/* More than half of the sentinels must respond, and all of those must name the leader. */
 static int check_sentinels(const struct driver_setup *setup, node_set answered,
                            char masters[][ADDRESS_TEXT_MAX], size_t leader, struct error *error)
 {
@@ -190,10 +193,9 @@ static int check_sentinels(const struct driver_setup *setup, node_set answered,
         if (node_set_has(answered, i) && !refers_to_node(setup, masters[i], leader))
             return error_set(error, -EAGAIN, "the sentinel of %s does not name %s as master",
                              setup->nodes[i], setup->nodes[leader]);
-    node_set voters = node_set_all(setup->node_count) & ~setup->non_voters;
-    if (2 * node_set_count((answered | setup->unqueried) & voters) <= node_set_count(voters))
-        return error_set(error, -EAGAIN, "%zu of %zu nodes answer", node_set_count(answered),
-                         setup->node_count);
+    if (2 * node_set_count(answered) <= node_set_count(setup->sentinels))
+        return error_set(error, -EAGAIN, "%zu of %zu sentinels answer", node_set_count(answered),
+                         node_set_count(setup->sentinels));
     return 0;
 }
 
@@ -209,7 +211,7 @@ int direct_find_leaders(const struct driver_setup *setup, node_set nodes, uint64
     uint64_t timeout_ns = visit.driver->prepare_timeout_ns ? SLOW_ROLE_NS : REQUEST_TIMEOUT_NS;
     for (size_t i = 0; i < setup->node_count && visit.code != -ECANCELED; i++) {
         text_clear(&visit.status);
-        if (!node_set_has(nodes, i) ||
+        if (!node_set_has(nodes | (setup->sentinels & setup->unqueried), i) ||
             visit_node(&visit, i, timeout_ns, UINT64_MAX, query_role) < 0)
             continue;
         const char *status = text_get(&visit.status);
@@ -222,7 +224,8 @@ int direct_find_leaders(const struct driver_setup *setup, node_set nodes, uint64
     text_free(&visit.status);
     if (visit.code == -ECANCELED)
         return visit.code;
-    if (!setup->sentinel_port || node_set_count(*leaders) != 1)
+    if (!setup->sentinels || node_set_count(*leaders) != 1)
         return 0;
-    return check_sentinels(setup, answered, masters, node_set_first(*leaders), error);
+    return check_sentinels(setup, answered & setup->sentinels, masters, node_set_first(*leaders),
+                           error);
 }

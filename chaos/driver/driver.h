@@ -32,7 +32,9 @@ struct driver_endpoint {
     const struct address *source; /* the local address, or NULL for any; postgres ignores it */
     int abort_fd;                 /* Calls return -ECANCELED once this is readable. It may be -1. */
     size_t node_count;            /* the number of nodes that hold data */
-    size_t witness_count;         /* the number of voters that hold none */
+    node_set sentinels;           /* the nodes whose Redis Sentinel is queried */
+    bool holds_no_data;           /* The node has only a Sentinel. */
+    const void *context;          /* that of struct driver_setup */
     uint16_t sentinel_port;       /* the port of the node's Redis Sentinel, or 0 */
     struct programs *programs;    /* the external client programs (borrowed) */
     size_t node;                  /* the index of the node */
@@ -117,7 +119,7 @@ const char *driver_advise_login(const char *refusal);
 void driver_describe_refusal(const char *text, size_t length, struct text *out);
 
 /* Builds a node's status from INFO replication and INFO sentinel. `sentinel` is "" if the node has
- * no sentinel or it does not respond. */
+ * no sentinel or it does not respond, and `info` is NULL if it has only a sentinel. */
 void driver_describe_redis(const char *info, const char *sentinel, size_t sentinel_count,
                            size_t node_count, struct text *out);
 

@@ -52,14 +52,15 @@ void driver_describe_redis(const char *info, const char *sentinel, size_t sentin
 {
     char line[256];
     resp_info_field(sentinel, strlen(sentinel), "master0", line, sizeof(line));
-    text_append(out, "%s", info);
+    text_append(out, "%s", info ?: "");
     const char *address = strstr(line, "address=");
     if (address) {
         address += strlen("address=");
         text_append(out, "sentinel_master:%.*s\r\n", (int)strcspn(address, ","), address);
     }
     struct text missing = {0};
-    append_missing(info, node_count, &missing);
+    if (info)
+        append_missing(info, node_count, &missing);
     if (sentinel_count && missing.length == 0)
         append_unknown(line, node_count, sentinel_count, &missing);
     workload_describe_ready(text_get(&missing), out);
@@ -104,14 +105,17 @@ static int read_status(void *client, uint64_t deadline_ns, struct text *out)
     static const char *const words[] = {"INFO", "replication"};
     struct resp_client *self = client;
     struct text info = {0}, sentinel = {0};
-    size_t voters = self->endpoint.node_count + self->endpoint.witness_count;
-    int code = resp_client_query(self, words, 2, deadline_ns, &info);
-    if (code == 0 && self->endpoint.sentinel_port)
+    const struct driver_endpoint *endpoint = &self->endpoint;
+    size_t sentinels =
+        node_set_has(endpoint->sentinels, endpoint->node) ? node_set_count(endpoint->sentinels) : 0;
+    int code = endpoint->holds_no_data ? 0 : resp_client_query(self, words, 2, deadline_ns, &info);
+    if (code == 0 && sentinels)
         query_sentinel(self, deadline_ns, &sentinel);
+    if (endpoint->holds_no_data && !sentinel.length)
+        code = -ENOTCONN;
     if (code == 0)
-        driver_describe_redis(text_get(&info), text_get(&sentinel),
-                              self->endpoint.sentinel_port ? voters : 0, self->endpoint.node_count,
-                              out);
+        driver_describe_redis(endpoint->holds_no_data ? NULL : text_get(&info), text_get(&sentinel),
+                              sentinels, endpoint->node_count, out);
     else
         text_append(out, "%s", text_get(&info)); /* This is the refusal, if there is one. */
     text_free(&info);

@@ -140,7 +140,7 @@ static void open_connection(struct client_thread *self)
         .source = setup->sources ? &setup->sources[place_of(self)] : NULL,
         .abort_fd = self->workload->abort_fd,
         .node_count = setup->node_count - node_set_count(setup->unqueried),
-        .sentinel_port = setup->sentinel_port,
+        .context = setup->context,
         .programs = setup->programs,
         .prefix = setup->prefix,
         .node = self->node,
@@ -411,9 +411,7 @@ static struct threads *create(const struct driver_setup *setup)
     struct threads *workload = memory_allocate_zeroed(1, sizeof(*workload));
     workload->setup = *setup;
     workload->nodes = workload_nodes(setup->workload, setup->node_count);
-    workload->driver = workload_type_of(setup->workload->kind)->sends_probes
-                           ? &driver_probe
-                           : driver_of(setup->system);
+    workload->driver = setup->driver ?: driver_of(setup->system);
     workload->parameters = *setup->workload;
     workload->setup.workload = &workload->parameters;
     workload->stop_fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);

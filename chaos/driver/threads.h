@@ -14,13 +14,14 @@
 #include <stdint.h>
 
 #include "chaos/driver/driver.h"
-#include "chaos/experiment/node_set.h"
+#include "chaos/experiment/cluster.h"
 #include "chaos/history/history.h"
 #include "chaos/workload/workload.h"
 #include "proxy/base/address.h"
 
 struct driver_setup {
     enum experiment_system system;
+    const struct driver *driver; /* If set, the threads use it instead of the system's. */
     const struct experiment_workload *workload;
     const char *leader_line;   /* the status line that marks a leader, or NULL */
     const char *prefix;        /* the cluster's key prefix, or NULL */
@@ -29,9 +30,11 @@ struct driver_setup {
     uint64_t seed;
     const char (*nodes)[RULESET_NAME_MAX];
     size_t node_count;
-    node_set non_voters, unqueried; /* as in struct experiment_cluster */
-    const struct address *targets;  /* the address and port at which clients reach each node */
-    const struct address *sources;  /* the address of each client, or NULL for any */
+    node_set unqueried;                       /* as in struct experiment_cluster */
+    node_set sentinels;                       /* These nodes run a Redis Sentinel. */
+    const struct experiment_cluster *cluster; /* This is required with Sentinels. */
+    const struct address *targets; /* the address and port at which clients reach each node */
+    const struct address *sources; /* the address of each client, or NULL for any */
     /* Moves the calling thread into the client's network namespace, which the client's thread then
      * inherits. It is NULL if clients have no namespaces of their own. */
     int (*go_to_client)(const void *context, unsigned client, struct error *error);

@@ -1,4 +1,5 @@
-/* This file reads the cluster section, except for what runs on the nodes (launch.c). */
+/* This file reads the cluster section, except for what runs on the nodes (launch.c), their
+ * settings (settings.c) and their start order (order.c). */
 #include <errno.h>
 #include <stdio.h>
 #include <string.h>
@@ -9,7 +10,7 @@
 #include "proxy/base/monotonic.h"
 #include "proxy/base/text.h"
 
-enum { ENVIRONMENT_MAX = 128, LEADER_LINE_MAX = 256, PATH_LENGTH_MAX = 1024 };
+enum { LEADER_LINE_MAX = 256, PATH_LENGTH_MAX = 1024 };
 
 static int read_node_names(const struct reader *reader, const struct document_node *node)
 {
@@ -44,71 +45,6 @@ static int read_nodes(const struct reader *reader, const struct document_node *n
         snprintf(cluster->nodes[cluster->node_count], RULESET_NAME_MAX, "n%zu",
                  cluster->node_count + 1);
     return 0;
-}
-
-/* Ports are required only with `network: routes`. */
-static int read_ports(const struct reader *reader, const struct document_node *map)
-{
-    struct experiment_cluster *cluster = &reader->experiment->cluster;
-    const struct document_node *node = document_get(map, "ports");
-    if (!node && !cluster_type_of(cluster->network)->relays_streams)
-        return 0;
-    if (!node)
-        return reader_refuse(reader, map, "the cluster needs the key 'ports'");
-    if (node->kind != DOCUMENT_MAP || node->count == 0)
-        return reader_refuse(
-            reader, node,
-            "ports must map names to port numbers, such as {client: 6379, peer: 16379}");
-    for (size_t i = 0; i < node->count; i += 2) {
-        const struct document_node *key = node->items[i];
-        if (cluster->port_count == EXPERIMENT_PORTS_MAX)
-            return reader_refuse(reader, key, "a node may have at most %d ports",
-                                 EXPERIMENT_PORTS_MAX);
-        size_t plain = strspn(key->text, "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz"
-                                         "0123456789_-");
-        if (key->text[plain] || plain == 0 || plain >= RULESET_NAME_MAX)
-            return reader_refuse(
-                reader, key, "'%.60s' is not a valid port name: use letters, digits, '_' and '-'",
-                key->text);
-        int64_t number;
-        int result = reader_integer(reader, node->items[i + 1], "port", 1, UINT16_MAX, &number);
-        if (result)
-            return result;
-        for (size_t j = 0; j < cluster->port_count; j++)
-            if (cluster->ports[j].port == number)
-                return reader_refuse(reader, node->items[i + 1],
-                                     "port %d is already named '%s': give each port its own number",
-                                     (int)number, cluster->ports[j].name);
-        struct experiment_port *port = &cluster->ports[cluster->port_count++];
-        snprintf(port->name, sizeof(port->name), "%s", key->text);
-        port->port = (uint16_t)number;
-    }
-    return 0;
-}
-
-static int read_environment(const struct reader *reader, const struct document_node *node)
-{
-    struct experiment_cluster *cluster = &reader->experiment->cluster;
-    if (node->kind != DOCUMENT_MAP || node->count > (size_t)2 * ENVIRONMENT_MAX)
-        return reader_refuse(reader, node,
-                             "environment must be a map {KEY: value} of at most %d variables",
-                             ENVIRONMENT_MAX);
-    cluster->environment = memory_allocate_zeroed(node->count / 2, sizeof(cluster->environment[0]));
-    int result = 0;
-    for (size_t i = 0; i < node->count && !result; i += 2) {
-        const struct document_node *key = node->items[i], *value = node->items[i + 1];
-        if (key->text[0] == '\0' || strchr(key->text, '='))
-            return reader_refuse(
-                reader, key, "'%.60s' is not a valid name for an environment variable", key->text);
-        if (value->kind != DOCUMENT_SCALAR || strlen(value->text) > READER_ARGUMENT_MAX)
-            return reader_refuse(reader, value, "%.60s must be a string of at most %d bytes",
-                                 key->text, READER_ARGUMENT_MAX);
-        result =
-            experiment_check_template(reader, value, value->text, cluster->peer_template != NULL);
-        cluster->environment[cluster->environment_count++] =
-            (struct experiment_pair){memory_copy_text(key->text), memory_copy_text(value->text)};
-    }
-    return result;
 }
 
 static int read_ready(const struct reader *reader, const struct document_node *node)
@@ -186,21 +122,9 @@ static int read_system(const struct reader *reader, const struct document_node *
     return result;
 }
 
-static int read_first(const struct reader *reader, const struct document_node *node)
+static int read_restart(const struct reader *reader, const struct document_node *node)
 {
-    return reader_node_name(reader, node, "first", reader->experiment->cluster.first);
-}
-
-static int read_start(const struct reader *reader, const struct document_node *node)
-{
-    static const char *const ways[] = {"together", "one by one"};
-    const char *text;
-    unsigned way = 0;
-    int result = reader_line(reader, node, "start", 60, &text);
-    if (!result)
-        result = reader_one_of(reader, node, "start", ways, 2, &way);
-    reader->experiment->cluster.one_by_one = way == 1;
-    return result;
+    return experiment_read_restart(reader, node, &reader->experiment->cluster.restart);
 }
 
 static int read_user(const struct reader *reader, const struct document_node *node)
@@ -317,15 +241,12 @@ static int read_optional(const struct reader *reader, const struct document_node
     static const struct {
         const char *key;
         int (*read)(const struct reader *reader, const struct document_node *node);
-    } parts[] = {{"environment", read_environment},
-                 {"ready", read_ready},
+    } parts[] = {{"ready", read_ready},
                  {"simulate_startup", read_simulate_startup},
                  {"system", read_system},
-                 {"first", read_first},
-                 {"start", read_start},
                  {"user", read_user},
                  {"minority_exit", read_minority_exit},
-                 {"restart", experiment_read_restart},
+                 {"restart", read_restart},
                  {"silent_power_off", read_silent_power_off},
                  {"disk_model", read_disk_model},
                  {"private", read_private},
@@ -341,21 +262,6 @@ static int read_optional(const struct reader *reader, const struct document_node
         result = part ? parts[i].read(reader, part) : 0;
     }
     return result;
-}
-
-/* An ordered start must detect when a node is ready, by a request or by its open ports. */
-static int check_start(const struct reader *reader, const struct document_node *cluster)
-{
-    const struct experiment_cluster *here = &reader->experiment->cluster;
-    const struct document_node *start = document_get(cluster, "start");
-    bool detectable = here->port_count > 0 ||
-                      (here->has_system && !system_type_of(here->system)->answers_by_program) ||
-                      here->client.answers[EXPERIMENT_REQUEST_READY];
-    return !here->one_by_one || detectable
-               ? 0
-               : reader_refuse(reader, start,
-                               "sever can't detect when a node has started: add 'ports', so that "
-                               "it can wait for them to open");
 }
 
 static const char *const cluster_keys[] = {"nodes",
@@ -388,6 +294,8 @@ static const char *const cluster_keys[] = {"nodes",
                                            "kubernetes",
                                            "restart",
                                            "without_clients",
+                                           "health",
+                                           "jobs",
                                            "silent_power_off",
                                            "disk_model",
                                            "image"};
@@ -411,8 +319,10 @@ int experiment_read_cluster(const struct reader *reader, const struct document_n
     if (!result)
         result = adopts ? experiment_read_adopt(reader, node)
                         : read_nodes(reader, document_get(node, "nodes"));
+    if (!result && !adopts)
+        result = experiment_read_jobs(reader, node);
     if (!result)
-        result = read_ports(reader, node);
+        result = experiment_read_ports(reader, node);
     const struct document_node *part = result ? NULL : document_get(node, "peers");
     if (part) {
         result = reader_line(reader, part, "peers", READER_ARGUMENT_MAX, &text);
@@ -430,13 +340,13 @@ int experiment_read_cluster(const struct reader *reader, const struct document_n
     if (!result && !adopts)
         result = experiment_read_launches(reader, node);
     if (!result)
-        result = read_optional(reader, node);
+        result = read_optional(reader, node) ?: experiment_read_settings(reader, node);
     if (!result)
         result = experiment_read_client(reader, node);
     const char *usual = system_type_of(cluster->system)->leader_line;
     if (adopts && usual && !cluster->leader_line)
         cluster->leader_line = memory_copy_text(usual);
-    return result ? result : check_start(reader, node);
+    return result || adopts ? result : experiment_read_order(reader, node);
 }
 
 /* A node whose leader line is not a role gets the role "leader" from the observer. */

@@ -22,7 +22,37 @@ struct experiment_process {
     struct experiment_words command;
 };
 
-/* What runs on a node. */
+struct experiment_health {
+    bool is_given, is_off;           /* If neither is set, an image may still have a check. */
+    struct experiment_words command; /* If this is empty, the image's command applies. */
+    uint64_t interval_ns, timeout_ns;
+};
+
+/* What distinguishes a node from the others, apart from its programs. */
+struct experiment_settings {
+    struct experiment_pair *environment; /* These variables take precedence over the cluster's. */
+    size_t environment_count;
+    bool has_ports, has_restart; /* These say whether the next two fields apply. */
+    uint64_t ports;              /* one bit for each entry of the cluster's `ports` */
+    struct restart_policy restart;
+    struct experiment_health health;
+    struct experiment_words aliases;
+    char hostname[RULESET_NAME_MAX], address[16]; /* Each may be "". */
+};
+
+/* What a node or job waits for before its first start. */
+enum experiment_condition { AFTER_STARTED, AFTER_HEALTHY, AFTER_COMPLETED, AFTER_CONDITIONS };
+
+/* The keys `after`, `first` and `start` all become this. Its sets include jobs. */
+struct experiment_order {
+    node_set after[EXPERIMENT_NODES_MAX][AFTER_CONDITIONS];
+    node_set awaited; /* These must become healthy before `once` runs. */
+    node_set
+        must_listen; /* These are awaited by name, so mere uptime does not make them healthy. */
+    uint8_t sequence[EXPERIMENT_NODES_MAX]; /* Each entry follows those that it waits for. */
+};
+
+/* What runs on a node or as a job. */
 struct experiment_launch {
     struct experiment_image *image; /* This may be NULL. With an image, `command` may be empty. */
     struct experiment_words command, init; /* `init` may be empty. */
@@ -30,6 +60,7 @@ struct experiment_launch {
     struct experiment_process *also;
     size_t also_count;
     struct experiment_words joining; /* the command with the membership's `join` arguments */
+    struct experiment_settings settings;
 };
 
 struct experiment_membership {
@@ -73,8 +104,9 @@ struct experiment_cluster {
     struct experiment_words targets;    /* the adoption targets, in severd's syntax */
     char prefix[EXPERIMENT_PREFIX_MAX]; /* prefixes a run's keys and tables if adopted, or is "" */
     struct experiment_launch *launches; /* one per node, or NULL for an adopted cluster */
-    char first[RULESET_NAME_MAX];       /* the node that starts first, or "" */
-    bool one_by_one;                    /* Each node must respond before the next one starts. */
+    struct experiment_order order;
+    size_t load_job;                 /* the index of the job that is the workload, or 0 */
+    bool is_stack;                   /* See experiment_is_stack. */
     struct experiment_words once;    /* an optional command to run after all nodes have started */
     struct experiment_client client; /* used with EXPERIMENT_CLIENT */
     char user[RULESET_NAME_MAX];     /* the user that runs the nodes, or "" for Sever's own */
@@ -84,6 +116,7 @@ struct experiment_cluster {
     bool privileged; /* Programs in a lab keep capabilities that reach beyond their node. */
     struct experiment_port ports[EXPERIMENT_PORTS_MAX];
     size_t port_count;
+    uint64_t override_ports;             /* one bit for each port that only overrides name */
     char *peer_template;                 /* If NULL, commands cannot use {peers}. */
     struct experiment_pair *environment; /* values are templates */
     size_t environment_count;
@@ -117,6 +150,17 @@ static inline size_t experiment_launch_count(const struct experiment_cluster *cl
 {
     return cluster->node_count + cluster->job_count;
 }
+
+/* `port` is an index into the cluster's `ports`. */
+bool experiment_node_has_port(const struct experiment_cluster *cluster, size_t node, size_t port);
+bool experiment_node_has_ports(const struct experiment_cluster *cluster, size_t node);
+const struct restart_policy *experiment_restart_of(const struct experiment_cluster *cluster,
+                                                   size_t node);
+/* Returns the largest sum of `delay` and `within` among the nodes' restart policies. */
+uint64_t experiment_longest_restart_ns(const struct experiment_cluster *cluster);
+/* Returns whether this is the node's name, its host name or one of its aliases. */
+bool experiment_node_is_called(const struct experiment_cluster *cluster, size_t node,
+                               const char *name);
 
 /* Returns the node or the nodes of the group with this name, which may be none. */
 node_set experiment_find_nodes(const struct experiment_cluster *cluster, const char *name);

@@ -99,7 +99,7 @@ static void set_defaults(const struct document_node *root, struct experiment *ex
         document_get(cluster, "leader") || document_get(cluster, "client");
     if (!experiment->cluster.has_system)
         experiment->cluster.system = EXPERIMENT_CLIENT;
-    if (workload && document_get(workload, "command"))
+    if (experiment_runs_command(workload))
         experiment->duration_ns = COMMAND_LIMIT_NS;
 }
 
@@ -108,7 +108,7 @@ static int check_required(const struct reader *reader, const struct document_nod
 {
     static const char *const keys[] = {"name", "duration", "cluster", "expect"};
     const struct document_node *workload = document_get(root, "workload");
-    bool has_command = workload && document_get(workload, "command");
+    bool has_command = experiment_runs_command(workload);
     bool optional[] = {false, has_command, false, has_command};
     if (document_get(root, "nemesis") && document_get(root, "cluster"))
         return 0;
@@ -132,12 +132,20 @@ static int read_startup(const struct reader *reader, const struct document_node 
     return result;
 }
 
+/* The workload may turn one of the cluster's nodes into a job. */
+static int read_cluster(const struct reader *reader, const struct document_node *root)
+{
+    struct reader own = *reader;
+    own.workload = document_get(root, "workload");
+    return experiment_read_cluster(&own, document_get(root, "cluster"));
+}
+
 static int read_sections(const struct reader *reader, const struct document_node *root)
 {
     const struct experiment *experiment = reader->experiment;
     const struct document_node *cluster = document_get(root, "cluster"), *node;
     struct document defaults = {0};
-    int result = experiment_read_cluster(reader, cluster);
+    int result = read_cluster(reader, root);
     if (!result && (node = document_get(root, "startup")))
         result = read_startup(reader, node);
     if (!result && (node = document_get(root, "nemesis")))
@@ -153,6 +161,8 @@ static int read_sections(const struct reader *reader, const struct document_node
         result = experiment_check_own_keys(reader, cluster);
     if (!result && (node = document_get(root, "probes")))
         result = experiment_read_probes(reader, node);
+    if (!result && experiment->workload.is_absent)
+        experiment_add_health_probe(reader->experiment);
     if (!result && (node = document_get(root, "timeline")))
         result = experiment_read_timeline(reader, node);
     if (!result)
@@ -239,7 +249,7 @@ static int read_cluster_alone(const struct reader *reader, const struct document
         return result;
     reader->experiment->name = memory_copy_text(text);
     reader->experiment->seed = 1;
-    return experiment_read_cluster(reader, cluster);
+    return read_cluster(reader, root);
 }
 
 static int parse(const char *text, size_t length, const char *file,
@@ -357,12 +367,13 @@ static void free_launch(struct experiment_launch *launch)
     for (size_t i = 0; i < launch->also_count; i++)
         experiment_free_words(&launch->also[i].command);
     free(launch->also);
+    experiment_free_settings(&launch->settings);
 }
 
 void experiment_free(struct experiment *experiment)
 {
     struct experiment_cluster *cluster = &experiment->cluster;
-    for (size_t i = 0; cluster->launches && i < cluster->node_count; i++)
+    for (size_t i = 0; cluster->launches && i < experiment_launch_count(cluster); i++)
         free_launch(&cluster->launches[i]);
     for (size_t i = 0; i < cluster->environment_count; i++) {
         free(cluster->environment[i].key);

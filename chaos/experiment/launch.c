@@ -11,17 +11,24 @@
 
 enum { COMMAND_MAX = 256, FILE_MAX = 1024 };
 
-static const char *const parts[] = {"command", "init", "files", "also", "image"};
+static const char *const parts[] = {"command",     "init",     "files",   "also",   "image",
+                                    "environment", "ports",    "restart", "health", "after",
+                                    "aliases",     "hostname", "address"};
 enum { PARTS = sizeof(parts) / sizeof(parts[0]) };
+
+const struct document_node *experiment_find_override(const struct document_node *cluster,
+                                                     const char *name, const char *key)
+{
+    const struct document_node *overrides = document_get(cluster, "overrides");
+    const struct document_node *node = overrides ? document_get(overrides, name) : NULL;
+    return node ? document_get(node, key) : NULL;
+}
 
 /* Returns the node's override of a key, or else the cluster's value, or NULL. */
 static const struct document_node *find_part(const struct document_node *cluster, const char *name,
                                              const char *part)
 {
-    const struct document_node *overrides = document_get(cluster, "overrides");
-    const struct document_node *node = overrides ? document_get(overrides, name) : NULL;
-    const struct document_node *own = node ? document_get(node, part) : NULL;
-    return own ? own : document_get(cluster, part);
+    return experiment_find_override(cluster, name, part) ?: document_get(cluster, part);
 }
 
 int experiment_check_argument(const struct reader *reader, const struct document_node *argument)
@@ -131,37 +138,53 @@ static int read_also(const struct reader *reader, const struct document_node *no
 
 static int check_overrides(const struct reader *reader, const struct document_node *node)
 {
-    char list[READER_LIST_MAX];
     int result = 0;
     if (node->kind != DOCUMENT_MAP)
         return reader_refuse(reader, node,
                              "overrides must be a map, such as {n1: {command: [...]}}");
     for (size_t i = 0; i < node->count && !result; i += 2) {
-        if (!reader_is_node(reader, node->items[i]->text))
-            return reader_refuse(reader, node->items[i], "unknown node '%.60s': write one of %s",
-                                 node->items[i]->text, reader_node_list(reader, list));
-        result = reader_check_map(reader, node->items[i + 1], "an override", parts, PARTS, 0);
+        result = experiment_read_launch_name(reader, node->items[i], &(size_t){0});
+        if (!result)
+            result = reader_check_map(reader, node->items[i + 1], "an override", parts, PARTS, 0);
     }
     return result;
 }
 
-static int read_launch(const struct reader *reader, const struct document_node *cluster,
-                       const char *name, struct experiment_launch *launch)
+static int check_job(const struct reader *reader, const struct document_node *cluster,
+                     const char *name)
 {
-    const struct document_node *part = find_part(cluster, name, "command");
+    const struct document_node *part = experiment_find_override(cluster, name, "init")
+                                           ?: experiment_find_override(cluster, name, "also");
+    return part ? reader_refuse(reader, part,
+                                "%s is a job, which has only one command: remove 'init' and 'also'",
+                                name)
+                : 0;
+}
+
+static int read_launch(const struct reader *reader, const struct document_node *cluster,
+                       size_t index)
+{
+    const struct experiment_cluster *here = &reader->experiment->cluster;
+    struct experiment_launch *launch = &here->launches[index];
+    const char *name = experiment_override_name(reader, index);
+    const struct document_node *part =
+        index && index == here->load_job ? document_get(reader->workload, "command") : NULL;
+    part = part ?: find_part(cluster, name, "command");
     int result = experiment_read_image(reader, find_part(cluster, name, "image"), &launch->image);
     if (!result && part)
         result = read_words(reader, part, "command", &launch->command);
     else if (!result && !launch->image)
         return reader_refuse(reader, cluster,
                              "the cluster needs the key 'command' or 'image' for %s", name);
+    part = find_part(cluster, name, "files");
+    if (!result && part)
+        result = read_files(reader, part, &launch->files);
+    if (index >= here->node_count)
+        return result ?: check_job(reader, cluster, here->nodes[index]);
     part = find_part(cluster, name, "init");
     /* An override switches init off with an empty list or value. */
     if (!result && part && (part->count > 0 || (part->text && !part->empty && part->text[0])))
         result = read_words(reader, part, "init", &launch->init);
-    part = find_part(cluster, name, "files");
-    if (!result && part)
-        result = read_files(reader, part, &launch->files);
     part = find_part(cluster, name, "also");
     return !result && part ? read_also(reader, part, launch) : result;
 }
@@ -171,9 +194,8 @@ int experiment_read_launches(const struct reader *reader, const struct document_
     struct experiment_cluster *here = &reader->experiment->cluster;
     const struct document_node *overrides = document_get(cluster, "overrides");
     int result = overrides ? check_overrides(reader, overrides) : 0;
-    here->launches = memory_allocate_zeroed(here->node_count, sizeof(here->launches[0]));
-    for (size_t i = 0; i < here->node_count && !result; i++)
-        result = read_launch(reader, cluster, here->nodes[i], &here->launches[i]);
+    for (size_t i = 0; i < experiment_launch_count(here) && !result; i++)
+        result = read_launch(reader, cluster, i);
     const struct document_node *once = document_get(cluster, "once");
     return !result && once ? read_words(reader, once, "once", &here->once) : result;
 }

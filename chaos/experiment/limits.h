@@ -5,7 +5,7 @@
 enum {
     EXPERIMENT_TEXT_MAX = 1024 * 1024, /* the file size in bytes */
     EXPERIMENT_NODES_MAX = 63,
-    EXPERIMENT_PORTS_MAX = 8,
+    EXPERIMENT_PORTS_MAX = 64, /* the named ports of all nodes together */
     EXPERIMENT_CLIENTS_MAX = 4096,
     EXPERIMENT_STEPS_MAX = 1024,
     EXPERIMENT_EXPECTATIONS_MAX = 64,

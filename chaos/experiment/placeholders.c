@@ -3,6 +3,7 @@
 
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 
 #include "chaos/experiment/shell.h"
 #include "proxy/base/text.h"
@@ -210,9 +211,23 @@ int placeholders_expand_environment(const struct experiment_cluster *cluster,
                                     const struct template_place *places, size_t node,
                                     const char *directory, char ***words, struct error *error)
 {
-    return placeholders_expand_pairs(cluster, places, node, directory, cluster->environment,
-                                     cluster->environment_count, "cluster.environment", words,
-                                     error);
+    const struct experiment_settings *own =
+        cluster->launches ? &cluster->launches[node].settings : NULL;
+    size_t count = cluster->environment_count, more = own ? own->environment_count : 0;
+    struct experiment_pair *pairs = memory_allocate_zeroed(count + more + 1, sizeof(*pairs));
+    for (size_t i = 0; i < count; i++)
+        pairs[i] = cluster->environment[i];
+    for (size_t i = 0; i < more; i++) {
+        size_t k = 0;
+        while (k < count && strcmp(pairs[k].key, own->environment[i].key) != 0)
+            k++;
+        pairs[k] = own->environment[i];
+        count += k == count;
+    }
+    int code = placeholders_expand_pairs(cluster, places, node, directory, pairs, count,
+                                         "cluster.environment", words, error);
+    free(pairs);
+    return code;
 }
 
 int placeholders_encode_variables(const struct experiment_cluster *cluster,

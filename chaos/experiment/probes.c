@@ -59,6 +59,27 @@ static int read_request(const struct reader *reader, const struct document_node 
     return experiment_check_regex(reader, failed, pattern);
 }
 
+static void init_workload(const struct experiment *experiment, const char *name,
+                          struct experiment_workload *workload)
+{
+    *workload = (struct experiment_workload){.kind = EXPERIMENT_PROBES,
+                                             .clients = (unsigned)experiment->cluster.node_count,
+                                             .keys = 1,
+                                             .weights = {1},
+                                             .skipped_nodes = experiment->cluster.clientless,
+                                             .side = experiment->workload.side,
+                                             .interval_ns = DEFAULT_INTERVAL_NS,
+                                             .timeout_ns = NS_PER_S};
+    snprintf(workload->probe, sizeof(workload->probe), "%s", name);
+}
+
+static void limit_in_flight(struct experiment_workload *workload)
+{
+    uint64_t needed = workload->timeout_ns / workload->interval_ns + 2;
+    workload->probes_in_flight =
+        needed < PROBES_IN_FLIGHT_MAX ? (unsigned)needed : PROBES_IN_FLIGHT_MAX;
+}
+
 static int read_probe(const struct reader *reader, const struct document_node *name,
                       const struct document_node *map, struct experiment_probe *probe)
 {
@@ -71,16 +92,7 @@ static int read_probe(const struct reader *reader, const struct document_node *n
                              "'%.60s' is not a valid name for a probe: use up to %d letters, "
                              "digits, '_' and '-'",
                              name->text, PROBE_NAME_MAX);
-    *workload =
-        (struct experiment_workload){.kind = EXPERIMENT_PROBES,
-                                     .clients = (unsigned)reader->experiment->cluster.node_count,
-                                     .keys = 1,
-                                     .weights = {1},
-                                     .skipped_nodes = reader->experiment->cluster.clientless,
-                                     .side = reader->experiment->workload.side,
-                                     .interval_ns = DEFAULT_INTERVAL_NS,
-                                     .timeout_ns = NS_PER_S};
-    snprintf(workload->probe, sizeof(workload->probe), "%s", name->text);
+    init_workload(reader->experiment, name->text, workload);
     int result = read_request(reader, map, &probe->client);
     if (!result && (node = document_get(map, "every")))
         result = reader_duration(reader, node, "every", NS_PER_MS, HOUR_NS, &workload->interval_ns);
@@ -93,9 +105,7 @@ static int read_probe(const struct reader *reader, const struct document_node *n
         workload->side = EXPERIMENT_WITH_NODE;
     if (result)
         return result;
-    uint64_t needed = workload->timeout_ns / workload->interval_ns + 2;
-    workload->probes_in_flight =
-        needed < PROBES_IN_FLIGHT_MAX ? (unsigned)needed : PROBES_IN_FLIGHT_MAX;
+    limit_in_flight(workload);
     return 0;
 }
 
@@ -120,4 +130,28 @@ int experiment_read_probes(const struct reader *reader, const struct document_no
         result = read_probe(reader, node->items[i], node->items[i + 1],
                             &experiment->probes[experiment->probe_count++]);
     return result;
+}
+
+void experiment_add_health_probe(struct experiment *experiment)
+{
+    const struct experiment_cluster *cluster = &experiment->cluster;
+    struct experiment_probe probe = {.client.on_node = true, .is_health = true};
+    struct experiment_workload *workload = &probe.workload;
+    init_workload(experiment, "health", workload);
+    workload->side = EXPERIMENT_WITH_NODE;
+    workload->interval_ns = workload->timeout_ns = 0;
+    for (size_t i = 0; cluster->launches && i < cluster->node_count; i++) {
+        const struct experiment_health *health = &cluster->launches[i].settings.health;
+        node_set_put(&workload->skipped_nodes, i, !health->is_given);
+        if (health->is_given && health->interval_ns > workload->interval_ns)
+            workload->interval_ns = health->interval_ns;
+        if (health->is_given && health->timeout_ns > workload->timeout_ns)
+            workload->timeout_ns = health->timeout_ns;
+    }
+    if (!workload->interval_ns)
+        return;
+    limit_in_flight(workload);
+    experiment->probes = memory_copy(&probe, 1, sizeof(probe));
+    experiment->probe_count = 1;
+    experiment->workload.is_absent = false;
 }

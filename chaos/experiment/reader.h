@@ -14,6 +14,7 @@ struct reader {
     struct error *error;
     struct experiment *experiment;
     const struct experiment_adoption *adoption; /* NULL unless nodes have been adopted */
+    const struct document_node *workload;       /* the section of that name, or NULL */
 };
 
 int reader_refuse(const struct reader *reader, const struct document_node *node, const char *format,
@@ -86,6 +87,28 @@ int experiment_check_own_keys(const struct reader *reader, const struct document
 /* Reads `command`, `init`, `files`, `also` and `overrides`, after the nodes and ports. */
 enum { READER_ARGUMENT_MAX = 4096 };
 int experiment_read_launches(const struct reader *reader, const struct document_node *cluster);
+/* Returns the key of the override with this name, or NULL. */
+const struct document_node *experiment_find_override(const struct document_node *cluster,
+                                                     const char *name, const char *key);
+/* Returns the name of the override that describes a node or a job. */
+const char *experiment_override_name(const struct reader *reader, size_t index);
+/* Moves the jobs behind the nodes. This must directly follow the reading of `nodes`. */
+int experiment_read_jobs(const struct reader *reader, const struct document_node *cluster);
+/* Finds the index of the node or job that `name` refers to. */
+int experiment_read_launch_name(const struct reader *reader, const struct document_node *name,
+                                size_t *index);
+/* Reads `ports` of the cluster and of its overrides, before any template. */
+int experiment_read_ports(const struct reader *reader, const struct document_node *cluster);
+/* Reads the environments and the other struct experiment_settings, after `ready`. */
+int experiment_read_settings(const struct reader *reader, const struct document_node *cluster);
+void experiment_free_settings(struct experiment_settings *settings);
+/* Reads `after`, `first` and `start`, after the rest of the cluster. */
+int experiment_read_order(const struct reader *reader, const struct document_node *cluster);
+/* Returns whether the cluster has health checks, images, or nodes with ports of their own. Such a
+ * stack of services needs no system, no common port and no workload. */
+bool experiment_is_stack(const struct document_node *cluster);
+/* Makes a probe of the nodes' health checks, if there are any. */
+void experiment_add_health_probe(struct experiment *experiment);
 /* Reads the `client` section, after the rest of the cluster. Once the workload is read,
  * experiment_check_client checks that the client supports it. */
 int experiment_read_client(const struct reader *reader, const struct document_node *cluster);
@@ -99,6 +122,8 @@ int experiment_read_request(const struct reader *reader, const struct document_n
 /* Reads the optional key `on_node` of a client or a probe. */
 int experiment_read_on_node(const struct reader *reader, const struct document_node *map,
                             struct experiment_client *client);
+/* Returns whether the workload, which may be NULL, is a command or a service. */
+bool experiment_runs_command(const struct document_node *workload);
 /* Returns whether the file's load is only a command or probes. */
 bool experiment_lacks_clients(const struct document_node *root);
 int experiment_read_workload(const struct reader *reader, const struct document_node *node);

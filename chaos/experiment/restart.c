@@ -42,11 +42,15 @@ int experiment_read_statuses(const struct reader *reader, const struct document_
 static int read_condition(const struct reader *reader, const struct document_node *node,
                           struct restart_policy *policy)
 {
-    static const char *const words[] = {"always", "on-failure"};
+    static const char *const words[] = {"always", "on-failure", "never"};
     unsigned word = 0;
     if (node->kind != DOCUMENT_SCALAR || !isalpha((unsigned char)node->text[0]))
         return experiment_read_statuses(reader, node, "restart", policy->expected);
-    int result = reader_one_of(reader, node, "restart", words, 2, &word);
+    int result = reader_one_of(reader, node, "restart", words, 3, &word);
+    if (word == 2) {
+        *policy = (struct restart_policy){0};
+        return result;
+    }
     policy->follows_crashes = true;
     policy->expected[0] = word == 0;
     for (int status = 1; status < EXPERIMENT_STATUSES; status++)
@@ -54,10 +58,10 @@ static int read_condition(const struct reader *reader, const struct document_nod
     return result;
 }
 
-int experiment_read_restart(const struct reader *reader, const struct document_node *node)
+int experiment_read_restart(const struct reader *reader, const struct document_node *node,
+                            struct restart_policy *policy)
 {
     static const char *const keys[] = {"when", "delay", "within"};
-    struct restart_policy *policy = &reader->experiment->cluster.restart;
     const struct document_node *value;
     policy->delay_ns = DELAY_NS;
     policy->within_ns = reader->experiment->cluster.ready_within_ns;

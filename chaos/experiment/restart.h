@@ -18,7 +18,8 @@ struct restart_policy {
 };
 
 /* Reads the key `restart`. The cluster's `ready` must have been read. */
-int experiment_read_restart(const struct reader *reader, const struct document_node *node);
+int experiment_read_restart(const struct reader *reader, const struct document_node *node,
+                            struct restart_policy *policy);
 /* Reads an exit status or a list of them, and sets their entries in `statuses`. */
 int experiment_read_statuses(const struct reader *reader, const struct document_node *node,
                              const char *what, bool statuses[EXPERIMENT_STATUSES]);

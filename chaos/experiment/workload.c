@@ -344,6 +344,11 @@ static int read_side(const struct reader *reader, const struct document_node *ma
 
 /* ---- a command, or only probes --------------------------------------------------------------- */
 
+bool experiment_runs_command(const struct document_node *workload)
+{
+    return workload && (document_get(workload, "command") || document_get(workload, "service"));
+}
+
 bool experiment_lacks_clients(const struct document_node *root)
 {
     const struct document_node *workload = document_get(root, "workload");
@@ -352,10 +357,13 @@ bool experiment_lacks_clients(const struct document_node *root)
     if (document_get(root, "probes"))
         return true;
     if (workload)
-        return document_get(workload, "command") ||
+        return experiment_runs_command(workload) ||
                (workload->kind == DOCUMENT_MAP && !workload->count);
+    const struct document_node *cluster = document_get(root, "cluster");
+    if (experiment_is_stack(cluster) && !document_get(cluster, "system"))
+        return true;
     /* A nemesis has a default workload, unless the client has no operation for it. */
-    const struct document_node *client = document_get(document_get(root, "cluster"), "client");
+    const struct document_node *client = document_get(cluster, "client");
     return !document_get(root, "nemesis") ||
            (client && !document_get(client, "command") && !document_get(client, "read") &&
             !document_get(client, "write"));
@@ -377,27 +385,29 @@ static int check_argument(const struct reader *reader, const struct document_nod
  * command. */
 int experiment_read_other_load(const struct reader *reader, const struct document_node *root)
 {
-    static const char *const keys[] = {"command", "side", "port"};
+    static const char *const keys[] = {"command", "side", "port", "service"};
     const struct experiment_cluster *cluster = &reader->experiment->cluster;
     struct experiment_workload *workload = &reader->experiment->workload;
     const struct document_node *map = document_get(root, "workload");
     const struct document_node none = {.kind = DOCUMENT_MAP, .line = root->line, .column = 1};
     map = map ? map : &none;
-    const struct document_node *command = document_get(map, "command");
+    /* The name of a service stands for its command in messages. */
+    const struct document_node *command =
+        document_get(map, "command") ?: document_get(map, "service");
     *workload = (struct experiment_workload){
         .kind = command ? EXPERIMENT_COMMAND : EXPERIMENT_PROBES,
         .is_absent = !command && !document_get(root, "probes"),
         .clients = (unsigned)cluster->node_count + 1,
         .weights = {1},
         .side = reader_adopts(reader) ? EXPERIMENT_WITH_NODE : EXPERIMENT_WITH_MAJORITY};
-    int result = reader_check_map(reader, map, "a workload without a 'kind'", keys, 3, 0);
-    if (!result && !cluster->has_system && cluster->port_count == 0)
+    int result = reader_check_map(reader, map, "a workload without a 'kind'", keys, 4, 0);
+    if (!result && !cluster->has_system && !cluster->is_stack && cluster->port_count == 0)
         return reader_refuse(reader, document_get(root, "cluster"),
                              "sever can't detect when a node has started: add 'ports', as in "
                              "ports: {http: 8080}");
-    const char *port = needs_port(reader)    ? "client"
-                       : cluster->has_system ? NULL
-                                             : cluster->ports->name;
+    const char *port = needs_port(reader)                            ? "client"
+                       : cluster->has_system || !cluster->port_count ? NULL
+                                                                     : cluster->ports->name;
     if (!result)
         result = read_port(reader, map, "port", port, workload->port);
     if (!result && command && reader_adopts(reader))

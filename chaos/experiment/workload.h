@@ -79,6 +79,7 @@ struct experiment_workload {
 struct experiment_probe {
     struct experiment_workload workload;
     struct experiment_client client;
+    bool is_health; /* It runs the health check of each node, and has no client. */
 };
 
 /* Returns the nodes to which the clients are assigned round-robin. */

@@ -217,7 +217,7 @@ static bool is_excused(const struct nemesis *nemesis, const struct cluster_exit 
                        !check_belongs(nemesis->state.membership[exit->node]) ||
                        (since_ns && exit->at_ns <= since_ns + EXIT_GRACE_NS);
     return (in_minority || was_disturbed(nemesis, exit->at_ns)) && !exit->node_survives &&
-           nemesis_excuses_status(&nemesis->setup.experiment->cluster, exit->status);
+           nemesis_excuses_status(&nemesis->setup.experiment->cluster, exit->node, exit->status);
 }
 
 static void note_node_down(struct nemesis *nemesis, const struct nemesis_exit *exit,
@@ -263,7 +263,8 @@ static struct nemesis_exit note_exit(struct nemesis *nemesis, const struct clust
     if (found.restarts) {
         found.excused =
             disk_failed ||
-            restart_policy_expects(&nemesis->setup.experiment->cluster.restart, exit->status);
+            restart_policy_expects(experiment_restart_of(&nemesis->setup.experiment->cluster, node),
+                                   exit->status);
         nemesis->nodes[node].had_disk_error = false;
     }
     snprintf(found.what, sizeof(found.what), "%.40s%.*s%s", prefixes[restart],

@@ -67,11 +67,11 @@ bool nemesis_disturbed_startup(const struct nemesis_record *records, size_t coun
     return false;
 }
 
-bool nemesis_excuses_status(const struct experiment_cluster *cluster, int exit_status)
+bool nemesis_excuses_status(const struct experiment_cluster *cluster, size_t node, int exit_status)
 {
     if (exit_status < 0)
         return false;
     return exit_status == 0 || cluster->minority_exits[exit_status] ||
-           restart_policy_expects(&cluster->restart, exit_status) ||
+           restart_policy_expects(experiment_restart_of(cluster, node), exit_status) ||
            exit_status == system_type_of(cluster->system)->leaves_with;
 }

@@ -93,7 +93,7 @@ struct nemesis_exit {
 
 /* Returns whether a node without a majority may end by itself with this exit status. It may with 0,
  * with a status that the experiment allows, and with raftkv's 3, but never by a signal (-1). */
-bool nemesis_excuses_status(const struct experiment_cluster *cluster, int exit_status);
+bool nemesis_excuses_status(const struct experiment_cluster *cluster, size_t node, int exit_status);
 
 /* A sample of the length of a node's log. Logs are sampled about 50 times a second, except during a
  * step. Marks are in time order, and are added only when the length changes. */

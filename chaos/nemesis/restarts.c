@@ -35,7 +35,8 @@ static uint64_t uptime_ns(const struct nemesis *nemesis, const struct nemesis_no
 
 enum nemesis_restart nemesis_apply_policy(struct nemesis *nemesis, const struct cluster_exit *exit)
 {
-    const struct restart_policy *policy = &nemesis->setup.experiment->cluster.restart;
+    const struct restart_policy *policy =
+        experiment_restart_of(&nemesis->setup.experiment->cluster, exit->node);
     struct nemesis_node *node = &nemesis->nodes[exit->node];
     if (exit->node_survives || !restart_policy_applies(policy, exit->status) || node->is_damaged ||
         nemesis->state.membership[exit->node] == CHECK_NO_MEMBER)
@@ -78,9 +79,8 @@ static bool may_be_looping(const struct nemesis *nemesis)
 /* The time limit ends the wait for nodes that take turns, each after a long enough uptime. */
 int nemesis_await_stable_nodes(struct nemesis *nemesis, struct error *error)
 {
-    const struct restart_policy *policy = &nemesis->setup.experiment->cluster.restart;
-    uint64_t until_ns =
-        nemesis_now(nemesis) + 3 * (policy->within_ns + policy->delay_ns) + STABLE_MARGIN_NS;
+    uint64_t longest_ns = experiment_longest_restart_ns(&nemesis->setup.experiment->cluster);
+    uint64_t until_ns = nemesis_now(nemesis) + 3 * longest_ns + STABLE_MARGIN_NS;
     int code = 0;
     while (code == 0 && may_be_looping(nemesis) && nemesis_now(nemesis) < until_ns) {
         code =

@@ -230,7 +230,7 @@ int load_start(struct load *load, const struct driver_setup *setup, uint64_t *st
         struct driver_setup probe = *setup;
         probe.workload = &load->experiment->probes[i].workload;
         probe.sources = NULL;
-        probe.programs = cluster_probe_programs(load->cluster, i);
+        cluster_set_up_probe(load->cluster, i, &probe);
         code = threads_start(&probe, &load->probes[i], &now_ns, error);
     }
     if (code == 0 && experiment_workload_has_clients(setup->workload))

@@ -3,6 +3,7 @@
 #include <poll.h>
 
 #include "chaos/audit/audit.h"
+#include "chaos/cluster/health.h"
 #include "chaos/cluster/load.h"
 #include "chaos/driver/direct.h"
 #include "chaos/experiment/type.h"
@@ -66,14 +67,18 @@ static int send_probe(void *context, size_t probe, size_t node, struct workload_
 {
     const struct access *access = context;
     struct driver_setup setup = *access->setup;
-    setup.programs = cluster_probe_programs(access->load->cluster, probe);
-    return direct_send(&setup, &driver_probe, node, request, deadline_ns);
+    cluster_set_up_probe(access->load->cluster, probe, &setup);
+    return direct_send(&setup, setup.driver, node, request, deadline_ns);
 }
 
-static bool responds(void *context, size_t node)
+static bool responds(void *context, size_t node, struct history_operation *outcome)
 {
     const struct access *access = context;
-    return cluster_node_serves(access->load->cluster, node, NS_PER_S);
+    struct error error = {0};
+    if (health_check(access->load->cluster, node, access->setup->abort_fd, &error) == 0)
+        return cluster_node_serves(access->load->cluster, node, NS_PER_S);
+    outcome_refuse(outcome, error.message);
+    return false;
 }
 
 static const struct audit_operations operations = {.now_ns = now_ns,

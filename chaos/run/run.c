@@ -182,6 +182,7 @@ static int wait_until_ready(struct run *run, bool needs_leader, uint64_t deadlin
         bool last = until_ns >= deadline_ns;
         int code =
             cluster_wait_ready(run->cluster, needs_leader, last ? deadline_ns : until_ns, error);
+        run->driver_setup.sentinels = cluster_sentinels(run->cluster);
         if (code != -ETIMEDOUT || last)
             return code;
         print_waiting(run, error);
@@ -228,7 +229,7 @@ static void fill_workload_setup(struct run *run)
         .seed = experiment->seed,
         .nodes = (const char(*)[RULESET_NAME_MAX])experiment->cluster.nodes,
         .node_count = experiment->cluster.node_count,
-        .non_voters = experiment->cluster.non_voters,
+        .cluster = &experiment->cluster,
         .unqueried = experiment->cluster.unqueried,
         .targets = cluster_public_addresses(run->cluster),
         .sources = cluster_client_addresses(run->cluster),

@@ -53,6 +53,9 @@ static int check_cluster(const struct experiment_cluster *cluster, struct error 
                                 "sever sim simulates its built-in %s and starts no programs: begin "
                                 "the command with that name, or use sever run",
                                 system->program);
+        if (cluster->job_count || launch->settings.health.is_given)
+            return error_set_at(error, -EOPNOTSUPP, "cluster",
+                                "sever sim runs no jobs and no health checks: use sever run");
         if (launch->init.count || launch->also_count || cluster->once.count)
             return error_set_at(error, -EOPNOTSUPP, "cluster",
                                 "sever sim simulates only %s and starts no programs: remove "

@@ -124,17 +124,14 @@ static int await(struct sim_world *world, size_t first, size_t last, const char 
     return code;
 }
 
-/* Starts the node named by cluster.first if `first` is set, and otherwise all other nodes. */
-static int start_some(struct sim_world *world, bool first, uint64_t deadline_ns,
-                      struct error *error)
+static int start_nodes(struct sim_world *world, uint64_t deadline_ns, struct error *error)
 {
-    const struct experiment_cluster *cluster = &world->experiment->cluster;
+    const struct experiment_order *order = &world->experiment->cluster.order;
     int code = 0;
-    for (size_t i = 0; i < world->node_count && code == 0; i++) {
-        if ((strcmp(cluster->nodes[i], cluster->first) == 0) != first)
-            continue;
+    for (size_t k = 0; k < world->node_count && code == 0; k++) {
+        size_t i = order->sequence[k];
         code = sim_node_start(&world->nodes[i], error);
-        if (code == 0 && (first || cluster->one_by_one))
+        if (code == 0 && node_set_has(order->awaited, i))
             code = await(world, i, i, NULL, deadline_ns, error);
     }
     return code;
@@ -144,9 +141,7 @@ static int bring_up(struct sim_world *world, struct error *error)
 {
     const struct experiment_cluster *cluster = &world->experiment->cluster;
     uint64_t deadline_ns = sim_now(world) + cluster->ready_within_ns;
-    int code = start_some(world, true, deadline_ns, error);
-    if (code == 0)
-        code = start_some(world, false, deadline_ns, error);
+    int code = start_nodes(world, deadline_ns, error);
     if (code == 0)
         sim_observer_start(world);
     if (cluster->simulates_startup)

@@ -83,10 +83,14 @@ static int make_node(struct lab *lab, const struct wire_lab_member *member, unsi
     bool gateway = member->kind == RULESET_NODE_CLIENT && strcmp(member->name, LAB_GATEWAY) == 0;
     if (member->host)
         return lab_add_host(lab, &entry->node, error);
-    if (gateway && !name_server && !lab_in_user_namespace(lab) &&
+    bool is_plain =
+        !name_server && !member->hostname[0] && !member->aliases[0] && !member->address[0];
+    if (gateway && is_plain && !lab_in_user_namespace(lab) &&
         lab_add_host(lab, &entry->node, &why) == 0)
         return 0;
-    int result = lab_add_node_with_dns(lab, member->name, name_server, &entry->node, error);
+    const struct lab_node_options options = {name_server, member->hostname, member->aliases,
+                                             member->address};
+    int result = lab_add_node_with(lab, member->name, &options, &entry->node, error);
     if (result || !why.code)
         return result;
     snprintf(entry->warning, sizeof(entry->warning),
@@ -158,6 +162,9 @@ int lab_state_start(struct lab_state *state, const struct wire_lab_wanted *wante
         log_warn("the lab has only IPv4, because IPv6 is missing or disabled on this machine");
         state->options.subnet6[0] = '\0';
     }
+    for (unsigned i = 0; i < wanted->node_count && result == 0; i++)
+        if (wanted->nodes[i].address[0])
+            result = lab_reserve_address(state->lab, i + 1, wanted->nodes[i].address, error);
     for (size_t i = 0; i < wanted->node_count && result == 0; i++) {
         if (!should_continue(context))
             return error_set(error, -ECANCELED, "severd is shutting down");

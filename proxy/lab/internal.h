@@ -41,6 +41,7 @@ struct lab {
     uint64_t serials;
     unsigned numbers;                         /* the highest usable node number */
     struct lab_member members[LAB_NODES_MAX]; /* Node number k has the index k - 1. */
+    struct address ipv4[LAB_NODES_MAX];       /* the address of each number; all are different */
     struct lab_port ports[LAB_PORTS_MAX];     /* indexed by slot */
     char ended[LAB_NAME_MAX];                 /* the name that lab_check last returned */
 };

@@ -46,6 +46,8 @@ static int take_options(struct lab *lab, const struct lab_options *options, stru
         return error_set_at(error, -EINVAL, "mtu", "an MTU of %u is out of range: write %u to %d%s",
                             options->mtu, least, LAB_MTU_MAX, ipv6 ? " (IPv6 needs 1280)" : "");
     lab->numbers = count_numbers(lab);
+    for (unsigned i = 0; i < lab->numbers; i++)
+        subnet_address(&lab->subnets[0], i + 1, &lab->ipv4[i]);
     lab->mtu = options->mtu;
     lab->ring_bytes = options->ring_bytes;
     return 0;
@@ -182,8 +184,44 @@ static unsigned choose_number(const struct lab *lab, const char *name)
     return unknown ? unknown : free_one;
 }
 
-static int choose_addresses(const struct lab *lab, const char *name, struct device_spec *device,
-                            struct error *error)
+/* The number that would have had this address gets the other one in exchange. */
+int lab_reserve_address(struct lab *lab, unsigned number, const char *text, struct error *error)
+{
+    struct address address;
+    if (address_parse_host(text, &address, NULL) < 0 ||
+        !subnet_has_host(&lab->subnets[0], &address))
+        return error_set_at(
+            error, -EINVAL, "address",
+            "'%s' is not a host address in the lab's subnet: change it, or set 'subnet'", text);
+    for (unsigned i = 0; i < lab->numbers; i++) {
+        if (!address_same_host(&lab->ipv4[i], &address))
+            continue;
+        if (lab->members[i].used)
+            return error_set_at(error, -EEXIST, "address", "%s already has the address %s",
+                                lab->members[i].name, text);
+        lab->ipv4[i] = lab->ipv4[number - 1];
+    }
+    lab->ipv4[number - 1] = address;
+    return 0;
+}
+
+static int take_names(const char *name, const struct lab_node_options *options,
+                      struct supervisor_request *request, struct error *error)
+{
+    const char *hostname = options->hostname[0] ? options->hostname : name;
+    char aliases[LAB_ALIASES_MAX], *rest = aliases;
+    int result = check_name(name, error) ?: check_name(hostname, error);
+    snprintf(request->name, sizeof(request->name), "%s", name);
+    snprintf(request->hostname, sizeof(request->hostname), "%s", hostname);
+    snprintf(request->aliases, sizeof(request->aliases), "%s", options->aliases);
+    memcpy(aliases, request->aliases, sizeof(aliases));
+    while (result == 0 && rest && *rest)
+        result = check_name(strsep(&rest, " "), error);
+    return result;
+}
+
+static int choose_addresses(struct lab *lab, const char *name, const char *fixed,
+                            struct device_spec *device, struct error *error)
 {
     device->number = choose_number(lab, name);
     if (!device->number && lab->numbers == LAB_NODES_MAX)
@@ -198,7 +236,9 @@ static int choose_addresses(const struct lab *lab, const char *name, struct devi
         device->prefixes[i] = lab->subnets[i].prefix;
     }
     device->address_count = lab->subnet_count;
-    return 0;
+    int result = *fixed ? lab_reserve_address(lab, device->number, fixed, error) : 0;
+    device->addresses[0] = lab->ipv4[device->number - 1];
+    return result;
 }
 
 static void fill_node(struct lab_node *node, const struct supervisor_request *request,
@@ -218,28 +258,28 @@ static void fill_node(struct lab_node *node, const struct supervisor_request *re
     memcpy(node->sockets, fds, sizeof(node->sockets));
 }
 
-static int add_node(struct lab *lab, const char *name, bool on_host, unsigned name_server,
-                    struct lab_node *node, struct error *error)
+static int add_node(struct lab *lab, const char *name, bool on_host,
+                    const struct lab_node_options *options, struct lab_node *node,
+                    struct error *error)
 {
     struct supervisor_request request = {
         .verb = SUPERVISOR_ADD, .ring_bytes = lab->ring_bytes, .on_host = on_host};
     struct device_spec *device = &request.device;
     struct supervisor_reply reply;
     int fds[SUPERVISOR_NODE_FDS];
-    int result = check_name(name, error);
+    int result = take_names(name, options, &request, error);
     if (result)
         return result;
     if (lab_find_member(lab, name))
         return error_set_at(error, -EEXIST, "name", "the lab already has a node '%s'", name);
-    if ((result = choose_addresses(lab, name, device, error)))
+    if ((result = choose_addresses(lab, name, options->address, device, error)))
         return result;
-    if (name_server)
-        subnet_address(&lab->subnets[0], name_server, &request.name_server);
+    if (options->name_server)
+        request.name_server = lab->ipv4[options->name_server - 1];
     device->mtu = lab->mtu;
     const unsigned char mac[6] = {
         0x02, 0x5e, 0, 0, (unsigned char)(device->number >> 8), (unsigned char)device->number};
     memcpy(device->mac, mac, sizeof(mac));
-    snprintf(request.name, sizeof(request.name), "%s", name);
     request.serial = ++lab->serials;
     if ((result = lab_request(lab, &request, &reply, fds, SUPERVISOR_NODE_FDS, error))) {
         /* The node exists, but its sockets could not be received. */
@@ -257,15 +297,17 @@ static int add_node(struct lab *lab, const char *name, bool on_host, unsigned na
     return 0;
 }
 
+static const struct lab_node_options no_options = {.hostname = "", .aliases = "", .address = ""};
+
 int lab_add_node(struct lab *lab, const char *name, struct lab_node *node, struct error *error)
 {
-    return add_node(lab, name, false, 0, node, error);
+    return add_node(lab, name, false, &no_options, node, error);
 }
 
-int lab_add_node_with_dns(struct lab *lab, const char *name, unsigned name_server,
-                          struct lab_node *node, struct error *error)
+int lab_add_node_with(struct lab *lab, const char *name, const struct lab_node_options *options,
+                      struct lab_node *node, struct error *error)
 {
-    return add_node(lab, name, false, name_server, node, error);
+    return add_node(lab, name, false, options, node, error);
 }
 
 unsigned lab_node_number(struct lab *lab, const char *name)
@@ -276,7 +318,7 @@ unsigned lab_node_number(struct lab *lab, const char *name)
 
 int lab_add_host(struct lab *lab, struct lab_node *node, struct error *error)
 {
-    return add_node(lab, LAB_GATEWAY, true, 0, node, error);
+    return add_node(lab, LAB_GATEWAY, true, &no_options, node, error);
 }
 
 static void forget_member(struct lab *lab, struct lab_member *member)

@@ -68,6 +68,16 @@ struct lab_node {
     int interface;             /* This is the index of the device inside the node. */
 };
 
+enum { LAB_ALIASES_MAX = 17 * LAB_NAME_MAX };
+
+struct lab_node_options {
+    /* The node's resolver asks the node with this number, which need not exist yet. With 0, the
+     * node keeps the host's /etc/resolv.conf. */
+    unsigned name_server;
+    /* Each of these may be "". The aliases are separated by spaces, and the address is IPv4. */
+    const char *hostname, *aliases, *address;
+};
+
 struct lab;
 
 /* Starts the supervisor, which takes a few milliseconds. Returns -EPERM with advice if the kernel
@@ -86,10 +96,10 @@ bool lab_has_ipv6(const struct lab *lab);
  * that was never used, or else the smallest free one. Returns -EEXIST, -ENOSPC if no address is
  * left, or -EINVAL if the name is not a valid host name or is reserved for loopback. */
 int lab_add_node(struct lab *lab, const char *name, struct lab_node *node, struct error *error);
-/* Works like lab_add_node, but the node's resolver asks the node with the number `name_server`,
- * which need not exist yet. With 0, the node keeps the host's /etc/resolv.conf. */
-int lab_add_node_with_dns(struct lab *lab, const char *name, unsigned name_server,
-                          struct lab_node *node, struct error *error);
+int lab_add_node_with(struct lab *lab, const char *name, const struct lab_node_options *options,
+                      struct lab_node *node, struct error *error);
+/* Keeps an IPv4 address for the node with this number, which does not exist yet. */
+int lab_reserve_address(struct lab *lab, unsigned number, const char *address, struct error *error);
 /* Returns the number of the node with this name, or 0 if there is none. */
 unsigned lab_node_number(struct lab *lab, const char *name);
 /* Kills the node's processes, and removes its device, its name and its forwarded ports. Removing

@@ -114,3 +114,13 @@ int subnet_address(const struct subnet *subnet, unsigned k, struct address *addr
     }
     return 0;
 }
+
+bool subnet_has_host(const struct subnet *subnet, const struct address *address)
+{
+    uint32_t host, network;
+    if (!address_get_ipv4(address, (uint8_t *)&host))
+        return false;
+    memcpy(&network, subnet->network, sizeof(network));
+    uint32_t k = ntohl(host) - ntohl(network);
+    return k > 0 && k < UINT32_MAX >> subnet->prefix;
+}

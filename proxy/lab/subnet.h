@@ -20,5 +20,7 @@ int subnet_parse(const char *text, int family, struct subnet *subnet, struct err
 /* Computes the k-th host address, counting from 1, with port 0. Returns -ENOSPC if the subnet is
  * too small. The IPv4 broadcast address is never used. */
 int subnet_address(const struct subnet *subnet, unsigned k, struct address *address);
+/* Returns whether this is one of the host addresses of an IPv4 subnet. */
+bool subnet_has_host(const struct subnet *subnet, const struct address *address);
 
 #endif

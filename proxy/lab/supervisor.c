@@ -32,6 +32,7 @@
 
 struct node {
     char name[LAB_NAME_MAX];
+    char names[2 * LAB_NAME_MAX + LAB_ALIASES_MAX]; /* its line of the hosts file */
     uint64_t serial;
     struct device_spec device;
     struct node_init node_init;
@@ -55,7 +56,7 @@ static int write_hosts(const struct supervisor *supervisor, struct error *error)
     for (size_t n = 0; n < supervisor->node_count; n++)
         for (size_t a = 0; a < supervisor->nodes[n].device.address_count; a++)
             hosts_append(&text, &supervisor->nodes[n].device.addresses[a],
-                         supervisor->nodes[n].name);
+                         supervisor->nodes[n].names);
     int result = hosts_write(supervisor->hosts, &text, error);
     text_free(&text);
     return result;
@@ -112,9 +113,13 @@ static int add_to(struct supervisor *supervisor, const struct supervisor_request
     struct error *error = &reply->error;
     *node = (struct node){.serial = request->serial, .device = request->device, .watch.fd = -1};
     snprintf(node->name, sizeof(node->name), "%s", request->name);
+    bool is_renamed = strcmp(request->hostname, request->name) != 0;
+    snprintf(node->names, sizeof(node->names), "%s%s%s%s%s", is_renamed ? request->hostname : "",
+             is_renamed ? " " : "", request->name, request->aliases[0] ? " " : "",
+             request->aliases);
     if (network >= 0)
         snprintf(node->device.host_name, sizeof(node->device.host_name), "sever%d", (int)getpid());
-    int result = node_init_start(node->name, &supervisor->directories, &request->name_server,
+    int result = node_init_start(request->hostname, &supervisor->directories, &request->name_server,
                                  network, &node->node_init, error);
     if (result)
         return result;

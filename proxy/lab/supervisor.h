@@ -37,6 +37,7 @@ struct supervisor_request {
     bool on_host; /* ADD puts the node into the host's network namespace. */
     struct address listen;
     struct address name_server; /* ADD may set this. */
+    char hostname[LAB_NAME_MAX], aliases[LAB_ALIASES_MAX];
     struct directories directories;
     bool maps_root; /* START may set this. */
 };

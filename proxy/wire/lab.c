@@ -76,12 +76,18 @@ static void read_member(struct reader *reader, struct wire_lab_member *member)
     reader_text(reader, "dns", false, member->dns, sizeof(member->dns));
     if (member->host && member->dns[0])
         reader_fail(reader, "dns", "the host keeps its own name servers: omit the key");
+    reader_text(reader, "hostname", false, member->hostname, sizeof(member->hostname));
+    reader_text(reader, "aliases", false, member->aliases, sizeof(member->aliases));
+    reader_text(reader, "address", false, member->address, sizeof(member->address));
+    if (member->host && (member->hostname[0] || member->aliases[0] || member->address[0]))
+        reader_fail(reader, "host", "the host takes no 'hostname', 'aliases' or 'address'");
     member->kind = (enum ruleset_node_kind)kind;
 }
 
 int wire_decode_lab_member(json_t *json, struct wire_lab_member *out, struct error *error)
 {
-    static const char *const keys[] = {"name", "kind", "host", "dns", NULL};
+    static const char *const keys[] = {"name",     "kind",    "host",    "dns",
+                                       "hostname", "aliases", "address", NULL};
     struct wire_lab_member member = {0};
     struct error ignored = {0};
     struct reader reader;
@@ -331,9 +337,11 @@ static const char *text_or_none(const char *text)
 
 json_t *wire_encode_lab_member(const struct wire_lab_member *member)
 {
-    return must(json_pack("{s:s, s:s, s:o*, s:s*}", "name", member->name, "kind",
+    return must(json_pack("{s:s, s:s, s:o*, s:s*, s:s*, s:s*, s:s*}", "name", member->name, "kind",
                           ruleset_node_kind_name(member->kind), "host", true_or_none(member->host),
-                          "dns", text_or_none(member->dns)));
+                          "dns", text_or_none(member->dns), "hostname",
+                          text_or_none(member->hostname), "aliases", text_or_none(member->aliases),
+                          "address", text_or_none(member->address)));
 }
 
 static json_t *encode_subnet6(const char *subnet6)

@@ -40,6 +40,8 @@ struct wire_lab_member {
     enum ruleset_node_kind kind;
     bool host; /* The node must be the host itself, as the client WIRE_LAB_GATEWAY. */
     char dns[RULESET_NAME_MAX]; /* the node to use as its name server, or "" */
+    /* These may be "" too. The aliases are separated by spaces, and the address is IPv4. */
+    char hostname[RULESET_NAME_MAX], aliases[17 * RULESET_NAME_MAX], address[16];
 };
 
 /* Holds the body of PUT /v1/lab. */

@@ -115,19 +115,56 @@ static int add_directories(const struct real_cluster *cluster, struct wire_lab_w
     return code;
 }
 
+/* The workload's job runs in the place of the workload's command (chaos/cluster/load.c). */
+static bool is_last_client(const struct real_cluster *cluster, size_t index)
+{
+    return index && index == cluster->experiment->cluster.load_job &&
+           workload_type_of(cluster->experiment->workload.kind)->runs_command;
+}
+
+static void name_member(const struct real_cluster *cluster, size_t index,
+                        char name[RULESET_NAME_MAX])
+{
+    if (is_last_client(cluster, index))
+        format_client(cluster->client_node_count - 1, name);
+    else
+        snprintf(name, RULESET_NAME_MAX, "%s", cluster_node_name(cluster, index));
+}
+
+static void describe_member(const struct real_cluster *cluster, size_t index,
+                            struct wire_lab_member *member)
+{
+    const struct experiment_settings *own = &cluster->experiment->cluster.launches[index].settings;
+    const char *name = is_last_client(cluster, index) ? cluster_node_name(cluster, index) : "";
+    struct text aliases = {0};
+    name_member(cluster, index, member->name);
+    member->kind = index < cluster->node_count ? RULESET_NODE_MEMBER : RULESET_NODE_CLIENT;
+    text_append(&aliases, "%s", name);
+    for (size_t i = 0; i < own->aliases.count; i++)
+        text_append(&aliases, "%s%s", aliases.length ? " " : "", own->aliases.items[i]);
+    snprintf(member->aliases, sizeof(member->aliases), "%s", text_get(&aliases));
+    snprintf(member->hostname, sizeof(member->hostname), "%s",
+             own->hostname[0] ? own->hostname : name);
+    snprintf(member->address, sizeof(member->address), "%s", own->address);
+    text_free(&aliases);
+}
+
 static json_t *encode_wanted(const struct real_cluster *cluster, struct error *error)
 {
     struct wire_lab_wanted *wanted = memory_allocate_zeroed(1, sizeof(*wanted));
     wire_lab_wanted_init(wanted);
     wanted->maps_root = experiment_has_images(&cluster->experiment->cluster);
-    for (size_t i = 0; i < cluster->node_count; i++)
-        snprintf(wanted->nodes[wanted->node_count++].name, RULESET_NAME_MAX, "%s",
-                 cluster_node_name(cluster, i));
+    for (size_t i = 0; i < cluster->node_count + cluster->job_count; i++)
+        if (!is_last_client(cluster, i))
+            describe_member(cluster, i, &wanted->nodes[wanted->node_count++]);
     for (size_t i = 0; i < cluster->client_node_count; i++) {
         struct wire_lab_member *member = &wanted->nodes[wanted->node_count++];
         member->kind = RULESET_NODE_CLIENT;
         format_client(i, member->name);
     }
+    size_t load = cluster->experiment->cluster.load_job;
+    if (is_last_client(cluster, load))
+        describe_member(cluster, load, &wanted->nodes[wanted->node_count - 1]);
     for (size_t i = 0; i < wanted->node_count; i++)
         memcpy(wanted->nodes[i].dns, cluster->experiment->cluster.dns, RULESET_NAME_MAX);
     if (lab_of(cluster)->wanted_subnet[0])
@@ -151,8 +188,10 @@ static int record_nodes(struct real_cluster *cluster, const struct wire_lab *mad
                         struct error *error)
 {
     snprintf(lab_of(cluster)->subnet, sizeof(lab_of(cluster)->subnet), "%s", made->subnet);
-    for (size_t i = 0; i < cluster->node_count; i++) {
-        const struct wire_lab_node *node = find(made, cluster_node_name(cluster, i), error);
+    for (size_t i = 0; i < cluster->node_count + cluster->job_count; i++) {
+        char name[RULESET_NAME_MAX];
+        name_member(cluster, i, name);
+        const struct wire_lab_node *node = find(made, name, error);
         if (!node)
             return -EPROTO;
         cluster->nodes[i].local->init_pid = node->pid;

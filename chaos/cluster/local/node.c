@@ -1,5 +1,6 @@
 #include "chaos/cluster/local/node.h"
 
+#include <limits.h>
 #include <stdlib.h>
 
 #include "chaos/cluster/local/disks.h"
@@ -16,8 +17,9 @@ void local_node_create_all(struct real_cluster *cluster)
 
 void local_node_free_all(struct real_cluster *cluster)
 {
-    for (size_t i = 0; i < cluster->node_count; i++) {
+    for (size_t i = 0; i < cluster->node_count + cluster->job_count; i++) {
         struct cluster_node *node = &cluster->nodes[i];
+        health_free(&node->health);
         process_kill(&node->local->process);
         cluster_launch_free(node);
         power_free(node->local->power);
@@ -57,6 +59,11 @@ pid_t local_node_init_pid(const struct cluster_node *node)
     return node->local->init_pid;
 }
 
+char *const *local_node_command(const struct cluster_node *node)
+{
+    return node->local->arguments;
+}
+
 char *const *local_node_init_command(const struct cluster_node *node, const char **log_path)
 {
     *log_path = node->local->init_log;
@@ -84,4 +91,15 @@ bool local_node_is_on_standby(const struct cluster_node *node)
 bool local_node_awaits_restart(const struct cluster_node *node)
 {
     return node->local->restart_ns != 0;
+}
+
+int local_node_start_health_check(const struct real_cluster *cluster, struct cluster_node *node,
+                                  struct process *process, struct error *error)
+{
+    char own[PATH_MAX];
+    struct process_setup setup =
+        cluster_setup_in_node(cluster, node, node->health.arguments, node->health.log_path, own);
+    setup.shares_node = true;
+    setup.disk = (struct process_disk){0}; /* Only the main thread may talk to the disk's server. */
+    return process_start(&setup, process, error);
 }

@@ -24,5 +24,9 @@ uint64_t local_node_power_lost_ns(const struct cluster_node *node);
 /* Any thread may call these two. */
 bool local_node_is_on_standby(const struct cluster_node *node);
 bool local_node_awaits_restart(const struct cluster_node *node);
+char *const *local_node_command(const struct cluster_node *node);
+/* Any thread may call this. */
+int local_node_start_health_check(const struct real_cluster *cluster, struct cluster_node *node,
+                                  struct process *process, struct error *error);
 
 #endif

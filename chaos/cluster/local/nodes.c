@@ -112,7 +112,7 @@ static int prepare(struct real_cluster *cluster, size_t i, json_t *pages, struct
     }
     free(node->local->arguments[0]);
     node->local->arguments[0] = program;
-    for (size_t k = 0; k < cluster->extra_count; k++)
+    for (size_t k = 0; i < cluster->node_count && k < cluster->extra_count; k++)
         placeholders_add_word(&node->local->arguments,
                               memory_copy_text(cluster->extra_arguments[k]));
     add_clock(cluster, json_string_value(json_object_get(pages, described->nodes[i])), node);
@@ -124,8 +124,8 @@ static int prepare_all(struct real_cluster *cluster, struct error *error)
 {
     json_t *pages = read_clock_pages(cluster);
     int code = cluster_launch_find_user(cluster, error);
-    for (size_t i = 0; code == 0 && i < cluster->node_count; i++)
-        code = prepare(cluster, i, pages, error);
+    for (size_t i = 0; code == 0 && i < cluster->node_count + cluster->job_count; i++)
+        code = prepare(cluster, i, pages, error) ?: health_prepare(cluster, i, error);
     json_decref(pages);
     return code < 0 ? code : members_prepare(cluster, error);
 }
@@ -179,7 +179,7 @@ void cluster_plan_restart(struct real_cluster *cluster, size_t i, uint64_t at_ns
 
 bool cluster_apply_restart_policy(struct real_cluster *cluster, size_t i)
 {
-    const struct restart_policy *policy = &cluster->experiment->cluster.restart;
+    const struct restart_policy *policy = experiment_restart_of(&cluster->experiment->cluster, i);
     bool applies = restart_policy_applies(policy, exit_status_of(cluster->nodes[i].status));
     if (applies)
         cluster_plan_restart(cluster, i, monotonic_now_ns() + policy->delay_ns);
@@ -192,7 +192,7 @@ bool cluster_is_between_starts(struct real_cluster *cluster, size_t i)
     size_t k;
     return node->local->restart_ns ||
            (cluster_find_exited(node, &k) &&
-            restart_policy_expects(&cluster->experiment->cluster.restart,
+            restart_policy_expects(experiment_restart_of(&cluster->experiment->cluster, i),
                                    exit_status_of(cluster_process_at(node, k)->status)));
 }
 
@@ -221,6 +221,8 @@ static void describe_exit(const struct real_cluster *cluster, const struct proce
              process->daemonized
                  ? " (it went to the background, which ends a node; keep it in the foreground with "
                    "an option such as -f, --foreground or --daemonize no)"
+             : process->status == 0 && cluster->experiment->cluster.is_stack && !*name
+                 ? " (if it is meant to finish, list it in 'jobs')"
                  : "",
              text_get(&tail));
     text_free(&tail);
@@ -331,7 +333,7 @@ static int complete(struct real_cluster *cluster, size_t i, enum experiment_acti
     /* A reaper reports the exit status a moment after the last process has gone. */
     bool may_wait =
         monotonic_now_ns() < atomic_load(&cluster->nodes[i].since_ns) + PROOF_TIMEOUT_NS;
-    bool has_policy = cluster->experiment->cluster.restart.delay_ns != 0;
+    bool has_policy = experiment_restart_of(&cluster->experiment->cluster, i)->delay_ns != 0;
     size_t exited;
     if (cluster_is_between_starts(cluster, i)) {
         snprintf(evidence, size, "the node was waiting to be restarted");

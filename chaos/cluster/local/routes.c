@@ -32,6 +32,16 @@ static int acquire(struct real_cluster *cluster, const struct cluster_setup *set
     if (cluster->experiment->cluster.subnet[0])
         return error_set_at(error, -EINVAL, "cluster.subnet",
                             "a subnet needs a lab: write network: lab");
+    if (cluster->job_count)
+        return error_set_at(error, -EINVAL, "cluster.network",
+                            "jobs and a workload's 'service' need a lab: write network: lab");
+    for (size_t i = 0; i < cluster->node_count; i++) {
+        const struct experiment_settings *own = &cluster->experiment->cluster.launches[i].settings;
+        if (own->aliases.count || own->hostname[0] || own->address[0])
+            return error_set_at(
+                error, -EINVAL, "cluster.overrides",
+                "'aliases', 'hostname' and 'address' need a lab: write network: lab");
+    }
     int code = subnet_acquire((uint64_t)getpid(), subnet_of(cluster), error);
     cluster->lock_fd = subnet_of(cluster)->lock;
     return code;
@@ -81,6 +91,8 @@ static int add_routes(const struct real_cluster *cluster, size_t node, struct ru
 {
     const struct experiment_cluster *section = &cluster->experiment->cluster;
     for (size_t i = 0; i < section->port_count; i++) {
+        if (!experiment_node_has_port(section, node, i))
+            continue;
         struct ruleset_route route = {.protocol = RULESET_TCP, .enabled = true};
         const struct experiment_port *port = &section->ports[i];
         int length =

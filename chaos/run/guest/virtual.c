@@ -266,11 +266,11 @@ static uint64_t longest_silence_ns(const struct experiment *experiment)
 {
     const struct experiment_cluster *cluster = &experiment->cluster;
     const struct experiment_workload *workload = &experiment->workload;
-    uint64_t waits_ns =
-        cluster->ready_within_ns + cluster->restart.delay_ns + cluster->restart.within_ns +
-        experiment->audit.within_ns + experiment->audit.catch_up_ns +
-        experiment->nemesis.interval_ns + workload->timeout_ns + workload->hold_ms * NS_PER_MS +
-        workload->lease_ms * NS_PER_MS + workload->retry.first_ns + workload->retry.longest_ns;
+    uint64_t waits_ns = cluster->ready_within_ns + experiment_longest_restart_ns(cluster) +
+                        experiment->audit.within_ns + experiment->audit.catch_up_ns +
+                        experiment->nemesis.interval_ns + workload->timeout_ns +
+                        workload->hold_ms * NS_PER_MS + workload->lease_ms * NS_PER_MS +
+                        workload->retry.first_ns + workload->retry.longest_ns;
     for (size_t i = 0; i < experiment->probe_count; i++)
         waits_ns += experiment->probes[i].workload.timeout_ns;
     for (size_t i = 0; i < experiment->expectation_count; i++)

@@ -199,6 +199,7 @@ static void sentinels_are_asked_without_a_login(void **state)
     child_start(&sentinel, words, NULL);
     struct driver_endpoint place = place_at(&target, port);
     place.sentinel_port = (uint16_t)sentinel_port;
+    place.sentinels = node_set_of(0);
     log_in("app", "secret");
     expect_reported(&driver_redis, &place, "sentinel_master:127.0.0.1");
     log_in("", "");

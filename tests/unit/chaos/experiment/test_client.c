@@ -67,7 +67,7 @@ static void shell_and_http_requests_are_parsed(void **state)
     assert_string_equal(requests[EXPERIMENT_REQUEST_FINAL].headers[0].key, "Accept");
     assert_string_equal(cluster->client.patterns[EXPERIMENT_PATTERN_REFUSED], "ERROR (1047|1213)");
     assert_null(cluster->leader_line);
-    assert_true(cluster->one_by_one);
+    assert_int_equal(cluster->order.awaited, node_set_all(cluster->node_count));
     assert_int_equal(cluster->once.count, 2);
     experiment_free(&experiment);
 }

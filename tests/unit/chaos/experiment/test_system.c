@@ -41,7 +41,7 @@ static void nodes_differ_where_they_are_overridden(void **state)
     assert_int_equal(parse(good, &experiment, &error), 0);
     const struct experiment_cluster *cluster = &experiment.cluster;
     assert_int_equal(cluster->system, EXPERIMENT_REDIS);
-    assert_string_equal(cluster->first, "n2");
+    assert_int_equal(cluster->order.after[0][AFTER_HEALTHY], node_set_of(1));
     assert_string_equal(cluster->user, "nobody");
     const struct experiment_launch *own = &cluster->launches[0], *common = &cluster->launches[2];
     assert_string_equal(own->command.items[1], "{dir}/master.conf");

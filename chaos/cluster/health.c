@@ -1,0 +1,132 @@
+#include "chaos/cluster/health.h"
+
+#include <errno.h>
+#include <poll.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "chaos/cluster/internal.h"
+#include "chaos/cluster/local/node.h"
+#include "chaos/driver/driver.h"
+#include "chaos/experiment/experiment.h"
+
+#define RETRY_NS (100 * NS_PER_MS)
+enum { POLL_MS = 5 };
+
+static const struct experiment_health *settings_of(const struct real_cluster *cluster, size_t node)
+{
+    return &cluster->experiment->cluster.launches[node].settings.health;
+}
+
+int health_prepare(struct real_cluster *cluster, size_t node, struct error *error)
+{
+    const struct experiment_health *settings = settings_of(cluster, node);
+    struct health *health = &cluster->nodes[node].health;
+    if (settings->command.count)
+        return cluster_launch_prepare_program(cluster, node, &settings->command, "cluster.health",
+                                              "health", &health->arguments, &health->log_path,
+                                              error);
+    if (settings->is_given)
+        return error_set_at(error, -EINVAL, "cluster.health",
+                            "%s has no image with a health check: add 'command'",
+                            cluster_node_name(cluster, node));
+    return 0;
+}
+
+void health_free(struct health *health)
+{
+    process_kill(&health->attempt.process);
+    placeholders_free_words(health->arguments);
+    free(health->log_path);
+}
+
+/* Begins or continues an attempt. Returns -EINPROGRESS while it runs, and 0 if it has passed. */
+static int advance(const struct real_cluster *cluster, size_t index, struct health_attempt *attempt)
+{
+    struct cluster_node *node = &cluster->nodes[index];
+    struct process *process = &attempt->process;
+    char status[64];
+    int code = 0;
+    if (!process->pid)
+        attempt->began_ns = monotonic_now_ns();
+    if (cluster_node_state(cluster, index) != CLUSTER_RUNNING || local_node_awaits_restart(node) ||
+        atomic_load(&node->since_ns) > attempt->began_ns)
+        code = error_set(&attempt->failure, -ESRCH, "the node is down or paused");
+    else if (!process->pid)
+        code = local_node_start_health_check(cluster, node, process, &attempt->failure)
+                   ?: -EINPROGRESS;
+    else if (process_poll(process))
+        code = monotonic_now_ns() < attempt->began_ns + settings_of(cluster, index)->timeout_ns
+                   ? -EINPROGRESS
+                   : error_set(&attempt->failure, -ETIMEDOUT, "the health check timed out");
+    else if (process->status != 0)
+        code = error_set(&attempt->failure, -ECHILD, "the health check failed, %s",
+                         process_describe_status(process->status, status, sizeof(status)));
+    if (code != -EINPROGRESS)
+        process_kill(process);
+    return code;
+}
+
+bool health_has_passed(struct real_cluster *cluster, size_t node)
+{
+    struct health *health = &cluster->nodes[node].health;
+    if (!health->arguments || health->passed_ns > atomic_load(&cluster->nodes[node].since_ns))
+        return true;
+    bool is_due =
+        health->attempt.process.pid || monotonic_now_ns() >= health->attempt.began_ns + RETRY_NS;
+    if (!is_due || advance(cluster, node, &health->attempt) < 0)
+        return false;
+    health->passed_ns = monotonic_now_ns();
+    return true;
+}
+
+int health_report_failure(const struct real_cluster *cluster, size_t node, struct error *error)
+{
+    const struct health *health = &cluster->nodes[node].health;
+    struct text tail = {0};
+    cluster_append_log_tail(cluster, health->log_path, &tail);
+    error_set(error, -ETIMEDOUT, "%s is not healthy: %s", cluster_node_name(cluster, node),
+              health->attempt.failure.code ? health->attempt.failure.message
+                                           : "the health check has not finished");
+    error_append_details(error, " (its log: %s)%s", health->log_path, text_get(&tail));
+    text_free(&tail);
+    return -ETIMEDOUT;
+}
+
+int health_check(const struct real_cluster *cluster, size_t node, int abort_fd, struct error *error)
+{
+    struct health_attempt attempt = {0};
+    struct pollfd interruption = {.fd = abort_fd, .events = POLLIN};
+    int code = 0;
+    while (cluster->nodes[node].health.arguments &&
+           (code = advance(cluster, node, &attempt)) == -EINPROGRESS) {
+        if (poll(&interruption, 1, POLL_MS) == 1) {
+            process_kill(&attempt.process);
+            return error_set(error, -ECANCELED, "interrupted");
+        }
+    }
+    *error = attempt.failure;
+    return code;
+}
+
+/* ---- as a probe ------------------------------------------------------------------------------ */
+
+static void *open_probe(const struct driver_endpoint *endpoint)
+{
+    return memory_copy(endpoint, 1, sizeof(*endpoint));
+}
+
+/* Each node has its own timeout, which replaces the deadline. */
+static int send_probe(void *client, struct history_operation *operation, uint64_t deadline_ns)
+{
+    const struct driver_endpoint *endpoint = client;
+    struct error error = {0};
+    (void)deadline_ns;
+    int code = health_check(endpoint->context, endpoint->node, endpoint->abort_fd, &error);
+    operation->outcome = HISTORY_OK;
+    if (code < 0)
+        outcome_refuse(operation, error.message);
+    return code == -ETIMEDOUT || code == -ECANCELED ? code : 0;
+}
+
+const struct driver health_driver = {.open = open_probe, .close = free, .operate = send_probe};

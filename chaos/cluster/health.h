@@ -1,0 +1,38 @@
+/* Runs the health checks of nodes. A check is a command on its node, with the node's environment,
+ * and passes if it exits with status 0 in time. It fails while the node is down or paused, whatever
+ * the command would say. Its output goes to NODE/health.log. */
+#ifndef SEVER_CHAOS_CLUSTER_HEALTH_H
+#define SEVER_CHAOS_CLUSTER_HEALTH_H
+
+#include "chaos/cluster/cluster.h"
+#include "chaos/process/process.h"
+
+/* One run of the command. It belongs to the thread that began it. */
+struct health_attempt {
+    struct process process;
+    uint64_t began_ns;
+    struct error failure; /* This says why the last finished attempt failed. */
+};
+
+struct health {
+    char **arguments; /* This is NULL if the node has no health check. */
+    char *log_path;
+    struct health_attempt attempt; /* These two fields belong to health_has_passed. */
+    uint64_t passed_ns;
+};
+
+int health_prepare(struct real_cluster *cluster, size_t node, struct error *error);
+void health_free(struct health *health);
+/* Returns whether the node has no check, or has passed it since its state last changed. It does not
+ * wait, but repeats the check in the background as long as it is called. */
+bool health_has_passed(struct real_cluster *cluster, size_t node);
+/* Explains why health_has_passed returns false. Returns -ETIMEDOUT. */
+int health_report_failure(const struct real_cluster *cluster, size_t node, struct error *error);
+/* Runs the check once, and returns 0 if it passes or if there is none. Any thread may call this. */
+int health_check(const struct real_cluster *cluster, size_t node, int abort_fd,
+                 struct error *error);
+
+/* This driver sends the checks as probes. The context of its endpoint is the cluster. */
+extern const struct driver health_driver;
+
+#endif

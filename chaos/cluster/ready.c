@@ -1,0 +1,268 @@
+/* Decides when the nodes are ready. That does not depend on logs: each node must pass its health
+ * check, and respond to a direct request, as clients need. */
+#include <errno.h>
+#include <string.h>
+
+#include "chaos/cluster/internal.h"
+#include "chaos/cluster/local/node.h"
+#include "chaos/driver/driver.h"
+#include "chaos/experiment/experiment.h"
+#include "chaos/experiment/type.h"
+#include "proxy/base/monotonic.h"
+
+#define PORTS_WAIT_NS (10 * NS_PER_S)
+#define LISTEN_WAIT_NS (3 * NS_PER_S)
+#define QUERY_TIMEOUT_NS (500 * NS_PER_MS)
+enum { READY_PAUSE_MS = 20 };
+
+static bool status_has_line(struct real_cluster *cluster, size_t node, const char *line)
+{
+    struct text info = {0};
+    bool result = cluster_query_info(cluster, node, QUERY_TIMEOUT_NS, &info) == 0 &&
+                  resp_info_has_line(text_get(&info), info.length, line);
+    text_free(&info);
+    return result;
+}
+
+static bool lacks_system(const struct real_cluster *cluster)
+{
+    const struct experiment_cluster *section = &cluster->experiment->cluster;
+    return system_type_of(section->system)->answers_by_program && !section->has_system;
+}
+
+bool cluster_is_watched_by_listener(const struct real_cluster *cluster, size_t node)
+{
+    const struct experiment_cluster *section = &cluster->experiment->cluster;
+    return !cluster_is_queried(cluster, node) ||
+           (!section->has_system &&
+            (cluster->nodes[node].health.arguments || !experiment_node_has_ports(section, node)));
+}
+
+/* The nodes may run different programs, so each needs only one of the cluster's ports. */
+bool cluster_node_serves(struct real_cluster *cluster, size_t node, uint64_t timeout_ns)
+{
+    if (local_node_is_on_standby(&cluster->nodes[node]))
+        return true;
+    if (cluster_is_watched_by_listener(cluster, node))
+        return !cluster->nodes[node].must_listen || cluster_listens(cluster, node, timeout_ns);
+    return lacks_system(cluster) ? cluster_any_port_is_open(cluster, node, timeout_ns)
+                                 : cluster_node_responds(cluster, node, timeout_ns);
+}
+
+static bool reports_ready(const struct real_cluster *cluster)
+{
+    return system_type_of(cluster->experiment->cluster.system)->reports_ready &&
+           !lacks_system(cluster);
+}
+
+/* A witness or a worker may never open a TCP port, so the wait for one is short, unless others wait
+ * for it by name. A health check that has passed ends the wait too. */
+static bool has_listener_started(struct real_cluster *cluster, size_t index)
+{
+    struct cluster_node *node = &cluster->nodes[index];
+    bool listens = cluster_listens(cluster, index, QUERY_TIMEOUT_NS);
+    node->must_listen |= listens;
+    if (listens || node->health.arguments)
+        return true;
+    node->must_listen |= node_set_has(cluster->experiment->cluster.order.must_listen, index);
+    return !node->must_listen &&
+           monotonic_now_ns() >= atomic_load(&node->since_ns) + LISTEN_WAIT_NS;
+}
+
+static bool is_ready(struct real_cluster *cluster, size_t node)
+{
+    /* A spare may be unable to respond to its clients before it is added. */
+    if (cluster->members &&
+        node >= cluster->node_count - cluster->experiment->cluster.membership.spares)
+        return local_node_is_on_standby(&cluster->nodes[node]) ||
+               cluster_any_port_is_open(cluster, node, QUERY_TIMEOUT_NS);
+    if (!health_has_passed(cluster, node))
+        return false;
+    if (cluster_is_watched_by_listener(cluster, node))
+        return has_listener_started(cluster, node) &&
+               (!cluster_is_sentinel(cluster, node) || status_has_line(cluster, node, "ready:1"));
+    return reports_ready(cluster) ? status_has_line(cluster, node, "ready:1")
+                                  : cluster_node_serves(cluster, node, QUERY_TIMEOUT_NS);
+}
+
+/* A client without `ready`, `read` or `final` cannot tell whether the server has started. */
+static bool is_client_blind(const struct real_cluster *cluster)
+{
+    const bool *answers = cluster->programs ? programs_client(cluster->programs)->answers : NULL;
+    return answers && !lacks_system(cluster) && !answers[EXPERIMENT_REQUEST_READY] &&
+           !answers[EXPERIMENT_REQUEST_READ] && !answers[EXPERIMENT_REQUEST_FINAL];
+}
+
+static bool has_leader(struct real_cluster *cluster)
+{
+    for (size_t i = 0; i < cluster->node_count; i++) {
+        if (status_has_line(cluster, i, cluster->experiment->cluster.leader_line))
+            return true;
+    }
+    return false;
+}
+
+/* Reports what node `i` is still waiting for, if that is known, and its log tail. */
+static int report_not_ready(struct real_cluster *cluster, size_t i, struct error *error)
+{
+    char waiting[ERROR_MESSAGE_MAX / 2] = "";
+    struct text info = {0}, why = {0};
+    if (!health_has_passed(cluster, i))
+        return health_report_failure(cluster, i, error);
+    int code = cluster_query_info(cluster, i, QUERY_TIMEOUT_NS, &info);
+    if (resp_info_field(text_get(&info), info.length, "refused", waiting, sizeof(waiting)))
+        text_append(&why, "is not ready: it answers %s", waiting);
+    else if (lacks_system(cluster) ||
+             (cluster_is_watched_by_listener(cluster, i) && !cluster_is_sentinel(cluster, i)))
+        text_append(&why, "has opened none of its ports");
+    else if (!reports_ready(cluster))
+        text_append(&why, "does not answer PING");
+    else if (code < 0)
+        text_append(&why, "is not ready: it does not answer");
+    else if (resp_info_field(text_get(&info), info.length, "waiting", waiting, sizeof(waiting)))
+        text_append(&why, "is not ready: %s%s", cluster->programs ? "" : "it is waiting for ",
+                    waiting);
+    else
+        text_append(&why, "is not ready");
+    if (code < 0 && cluster->experiment->cluster.is_stack && !cluster->programs &&
+        !cluster_is_watched_by_listener(cluster, i))
+        text_append(&why, "; if it runs another kind of server, list it in 'without_clients'");
+    if (cluster->type->adopts_nodes)
+        text_append(&why,
+                    "; sever contacts it at %s (if it is not a server of the cluster, leave it out "
+                    "of '%s')",
+                    cluster_node_address(cluster, i), cluster->type->targets_key);
+    error_set(error, -ETIMEDOUT, "%s %s", cluster_node_name(cluster, i), text_get(&why));
+    text_clear(&why);
+    if (!cluster->type->adopts_nodes)
+        text_append(&why, " (its log: %s%s)", cluster->nodes[i].log_path,
+                    cluster->programs ? "; see also clients.log in the same directory" : "");
+    cluster_append_log_tail(cluster, cluster->nodes[i].log_path, &why);
+    error_append_details(error, "%s", text_get(&why));
+    cluster_explain_busy_port(cluster, i, error);
+    text_free(&info);
+    text_free(&why);
+    return -ETIMEDOUT;
+}
+
+/* Returns whether its ports show that a node is ready for others to join. A client's check of the
+ * whole cluster cannot pass yet, and most servers open their port once they work. */
+static bool starts_by_port(const struct real_cluster *cluster, size_t node)
+{
+    const struct experiment_cluster *section = &cluster->experiment->cluster;
+    return experiment_node_has_ports(section, node) && !lacks_system(cluster) &&
+           (!section->has_system || system_type_of(section->system)->answers_by_program);
+}
+
+bool cluster_has_started(struct real_cluster *cluster, size_t node)
+{
+    if (local_node_is_on_standby(&cluster->nodes[node]))
+        return true;
+    if (cluster->nodes[node].health.arguments)
+        return health_has_passed(cluster, node);
+    if (cluster_is_watched_by_listener(cluster, node))
+        return has_listener_started(cluster, node);
+    return starts_by_port(cluster, node) ? cluster_ports_are_open(cluster, node, QUERY_TIMEOUT_NS)
+                                         : cluster_node_serves(cluster, node, QUERY_TIMEOUT_NS);
+}
+
+static int report_closed_ports(const struct real_cluster *cluster, size_t node, struct error *error)
+{
+    struct text tail = {0};
+    cluster_append_log_tail(cluster, cluster->nodes[node].log_path, &tail);
+    error_set(error, -ETIMEDOUT, "%s has not opened all of its ports",
+              cluster_node_name(cluster, node));
+    error_append_details(error, " (its log: %s)%s", cluster->nodes[node].log_path, text_get(&tail));
+    cluster_explain_busy_port(cluster, node, error);
+    text_free(&tail);
+    return -ETIMEDOUT;
+}
+
+int cluster_report_not_started(struct real_cluster *cluster, size_t node, struct error *error)
+{
+    return starts_by_port(cluster, node) && !cluster->nodes[node].health.arguments
+               ? report_closed_ports(cluster, node, error)
+               : report_not_ready(cluster, node, error);
+}
+
+/* Reports that there is no leader, with the role of each node that has one. */
+static int report_no_leader(struct real_cluster *cluster, struct error *error)
+{
+    struct text roles = {0};
+    for (size_t i = 0; i < cluster->node_count; i++) {
+        struct text info = {0};
+        char role[100] = "";
+        cluster_query_info(cluster, i, QUERY_TIMEOUT_NS, &info);
+        if (resp_info_field(text_get(&info), info.length, "role", role, sizeof(role)) ||
+            resp_info_field(text_get(&info), info.length, "no_role", role, sizeof(role)))
+            text_append(&roles, "%s%s: %s", roles.length ? "; " : "", cluster_node_name(cluster, i),
+                        role);
+        text_free(&info);
+    }
+    error_set(error, -ETIMEDOUT, "there is no leader: no node reports %s%s%s%s",
+              cluster->experiment->cluster.leader_line, roles.length ? " (" : "", text_get(&roles),
+              roles.length ? ")" : "");
+    text_free(&roles);
+    return -ETIMEDOUT;
+}
+
+/* Nodes are asked in turn, so this is an upper bound. */
+static void note_ready(struct real_cluster *cluster, size_t index)
+{
+    struct cluster_node *node = &cluster->nodes[index];
+    if (!node->start_ns && !cluster->type->adopts_nodes && atomic_load(&node->since_ns))
+        node->start_ns = monotonic_now_ns() - atomic_load(&node->since_ns);
+}
+
+void cluster_await_ports(struct real_cluster *cluster, node_set nodes)
+{
+    const struct experiment_cluster *section = &cluster->experiment->cluster;
+    struct cluster_wait wait = {.what = "waiting for the ports of all nodes"};
+    uint64_t until_ns = monotonic_now_ns() + PORTS_WAIT_NS;
+    if (!cluster->programs ||
+        programs_client(cluster->programs)->answers[EXPERIMENT_REQUEST_READY] ||
+        cluster->type->adopts_nodes)
+        return;
+    for (size_t i = 0; i < cluster->node_count - section->membership.spares; i++) {
+        uint64_t began_ns = monotonic_now_ns();
+        while (node_set_has(nodes, i) && !cluster_any_port_is_open(cluster, i, QUERY_TIMEOUT_NS)) {
+            cluster_report_wait(cluster, &wait);
+            if (monotonic_now_ns() >= until_ns || cluster_pause(cluster, READY_PAUSE_MS, NULL) < 0)
+                return;
+        }
+        cluster->nodes[i].start_ns += monotonic_now_ns() - began_ns;
+    }
+}
+
+uint64_t cluster_node_start_ns(const struct real_cluster *cluster, size_t node)
+{
+    return cluster->nodes[node].start_ns;
+}
+
+int cluster_wait_ready(struct real_cluster *cluster, bool needs_leader, uint64_t deadline_ns,
+                       struct error *error)
+{
+    needs_leader = needs_leader && cluster->experiment->cluster.leader_line;
+    size_t ready = 0; /* The nodes before this index are ready. */
+    /* The wait for open ports has its own limit, because a port may be for UDP or never open. */
+    uint64_t ports_until_ns = is_client_blind(cluster) ? monotonic_now_ns() + PORTS_WAIT_NS : 0;
+    for (;;) {
+        int code = cluster_check_alive(cluster, error);
+        if (code < 0)
+            return code;
+        cluster_find_sentinels(cluster, QUERY_TIMEOUT_NS);
+        bool by_port = monotonic_now_ns() < ports_until_ns && monotonic_now_ns() < deadline_ns;
+        while (ready < cluster->node_count && is_ready(cluster, ready) &&
+               (!by_port || !cluster_is_queried(cluster, ready) ||
+                cluster_ports_are_open(cluster, ready, QUERY_TIMEOUT_NS)))
+            note_ready(cluster, ready++);
+        if (ready == cluster->node_count && (!needs_leader || has_leader(cluster)))
+            return 0;
+        if (!by_port && monotonic_now_ns() >= deadline_ns)
+            return ready < cluster->node_count ? report_not_ready(cluster, ready, error)
+                                               : report_no_leader(cluster, error);
+        code = cluster_pause(cluster, READY_PAUSE_MS, error);
+        if (code < 0)
+            return code;
+    }
+}
