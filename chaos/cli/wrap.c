@@ -17,23 +17,27 @@
 #include "chaos/cli/wrap_options.h"
 #include "chaos/cli/wrap_watch.h"
 #include "chaos/cluster/cluster.h"
+#include "chaos/compose/compose.h"
 #include "chaos/experiment/experiment.h"
 #include "chaos/experiment/type.h"
 #include "chaos/process/postgres_path.h"
 #include "chaos/process/process.h"
-#include "chaos/run/command.h"
 #include "chaos/run/directory.h"
 #include "chaos/run/images.h"
+#include "chaos/run/project.h"
 #include "chaos/terminal/signals.h"
 #include "chaos/terminal/terminal.h"
 #include "proxy/base/address.h"
+#include "proxy/base/json_text.h"
 #include "proxy/base/monotonic.h"
+#include "proxy/base/text_file.h"
 #include "proxy/wire/lab.h"
 #include "proxy/wire/wrap_record.h"
 
 struct wrap {
     struct wrap_options options;
     struct experiment experiment;
+    json_t *stack;    /* This is NULL without a Compose file. See chaos/experiment/stack.h. */
     char *directory;  /* the output directory's path for display */
     int directory_fd; /* its descriptor */
     bool kept;        /* The directory already existed. */
@@ -192,6 +196,17 @@ static void print_moved_ports(const struct wire_lab *made)
     }
 }
 
+static void print_moved_stack_ports(const json_t *published, const struct wire_lab *made)
+{
+    for (size_t i = 0; i < made->port_count; i++) {
+        const json_t *wanted = json_array_get(published, i);
+        if (!json_object_get(wanted, "moved"))
+            continue;
+        printf("\n");
+        print_moved_port(&made->ports[i], json_text_at(wanted, "listen"));
+    }
+}
+
 static int print_lab(struct wrap *wrap, struct error *error)
 {
     json_t *response = NULL;
@@ -203,7 +218,10 @@ static int print_lab(struct wrap *wrap, struct error *error)
     if (code == 0) {
         print_nodes(wrap, made);
         print_hints(wrap);
-        print_moved_ports(made);
+        if (wrap->stack)
+            print_moved_stack_ports(json_object_get(wrap->stack, "published"), made);
+        else
+            print_moved_ports(made);
         printf("\nCtrl-C ends everything.\n");
         fflush(stdout);
     }
@@ -233,34 +251,53 @@ static bool is_program(const char *name)
 static void choose_status_port(struct wrap *wrap, const char *content, size_t length)
 {
     struct experiment whole = {0};
-    struct error ignored = {0};
-    bool is_valid = experiment_parse(content, length, wrap->options.file, &whole, &ignored) == 0;
+    bool is_valid = experiment_parse_derived(content, length, wrap->options.file, &wrap->experiment,
+                                             &whole) == 0;
     snprintf(wrap->experiment.workload.port, sizeof(wrap->experiment.workload.port), "%s",
              is_valid ? whole.workload.port : "client");
     if (is_valid)
         experiment_free(&whole);
 }
 
+static int parse_cluster(struct wrap *wrap, const struct text *text, struct error *error)
+{
+    const char *file = wrap->options.file;
+    struct experiment *experiment = &wrap->experiment;
+    char *stack = NULL;
+    int code =
+        experiment_parse_cluster(text_get(text), text->length, file, NULL, experiment, error);
+    if (code == 0)
+        code = directory_of_file(file, &wrap->file_directory, error);
+    if (code < 0 || !stack_is_awaited(&experiment->stack))
+        return code;
+    code = project_load_stack(experiment, wrap->file_directory, &stack, error);
+    experiment_free(experiment);
+    if (code < 0)
+        return code;
+    wrap->stack = json_loads(stack, 0, NULL);
+    code = experiment_parse_cluster(text_get(text), text->length, file, stack, experiment, error);
+    free(stack);
+    return code;
+}
+
 static int read_cluster(struct wrap *wrap, struct error *error)
 {
     const struct wrap_options *options = &wrap->options;
-    char *content = NULL;
-    size_t length;
+    struct text text = {0};
     if (!options->file)
         return wrap_make_cluster(options, &wrap->experiment, error);
     if (!wrap_names_experiment(options->file) && is_program(options->file))
         return wrap_refuse_missing_dashes(options->file, error);
-    int code = command_read_file(options->file, EXPERIMENT_TEXT_MAX, &content, &length, error);
+    int code = text_file_read(options->file, EXPERIMENT_TEXT_MAX, &text, error);
+    compose_replace_text(options->file, &text);
     if (code == 0)
-        code = experiment_parse_cluster(content, length, options->file, &wrap->experiment, error);
+        code = parse_cluster(wrap, &text, error);
     if (code == 0 && options->page_port)
-        choose_status_port(wrap, content, length);
-    free(content);
+        choose_status_port(wrap, text_get(&text), text.length);
+    text_free(&text);
     const char *refusal = cluster_type_of(wrap->experiment.cluster.network)->wrap_refusal;
     if (code == 0 && refusal)
         return error_set_at(error, -EINVAL, options->file, "%s", refusal);
-    if (code == 0)
-        code = directory_of_file(options->file, &wrap->file_directory, error);
     wrap->experiment.cluster.network = EXPERIMENT_LAB;
     return code;
 }
@@ -314,6 +351,25 @@ static int publish(struct wrap *wrap, size_t node, unsigned port, struct error *
         ask_for_port(wrap, node, port, listen, NULL) == 0)
         return 0;
     return ask_for_port(wrap, node, port, "127.0.0.1:0", error);
+}
+
+/* Each entry of the list is the body of a request. One that gets another address is marked. */
+static int publish_stack(struct wrap *wrap, struct error *error)
+{
+    struct wire_client *client = cluster_client(wrap->cluster);
+    const json_t *published = json_object_get(wrap->stack, "published");
+    int code = 0;
+    for (size_t i = 0; code == 0 && i < json_array_size(published); i++) {
+        json_t *wanted = json_array_get(published, i);
+        if (wire_client_request(client, "POST", "/v1/lab/ports", wanted, NULL, NULL) == 0)
+            continue;
+        json_t *any = json_copy(wanted);
+        json_object_set_new(any, "listen", json_string("127.0.0.1:0"));
+        json_object_set_new(wanted, "moved", json_true());
+        code = wire_client_request(client, "POST", "/v1/lab/ports", any, NULL, error);
+        json_decref(any);
+    }
+    return code;
 }
 
 static int publish_all(struct wrap *wrap, struct error *error)
@@ -379,7 +435,7 @@ static int bring_up(struct wrap *wrap, struct error *error)
     int code = cluster_create(&setup, &wrap->cluster, error);
     wrap->begun = code == -ECHILD;
     if (code == 0)
-        code = publish_all(wrap, error);
+        code = wrap->stack ? publish_stack(wrap, error) : publish_all(wrap, error);
     if (code == 0 && wrap->experiment.cluster.has_disks)
         code = wrap_disks_listen(&wrap->disks, wrap->directory_fd, error);
     wrap->begun |= code == 0;
@@ -449,6 +505,7 @@ int cli_wrap(int argc, char **argv)
     experiment_free(&wrap.experiment);
     if (wrap.directory_fd > 0)
         close(wrap.directory_fd);
+    json_decref(wrap.stack);
     free(wrap.directory);
     free(wrap.absolute);
     free(wrap.file_directory);

@@ -90,8 +90,8 @@ const struct command_line wrap_command_line = {
              "Example:\n"
              "  sever wrap --nodes 3 --port 6379 -- redis-server --protected-mode no --dir {dir}\n",
     .options = {wrap_cluster_options, lab_options},
-    .notes = "FILE is an experiment file. Only its cluster section is used, and the ARGUMENTs\n"
-             "are appended to the cluster's command.\n\n"
+    .notes = "FILE is a Compose file, or an experiment of which only the cluster is used.\n"
+             "The ARGUMENTs are appended to the cluster's command.\n\n"
              "Variables in COMMAND:\n"
              "  {name}, {id}        The node's name and number.\n"
              "  {address}           The node's address. {address.n1} is the address of n1.\n"
@@ -257,7 +257,7 @@ int wrap_make_cluster(const struct wrap_options *options, struct experiment *exp
     json_t *file = json_pack("{s:o}", "cluster", wrap_encode_cluster(options));
     char *text = memory_must(json_dumps(file, 0));
     struct error cause = {0};
-    int code = experiment_parse_cluster(text, strlen(text), "", experiment, &cause);
+    int code = experiment_parse_cluster(text, strlen(text), "", NULL, experiment, &cause);
     free(text);
     json_decref(file);
     return code < 0 ? error_set(error, code, "%s", cause.message) : 0;

@@ -9,7 +9,7 @@
 #include "chaos/experiment/experiment.h"
 #include "proxy/base/secret.h"
 
-enum { MASKED_BYTES_MIN = 6, MASKED_DIGITS_MIN = 12 };
+enum { MASKED_DIGITS_MIN = 12 };
 
 const char *cluster_find_secret(const char *name)
 {
@@ -56,14 +56,18 @@ static bool can_mask(const struct experiment *experiment, const char *value)
         is_needed |= strstr(patterns.items[i], value) != NULL;
     experiment_free_words(&patterns);
     bool is_number = !value[strspn(value, "0123456789")];
-    return !is_needed && strlen(value) >= (is_number ? MASKED_DIGITS_MIN : MASKED_BYTES_MIN);
+    return !is_needed && strlen(value) >= (is_number ? MASKED_DIGITS_MIN : SECRET_BYTES_MIN);
 }
 
 int cluster_mask_secrets(const struct experiment *experiment, struct error *error)
 {
-    const char *values[SECRETS_MAX] = {0};
+    const char *values[SECRETS_MASKED_MAX] = {0};
+    const struct experiment_words *of_stack = &experiment->stack.masked;
     size_t count = 0;
-    assert(experiment->secrets.count <= SECRETS_MAX);
+    assert(experiment->secrets.count + of_stack->count <= SECRETS_MASKED_MAX);
+    for (size_t i = 0; i < of_stack->count; i++)
+        if (can_mask(experiment, of_stack->items[i]))
+            values[count++] = of_stack->items[i];
     for (size_t i = 0; i < experiment->secrets.count; i++) {
         const char *value = cluster_find_secret(experiment->secrets.items[i]);
         if (value && can_mask(experiment, value))

@@ -229,7 +229,8 @@ static int read_root(const struct reader *reader, const struct document *documen
     result = read_head(reader, root);
     if (!result)
         result = read_suite_keys(reader, root);
-    return result ? result : read_sections(reader, root);
+    return result || stack_is_awaited(&reader->experiment->stack) ? result
+                                                                  : read_sections(reader, root);
 }
 
 /* The rest of the file is only for `sever run`. */
@@ -249,7 +250,7 @@ static int read_cluster_alone(const struct reader *reader, const struct document
         return result;
     reader->experiment->name = memory_copy_text(text);
     reader->experiment->seed = 1;
-    return read_cluster(reader, root);
+    return stack_is_awaited(&reader->experiment->stack) ? 0 : read_cluster(reader, root);
 }
 
 static int parse(const char *text, size_t length, const char *file,
@@ -269,6 +270,8 @@ static int parse(const char *text, size_t length, const char *file,
         return result;
     experiment->is_legacy = format_has_header(text, length);
     result = variables_apply(&reader, overrides, &document);
+    if (!result)
+        result = stack_apply(&reader, overrides->stack, &document);
     if (!result)
         result = read(&reader, &document);
     document_free(&document);
@@ -298,6 +301,13 @@ int experiment_parse_with(const char *text, size_t length, const char *file,
     return parse(text, length, file, overrides, adoption, experiment, read_root, error);
 }
 
+int experiment_parse_derived(const char *text, size_t length, const char *file,
+                             const struct experiment *original, struct experiment *experiment)
+{
+    const struct experiment_overrides overrides = {.stack = original->stack.text};
+    return parse(text, length, file, &overrides, NULL, experiment, read_root, &(struct error){0});
+}
+
 int experiment_read(const struct document *document, const char *file,
                     struct experiment *experiment, struct error *error)
 {
@@ -313,10 +323,11 @@ int experiment_read(const struct document *document, const char *file,
     return result;
 }
 
-int experiment_parse_cluster(const char *text, size_t length, const char *file,
+int experiment_parse_cluster(const char *text, size_t length, const char *file, const char *stack,
                              struct experiment *experiment, struct error *error)
 {
-    return parse(text, length, file, &no_overrides, NULL, experiment, read_cluster_alone, error);
+    const struct experiment_overrides overrides = {.stack = stack};
+    return parse(text, length, file, &overrides, NULL, experiment, read_cluster_alone, error);
 }
 
 struct experiment_words experiment_list_log_patterns(const struct experiment *experiment)
@@ -411,6 +422,10 @@ void experiment_free(struct experiment *experiment)
     experiment_free_words(&experiment->secrets);
     experiment_free_words(&experiment->expected.failures);
     experiment_free_words(&experiment->assignments);
+    experiment_free_words(&experiment->stack.files);
+    experiment_free_words(&experiment->stack.profiles);
+    experiment_free_words(&experiment->stack.masked);
+    free(experiment->stack.text);
     free(experiment->steps);
     free(experiment->expectations);
     free(experiment->name);

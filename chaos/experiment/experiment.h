@@ -21,6 +21,7 @@
 #include "chaos/experiment/nemesis.h"
 #include "chaos/experiment/overrides.h"
 #include "chaos/experiment/paths.h"
+#include "chaos/experiment/stack.h"
 #include "chaos/experiment/step/step.h"
 #include "chaos/experiment/workload.h"
 #include "proxy/base/error.h"
@@ -49,6 +50,7 @@ struct experiment {
     uint64_t duration_ns;
     uint64_t startup_ns; /* This much of the timeline is played while the cluster first starts. */
     struct experiment_cluster cluster;
+    struct experiment_stack stack;
     struct experiment_workload workload;
     struct experiment_probe *probes;
     size_t probe_count;
@@ -98,12 +100,15 @@ int experiment_parse_with(const char *text, size_t length, const char *file,
                           const struct experiment_overrides *overrides,
                           const struct experiment_adoption *adoption, struct experiment *experiment,
                           struct error *error);
+/* Parses a file that was generated from `original`, and therefore has the same stack. */
+int experiment_parse_derived(const char *text, size_t length, const char *file,
+                             const struct experiment *original, struct experiment *experiment);
 /* Works like experiment_parse on a parsed document (document.h). */
 struct document;
 int experiment_read(const struct document *document, const char *file,
                     struct experiment *experiment, struct error *error);
-/* Parses only the `cluster` section and the name, which defaults to "cluster". */
-int experiment_parse_cluster(const char *text, size_t length, const char *file,
+/* Parses only the `cluster` section and the name, which defaults to "cluster". `stack` may be NULL. */
+int experiment_parse_cluster(const char *text, size_t length, const char *file, const char *stack,
                              struct experiment *experiment, struct error *error);
 /* Returns the most by which waiting for new leaders can lengthen the load beyond the duration. */
 uint64_t experiment_longest_halt_ns(const struct experiment *experiment);

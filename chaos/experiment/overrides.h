@@ -13,6 +13,7 @@ struct experiment_overrides {
     size_t assignment_count;
     uint64_t duration_ns; /* 0 keeps the file's duration. */
     size_t combination;   /* the index of a combination of the matrix */
+    const char *stack;    /* the translation of the Compose file (stack.h), or NULL */
 };
 
 #endif

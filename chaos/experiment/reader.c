@@ -26,6 +26,9 @@ int reader_refuse_as(const struct reader *reader, const struct document_node *no
 {
     char place[ERROR_PLACE_MAX];
     snprintf(place, sizeof(place), "%.200s:%u:%u", reader->file, node->line, node->column);
+    if (node->service)
+        return error_set_at(reader->error, -EINVAL, place, "in the service %s, %s", node->service,
+                            cause->message);
     return error_set_at(reader->error, -EINVAL, place, "%s", cause->message);
 }
 

@@ -128,6 +128,7 @@ int run_context_read(struct run_context *context, struct error *error)
     int code = read_text(context, error);
     if (code == 0)
         code = project_parse(options, &context->text, &context->experiment, error);
+    context->options.overrides.stack = context->experiment.stack.text; /* Further runs reuse it. */
     if (code == 0 && options->origin && options->origin->prepare_run)
         options->origin->prepare_run(context);
     if (code == 0)

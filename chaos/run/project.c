@@ -8,8 +8,10 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "chaos/compose/compose.h"
 #include "chaos/experiment/type.h"
 #include "chaos/run/directory.h"
+#include "chaos/terminal/terminal.h"
 
 /* These need no quoting in YAML, a shell script or a URL. */
 #define NAME_CHARACTERS "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789_-.+@~"
@@ -52,7 +54,7 @@ static bool is_within(const char *path, const char *directory)
            (length == 1 || !path[length] || path[length] == '/');
 }
 
-static char *make_relative(const char *path, const char *directory)
+char *project_make_relative(const char *path, const char *directory)
 {
     struct text relative = {0};
     char *common = memory_copy_text(directory);
@@ -195,7 +197,7 @@ static bool needs_files(const struct experiment *experiment, const struct text *
     const struct experiment_cluster *cluster = &experiment->cluster;
     bool needs = experiment->workload.command.count || experiment->probe_count ||
                  cluster->kubernetes.files.count || cluster->kubernetes.template ||
-                 experiment->requirements.count ||
+                 experiment->requirements.count || experiment->stack.files.count ||
                  strstr(text_get(text), "{" TEMPLATE_DIRECTORY "}") ||
                  (cluster->has_system && system_type_of(cluster->system)->answers_by_program);
     for (size_t i = 0; cluster->launches && i < cluster->node_count; i++)
@@ -224,8 +226,8 @@ static int move_to(const char *project, const struct run_options *options, struc
     return parse(options, text, experiment, error);
 }
 
-int project_parse(const struct run_options *options, struct text *text,
-                  struct experiment *experiment, struct error *error)
+static int parse_in_project(const struct run_options *options, struct text *text,
+                            struct experiment *experiment, struct error *error)
 {
     char *const *paths = experiment->paths;
     int code = parse(options, text, experiment, error);
@@ -257,6 +259,49 @@ int project_parse(const struct run_options *options, struct text *text,
     return 0;
 }
 
+int project_load_stack(const struct experiment *experiment, const char *directory, char **stack,
+                       struct error *error)
+{
+    struct text warnings = {0};
+    char *repository = project_find_repository(directory);
+    int code = compose_load(&experiment->stack, directory, repository ?: directory, stack,
+                            &warnings, error);
+    for (char *rest = warnings.data; rest && *rest;)
+        terminal_print_line(stderr, "sever: %s%s: %s",
+                            code < 0 ? "" : "warning: ", experiment->stack.files.items[0],
+                            strsep(&rest, "\n"));
+    text_free(&warnings);
+    free(repository);
+    return code;
+}
+
+int project_parse(const struct run_options *options, struct text *text,
+                  struct experiment *experiment, struct error *error)
+{
+    struct run_options with_stack = *options;
+    char *directory = NULL, *stack = NULL;
+    if (!options->text)
+        compose_replace_text(options->file, text);
+    int code = parse_in_project(options, text, experiment, error);
+    if (code < 0 || !stack_is_awaited(&experiment->stack))
+        return code;
+    if (cluster_mode_of(options->mode)->runs_in_process)
+        return error_set_at(error, -ENOPKG, options->file,
+                            "the simulator cannot run a Compose file: use sever run --virtual");
+    if (!experiment->file_directory)
+        code = directory_of_file(options->file, &directory, error);
+    if (code == 0)
+        code =
+            project_load_stack(experiment, directory ?: experiment->file_directory, &stack, error);
+    experiment_free(experiment);
+    with_stack.overrides.stack = stack;
+    if (code == 0)
+        code = parse_in_project(&with_stack, text, experiment, error);
+    free(directory);
+    free(stack);
+    return code;
+}
+
 /* ---- writing --------------------------------------------------------------------------------- */
 
 /* Outside a repository, the path by which the user named the file shows the project's extent. */
@@ -282,9 +327,9 @@ static char *describe_original(const char *file, char **paths)
         char *directory = memory_copy_text(path);
         go_up(directory);
         project = choose_project(file, directory, working);
-        paths[PATHS_MARKER] = make_relative(path, project);
-        paths[PATHS_FILES] = make_relative(directory, project);
-        paths[PATHS_PROGRAMS] = make_relative(working, project);
+        paths[PATHS_MARKER] = project_make_relative(path, project);
+        paths[PATHS_FILES] = project_make_relative(directory, project);
+        paths[PATHS_PROGRAMS] = project_make_relative(working, project);
         free(directory);
     } else if (working[0] == '/') {
         paths[PATHS_FILES] = copy(working);

@@ -10,9 +10,18 @@
 
 /* Parses the text of options->file, and sets the experiment's directories from its `paths`. If the
  * project has moved, the text is replaced by one whose absolute paths point into this checkout.
+ * The text of a Compose file is replaced by the experiment that `sever init` would write.
  * It fails if the run needs files that cannot be found. The caller always frees the experiment. */
 int project_parse(const struct run_options *options, struct text *text,
                   struct experiment *experiment, struct error *error);
+
+/* Translates the Compose file that an experiment in `directory` awaits, and prints the warnings.
+ * The caller frees the stack. */
+int project_load_stack(const struct experiment *experiment, const char *directory, char **stack,
+                       struct error *error);
+
+/* Returns the way from a directory to a path. Both are absolute. The caller frees it. */
+char *project_make_relative(const char *path, const char *directory);
 
 /* Computes the `paths` for the replay of a run that has a directory. The caller frees each. */
 void project_describe(const struct run_context *context, char *paths[PATHS_COUNT]);

@@ -76,7 +76,8 @@ static struct run_result do_run(void *argument, uint64_t number)
     text_append(&out, "%s/%s", context->directory, control->name);
     options.text = text_get(&text);
     options.out = text_get(&out);
-    options.overrides = (struct experiment_overrides){0}; /* The text has their values. */
+    /* The text has the values of the others. */
+    options.overrides = (struct experiment_overrides){.stack = options.overrides.stack};
     options.hold = false;
     options.runs_once = true;
     children_become_run(&options);

@@ -162,7 +162,7 @@ static struct run_result run_variation(void *argument, uint64_t number)
     options.out = text_get(&out);
     options.file = text_get(&file);
     options.text = NULL;
-    options.overrides = (struct experiment_overrides){0};
+    options.overrides = (struct experiment_overrides){.stack = options.overrides.stack};
     options.has_seed = true;
     options.seed = (variations->recorded.seed + number + 1) & INT64_MAX;
     int code = write_variation(variations, options.seed, &text, &error);

@@ -8,7 +8,7 @@
 
 #define INCOMPLETE SIZE_MAX
 
-static const char *masked[SECRETS_MAX];
+static const char *masked[SECRETS_MASKED_MAX];
 static size_t masked_count;
 
 void secret_forget(const char *name)
@@ -21,7 +21,7 @@ void secret_forget(const char *name)
 
 void secret_set_masked(const char *const *values, size_t count)
 {
-    assert(count <= SECRETS_MAX);
+    assert(count <= SECRETS_MASKED_MAX);
     for (masked_count = 0; masked_count < count; masked_count++)
         masked[masked_count] = values[masked_count];
 }

@@ -4,7 +4,11 @@
 
 #include <stddef.h>
 
-enum { SECRETS_MAX = 16 };
+enum {
+    SECRETS_MAX = 16, /* the secrets that an experiment may name */
+    SECRETS_MASKED_MAX = 512,
+    SECRET_BYTES_MIN = 6, /* A shorter value is too common to be masked. */
+};
 
 /* Removes a variable from the environment, so that later child processes do not inherit it. It also
  * overwrites the value in memory, because the user's other processes can read /proc/PID/environ.
@@ -12,7 +16,7 @@ enum { SECRETS_MAX = 16 };
 void secret_forget(const char *name);
 
 /* Sets the values that secret_mask hides in this process and its forks. There may be up to
- * SECRETS_MAX, which are borrowed and not empty. Call this before any thread starts. */
+ * SECRETS_MASKED_MAX, which are borrowed and not empty. Call this before any thread starts. */
 void secret_set_masked(const char *const *values, size_t count);
 /* Returns one of those values, or NULL after the last one. */
 const char *secret_get_masked(size_t index);

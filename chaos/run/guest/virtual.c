@@ -110,6 +110,7 @@ static json_t *encode_canonical_run(const struct run_context *context)
     const struct experiment *experiment = &context->experiment;
     struct run_context canonical = {.experiment.seed = experiment->seed,
                                     .experiment.secrets = experiment->secrets,
+                                    .experiment.stack = experiment->stack,
                                     .options.extra = context->options.extra,
                                     .options.extra_count = context->options.extra_count};
     int code = experiment_write_canonical(text_get(&context->text), context->text.length,
@@ -252,6 +253,7 @@ static json_t *make_record(const struct launch *launch, const struct guest_setup
     const struct experiment_words *secrets = &launch->context->experiment.secrets;
     for (size_t i = 0; i < secrets->count; i++)
         record_add_secret(record, secrets->items[i], cluster_find_secret(secrets->items[i]));
+    record_add_secret(record, "COMPOSE_FILE", launch->context->experiment.stack.text);
     record_add_guest(record, setup, &launch->outcome);
     return record;
 }

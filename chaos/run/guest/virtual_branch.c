@@ -68,7 +68,7 @@ static struct experiment_recording load(void *context)
     struct experiment *experiment = context, recorded;
     char *marks = read_steps();
     const char *text = strchrnul(marks, '\n');
-    if (experiment_parse(text, strlen(text), "steps", &recorded, &(struct error){0}) == 0) {
+    if (experiment_parse_derived(text, strlen(text), "steps", experiment, &recorded) == 0) {
         for (size_t i = 0; i < recorded.step_count; i++) {
             recorded.steps[i].is_omitted = marks[i] == OMITTED;
             recorded.steps[i].line = experiment->nemesis.line;

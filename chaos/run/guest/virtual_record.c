@@ -126,8 +126,8 @@ static int write_exact_replay(const struct run_context *context, const struct te
     project_describe(context, replay.paths);
     replay.failure = regression_record(&context->result, &context->experiment.failure);
     if (needs_new_recording(context) &&
-        experiment_parse(text_get(steps), steps->length, VIRTUAL_TIMELINE_FILE, &timeline,
-                         &(struct error){0}) == 0)
+        experiment_parse_derived(text_get(steps), steps->length, VIRTUAL_TIMELINE_FILE, &replay,
+                                 &timeline) == 0)
         replay.virtual.recording = experiment_record(&timeline);
     text_append(&text, FORMAT_VIRTUAL_HEADER "\n");
     int code = experiment_write_exact(&context->text, &replay, &text, error);

@@ -11,7 +11,7 @@ static struct experiment experiment;
 static int parse_cluster(const char *text)
 {
     error = (struct error){0};
-    return experiment_parse_cluster(text, strlen(text), "a.yaml", &experiment, &error);
+    return experiment_parse_cluster(text, strlen(text), "a.yaml", NULL, &experiment, &error);
 }
 
 static void refused(const char *text, const char *place, const char *message)

@@ -28,7 +28,8 @@ static int serve_parser(void)
         if (experiment_parse(text, strlen(text), "experiment", &experiment, &error) < 0)
             printf("%s\n", error.message);
         else
-            printf("ok %d %d\n", EXPERIMENT_EXPECTATIONS, (int)experiment.expectations[0].kind);
+            printf("ok %d %d\n", EXPERIMENT_EXPECTATIONS,
+                   experiment.expectation_count ? (int)experiment.expectations[0].kind : -1);
         fflush(stdout);
         experiment_free(&experiment);
     }

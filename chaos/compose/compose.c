@@ -1,0 +1,142 @@
+/* Theory of operation. Compose's output does not show which values came from variables, and Sever
+ * must mask those. It therefore gives Compose one more file, with an extension field that refers to
+ * every name in .env. The output then has their values, as Compose itself has parsed them. */
+#include "chaos/compose/compose.h"
+
+#include <ctype.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "chaos/compose/program.h"
+#include "chaos/compose/translate/translate.h"
+#include "chaos/experiment/document.h"
+#include "chaos/experiment/experiment.h"
+#include "proxy/base/text_file.h"
+
+#define NAME_CHARACTERS "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789_"
+
+/* Compose accepts YAML that Sever does not, such as tags. Its keys then begin a line. */
+static bool has_key(const struct document *document, const char *text, const char *key)
+{
+    if (document->root)
+        return document_get(document->root, key) != NULL;
+    for (const char *at = text; (at = strstr(at, key)); at++)
+        if ((at == text || at[-1] == '\n') && at[strlen(key)] == ':')
+            return true;
+    return false;
+}
+
+bool compose_recognizes(const struct text *text)
+{
+    const char *all = text_get(text);
+    struct document document;
+    document_parse(all, text->length, "", &document, &(struct error){0});
+    bool found = (has_key(&document, all, "services") || has_key(&document, all, "include")) &&
+                 !has_key(&document, all, "cluster");
+    document_free(&document);
+    return found;
+}
+
+void compose_append_experiment(const char *path, struct text *out)
+{
+    text_append(out,
+                "# This experiment injects random faults into the services of a Compose file.\n"
+                "# Their health checks are the probes. IMAGES.md explains how to go further.\n"
+                "name: compose\n"
+                "cluster:\n"
+                "  compose: ");
+    step_append_quoted(out, path);
+    text_append(out, "\n"
+                     "nemesis:\n"
+                     "  interval: 1s   # Use about the time that your system needs to fail over.\n"
+                     "expect:\n"
+                     "  - serves again\n"
+                     "  - no node crashes\n");
+}
+
+void compose_replace_text(const char *file, struct text *text)
+{
+    if (!compose_recognizes(text))
+        return;
+    char *real = realpath(file, NULL);
+    text_clear(text);
+    compose_append_experiment(basename(real ?: file), text);
+    free(real);
+}
+
+/* A word that is not really a variable's name does no harm, because it gets an empty value. */
+static void add_references(const char *directory, const char *file, json_t *references)
+{
+    struct text path = {0}, text = {0};
+    text_append(&path, "%s/%.*s", file[0] == '/' ? "" : directory, (int)strcspn(file, ","), file);
+    text_file_read(text_get(&path), EXPERIMENT_TEXT_MAX, &text, &(struct error){0});
+    for (const char *at = text_get(&text); *at;) {
+        size_t length = strspn(at, NAME_CHARACTERS);
+        char next = at[length + strspn(at + length, " \t")];
+        if (length && !isdigit((unsigned char)*at) && (next == '=' || next == ':'))
+            json_object_setn_new(references, at, length, json_sprintf("${%.*s-}", (int)length, at));
+        at += length ?: 1;
+    }
+    text_free(&path);
+    text_free(&text);
+}
+
+static char *make_extra_file(const char *directory)
+{
+    json_t *references = json_object(), *file = json_pack("{s:o}", COMPOSE_VARIABLES, references);
+    add_references(directory, ".env", references);
+    for (const char *at = getenv("COMPOSE_ENV_FILES"); at && *at; at += strspn(at, ",")) {
+        add_references(directory, at, references);
+        at += strcspn(at, ",");
+    }
+    char *text = memory_must(json_dumps(file, 0));
+    json_decref(file);
+    return text;
+}
+
+/* Makes the paths absolute, and joins the files' texts. */
+static int read_files(const struct experiment_words *files, const char *directory,
+                      struct experiment_words *paths, struct text *source, struct error *error)
+{
+    int code = 0;
+    for (size_t i = 0; code == 0 && i < files->count; i++) {
+        struct text path = {0}, text = {0};
+        if (files->items[i][0] != '/')
+            text_append(&path, "%s/", directory);
+        text_append(&path, "%s", files->items[i]);
+        experiment_add_unique_word(paths, text_get(&path));
+        code = text_file_read(text_get(&path), EXPERIMENT_TEXT_MAX, &text, error);
+        text_append(source, "%s\n", text_get(&text));
+        text_free(&path);
+        text_free(&text);
+    }
+    return code;
+}
+
+int compose_load(const struct experiment_stack *request, const char *directory, const char *project,
+                 char **stack, struct text *warnings, struct error *error)
+{
+    struct experiment_stack absolute = {.profiles = request->profiles};
+    struct text source = {0};
+    int code = read_files(&request->files, directory, &absolute.files, &source, error);
+    struct compose_input input = {.source = text_get(&source),
+                                  .environment = environ,
+                                  .directory = directory,
+                                  .project = project};
+    if (code == 0) {
+        char *home = memory_copy_text(absolute.files.items[0]);
+        strrchr(home, '/')[1] = '\0';
+        char *extra = make_extra_file(home);
+        code = compose_run_config(&absolute, home, extra, &input.model, warnings, error)
+                   ?: compose_translate(&input, stack, warnings, error);
+        if (code < 0)
+            text_file_name(error, request->files.items[0]);
+        free(extra);
+        free(home);
+    }
+    json_decref(input.model);
+    experiment_free_words(&absolute.files);
+    text_free(&source);
+    return code;
+}

@@ -1,0 +1,23 @@
+/* Reads Compose files through the user's own Compose program, which needs no container engine. */
+#ifndef SEVER_CHAOS_COMPOSE_COMPOSE_H
+#define SEVER_CHAOS_COMPOSE_COMPOSE_H
+
+#include "chaos/experiment/stack.h"
+#include "proxy/base/error.h"
+#include "proxy/base/text.h"
+
+/* Returns whether the text is a Compose file rather than an experiment. */
+bool compose_recognizes(const struct text *text);
+
+/* Appends the first experiment for a Compose file, whose path is relative to that experiment. */
+void compose_append_experiment(const char *path, struct text *out);
+/* If `text` is that of a Compose file, replaces it with the first experiment for that file. */
+void compose_replace_text(const char *file, struct text *text);
+
+/* Translates the files into a stack (chaos/experiment/stack.h), which the caller frees. `directory`
+ * is the experiment's, and lies within `project`. Appends one line for each warning. Returns
+ * -ENOPKG if Compose is not installed. */
+int compose_load(const struct experiment_stack *request, const char *directory, const char *project,
+                 char **stack, struct text *warnings, struct error *error);
+
+#endif

@@ -1,0 +1,1 @@
+$(eval $(call module,chaos/compose,proxy/base chaos/compose/translate chaos/experiment,jansson))

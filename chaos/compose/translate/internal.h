@@ -1,0 +1,59 @@
+/* The parts of the translation share this state. They go on after a refusal, and the first one is
+ * reported. jansson treats a missing value as empty, so they need no checks for optional keys. */
+#ifndef SEVER_CHAOS_COMPOSE_TRANSLATE_INTERNAL_H
+#define SEVER_CHAOS_COMPOSE_TRANSLATE_INTERNAL_H
+
+#include <stdbool.h>
+
+#include "chaos/compose/translate/translate.h"
+
+struct translation {
+    const struct compose_input *input;
+    char *model_text;
+    json_t *services;
+    json_t *cluster, *jobs, *published; /* These become parts of the stack. */
+    json_t *ignored;                    /* Its keys are listed in the warning. */
+    struct text passed; /* This has every text that reaches a program, one on each line. */
+    uint64_t ready_within_ns;
+    struct error error;
+};
+
+struct service {
+    struct translation *all;
+    const char *name;
+    json_t *keys;
+};
+
+/* ---- values.c -------------------------------------------------------------------------------- */
+
+void compose_refuse(const struct service *service, const char *key, const char *format, ...)
+    __attribute__((format(printf, 3, 4)));
+void compose_ignore(struct translation *all, const char *key);
+/* Returns whether `word` is among the words of the list, which are separated by spaces. */
+bool compose_is_among(const char *word, const char *list);
+/* Returns a new string without Compose's escapes, or NULL if the value is not a string. */
+json_t *compose_unescape(const json_t *value);
+/* These also note that the text reaches a program. In a template, braces are escaped. The last two
+ * return NULL unless the value is a list or a map. */
+json_t *compose_pass_text(struct translation *all, const json_t *value, bool is_template);
+json_t *compose_pass_command(struct translation *all, const json_t *list);
+json_t *compose_pass_map(struct translation *all, json_t *map, bool is_template);
+/* Takes the value, and sets the key unless the value is NULL or empty. */
+void compose_set(json_t *map, const char *key, json_t *value);
+/* Takes the value, and appends it unless it is NULL or the list already has it. */
+void compose_add_unique(json_t *list, json_t *value);
+
+/* ---- the parts ------------------------------------------------------------------------------- */
+
+void compose_check_keys(struct translation *all);
+json_t *compose_make_image(const struct service *service);
+/* Returns the list of the service's node names. */
+json_t *compose_name_nodes(const char *name, const json_t *keys);
+/* Adds the names, address and ports of one replica to its node. The first replica is 0. */
+void compose_connect(const struct service *service, size_t replica, const char *name, json_t *node);
+/* Returns the value of a variable of the environment or of .env as a new string, or NULL. */
+json_t *compose_find_variable(const struct compose_input *input, const char *name);
+/* Returns a map whose keys must be masked, once all services are translated. */
+json_t *compose_find_secrets(const struct translation *all);
+
+#endif

@@ -1,0 +1,196 @@
+/* Translates how services start and restart, and puts the stack together. */
+#include "chaos/compose/translate/translate.h"
+
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "chaos/compose/translate/internal.h"
+#include "chaos/experiment/limits.h"
+#include "proxy/base/json_text.h"
+#include "proxy/base/monotonic.h"
+#include "proxy/base/secret.h"
+#include "proxy/base/units.h"
+
+#define READY_WITHIN_NS (90 * NS_PER_S) /* By default, Docker waits as long for a health check. */
+#define READY_WITHIN_MAX_NS (3600 * NS_PER_S)
+
+static json_t *make_health(const struct service *service)
+{
+    struct translation *all = service->all;
+    const json_t *keys = json_object_get(service->keys, "healthcheck");
+    const json_t *test = json_object_get(keys, "test");
+    const char *form = json_text(json_array_get(test, 0));
+    uint64_t start_ns = 0;
+    if (json_is_true(json_object_get(keys, "disable")) || strcmp(form, "NONE") == 0)
+        return json_array();
+    if (!keys)
+        return NULL;
+    json_t *health = json_object(), *command = compose_pass_command(all, test);
+    json_array_remove(command, 0);
+    if (strcmp(form, "CMD-SHELL") == 0) {
+        json_array_insert_new(command, 0, json_string("/bin/sh"));
+        json_array_insert_new(command, 1, json_string("-c"));
+    }
+    compose_set(health, "command", command);
+    if (strcmp(json_text_at(keys, "timeout"), "0s") != 0)
+        compose_set(health, "timeout", compose_unescape(json_object_get(keys, "timeout")));
+    units_parse_duration(json_text_at(keys, "start_period"), &start_ns, NULL);
+    uint64_t room_ns = READY_WITHIN_MAX_NS - all->ready_within_ns;
+    all->ready_within_ns += start_ns < room_ns ? start_ns : room_ns;
+    return health;
+}
+
+/* The policy under `deploy` takes precedence. */
+static json_t *make_restart(const struct service *service)
+{
+    const json_t *policy =
+        json_object_get(json_object_get(service->keys, "deploy"), "restart_policy");
+    const char *when = policy ? json_string_value(json_object_get(policy, "condition")) ?: "any"
+                              : json_text_at(service->keys, "restart");
+    bool is_limited = strncmp(when, "on-failure:", strlen("on-failure:")) == 0;
+    bool is_always = compose_is_among(when, "always any unless-stopped");
+    if (!*when || compose_is_among(when, "no none false"))
+        return NULL;
+    if (is_limited)
+        compose_ignore(service->all, "the number of restarts");
+    else if (!is_always && strcmp(when, "on-failure") != 0)
+        compose_refuse(service, "restart",
+                       "unknown policy '%s': write no, always, on-failure or unless-stopped", when);
+    json_t *restart = json_pack("{s:s}", "when", is_always ? "always" : "on-failure");
+    if (strcmp(json_text_at(policy, "delay"), "0s") != 0)
+        compose_set(restart, "delay", compose_unescape(json_object_get(policy, "delay")));
+    return restart;
+}
+
+/* An optional dependency has no nodes if its profile is inactive. */
+static json_t *make_order(const struct service *service)
+{
+    json_t *after = json_object(), *dependency;
+    const char *name;
+    json_object_foreach(json_object_get(service->keys, "depends_on"), name, dependency)
+    {
+        const char *condition = json_text_at(dependency, "condition");
+        const char *state = strcmp(condition, "service_healthy") == 0                  ? "healthy"
+                            : strcmp(condition, "service_completed_successfully") == 0 ? "completed"
+                                                                                       : "started";
+        json_t *nodes = compose_name_nodes(name, json_object_get(service->all->services, name));
+        for (size_t i = 0; i < json_array_size(nodes); i++)
+            compose_set(after, json_text(json_array_get(nodes, i)), json_string(state));
+        json_decref(nodes);
+    }
+    return after;
+}
+
+/* Returns the keys that all replicas have in common. */
+static json_t *make_node(const struct service *service)
+{
+    json_t *node = json_object();
+    compose_set(node, "image", compose_make_image(service));
+    compose_set(node, "command",
+                compose_pass_command(service->all, json_object_get(service->keys, "command")));
+    compose_set(
+        node, "environment",
+        compose_pass_map(service->all, json_object_get(service->keys, "environment"), true));
+    compose_set(node, "restart", make_restart(service));
+    compose_set(node, "after", make_order(service));
+    json_object_set_new(node, "health", make_health(service));
+    return node;
+}
+
+/* Compose has no key for a one-shot service. The parser knows those whose completion is awaited,
+ * and this guesses the others. After a wrong guess, the startup fails with advice to set `jobs`. */
+static bool seems_to_be_job(const struct service *service, const json_t *node)
+{
+    static const char *const stems[] = {"bootstrap", "creat",     "flyway", "init", "liquibase",
+                                        "migrat",    "provision", "seed",   "setup"};
+    const json_t *keys = service->keys;
+    if (json_array_size(json_object_get(keys, "ports")) ||
+        json_array_size(json_object_get(keys, "expose")) ||
+        strcmp(json_text_at(json_object_get(node, "restart"), "when"), "always") == 0)
+        return false;
+    for (const char *word = service->name; *word; word += strspn(word, "-_.")) {
+        for (size_t i = 0; i < sizeof(stems) / sizeof(stems[0]); i++)
+            if (strncmp(word, stems[i], strlen(stems[i])) == 0)
+                return true;
+        word += strcspn(word, "-_.");
+    }
+    return strcmp(json_text_at(keys, "restart"), "no") == 0 && json_object_get(node, "after") &&
+           !json_object_get(node, "health");
+}
+
+static void add_service(const struct service *service)
+{
+    json_t *cluster = service->all->cluster, *overrides = json_object_get(cluster, "overrides");
+    json_t *names = compose_name_nodes(service->name, service->keys), *common = make_node(service);
+    for (size_t i = 0; i < json_array_size(names) && !service->all->error.code; i++) {
+        const char *name = json_text(json_array_get(names, i));
+        json_t *node = json_copy(common);
+        if (json_object_get(overrides, name))
+            compose_refuse(service, "scale", "two nodes would be called %s: rename a service",
+                           name);
+        if (json_object_size(overrides) == EXPERIMENT_NODES_MAX)
+            compose_refuse(service, "scale", "a lab has at most %d nodes: use fewer replicas",
+                           EXPERIMENT_NODES_MAX);
+        compose_connect(service, i, name, node);
+        json_object_set_new(overrides, name, node);
+    }
+    json_array_extend(json_object_get(cluster, "nodes"), names);
+    if (seems_to_be_job(service, common))
+        json_array_extend(service->all->jobs, names);
+    json_decref(common);
+    json_decref(names);
+}
+
+static void append_warning(json_t *ignored, struct text *warnings)
+{
+    const char *separator = "these settings have no effect in a lab: ";
+    for (void *at = json_object_iter(ignored); at; at = json_object_iter_next(ignored, at)) {
+        text_append(warnings, "%s%s", separator, json_object_iter_key(at));
+        separator = ", ";
+    }
+    if (json_object_size(ignored))
+        text_append(warnings, "\n");
+}
+
+int compose_translate(const struct compose_input *input, char **stack, struct text *warnings,
+                      struct error *error)
+{
+    struct translation all = {
+        .input = input,
+        .model_text = memory_must(json_dumps(input->model, JSON_ENCODE_ANY)),
+        .services = json_object_get(input->model, "services"),
+        .cluster = json_pack("{s:s, s:[], s:{}}", "network", "lab", "nodes", "overrides"),
+        .jobs = json_array(),
+        .published = json_array(),
+        .ignored = json_object(),
+        .ready_within_ns = READY_WITHIN_NS};
+    struct service service = {.all = &all};
+    char within[UNITS_TEXT_MAX];
+    compose_check_keys(&all);
+    json_object_foreach(all.services, service.name, service.keys) add_service(&service);
+    compose_set(all.cluster, "jobs", all.jobs);
+    compose_set(all.cluster, "ready",
+                json_pack("{s:s}", "within", units_format_duration(all.ready_within_ns, within)));
+    json_t *masked = compose_find_secrets(&all);
+    json_t *result = json_pack("{s:o, s:o, s:o}", "cluster", all.cluster, "published",
+                               all.published, "masked", masked);
+    if (!all.error.code && json_array_size(json_object_get(all.cluster, "nodes")) == 0)
+        error_set(&all.error, -EINVAL, "no service is active: add one, or select its profile");
+    if (json_object_size(masked) > SECRETS_MASKED_MAX - SECRETS_MAX)
+        error_set(&all.error, -EINVAL,
+                  "Sever can mask only %d values of variables: write some into the Compose file",
+                  SECRETS_MASKED_MAX - SECRETS_MAX);
+    if (all.error.code) {
+        *error = all.error;
+    } else {
+        /* The order of the environment must not change the stack. */
+        *stack = memory_must(json_dumps(result, JSON_COMPACT | JSON_SORT_KEYS));
+        append_warning(all.ignored, warnings);
+    }
+    json_decref(result);
+    json_decref(all.ignored);
+    text_free(&all.passed);
+    free(all.model_text);
+    return all.error.code;
+}

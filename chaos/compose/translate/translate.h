@@ -1,0 +1,32 @@
+/* Translates the output of `docker compose config --format json` into the keys of a cluster.
+ *
+ * Theory of operation. Compose has already merged the files, substituted the variables and expanded
+ * every short syntax. keys.c first compares this model with a table of the Compose specification.
+ * Each key is used, ignored with a warning, or refused, and a key that the table lacks is refused.
+ * Each service then becomes one entry of `overrides` for each of its replicas. The experiment's
+ * parser checks the result like any other cluster, so its rules are not repeated here. */
+#ifndef SEVER_CHAOS_COMPOSE_TRANSLATE_TRANSLATE_H
+#define SEVER_CHAOS_COMPOSE_TRANSLATE_TRANSLATE_H
+
+#include <jansson.h>
+
+#include "proxy/base/error.h"
+#include "proxy/base/text.h"
+
+#define COMPOSE_VARIABLES "x-sever-variables" /* This field of the model has the values of .env. */
+
+struct compose_input {
+    json_t *model;
+    const char *source; /* This is the files' own text. A value that it has is not a secret. */
+    char *const *environment; /* Compose ran with this NULL-terminated list of NAME=VALUE. */
+    /* Paths within `project` become relative to `directory`, so that every checkout gets the same
+     * stack. Both are absolute. */
+    const char *directory, *project;
+};
+
+/* Sets *stack to the text that chaos/experiment/stack.h describes, which the caller frees. Appends
+ * at most one line to `warnings`. Returns -EINVAL with the path of a key that cannot be honoured. */
+int compose_translate(const struct compose_input *input, char **stack, struct text *warnings,
+                      struct error *error);
+
+#endif

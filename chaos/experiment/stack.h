@@ -1,0 +1,39 @@
+/* `cluster: {compose: FILE}` takes the nodes from a Compose file.
+ *
+ * Theory of operation. The parser does no I/O, so such an experiment is parsed twice. The first
+ * pass stops at the cluster, and reports the files. The caller has them translated (chaos/compose)
+ * into a stack, and passes that to the second pass in `struct experiment_overrides`. A stack is the
+ * text of a JSON object with these members:
+ *
+ *   cluster     ordinary keys of a cluster, over which the user's own keys are laid
+ *   masked      a map whose keys are the values that came from .env files or from the environment
+ *   published   the {node, port, listen} of each port that `sever wrap` publishes
+ *
+ * The stack holds secrets, so it stays in memory. Generated files are written from the experiment's
+ * text, and therefore only name the Compose file. */
+#ifndef SEVER_CHAOS_EXPERIMENT_STACK_H
+#define SEVER_CHAOS_EXPERIMENT_STACK_H
+
+#include <stdbool.h>
+
+#include "chaos/experiment/template.h"
+
+struct document;
+struct reader;
+
+struct experiment_stack {
+    struct experiment_words files, profiles; /* Without the key `compose`, there are no files. */
+    char *text;                              /* This is NULL after the first pass. */
+    struct experiment_words masked;
+};
+
+static inline bool stack_is_awaited(const struct experiment_stack *stack)
+{
+    return stack->files.count && !stack->text;
+}
+
+/* Reads the key `compose`, if there is one, into the reader's experiment. Unless `text` is NULL, it
+ * then replaces that key with the stack's. Call it after the variables have been substituted. */
+int stack_apply(const struct reader *reader, const char *text, struct document *document);
+
+#endif
