@@ -107,7 +107,7 @@ int experiment_parse_derived(const char *text, size_t length, const char *file,
 struct document;
 int experiment_read(const struct document *document, const char *file,
                     struct experiment *experiment, struct error *error);
-/* Parses only the `cluster` section and the name, which defaults to "cluster". `stack` may be NULL. */
+/* Parses only the cluster and the name, which defaults to "cluster". `stack` may be NULL. */
 int experiment_parse_cluster(const char *text, size_t length, const char *file, const char *stack,
                              struct experiment *experiment, struct error *error);
 /* Returns the most by which waiting for new leaders can lengthen the load beyond the duration. */

@@ -25,7 +25,7 @@ struct compose_input {
 };
 
 /* Sets *stack to the text that chaos/experiment/stack.h describes, which the caller frees. Appends
- * at most one line to `warnings`. Returns -EINVAL with the path of a key that cannot be honoured. */
+ * at most one line to `warnings`. Returns -EINVAL with the path of a refused key. */
 int compose_translate(const struct compose_input *input, char **stack, struct text *warnings,
                       struct error *error);
 
