@@ -1,0 +1,119 @@
+"""Runs sever's commands on a Compose file.
+
+Debian 12 lacks Compose 2, so a stand-in prints the file, which is written as Compose would print
+it. tests/images uses the real program.
+"""
+# requires: namespaces skopeo umoci busybox
+
+import json
+import os
+import socket
+import subprocess
+import sys
+from pathlib import Path
+
+sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "lib"))
+import oci  # noqa: E402
+
+SECRET = "canary-{name}-7f3a"
+STAND_IN = """#!/bin/sh
+[ "$2" = --help ] && exec echo --format
+echo >>calls
+. ./.env
+variables=$(sed 's/^{//; s/}$//; s/-}/}/')
+sed "s/^{/{$variables,/; s/[$]{PASSWORD}/$PASSWORD/g" "$2"
+"""
+SERVER = "exec nc -ll -p 7000 -e cat /shared/greeting"
+
+
+def write_program(name, text):
+    Path("bin", name).write_text(text)
+    Path("bin", name).chmod(0o755)
+
+
+def write_stack(script=SERVER, **keys):
+    image = oci.write(Path("layout").resolve(), "small", oci.small())
+    common = {"image": image, "volumes": [{"type": "volume", "source": "v", "target": "/shared"}]}
+    services = {
+        "prepare": {**common, "command": ["sh", "-c", "echo hello >/shared/greeting"]},
+        "web": {**common, "command": ["sh", "-c", "echo password ${PASSWORD}; " + script],
+                "depends_on": {"prepare": {"condition": "service_completed_successfully"}},
+                "healthcheck": {"test": ["CMD-SHELL", "nc web 7000 | grep hello # ${PASSWORD}"]},
+                **keys}}
+    Path("compose.yaml").write_text(json.dumps({"services": services}))
+
+
+def sever(*arguments, status=0):
+    result = subprocess.run(["sever", *arguments], stdout=subprocess.PIPE,
+                            stderr=subprocess.STDOUT, text=True, timeout=120)
+    assert result.returncode == status, result.stdout
+    return result.stdout
+
+
+def test_init_writes_a_valid_experiment_and_keeps_an_existing_one():
+    write_stack(mem_limit="1000")
+    assert "sever run chaos.yaml" in sever("init", "compose.yaml")
+    assert "already exists" in sever("init", "compose.yaml", status=2)
+    assert "not a Compose file" in sever("init", "chaos.yaml", status=2)
+    sever("init", "compose.yaml", "--out", "tests")
+    assert '"../compose.yaml"' in Path("tests/chaos.yaml").read_text()
+    output = sever("validate", "chaos.yaml", "tests", "compose.yaml")
+    assert "3 valid" in output and "no effect in a lab: mem_limit" in output, output
+
+
+def test_every_command_names_a_refused_key():
+    write_stack(privileged=True)
+    for command in "init", "wrap", "run", "validate", "test":
+        assert "compose.yaml: services.web.privileged" in sever(command, "compose.yaml", status=2)
+    assert not Path("chaos.yaml").exists()
+
+
+def test_a_missing_or_failing_program_is_explained():
+    write_stack()
+    Path(".env").write_text("echo line 3 is wrong >&2; exit 1")
+    output = sever("run", "compose.yaml", status=2)
+    assert "line 3 is wrong" in output and "docker compose config" in output, output
+    write_program("docker-compose", "#!/bin/sh\necho This is version 1.\n")
+    assert "version 2 or later" in sever("run", "compose.yaml", status=2)
+
+
+def test_wrap_publishes_ports_and_reports_one_that_is_taken():
+    with socket.create_server(("127.0.0.1", 0)) as taken:
+        port = taken.getsockname()[1]
+        write_stack(ports=[{"target": 7000, "published": str(port)}])
+        with subprocess.Popen(["sever", "wrap", "compose.yaml", "--json"], text=True,
+                              stdout=subprocess.PIPE, stderr=subprocess.PIPE) as wrap:
+            try:
+                line = wrap.stdout.readline()
+                assert line, wrap.stderr.read()
+                web, = (node for node in json.loads(line)["nodes"] if node["name"] == "web")
+                with socket.create_connection(web["published"]["7000"].split(":"), 30) as client:
+                    assert client.makefile().readline() == "hello\n"
+            finally:
+                wrap.terminate()
+            assert f"127.0.0.1:{port} belongs to ANOTHER PROGRAM" in wrap.stderr.read()
+        assert wrap.returncode == 0
+
+
+def test_a_failure_is_found_and_replayed_without_revealing_a_secret():
+    write_stack("mkdir /lock || exit 9; " + SERVER)
+    Path("chaos.yaml").write_text(
+        "name: stale lock\nduration: 2s\ncluster: {compose: compose.yaml}\n"
+        "timeline: [{at: 500ms, kill: web, for: 100ms}]\nexpect: [no node crashes]\n")
+    output = sever("run", "chaos.yaml", "--search", "1", "--out", "out", status=1)
+    assert Path("calls").read_text() == "\n", "a search must read the Compose file only once"
+    output += sever("run", "out/seed-1/replay.yaml", "--out", "out/again", status=1)
+    assert f"password {'*' * len(SECRET)}\n" in Path("out/again/web/log").read_text()
+    assert "canary" not in output
+    for path in Path("out").rglob("*"):
+        assert not path.is_file() or b"canary" not in path.read_bytes(), path
+
+
+os.chdir(sys.argv[2])
+os.mkdir("bin")
+write_program("docker-compose", STAND_IN)
+write_program("docker", "#!/bin/sh\nexit 1\n")
+Path(".env").write_text(f"PASSWORD={SECRET}\n")
+os.environ.update(PATH=f"{os.getcwd()}/bin:{os.environ['PATH']}", SEVER_IMAGE_TOOL="skopeo",
+                  SEVER_IMAGE_CACHE=f"{os.getcwd()}/cache")
+globals()[sys.argv[1]]()
