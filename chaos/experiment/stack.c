@@ -90,7 +90,8 @@ static struct document_node *convert(struct document *document, json_t *value, c
     return node;
 }
 
-/* Lays the entries of the user's map, except for the value `omitted`, over a converted map. */
+/* Lays the entries of the user's map, except for the value `omitted`, over a converted map. Ports
+ * are replaced as a whole, because a node has only one name for each. */
 static void merge(struct document_node *base, const struct document_node *own,
                   const struct document_node *omitted)
 {
@@ -104,7 +105,8 @@ static void merge(struct document_node *base, const struct document_node *own,
         if (at == base->count) {
             document_append(base, key);
             document_append(base, value);
-        } else if (value->kind == DOCUMENT_MAP && base->items[at + 1]->kind == DOCUMENT_MAP) {
+        } else if (value->kind == DOCUMENT_MAP && base->items[at + 1]->kind == DOCUMENT_MAP &&
+                   strcmp(key->text, "ports") != 0) {
             merge(base->items[at + 1], value, NULL);
         } else {
             base->items[at + 1] = value;

@@ -7,13 +7,15 @@
 int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t size)
 {
     static const char file[] = "{nemesis: random, cluster: {compose: c.yaml}}";
-    struct compose_input input = {json_loadb((const char *)bytes, size, 0, NULL), "", (char *[]){NULL}, "/p/tests", "/p"};
+    struct compose_input input = {json_loadb((const char *)bytes, size, 0, NULL), "",
+                                  (char *[]){NULL}, "/p/tests", "/p"};
     struct experiment experiment = {0};
     struct text warnings = {0};
     char *stack = NULL;
     if (input.model && fuzz_is_read(compose_translate(&input, &stack, &warnings, &fuzz_error))) {
         const struct experiment_overrides overrides = {.stack = stack};
-        if (fuzz_is_read(experiment_parse_with(file, strlen(file), "e.yaml", &overrides, NULL, &experiment, &fuzz_error)))
+        if (fuzz_is_read(experiment_parse_with(file, strlen(file), "e.yaml", &overrides, NULL,
+                                               &experiment, &fuzz_error)))
             require(experiment.cluster.node_count && !experiment.cluster.privileged);
     }
     /* No service may ever run a program of the host. */

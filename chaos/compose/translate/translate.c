@@ -86,7 +86,7 @@ static json_t *make_order(const struct service *service)
 static json_t *make_node(const struct service *service)
 {
     json_t *node = json_object();
-    compose_set(node, "image", compose_make_image(service));
+    json_object_set_new(node, "image", compose_make_image(service));
     compose_set(node, "command",
                 compose_pass_command(service->all, json_object_get(service->keys, "command")));
     compose_set(

@@ -50,9 +50,12 @@ static int parse(const char *own_keys)
 {
     experiment_free(&experiment);
     text_clear(&file);
-    text_append(&file, "nemesis: random\nvars: {v: x}\nname: '{var.v}'\ncluster: {compose: c.yaml, %s}", own_keys);
+    text_append(&file,
+                "nemesis: random\nvars: {v: x}\nname: '{var.v}'\ncluster: {compose: c.yaml, %s}",
+                own_keys);
     return experiment_parse_with(file.data, file.length, "e.yaml",
-                                 &(struct experiment_overrides){.stack = stack}, NULL, &experiment, &error);
+                                 &(struct experiment_overrides){.stack = stack}, NULL, &experiment,
+                                 &error);
 }
 
 /* Every translation must also be a valid cluster. */
@@ -79,8 +82,12 @@ static void expect(const char *path, const char *value)
 static void a_service_becomes_a_node_with_an_image(void **state)
 {
     (void)state;
-    translate(SERVICE("'command': ['run', ''], 'entrypoint': [], 'user': '1:2', 'group_add': ['5'], 'working_dir': '/w', 'stop_signal': 'SIGINT', 'read_only': true, 'pull_policy': 'never', 'environment': {'EMPTY': '', 'UNSET': null}"));
-    expect(NODE "image", "{'name': 'i', 'entrypoint': [], 'user': '1:2', 'groups': ['5'], 'directory': '/w', 'stop_signal': 'SIGINT', 'read_only': true, 'pull': 'never'}");
+    translate(SERVICE("'command': ['run', ''], 'entrypoint': [], 'user': '1:2', 'group_add': "
+                      "['5'], 'working_dir': '/w', 'stop_signal': 'SIGINT', 'read_only': true, "
+                      "'pull_policy': 'never', 'environment': {'EMPTY': '', 'UNSET': null}"));
+    expect(NODE "image",
+           "{'name': 'i', 'entrypoint': [], 'user': '1:2', 'groups': ['5'], 'directory': '/w', "
+           "'stop_signal': 'SIGINT', 'read_only': true, 'pull': 'never'}");
     expect(NODE "command", "['run', '']");
     expect(NODE "environment", "{'EMPTY': ''}");
     translate(SERVICE("'command': null, 'entrypoint': null, 'privileged': false, 'x-own': 1"));
@@ -93,7 +100,9 @@ static void values_stay_text(void **state)
     (void)state;
     char *text;
     translate(SERVICE("'command': ['{name} {{x}} $${y} $$$$ {var.v} }{']"));
-    assert_int_equal(experiment_expand(experiment.cluster.launches[0].command.items[0], NULL, 0, &text, &error), 0);
+    assert_int_equal(
+        experiment_expand(experiment.cluster.launches[0].command.items[0], NULL, 0, &text, &error),
+        0);
     assert_string_equal(text, "{name} {{x}} ${y} $$ {var.v} }{");
     free(text);
 }
@@ -101,18 +110,28 @@ static void values_stay_text(void **state)
 static void replicas_share_a_name_and_a_range_of_ports(void **state)
 {
     (void)state;
-    translate("'services': {'a': {'image': 'i', 'depends_on': {'w': {'condition': 'service_healthy'}, 'inactive': {'condition': 'service_started', 'required': false}}}, 'leader': {'image': 'i'}, 'off': {'image': 'i', 'scale': 0}, 'w': {'image': 'i', 'deploy': {'replicas': 3}, 'expose': ['7', '8/udp'], 'ports': [{'target': 80, 'published': '8000-8001', 'host_ip': '0.0.0.0'}]}}");
+    translate("'services': {'a': {'image': 'i', 'depends_on': {'w': {'condition': "
+              "'service_healthy'}, 'inactive': {'condition': 'service_started', 'required': "
+              "false}}}, 'leader': {'image': 'i'}, 'off': {'image': 'i', 'scale': 0}, 'w': "
+              "{'image': 'i', 'deploy': {'replicas': 3}, 'expose': ['7', '8/udp'], 'ports': "
+              "[{'target': 80, 'published': '8000-8001', 'host_ip': '0.0.0.0'}]}}");
     expect("cluster/nodes", "['a', 'leader-1', 'w-1', 'w-2', 'w-3']");
     expect(NODE "after", "{'w-1': 'healthy', 'w-2': 'healthy', 'w-3': 'healthy'}");
     expect("cluster/overrides/w-2/aliases", "['w']");
     expect("cluster/overrides/w-2/ports", "{'7': 7, '80': 80}");
-    expect("published", "[{'node': 'w-1', 'port': 80, 'listen': '127.0.0.1:8000'}, {'node': 'w-2', 'port': 80, 'listen': '127.0.0.1:8001'}, {'node': 'w-3', 'port': 80, 'listen': '127.0.0.1:0'}]");
+    expect("published",
+           "[{'node': 'w-1', 'port': 80, 'listen': '127.0.0.1:8000'}, {'node': 'w-2', 'port': 80, "
+           "'listen': '127.0.0.1:8001'}, {'node': 'w-3', 'port': 80, 'listen': '127.0.0.1:0'}]");
 }
 
 static void a_node_has_the_names_of_its_container(void **state)
 {
     (void)state;
-    translate("'name': 'p', 'networks': {'n': {'name': 'p_n', 'ipam': {'config': [{'subnet': '10.9.0.0/24'}]}}}, 'services': {'a': {'image': 'i', 'container_name': 'c', 'hostname': 'h', 'networks': {'n': {'aliases': ['x'], 'ipv4_address': '10.9.0.5'}}}, 'b': {'image': 'i', 'links': ['a:l'], 'extra_hosts': ['e=10.9.0.5'], 'command': ['p-a-1', 'c.p_n']}}");
+    translate(
+        "'name': 'p', 'networks': {'n': {'name': 'p_n', 'ipam': {'config': [{'subnet': "
+        "'10.9.0.0/24'}]}}}, 'services': {'a': {'image': 'i', 'container_name': 'c', 'hostname': "
+        "'h', 'networks': {'n': {'aliases': ['x'], 'ipv4_address': '10.9.0.5'}}}, 'b': {'image': "
+        "'i', 'links': ['a:l'], 'extra_hosts': ['e=10.9.0.5'], 'command': ['p-a-1', 'c.p_n']}}");
     expect(NODE "aliases", "['c', 'h', 'p-a-1', 'x', 'c.p_n', 'l', 'e']");
     expect(NODE "address", "'10.9.0.5'");
     expect("cluster/subnet", "'10.9.0.0/24'");
@@ -121,20 +140,33 @@ static void a_node_has_the_names_of_its_container(void **state)
 static void paths_do_not_depend_on_the_checkout(void **state)
 {
     (void)state;
-    translate("'volumes': {'v': {'name': 'p_v'}, 'same': {'name': 'p_v'}}, 'secrets': {'s': {'environment': 'TOKEN'}}, 'configs': {'c': {'file': '/p/tests/c'}}, " SERVICE("'volumes': [{'type': 'volume', 'source': 'same', 'target': '/v'}, {'type': 'volume', 'target': '/n'}, {'type': 'bind', 'source': '/p/tests2', 'target': '/b', 'read_only': true}, {'type': 'bind', 'source': '/p2', 'target': '/o'}], 'tmpfs': ['/t:size=1m'], 'secrets': [{'source': 's'}], 'configs': [{'source': 'c'}]"));
-    expect(NODE "image/volumes", "[{'path': '/v', 'name': 'v'}, {'path': '/n'}, {'path': '/b', 'copy': '../tests2', 'read_only': true}, {'path': '/o', 'copy': '/p2'}, {'path': '/t', 'tmpfs': true}, {'path': '/run/secrets/s', 'content': 'from-the-shell', 'read_only': true}, {'path': '/c', 'copy': './c', 'read_only': true}]");
-    translate("'services': {'a': {'image': 'i'}, 'b': {'image': 'i', 'build': {'context': '/p', 'args': {'A': '{x}'}}}}");
+    translate(
+        "'volumes': {'v': {'name': 'p_v'}, 'same': {'name': 'p_v'}}, 'secrets': {'s': "
+        "{'environment': 'TOKEN'}}, 'configs': {'c': {'file': '/p/tests/c'}}, " SERVICE(
+            "'volumes': [{'type': 'volume', 'source': 'same', 'target': '/v'}, {'type': 'volume', "
+            "'target': '/n'}, {'type': 'bind', 'source': '/p/tests2', 'target': '/b', 'read_only': "
+            "true}, {'type': 'bind', 'source': '/p2', 'target': '/o'}], 'tmpfs': ['/t:size=1m'], "
+            "'secrets': [{'source': 's'}], 'configs': [{'source': 'c'}]"));
+    expect(NODE "image/volumes",
+           "[{'path': '/v', 'name': 'v'}, {'path': '/n'}, {'path': '/b', 'copy': '../tests2', "
+           "'read_only': true}, {'path': '/o', 'copy': '/p2'}, {'path': '/t', 'tmpfs': true}, "
+           "{'path': '/run/secrets/s', 'content': 'from-the-shell', 'read_only': true}, {'path': "
+           "'/c', 'copy': './c', 'read_only': true}]");
+    translate("'services': {'a': {'image': 'i'}, 'b': {'image': 'i', 'build': {'context': '/p', "
+              "'args': {'A': '{x}'}}}}");
     expect(NODE "image/build", "{'context': '..', 'args': {'A': '{x}'}}");
 }
 
 static void health_checks_and_restart_policies_apply(void **state)
 {
     (void)state;
-    translate(SERVICE("'restart': 'unless-stopped', 'healthcheck': {'test': ['CMD-SHELL', 'a | b'], 'timeout': '1.5s', 'start_period': '1m30s'}"));
+    translate(SERVICE("'restart': 'unless-stopped', 'healthcheck': {'test': ['CMD-SHELL', 'a | "
+                      "b'], 'timeout': '1.5s', 'start_period': '1m30s'}"));
     expect(NODE "health", "{'command': ['/bin/sh', '-c', 'a | b'], 'timeout': '1.5s'}");
     expect(NODE "restart", "{'when': 'always'}");
     assert_int_equal(experiment.cluster.ready_within_ns, 180000000000);
-    translate(SERVICE("'healthcheck': {'test': ['NONE']}, 'restart': 'always', 'deploy': {'restart_policy': {'condition': 'on-failure', 'delay': '2s'}}"));
+    translate(SERVICE("'healthcheck': {'test': ['NONE']}, 'restart': 'always', 'deploy': "
+                      "{'restart_policy': {'condition': 'on-failure', 'delay': '2s'}}"));
     expect(NODE "health", "[]");
     expect(NODE "restart", "{'when': 'on-failure', 'delay': '2s'}");
 }
@@ -142,7 +174,8 @@ static void health_checks_and_restart_policies_apply(void **state)
 static void the_user_can_correct_the_guessed_jobs(void **state)
 {
     (void)state;
-    translate("'services': {'db-init': {'image': 'i'}, 'minit': {'image': 'i'}, 'seed': {'image': 'i', 'expose': ['7000']}, 'setup': {'image': 'i', 'restart': 'always'}}");
+    translate("'services': {'db-init': {'image': 'i'}, 'minit': {'image': 'i'}, 'seed': {'image': "
+              "'i', 'expose': ['7000']}, 'setup': {'image': 'i', 'restart': 'always'}}");
     expect("cluster/jobs", "['db-init']");
     assert_int_equal(parse("jobs: []"), 0);
     assert_int_equal(experiment.cluster.job_count, 0);
@@ -167,9 +200,14 @@ static void values_from_outside_are_masked_and_never_written(void **state)
 {
     (void)state;
     struct text replay = {0};
-    translate("'" COMPOSE_VARIABLES "': {'A': 'from-$$dotenv', 'B': 'never-used'}, " SERVICE("'command': ['x:from-$$dotenv@from-the-shell'], 'environment': {'C': 'from-line-1\\nfrom-line-2', 'D': 'in-the-file'}"));
-    expect("masked", "{'from-$dotenv': true, 'from-the-shell': true, 'from-line-1': true, 'from-line-2': true}");
-    assert_int_equal(experiment_write(file.data, file.length, &experiment, NULL, 0, &replay, &error), 0);
+    translate("'" COMPOSE_VARIABLES "': {'A': 'from-$$dotenv', 'B': 'never-used'}, " SERVICE(
+        "'command': ['x:from-$$dotenv@from-the-shell'], 'environment': {'C': "
+        "'from-line-1\\nfrom-line-2', 'D': 'in-the-file'}"));
+    expect(
+        "masked",
+        "{'from-$dotenv': true, 'from-the-shell': true, 'from-line-1': true, 'from-line-2': true}");
+    assert_int_equal(
+        experiment_write(file.data, file.length, &experiment, NULL, 0, &replay, &error), 0);
     assert_non_null(strstr(replay.data, "compose: c.yaml"));
     assert_null(strstr(replay.data, "from-"));
     text_free(&replay);
@@ -178,8 +216,12 @@ static void values_from_outside_are_masked_and_never_written(void **state)
 static void harmless_keys_share_one_warning(void **state)
 {
     (void)state;
-    translate("'services': {'a': {'image': 'i', 'mem_limit': '9', 'cap_add': ['CAP_IPC_LOCK']}, 'b': {'image': 'i', 'mem_limit': '9', 'deploy': {'placement': {}, 'resources': {'limits': {'cpus': 1}}}}}");
-    assert_string_equal(text_get(&warnings), "these settings have no effect in a lab: mem_limit, cap_add, deploy.resources.limits\n");
+    translate("'services': {'a': {'image': 'i', 'mem_limit': '9', 'cap_add': ['CAP_IPC_LOCK']}, "
+              "'b': {'image': 'i', 'mem_limit': '9', 'deploy': {'placement': {}, 'resources': "
+              "{'limits': {'cpus': 1}}}}}");
+    assert_string_equal(
+        text_get(&warnings),
+        "these settings have no effect in a lab: mem_limit, cap_add, deploy.resources.limits\n");
 }
 
 static void other_keys_are_refused_by_name(void **state)
@@ -190,7 +232,8 @@ static void other_keys_are_refused_by_name(void **state)
         {SERVICE("'cap_add': ['IPC_LOCK', 'SYS_ADMIN']"), "services.a.cap_add"},
         {SERVICE("'network_mode': 'host'"), "services.a.network_mode"},
         {SERVICE("'healthcheck': {'novel': 1}"), "services.a.healthcheck.novel"},
-        {SERVICE("'sysctls': {'net.ipv4.tcp_retries2': '3'}"), "services.a.sysctls.net.ipv4.tcp_retries2"},
+        {SERVICE("'sysctls': {'net.ipv4.tcp_retries2': '3'}"),
+         "services.a.sysctls.net.ipv4.tcp_retries2"},
         {SERVICE("'volumes': [{'type': 'image'}]"), "services.a.volumes.type"},
         {SERVICE("'volumes': [{'type': 'bind', 'source': '/p/a.sock'}]"), "services.a.volumes"},
         {SERVICE("'extra_hosts': ['h=192.0.2.1']"), "services.a.extra_hosts"},
@@ -210,17 +253,17 @@ static void other_keys_are_refused_by_name(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-cmocka_unit_test(a_service_becomes_a_node_with_an_image),
-cmocka_unit_test(values_stay_text),
-cmocka_unit_test(replicas_share_a_name_and_a_range_of_ports),
-cmocka_unit_test(a_node_has_the_names_of_its_container),
-cmocka_unit_test(paths_do_not_depend_on_the_checkout),
-cmocka_unit_test(health_checks_and_restart_policies_apply),
-cmocka_unit_test(the_user_can_correct_the_guessed_jobs),
-cmocka_unit_test(overrides_are_laid_over_the_service),
-cmocka_unit_test(values_from_outside_are_masked_and_never_written),
-cmocka_unit_test(harmless_keys_share_one_warning),
-cmocka_unit_test(other_keys_are_refused_by_name),
-};
-return cmocka_run_group_tests_name("translate", tests, NULL, NULL);
+        cmocka_unit_test(a_service_becomes_a_node_with_an_image),
+        cmocka_unit_test(values_stay_text),
+        cmocka_unit_test(replicas_share_a_name_and_a_range_of_ports),
+        cmocka_unit_test(a_node_has_the_names_of_its_container),
+        cmocka_unit_test(paths_do_not_depend_on_the_checkout),
+        cmocka_unit_test(health_checks_and_restart_policies_apply),
+        cmocka_unit_test(the_user_can_correct_the_guessed_jobs),
+        cmocka_unit_test(overrides_are_laid_over_the_service),
+        cmocka_unit_test(values_from_outside_are_masked_and_never_written),
+        cmocka_unit_test(harmless_keys_share_one_warning),
+        cmocka_unit_test(other_keys_are_refused_by_name),
+    };
+    return cmocka_run_group_tests_name("translate", tests, NULL, NULL);
 }
