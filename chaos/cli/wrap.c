@@ -305,9 +305,12 @@ static int read_cluster(struct wrap *wrap, struct error *error)
 /* Most mistakes are in the command, so it is checked first. Its name may be a template. */
 static int check_program(const struct wrap *wrap, struct error *error)
 {
-    const char *name = wrap->experiment.cluster.launches[0].command.items[0];
+    const struct experiment_launch *first = wrap->experiment.cluster.launches;
     if (system_type_of(wrap->experiment.cluster.system)->needs_postgres_path)
         postgres_path_add("/usr");
+    if (first->image)
+        return 0;
+    const char *name = first->command.items[0];
     char *program = strchr(name, '{') ? NULL : process_find_program(name, error);
     int code = program || strchr(name, '{') ? 0 : -ENOENT;
     free(program);
@@ -317,13 +320,9 @@ static int check_program(const struct wrap *wrap, struct error *error)
 static int make_directory(struct wrap *wrap, struct error *error)
 {
     struct text name = {0};
-    const char *command = wrap->experiment.cluster.launches[0].command.items[0];
-    const char *slash = strrchr(command, '/');
     text_append(&name, "wrap-");
-    directory_append_slug(wrap->options.file ? wrap->experiment.name
-                          : slash            ? slash + 1
-                                             : command,
-                          &name);
+    directory_append_slug(
+        wrap->options.file ? wrap->experiment.name : basename(wrap->options.command[0]), &name);
     wrap->kept = wrap->options.out && access(wrap->options.out, F_OK) == 0;
     wrap->directory_fd = directory_make(wrap->options.out, text_get(&name), &wrap->directory,
                                         &wrap->absolute, error);
@@ -378,7 +377,8 @@ static int publish_all(struct wrap *wrap, struct error *error)
     int code = 0;
     for (size_t i = 0; i < cluster->node_count; i++) {
         for (size_t k = 0; code == 0 && k < cluster->port_count; k++)
-            code = publish(wrap, i, cluster->ports[k].port, error);
+            if (experiment_node_has_port(cluster, i, k))
+                code = publish(wrap, i, cluster->ports[k].port, error);
     }
     return code;
 }

@@ -51,6 +51,8 @@ json_t *compose_make_image(const struct service *service);
 json_t *compose_name_nodes(const char *name, const json_t *keys);
 /* Adds the names, address and ports of one replica to its node. The first replica is 0. */
 void compose_connect(const struct service *service, size_t replica, const char *name, json_t *node);
+/* Completes the subnet, once all nodes are connected. */
+void compose_choose_families(struct translation *all);
 /* Returns the value of a variable of the environment or of .env as a new string, or NULL. */
 json_t *compose_find_variable(const struct compose_input *input, const char *name);
 /* Returns a map whose keys must be masked, once all services are translated. */

@@ -147,6 +147,19 @@ static void add_address(const struct service *service, json_t *node)
     }
 }
 
+/* Programs prefer IPv6 where it exists, but Docker's networks lack it by default. */
+void compose_choose_families(struct translation *all)
+{
+    const char *subnet = json_string_value(json_object_get(all->cluster, "subnet")), *name;
+    json_t *network;
+    json_object_foreach(json_object_get(all->input->model, "networks"), name, network)
+    {
+        if (json_is_true(json_object_get(network, "enable_ipv6")))
+            return;
+    }
+    compose_set(all->cluster, "subnet", json_sprintf("%s,none", subnet ?: "10.77.0.0/24"));
+}
+
 static void add_port(json_t *ports, json_int_t number)
 {
     char name[TEXT_DECIMAL_MAX];

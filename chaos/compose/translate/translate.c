@@ -169,6 +169,7 @@ int compose_translate(const struct compose_input *input, char **stack, struct te
     char within[UNITS_TEXT_MAX];
     compose_check_keys(&all);
     json_object_foreach(all.services, service.name, service.keys) add_service(&service);
+    compose_choose_families(&all);
     compose_set(all.cluster, "jobs", all.jobs);
     compose_set(all.cluster, "ready",
                 json_pack("{s:s}", "within", units_format_duration(all.ready_within_ns, within)));

@@ -134,7 +134,7 @@ static void a_node_has_the_names_of_its_container(void **state)
         "'i', 'links': ['a:l'], 'extra_hosts': ['e=10.9.0.5'], 'command': ['p-a-1', 'c.p_n']}}");
     expect(NODE "aliases", "['c', 'h', 'p-a-1', 'x', 'c.p_n', 'l', 'e']");
     expect(NODE "address", "'10.9.0.5'");
-    expect("cluster/subnet", "'10.9.0.0/24'");
+    expect("cluster/subnet", "'10.9.0.0/24,none'");
 }
 
 static void paths_do_not_depend_on_the_checkout(void **state)
