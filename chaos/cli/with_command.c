@@ -36,8 +36,8 @@ static int read_port(const struct option_value *value)
 
 static int read_nemesis(const struct option_value *value)
 {
-    *(bool *)value->field = strcmp(value->text, "random") == 0;
-    return *(bool *)value->field ? 0 : error_set(value->error, -EINVAL, "write --nemesis random");
+    struct with_options *options = value->target;
+    return with_plan_set_nemesis(&options->plan, value->text, value->error);
 }
 
 static int note_fault(const struct option_value *value)
@@ -63,8 +63,10 @@ static const struct option_row rows[] = {
      option_read_text, AT(added)},
     {"--network", "KIND", "use a lab, routes, or auto, which is a lab if the machine allows one",
      option_read_choice, AT(plan.network), .fallback = "auto", .choices = networks},
-    {"--nemesis", "random", "inject random partitions, delays and packet loss", read_nemesis,
-     AT(plan.is_random)},
+    {"--nemesis", "KIND,...",
+     "inject random faults: partition, delay, loss, reset, lost-reply or silence; all stands for "
+     "these six, and random for the first three",
+     .read = read_nemesis},
     {"--seed", "N", "seed all random decisions", option_read_unsigned, AT(plan.seed),
      .given = offsetof(struct with_options, has_seed)},
     {"--cut", "FOR@AT", "cut the network, as in --cut 3s@2s", .read = note_fault},

@@ -37,7 +37,7 @@ int format_read(const struct reader *reader, const struct document_node *root)
     return result;
 }
 
-/* A copy of the user's own experiment has always had the defaults of format 2. */
+/* A copy of the user's own experiment that states no version has the defaults of format 2. */
 void format_infer(struct experiment *experiment)
 {
     if (experiment->format)
@@ -66,8 +66,11 @@ void format_describe(const struct experiment *experiment, struct text *out)
         loses_power && experiment->cluster.disk.is_first_model ? "disk_model is 1" : NULL,
         loses_power && experiment->cluster.power_off_only_kills ? "silent_power_off is false"
                                                                 : NULL,
-        may_be_aimed ? "the seed aims no power loss" : NULL,
-        loses_data && !experiment->audit.reads_back ? "read_back is false" : NULL};
+        may_be_aimed && !experiment->cluster.draws_aims ? "the seed aims no power loss" : NULL,
+        loses_data && !experiment->audit.reads_back ? "read_back is false" : NULL,
+        experiment->nemesis.is_random && !experiment->nemesis.kinds_are_listed
+            ? "random faults break no connections"
+            : NULL};
     size_t count = 0;
     text_append(out, "this file has the older format %u", experiment->format);
     for (size_t i = 0; i < sizeof(rules) / sizeof(rules[0]); i++)

@@ -3,7 +3,9 @@
  *
  * In format 1, a power loss only kills, follows the first disk model and is not aimed by the seed,
  * and clients do not read keys back. The releases that wrote it did not state a version. Their
- * files are recognized by `replay: true` or by the comment with which they begin. */
+ * files are recognized by `replay: true` or by the comment with which they begin.
+ *
+ * Before format 3, the default kinds of the random nemesis break no connections. */
 #ifndef SEVER_CHAOS_EXPERIMENT_FORMAT_H
 #define SEVER_CHAOS_EXPERIMENT_FORMAT_H
 
@@ -11,7 +13,7 @@
 
 #include "proxy/base/text.h"
 
-enum { EXPERIMENT_FORMAT = 2 };
+enum { EXPERIMENT_FORMAT = 3 };
 
 #define FORMAT_REPLAY_HEADER "# These are the steps of one run, as they happened."
 #define FORMAT_VIRTUAL_HEADER "# This experiment repeats one run in virtual time."

@@ -42,11 +42,26 @@ static const struct {
     [NEMESIS_MEMBERSHIP] = {"membership", NEMESIS_NEEDS_REQUESTS, .action = EXPERIMENT_ADD},
     [NEMESIS_SNAPSHOT] = {"snapshot", NEMESIS_NEEDS_REQUESTS, .action = EXPERIMENT_SNAPSHOT},
     [NEMESIS_TRANSFER] = {"transfer", NEMESIS_NEEDS_REQUESTS, .action = EXPERIMENT_TRANSFER},
+    [NEMESIS_RESET] = {"reset", NEMESIS_NEEDS_CONNECTIONS, .action = EXPERIMENT_FAULT,
+                       RULESET_RESET_PEER},
+    [NEMESIS_LOST_REPLY] = {"lost-reply", NEMESIS_NEEDS_CONNECTIONS, .action = EXPERIMENT_FAULT,
+                            RULESET_RESET_PEER},
+    [NEMESIS_SILENCE] = {"silence", NEMESIS_NEEDS_CONNECTIONS, .action = EXPERIMENT_FAULT,
+                         RULESET_RESET_PEER},
 };
 
 const char *experiment_nemesis_kind_name(enum nemesis_kind kind)
 {
     return kinds[kind].name;
+}
+
+enum nemesis_kind experiment_nemesis_find_kind(const char *name, size_t length)
+{
+    enum nemesis_kind kind = 0;
+    while (kind < NEMESIS_KINDS &&
+           (strlen(kinds[kind].name) != length || memcmp(kinds[kind].name, name, length) != 0))
+        kind++;
+    return kind;
 }
 
 unsigned experiment_nemesis_kinds_needing(enum nemesis_need need)
@@ -60,19 +75,32 @@ unsigned experiment_nemesis_kinds_needing(enum nemesis_need need)
 unsigned experiment_nemesis_optional_kinds(void)
 {
     return experiment_nemesis_kinds_needing(NEMESIS_NEEDS_DISKS) |
-           experiment_nemesis_kinds_needing(NEMESIS_NEEDS_REQUESTS);
+           experiment_nemesis_kinds_needing(NEMESIS_NEEDS_REQUESTS) |
+           experiment_nemesis_kinds_needing(NEMESIS_NEEDS_CONNECTIONS);
+}
+
+unsigned experiment_nemesis_network_kinds(void)
+{
+    return experiment_nemesis_kinds_needing(NEMESIS_NEEDS_LINKS) |
+           experiment_nemesis_kinds_needing(NEMESIS_NEEDS_CONNECTIONS);
 }
 
 const char *experiment_nemesis_kind_advice(enum nemesis_kind kind)
 {
     if (kinds[kind].need == NEMESIS_NEEDS_REQUESTS)
         return "accept the requests in the cluster's 'membership'";
+    if (kinds[kind].need == NEMESIS_NEEDS_CONNECTIONS)
+        return "use TCP on the links that Sever controls";
     return kinds[kind].need == NEMESIS_NEEDS_DISKS ? "keep their data in {dir}"
                                                    : "use the links that Sever controls";
 }
 
 enum nemesis_kind experiment_nemesis_kind_of(const struct experiment_step *step)
 {
+    if (step_has_link_fault(step->action) && step->fault.type == RULESET_RESET_PEER)
+        return step->fault.reset_peer.wait_for_data ? NEMESIS_LOST_REPLY
+               : step->fault.reset_peer.timeout_ns  ? NEMESIS_SILENCE
+                                                    : NEMESIS_RESET;
     bool changes_members = step_type_of(step->action)->change == STEP_CHANGES_MEMBERS;
     enum experiment_action action = step_is_partition(step->action) ? EXPERIMENT_SPLIT
                                     : changes_members               ? EXPERIMENT_ADD
@@ -110,6 +138,16 @@ bool experiment_nemesis_forces_failover(const struct experiment *experiment)
     return experiment->nemesis.has_default_interval && cluster->leader_line &&
            cluster->node_count - node_set_count(cluster->unqueried) != 1 &&
            experiment_nemesis_failover_step(&experiment->nemesis).limit_ns;
+}
+
+/* A partition silences connections and a kill resets them, so a cluster that has both as defaults
+ * has to tolerate nothing new. */
+void experiment_nemesis_add_connection_kinds(struct experiment *experiment)
+{
+    const unsigned both = 1U << NEMESIS_PARTITION | 1U << NEMESIS_KILL;
+    struct experiment_nemesis *nemesis = &experiment->nemesis;
+    if (!nemesis->kinds_are_listed && experiment->format >= 3 && (nemesis->kinds & both) == both)
+        nemesis->kinds |= experiment_nemesis_kinds_needing(NEMESIS_NEEDS_CONNECTIONS);
 }
 
 int experiment_nemesis_check_kinds(struct experiment *experiment, nemesis_check_fn *check,
@@ -153,7 +191,8 @@ static const char *why_unavailable(const struct reader *reader, unsigned kind)
         return "the cluster's 'membership' needs the keys 'add' and 'remove'";
     if (step_sends_request(kinds[kind].action) && !requests[kinds[kind].action].count)
         return "the cluster's 'membership' needs a key of that name";
-    if (kinds[kind].need == NEMESIS_NEEDS_LINKS && reader->experiment->cluster.node_count == 1)
+    if (experiment_nemesis_network_kinds() >> kind & 1 &&
+        reader->experiment->cluster.node_count == 1)
         return "it needs a cluster of at least two nodes";
     if (kind == NEMESIS_CLOCK && reader_adopts(reader))
         return "the processes of adopted nodes are already running";
@@ -277,7 +316,8 @@ int experiment_read_nemesis(const struct reader *reader, const struct document_n
     if (result)
         return result;
     for (unsigned kind = 0; !nemesis->kinds_are_listed && kind < NEMESIS_KINDS; kind++)
-        if (step_type_of(kinds[kind].action)->family != STEP_DISK && !why_unavailable(reader, kind))
+        if (step_type_of(kinds[kind].action)->family != STEP_DISK &&
+            kinds[kind].need != NEMESIS_NEEDS_CONNECTIONS && !why_unavailable(reader, kind))
             nemesis->kinds |= 1U << kind;
     if (!nemesis->kinds_are_listed && cluster_type_of(experiment->cluster.network)->restarts_slowly)
         nemesis->kinds &= ~(1U << NEMESIS_KILL);

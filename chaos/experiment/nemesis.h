@@ -32,6 +32,9 @@ enum nemesis_kind {
     NEMESIS_MEMBERSHIP,
     NEMESIS_SNAPSHOT,
     NEMESIS_TRANSFER,
+    NEMESIS_RESET,
+    NEMESIS_LOST_REPLY,
+    NEMESIS_SILENCE,
     NEMESIS_KINDS
 };
 
@@ -49,6 +52,7 @@ enum nemesis_need {
     NEMESIS_NEEDS_CLOCKS,
     NEMESIS_NEEDS_DISKS,
     NEMESIS_NEEDS_REQUESTS,
+    NEMESIS_NEEDS_CONNECTIONS, /* links that carry TCP */
 };
 
 struct experiment_nemesis {
@@ -68,9 +72,13 @@ struct experiment_nemesis {
 };
 
 const char *experiment_nemesis_kind_name(enum nemesis_kind kind);
+/* Returns the kind whose name is these `length` bytes, or NEMESIS_KINDS. */
+enum nemesis_kind experiment_nemesis_find_kind(const char *name, size_t length);
+/* Returns the kinds that act on links or on their connections. */
+unsigned experiment_nemesis_network_kinds(void);
 /* Returns the kinds that have this need, with one bit for each. */
 unsigned experiment_nemesis_kinds_needing(enum nemesis_need need);
-/* Returns the kinds that need disks or requests, which only some clusters have. */
+/* Returns the kinds that need disks, requests or connections, which only some clusters have. */
 unsigned experiment_nemesis_optional_kinds(void);
 /* Returns what the nodes must do for the kind to have an effect. It follows "check that they". */
 const char *experiment_nemesis_kind_advice(enum nemesis_kind kind);
@@ -81,6 +89,10 @@ enum nemesis_kind experiment_nemesis_kind_of(const struct experiment_step *step)
 bool experiment_nemesis_forces_failover(const struct experiment *experiment);
 /* Returns that fault without its time and nodes. It is zeroed if no allowed kind is suitable. */
 struct experiment_step experiment_nemesis_failover_step(const struct experiment_nemesis *nemesis);
+
+/* Adds the kinds that break connections to the defaults of a run with real processes. They are no
+ * defaults in the simulator, where a model reconnects in place of the system's own code. */
+void experiment_nemesis_add_connection_kinds(struct experiment *experiment);
 
 /* Fails if the cluster can't play this step. */
 typedef int nemesis_check_fn(const void *context, const struct experiment_step *step,

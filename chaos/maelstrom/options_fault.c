@@ -155,17 +155,12 @@ static int read_clock(const char *text, struct clock_rule *rule, struct error *e
 }
 
 /* Reads "random" or "random:KIND:KIND". Not every program's clock can be shifted, so that kind is
- * used only on request. These nodes have no disks and accept no membership requests. */
+ * used only on request. These nodes have no disks or connections, and accept no membership requests. */
 static int read_random(struct maelstrom_fault *fault, const char *text, struct error *error)
 {
     fault->kind = MAELSTROM_RANDOM;
     for (const char *at = strchr(text, ':'); at; at = strchr(at + 1, ':')) {
-        size_t length = strcspn(at + 1, ":");
-        enum nemesis_kind kind = 0;
-        while (kind < NEMESIS_KINDS &&
-               (strlen(experiment_nemesis_kind_name(kind)) != length ||
-                memcmp(experiment_nemesis_kind_name(kind), at + 1, length) != 0))
-            kind++;
+        enum nemesis_kind kind = experiment_nemesis_find_kind(at + 1, strcspn(at + 1, ":"));
         if (kind == NEMESIS_KINDS || experiment_nemesis_optional_kinds() >> kind & 1)
             return error_set(error, -EINVAL,
                              "%s: write kinds of faults after random, as in random:partition:kill",

@@ -118,10 +118,13 @@ static uint64_t count_leader_changes(const struct report *report)
     return changes;
 }
 
-/* Returns the fault's name in a random nemesis, or else its name in a timeline. */
-static const char *kind_name(const struct experiment_step *step)
+/* Returns the fault's name in a random nemesis, or else its name in a timeline. A timeline's
+ * reset_peer keeps that name, which scripts may read. */
+static const char *kind_name(const struct nemesis_record *record)
 {
-    if (experiment_nemesis_kind_of(step) != NEMESIS_KINDS)
+    const struct experiment_step *step = record->step;
+    if (experiment_nemesis_kind_of(step) != NEMESIS_KINDS &&
+        (record->owned_step || step->fault.type != RULESET_RESET_PEER))
         return experiment_nemesis_kind_name(experiment_nemesis_kind_of(step));
     return step_has_link_fault(step->action) ? ruleset_fault_type_name(step->fault.type)
                                              : step_action_name(step->action);
@@ -135,8 +138,9 @@ static json_t *count_faults(const struct report *report)
         if (!report->observed.records[i].done_ns || step_ends_fault(step) ||
             step_is_check(step->action))
             continue;
-        json_int_t count = json_integer_value(json_object_get(faults, kind_name(step)));
-        json_object_set_new(faults, kind_name(step), json_integer(count + 1));
+        const char *name = kind_name(&report->observed.records[i]);
+        json_int_t count = json_integer_value(json_object_get(faults, name));
+        json_object_set_new(faults, name, json_integer(count + 1));
     }
     return faults;
 }

@@ -89,7 +89,8 @@ static int check_step(const void *context, const struct experiment_step *step, s
         why = refuse_disk_fault(system, step->disk.kind);
     else if (step->command.count && !is_program(step->command.items[0], system->program))
         why = "the simulator can change a node's arguments, but not its program";
-    else if (is_fault && !ruleset_fault_acts_on(fault->type, RULESET_UDP))
+    else if (is_fault && fault->type != RULESET_RESET_PEER &&
+             !ruleset_fault_acts_on(fault->type, RULESET_UDP))
         why = "this fault acts on TCP streams, but the simulated network carries packets";
     else if (step->process[0])
         why = "a simulated node has no separate processes";

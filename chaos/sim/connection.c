@@ -221,7 +221,11 @@ static void take_packet(struct sim_network *network, const struct sim_packet *pa
                                             ? connection_at(network, link->from, link->to)
                                             : connection_at(network, link->to, link->from);
     if (packet->epoch != connection->epoch || connection->state == SIM_CLOSED)
-        return; /* The connection has been given up. */
+        return;                /* The connection has been given up. */
+    if (packet->unit.resets) { /* A fault has put a reset in its place. */
+        redial(connection);
+        return;
+    }
     if (packet->forward &&
         (connection->broken || !network->hooks.listens(network->hooks.context, link->to))) {
         send_control(connection, SIM_RESET, false, 0);
@@ -277,7 +281,7 @@ static void arrive(const struct sim_packet *packet)
         hooks->take(hooks->context, link->to, link->from, datagram->bytes, datagram->length);
     else if (fate == SIM_ARRIVED)
         take_packet(link->network, packet);
-    report_fate(packet, fate);
+    report_fate(packet, fate == SIM_ARRIVED && packet->unit.resets ? SIM_LOST : fate);
 }
 
 /* The sender of a rejected packet gets a reset, unless the way back is cut. */

@@ -114,6 +114,22 @@ static struct fault_unit *sink_copy(void *context, const struct fault_unit *unit
     return &copy->unit;
 }
 
+static bool sink_identify(void *context, const struct fault_unit *unit, struct fault_packet *out)
+{
+    static const enum fault_packet_kind kinds[] = {[SIM_DIAL] = FAULT_PACKET_SYN,
+                                                   [SIM_ACCEPT] = FAULT_PACKET_SYN,
+                                                   [SIM_DATA] = FAULT_PACKET_DATA,
+                                                   [SIM_ACKNOWLEDGE] = FAULT_PACKET_ACK,
+                                                   [SIM_RESET] = FAULT_PACKET_RST};
+    const struct sim_link *link = context;
+    const struct sim_packet *packet = (const struct sim_packet *)unit;
+    if (!packet->forward)
+        link = sim_link_at(link->network, link->to, link->from);
+    *out = (struct fault_packet){.kind = kinds[packet->kind],
+                                 .connection = random_key_fold(link->key, packet->epoch)};
+    return !packet->datagram;
+}
+
 /* ---- links ----------------------------------------------------------------------------------- */
 
 static void settle(struct sim_link *link)
@@ -150,8 +166,10 @@ static void create_pipeline(struct sim_link *link)
                               .touched = sink_touched,
                               .flip = sink_flip,
                               .copy = sink_copy,
+                              .identify = sink_identify,
                               .context = link};
-    struct fault_flow flow = {.medium = FAULT_DATAGRAM, .states = link->network->states};
+    struct fault_flow flow = {
+        .medium = FAULT_DATAGRAM, .states = link->network->states, .tracks_only_segments = true};
     link->pipeline = memory_allocate_zeroed(1, sizeof(*link->pipeline));
     fault_pipeline_init(link->pipeline, &flow, &sink);
 }
@@ -166,6 +184,7 @@ static void apply_to(struct sim_link *link, uint16_t from, uint16_t to)
         create_pipeline(link);
     if (!link->pipeline)
         return;
+    link->pipeline->flow.connections = network->tracked;
     fault_pipeline_apply(link->pipeline, entries, count, network->events->now_ns);
     settle(link);
 }
@@ -197,6 +216,8 @@ int sim_network_apply(struct sim_network *network, struct ruleset *before, struc
     ruleset_free(before);
     zero_new_states(network, fault_plan_fault_slots(plan));
     fault_states_take(network->states, plan, network->events->now_ns);
+    if (!network->tracked && fault_plan_has_type(plan, RULESET_RESET_PEER))
+        network->tracked = memory_allocate_zeroed(1, sizeof(*network->tracked));
     network->plan = plan;
     uint16_t slots[RULESET_NODES_MAX];
     for (size_t i = 0; i < network->ruleset.node_count; i++)
@@ -261,6 +282,7 @@ void sim_network_free(struct sim_network *network)
     free(network->blocks);
     free(network->links);
     free(network->states);
+    free(network->tracked);
     free(network->touched);
     fault_plan_destroy(network->plan);
     ruleset_free(&network->ruleset);

@@ -109,8 +109,9 @@ struct sim_network {
     struct ruleset ruleset;
     struct fault_plan *plan;
     struct fault_states *states;
-    size_t state_count; /* The number of its slots that are initialized. */
-    uint64_t *touched;  /* The number of affected packets for each fault slot. */
+    size_t state_count;                /* The number of its slots that are initialized. */
+    uint64_t *touched;                 /* The number of affected packets for each fault slot. */
+    struct fault_connections *tracked; /* This large table is NULL until a reset needs it. */
     struct sim_packet *spare;
     struct sim_packet **blocks; /* These blocks hold all packets. */
     size_t block_count;

@@ -42,6 +42,7 @@ struct with_faults {
     struct nemesis *scripted, *random;
     uint64_t round_count;
     size_t random_count, random_effective;
+    unsigned effective_kinds;
 };
 
 /* ---- the cluster ----------------------------------------------------------------------------- */
@@ -127,13 +128,22 @@ static double seconds_since_start(const struct with_faults *faults)
     return (double)(monotonic_now_ns() - faults->start_ns) / NS_PER_S;
 }
 
+static bool breaks_connections(unsigned kinds)
+{
+    return kinds & experiment_nemesis_kinds_needing(NEMESIS_NEEDS_CONNECTIONS);
+}
+
 /* Random faults are printed at once, so that they appear among the tests that they affect. */
 static void print_random_step(void *context, const struct nemesis_record *record)
 {
+    enum nemesis_kind kind = experiment_nemesis_kind_of(record->step);
+    char label[RULESET_NAME_MAX] = "";
+    if (breaks_connections(1U << kind)) /* These kinds share one type of fault. */
+        snprintf(label, sizeof(label), "%s ", experiment_nemesis_kind_name(kind));
     if (!record->is_automatic)
-        terminal_print_line(stderr, "sever: at %.1f s, for %.1f s: %s",
+        terminal_print_line(stderr, "sever: at %.1f s, for %.1f s: %s%s",
                             seconds_since_start(context), (double)record->step->for_ns / NS_PER_S,
-                            record->step->text);
+                            label, record->step->text);
 }
 
 static uint64_t round_seed(const struct with_faults *faults)
@@ -267,6 +277,26 @@ static int add_step(struct with_faults *faults, const struct with_fault *fault, 
     return code;
 }
 
+static int check_kind(const void *context, const struct experiment_step *step, struct error *error)
+{
+    const struct with_fault everywhere = {.direction = RULESET_BOTH};
+    int code = step_has_link_fault(step->action)
+                   ? check_target(context, &everywhere, &step->fault, error)
+                   : 0;
+    if (code < 0)
+        snprintf(error->place, sizeof(error->place), "--nemesis %s", step->text);
+    return code;
+}
+
+/* Leaves out the kinds that can work on no service, or refuses them if the user has listed them. */
+static int choose_kinds(struct with_faults *faults, struct error *error)
+{
+    struct experiment_nemesis *nemesis = &faults->round.nemesis;
+    nemesis->kinds = faults->plan->random_kinds;
+    nemesis->kinds_are_listed = faults->plan->needs_every_kind;
+    return experiment_nemesis_check_kinds(&faults->round, check_kind, faults, error);
+}
+
 int with_faults_create(const struct with_plan *plan, struct with_daemon *daemon,
                        const struct with_command *command, const struct with_path *path,
                        struct with_faults **out, struct error *error)
@@ -287,6 +317,8 @@ int with_faults_create(const struct with_plan *plan, struct with_daemon *daemon,
     for (size_t i = 0; code == 0 && i < plan->fault_count; i++)
         code = add_step(faults, &plan->faults[i], error);
     if (code == 0)
+        code = choose_kinds(faults, error);
+    if (code == 0)
         code = with_effects_begin(&faults->effects, error);
     faults->timeline.steps = faults->steps;
     faults->timeline.duration_ns = 2 * RULESET_SPAN_NS_MAX;
@@ -304,13 +336,23 @@ void with_faults_draw_round(uint64_t seed, struct experiment *round)
     uint64_t draw = random_key_fold_text(seed, "burst");
     uint64_t burst_ns =
         (BURST_MS_MIN + random_below(draw, BURST_MS_MAX - BURST_MS_MIN)) * NS_PER_MS;
-    round->nemesis = (struct experiment_nemesis){
-        .is_random = true,
-        .kinds = 1U << NEMESIS_PARTITION | 1U << NEMESIS_DELAY | 1U << NEMESIS_LOSS,
-        .interval_ns = INTERVAL_NS,
-        .quiet_ns = burst_ns * 3 / 2,
-        .spared = 1}; /* Every fault aims at a service, because the command is node 0. */
+    round->nemesis.is_random = true;
+    round->nemesis.interval_ns = INTERVAL_NS;
+    round->nemesis.quiet_ns = burst_ns * 3 / 2;
+    round->nemesis.spared = 1; /* Every fault aims at a service, because the command is node 0. */
     round->duration_ns = burst_ns + round->nemesis.quiet_ns;
+}
+
+/* The command may end soon, so a round hurries through all kinds until each has had an effect.
+ * Later rounds have fewer kinds and longer faults, as all rounds of `random` do. */
+static void begin_round(struct with_faults *faults)
+{
+    struct experiment_nemesis *nemesis = &faults->round.nemesis;
+    nemesis->kinds_are_listed =
+        (faults->plan->needs_every_kind || breaks_connections(nemesis->kinds)) &&
+        nemesis->kinds & ~faults->effective_kinds;
+    with_faults_draw_round(round_seed(faults), &faults->round);
+    faults->random = create_nemesis(faults, &faults->round);
 }
 
 static int finish_round(struct with_faults *faults, struct error *error)
@@ -321,6 +363,8 @@ static int finish_round(struct with_faults *faults, struct error *error)
     for (size_t i = 0; i < count; i++) {
         faults->random_count += records[i].began_ns && !records[i].is_automatic;
         faults->random_effective += records[i].proved_ns && !records[i].is_automatic;
+        if (records[i].proved_ns && !records[i].is_automatic)
+            faults->effective_kinds |= 1U << experiment_nemesis_kind_of(records[i].step);
     }
     nemesis_destroy(faults->random);
     faults->random = NULL;
@@ -333,10 +377,8 @@ int with_faults_advance(struct with_faults *faults, uint64_t *next_ns, struct er
     uint64_t random_ns = 0;
     int code = nemesis_advance(faults->scripted, next_ns, error);
     if (code == 0 && faults->plan->is_random) {
-        if (!faults->random) {
-            with_faults_draw_round(round_seed(faults), &faults->round);
-            faults->random = create_nemesis(faults, &faults->round);
-        }
+        if (!faults->random)
+            begin_round(faults);
         code = nemesis_advance(faults->random, &random_ns, error);
         if (code == 0 && random_ns == 0)
             code = finish_round(faults, error);
@@ -390,6 +432,29 @@ static void print_random_effect(const struct with_faults *faults, double seconds
                             faults->random_effective ? "" : traffic_advice);
 }
 
+/* Returns false if a kind that the user has listed had no effect. */
+static bool print_untested_kinds(const struct with_faults *faults)
+{
+    const struct with_plan *plan = faults->plan;
+    unsigned missing = faults->round.nemesis.kinds & ~faults->effective_kinds;
+    struct text names = {0};
+    for (enum nemesis_kind kind = 0; kind < NEMESIS_KINDS; kind++)
+        if (missing >> kind & 1)
+            text_append(&names, "%s%s", names.length ? ", " : "",
+                        experiment_nemesis_kind_name(kind));
+    if (!plan->needs_every_kind && !breaks_connections(plan->random_kinds))
+        terminal_print_line(
+            stderr,
+            "sever: TCP hides most of these faults. Use --nemesis all to break connections too.");
+    else if (missing && faults->command->status == 0)
+        terminal_print_line(stderr,
+                            "sever: these kinds of random faults had no effect: %s. Run a longer "
+                            "command, or repeat it in a loop.",
+                            text_get(&names));
+    text_free(&names);
+    return !missing || !plan->needs_every_kind;
+}
+
 /* severd reads the counters of its socket filters only periodically, so a fault on a route may
  * still be proved by what happened just before the command ended. */
 static void await_counters(const struct nemesis *nemesis)
@@ -409,7 +474,7 @@ int with_faults_finish(struct with_faults *faults, struct error *error)
     double seconds = seconds_since_start(faults);
     size_t count;
     await_counters(faults->scripted);
-    if (faults->random && !faults->random_effective)
+    if (faults->random && (!faults->random_effective || faults->plan->needs_every_kind))
         await_counters(faults->random);
     int idle = 0, code = nemesis_finish(faults->scripted, error);
     if (code == 0 && faults->random)
@@ -421,7 +486,7 @@ int with_faults_finish(struct with_faults *faults, struct error *error)
         idle += !records[i].is_automatic && !print_effect(&records[i], seconds);
     if (faults->plan->is_random) {
         print_random_effect(faults, seconds);
-        idle += faults->random_effective == 0;
+        idle += faults->random_effective == 0 || !print_untested_kinds(faults);
     }
     with_daemon_name_limit(faults->daemon);
     code = with_effects_print(&faults->effects, error);

@@ -22,7 +22,7 @@ int with_faults_advance(struct with_faults *faults, uint64_t *next_ns, struct er
 int with_faults_finish(struct with_faults *faults, struct error *error);
 void with_faults_destroy(struct with_faults *faults); /* It accepts NULL. */
 
-/* Sets the duration and the nemesis of one round: a burst of random faults, and a quiet time. */
+/* Sets the times of one round of the nemesis: a burst of random faults, and a quiet time. */
 void with_faults_draw_round(uint64_t seed, struct experiment *round);
 
 #endif

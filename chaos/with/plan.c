@@ -7,6 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "chaos/experiment/nemesis.h"
 #include "ctl/lib/fault_words.h"
 #include "ctl/lib/table_file.h"
 #include "proxy/base/clock_words.h"
@@ -279,6 +280,30 @@ int with_plan_add_fault(struct with_plan *plan, const char *verb, const char *te
     if (code < 0)
         snprintf(error->place, sizeof(error->place), "%s", fault->text);
     return code;
+}
+
+int with_plan_set_nemesis(struct with_plan *plan, const char *text, struct error *error)
+{
+    unsigned all = experiment_nemesis_network_kinds();
+    plan->is_random = true;
+    plan->random_kinds = strcmp(text, "all") == 0 ? all
+                         : strcmp(text, "random") == 0
+                             ? experiment_nemesis_kinds_needing(NEMESIS_NEEDS_LINKS)
+                             : 0;
+    plan->needs_every_kind = plan->random_kinds == 0;
+    for (bool has_more = plan->needs_every_kind; has_more;) {
+        size_t length = strcspn(text, ",");
+        unsigned kind = 1U << experiment_nemesis_find_kind(text, length);
+        if (!(all & kind))
+            return error_set(error, -EINVAL,
+                             "'%.*s' is not a kind of network fault: write all, random, or some of "
+                             "partition,delay,loss,reset,lost-reply,silence",
+                             length < NAME_LENGTH_MAX ? (int)length : NAME_LENGTH_MAX, text);
+        plan->random_kinds |= kind;
+        has_more = text[length] != '\0';
+        text += length + 1;
+    }
+    return 0;
 }
 
 void with_plan_free(struct with_plan *plan)

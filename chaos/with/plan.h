@@ -46,6 +46,8 @@ struct with_plan {
     struct with_fault faults[WITH_FAULTS_MAX];
     size_t fault_count;
     bool has_dns, has_clock, is_random, covers_all;
+    unsigned random_kinds; /* Bit k allows the nemesis the kind k. */
+    bool needs_every_kind; /* The user has listed them, so each must have an effect. */
     uint64_t seed;
     enum with_network network;
 };
@@ -56,6 +58,8 @@ int with_plan_add_service(struct with_plan *plan, const char *text, struct error
  * of a fault, such as "cut". Returns 0 or -errno, with the option as the error's place. */
 int with_plan_add_fault(struct with_plan *plan, const char *verb, const char *text,
                         struct error *error);
+/* Reads "random", "all" or KIND,... Returns 0 or -EINVAL. */
+int with_plan_set_nemesis(struct with_plan *plan, const char *text, struct error *error);
 void with_plan_free(struct with_plan *plan);
 
 #endif

@@ -1,7 +1,7 @@
 # etcd: random faults.
 #
-# This file has no timeline. Each seed draws its own partitions, crashes, pauses, delays and packet
-# loss, and all faults end before the quiet time. etcd is expected to pass with every seed.
+# This file has no timeline. Each seed draws its own partitions, crashes, pauses, delays, packet loss
+# and broken connections, which all end before the quiet time. etcd should pass with every seed.
 #
 # To try 30 seeds, two at a time:
 #     sever run examples/etcd/chaos.yaml --search 30 --jobs 2

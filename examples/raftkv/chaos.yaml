@@ -10,7 +10,8 @@
 #     sever sim examples/raftkv/chaos.yaml --time 10s                            # passes
 #     sever sim examples/raftkv/chaos.yaml --time 60s -- --bug commit-old-term   # fails
 #
-# `sever run` injects the same kinds of faults into real processes, except for power losses.
+# `sever run` injects the same kinds of faults into real processes, except for power losses. It
+# also breaks their connections.
 name: random faults
 duration: 20s
 cluster:

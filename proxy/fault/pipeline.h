@@ -280,6 +280,8 @@ struct fault_flow {
     /* A link that carries the packets of many connections borrows this table, and also needs
      * `states`. If it is NULL, the flow is one connection. */
     struct fault_connections *connections;
+    /* Only faults on TCP segments use that table. For the others, the flow is one connection. */
+    bool tracks_only_segments;
 };
 
 /* Returns whether the flow's connection began after the entry's fault was set. */

@@ -21,6 +21,8 @@ bool pipeline_is_per_connection(const struct fault_pipeline *pipeline,
 {
     if (!pipeline->flow.connections || !fault_acts_on_packets(spec->type))
         return false;
+    if (pipeline->flow.tracks_only_segments)
+        return fault_type_of(spec->type)->on_segments;
     return fault_type_of(spec->type)->on_segments || spec->spared_ppb || spec->first_connections ||
            spec->open_now || spec->after_ns || spec->connection || ruleset_fault_has_point(spec);
 }

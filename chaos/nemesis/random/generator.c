@@ -537,7 +537,7 @@ static unsigned find_idle_kinds(const struct nemesis *nemesis)
 {
     const struct experiment *experiment = nemesis->setup.experiment;
     unsigned kinds = experiment->nemesis.kinds;
-    unsigned links = kinds & experiment_nemesis_kinds_needing(NEMESIS_NEEDS_LINKS);
+    unsigned links = kinds & experiment_nemesis_network_kinds();
     bool must_talk = experiment->nemesis.kinds_are_listed || experiment->cluster.leader_line ||
                      experiment->cluster.peer_template || experiment->audit.is_replicated;
     return !links || links == kinds || must_talk || !nemesis->cluster->nodes_have_talked ||

@@ -142,6 +142,42 @@ static void slow_network(struct generator *generator, size_t node)
         generator_add(generator, step, victims, victims, generator->all);
 }
 
+/* ---- connections ----------------------------------------------------------------------------- */
+
+/* All three kinds are forms of reset_peer, which works on routes and on packets. It resets every
+ * connection whose data it has taken, so that none stays silent after the fault. Half of the faults
+ * spare new connections, so that a client can retry at once. */
+static void break_connections(struct generator *generator, size_t node, enum nemesis_kind kind)
+{
+    struct experiment_step step = {.action = EXPERIMENT_FAULT,
+                                   .for_ns = draw_length_ns(generator),
+                                   .both_ways = kind != NEMESIS_LOST_REPLY,
+                                   .fault.type = RULESET_RESET_PEER};
+    step.fault.open_now = !generator->needs_proof && generator_chance(generator, 50);
+    step.fault.reset_peer.wait_for_data = kind == NEMESIS_LOST_REPLY;
+    if (kind == NEMESIS_SILENCE)
+        step.fault.reset_peer.timeout_ns =
+            step.for_ns < RULESET_DELAY_NS_MAX ? step.for_ns : RULESET_DELAY_NS_MAX;
+    node_set victims = generator_victims(generator, node, draw_count(generator), generator->all);
+    generator_add(generator, step, victims, victims, generator->all & ~victims);
+}
+
+static void reset_connections(struct generator *generator, size_t node)
+{
+    break_connections(generator, node, NEMESIS_RESET);
+}
+
+/* The victims still receive requests, but a reset takes the place of whatever they send. */
+static void lose_replies(struct generator *generator, size_t node)
+{
+    break_connections(generator, node, NEMESIS_LOST_REPLY);
+}
+
+static void silence_connections(struct generator *generator, size_t node)
+{
+    break_connections(generator, node, NEMESIS_SILENCE);
+}
+
 /* ---- nodes ----------------------------------------------------------------------------------- */
 
 static void signal_nodes(struct generator *generator, enum experiment_action action, size_t node,
@@ -389,6 +425,9 @@ void pattern_inject_simple(struct generator *generator, unsigned kinds, size_t n
         [NEMESIS_DISK_FULL] = {fill_disk},
         [NEMESIS_DISK_ERROR] = {fail_disk},
         [NEMESIS_CORRUPTION] = {damage_file},
+        [NEMESIS_RESET] = {reset_connections},
+        [NEMESIS_LOST_REPLY] = {lose_replies},
+        [NEMESIS_SILENCE] = {silence_connections},
     };
     if (!kinds)
         return;
@@ -396,7 +435,7 @@ void pattern_inject_simple(struct generator *generator, unsigned kinds, size_t n
     choices[choices[1] && generator_chance(generator, 50)](generator, node);
 }
 
-/* The rows of the disk faults and of the requests come last, in the order of their kinds. */
+/* The rows of disk faults, requests and connections come last, in the order of their kinds. */
 const struct pattern patterns[] = {
     {NEMESIS_DELAY, PATTERN_START, 60, slow_network},
     {NEMESIS_PARTITION, PATTERN_TIMER, 85, cut_off},
@@ -440,6 +479,9 @@ const struct pattern patterns[] = {
     {NEMESIS_SNAPSHOT, PATTERN_TIMER, 40, pattern_mute_past_snapshot},
     {NEMESIS_SNAPSHOT, PATTERN_TIMER, 25, pattern_interrupt_catch_up},
     {NEMESIS_TRANSFER, PATTERN_TIMER, 40, pattern_transfer},
+    {NEMESIS_RESET, PATTERN_TIMER, 25, reset_connections},
+    {NEMESIS_LOST_REPLY, PATTERN_TIMER, 25, lose_replies},
+    {NEMESIS_SILENCE, PATTERN_TIMER, 25, silence_connections},
 };
 const size_t pattern_count = sizeof(patterns) / sizeof(patterns[0]);
 _Static_assert(sizeof(patterns) / sizeof(patterns[0]) <= PATTERNS_MAX, "raise PATTERNS_MAX");

@@ -398,6 +398,35 @@ def test_random_faults_prove_nothing_while_the_service_is_down():
             finish(run, 2, 'sever: 0 of ')
 
 
+def test_random_faults_break_connections():
+    db = serve()
+    naive = client('with contextlib.suppress(ConnectionResetError):\n'
+                   '    connection = socket.create_connection(("127.0.0.1", {port.db}))\n'
+                   '    while connection.send(b"x") and connection.recv(1): time.sleep(0.01)\n'
+                   '    sys.exit("the connection was closed")\n'
+                   'sys.exit(9)')
+    runs = [(start(f'--network {network} --port db={db} --nemesis {kind} --seed 1', naive), kind)
+            for network in ('lab', 'routes') for kind in ('reset', 'lost-reply', 'silence')]
+    for run, kind in runs:
+        finish(run, 9, f'{kind} fault: ')
+
+
+def test_kinds_of_random_faults_that_cannot_work_are_refused():
+    for kinds, message in (('reset,kill', "'kill' is not a kind"), ('delay,', "'' is not a kind"),
+                           ('delay,silence', '--nemesis silence: this fault acts on TCP')):
+        finish(start(f'--network routes --port 9/udp --nemesis {kinds}', ['true']), 2, message)
+
+
+def test_every_listed_kind_of_random_fault_needs_an_effect():
+    udp = start_server(socketserver.UDPServer(('127.0.0.1', 0), UpperCase)).server_address[1]
+    only_udp = client(
+        'udp = socket.socket(type=socket.SOCK_DGRAM)\n'
+        'while not any(fault["significant"] for fault in call_api("GET", "faults")["faults"]):\n'
+        f'    udp.sendto(b"x", ("127.0.0.1", {udp})); time.sleep(0.02)')
+    finish(start(f'--port {serve()} --port {udp}/udp --nemesis delay,reset --seed 1', only_udp), 2,
+           'kinds of random faults had no effect: reset.')
+
+
 def test_the_random_nemesis_proves_its_faults():
     db = serve()
     knock = client(
@@ -410,7 +439,7 @@ def test_the_random_nemesis_proves_its_faults():
     silent = start(f'--port {db} --nemesis random --seed 1', client(
         'while not (call_api("GET", "faults")["faults"] or\n'
         '           call_api("GET", "partitions")["partitions"]): time.sleep(0.05)'))
-    finish(busy, 0, 'sever: at ', 'random faults took effect (--seed 1)')
+    finish(busy, 0, 'sever: at ', 'random faults took effect (--seed 1)', 'Use --nemesis all')
     finish(silent, 2, 'sever: 0 of ', 'Check that the command uses')
     brief = finish(start(f'--port {db} --nemesis random --seed 3', ['true']), 2)
     # On a busy machine, even this command can last until the first fault.

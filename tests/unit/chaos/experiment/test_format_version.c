@@ -32,7 +32,7 @@ static void a_file_and_its_replays_have_the_rules_of_its_version(void **state)
     } cases[] = {
         {BODY, false},
         {BODY "paths: {files: /, programs: /}\n", false},
-        {BODY "replay: true\nformat: 2\n", false},
+        {BODY "replay: true\nformat: 3\n", false},
         {FORMAT_VIRTUAL_HEADER "\n" BODY "virtual: {original: true}\n", false},
         {FORMAT_VIRTUAL_HEADER "\n" BODY "virtual: {original: false}\n", true},
         {BODY "replay: true\n", true},
@@ -60,7 +60,7 @@ static void a_file_and_its_replays_have_the_rules_of_its_version(void **state)
 static void a_newer_version_is_refused_before_its_unknown_keys(void **state)
 {
     (void)state;
-    static const char text[] = "novelty: 1\nformat: 3\n" BODY;
+    static const char text[] = "novelty: 1\nformat: 4\n" BODY;
     struct experiment experiment;
     struct error error = {0};
     assert_compare(experiment_parse(text, strlen(text), "test", &experiment, &error), <, 0);

@@ -61,6 +61,22 @@ static void a_replay_has_the_same_history(void **state)
     }
 }
 
+static void broken_connections_have_an_effect_and_are_replayed(void **state)
+{
+    (void)state;
+    static const char text[] =
+        CLUSTER("3") LIGHT "nemesis: {quiet: 2s, faults: [reset, lost-reply, silence]}\n";
+    for (uint64_t seed = 1; seed <= 8; seed++) {
+        struct played played;
+        play(text, seed, &played);
+        struct nemesis_tally tally = nemesis_count_kinds(
+            &played.experiment.nemesis, played.result.records, played.result.record_count);
+        assert_int_equal(tally.missing, 0);
+        free(assert_replays(text, &played, seed));
+        forget(&played);
+    }
+}
+
 static void a_replay_names_nodes_and_gives_faults_their_lengths(void **state)
 {
     (void)state;
@@ -409,6 +425,23 @@ static void an_unsupported_kind_is_refused_only_if_it_is_listed(void **state)
     }
 }
 
+static void real_runs_break_connections_unless_the_file_is_older_or_lists_kinds(void **state)
+{
+    (void)state;
+    static const char *const files[] = {
+        CLUSTER("3") "nemesis: random\n", CLUSTER("1") "nemesis: random\n",
+        CLUSTER("3") "nemesis: random\nformat: 2\n",
+        "# This experiment repeats one run in virtual time.\n" CLUSTER("3") "nemesis: random\n",
+        CLUSTER("3") "nemesis: {" ALL_KINDS "}\n"};
+    for (size_t i = 0; i < sizeof(files) / sizeof(files[0]); i++) {
+        struct experiment experiment;
+        assert_int_equal(experiment_parse(files[i], strlen(files[i]), "f", &experiment, NULL), 0);
+        experiment_nemesis_add_connection_kinds(&experiment);
+        assert_int_equal(experiment.nemesis.kinds >> NEMESIS_RESET & 1, i == 0);
+        experiment_free(&experiment);
+    }
+}
+
 static void invalid_nemesis_settings_are_refused(void **state)
 {
     (void)state;
@@ -436,6 +469,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_replay_has_the_same_history),
         cmocka_unit_test(a_replay_waits_for_the_same_failovers),
+        cmocka_unit_test(broken_connections_have_an_effect_and_are_replayed),
         cmocka_unit_test(a_replay_names_nodes_and_gives_faults_their_lengths),
         cmocka_unit_test(a_step_hits_the_writer_at_the_instant_of_its_line),
         cmocka_unit_test(random_triggers_hit_their_writers_and_replay),
@@ -452,6 +486,7 @@ int main(void)
         cmocka_unit_test(faults_can_precede_the_first_election),
         cmocka_unit_test(a_cluster_and_a_nemesis_are_a_whole_experiment),
         cmocka_unit_test(an_unsupported_kind_is_refused_only_if_it_is_listed),
+        cmocka_unit_test(real_runs_break_connections_unless_the_file_is_older_or_lists_kinds),
         cmocka_unit_test(invalid_nemesis_settings_are_refused),
     };
     return cmocka_run_group_tests_name("random", tests, NULL, NULL);

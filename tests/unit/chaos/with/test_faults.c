@@ -45,6 +45,7 @@ static uint64_t play_round(uint64_t seed, bool *has_cut)
     char nodes[][RULESET_NAME_MAX] = {WITH_APP, "db"};
     struct experiment round = {.cluster = {.nodes = nodes, .node_count = 2}};
     uint64_t faulty_ns = 0, healed_ns = 0, next_ns;
+    round.nemesis.kinds = experiment_nemesis_kinds_needing(NEMESIS_NEEDS_LINKS);
     with_faults_draw_round(seed, &round);
     now_ns = 1;
     struct nemesis *nemesis = nemesis_create(
