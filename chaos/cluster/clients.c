@@ -16,6 +16,7 @@
 #include "chaos/cluster/environment.h"
 #include "chaos/cluster/internal.h"
 #include "chaos/cluster/load.h"
+#include "chaos/cluster/local/images.h"
 #include "chaos/cluster/local/node.h"
 #include "chaos/cluster/secrets.h"
 #include "chaos/driver/driver.h"
@@ -57,6 +58,13 @@ char *cluster_find_client_program(const struct real_cluster *cluster, const char
     return program;
 }
 
+/* Returns the image in which the client runs, or NULL. */
+static const struct lab_image *image_of(const struct real_cluster *cluster,
+                                        const struct experiment_client *client, size_t node)
+{
+    return client->on_node ? images_process(&cluster->nodes[node]) : NULL;
+}
+
 static int expand_command(const struct real_cluster *cluster, const struct template_place *places,
                           size_t node, char ***words, struct error *error)
 {
@@ -64,7 +72,7 @@ static int expand_command(const struct real_cluster *cluster, const struct templ
     int code =
         placeholders_expand_words(section, places, node, cluster->nodes[node].directory,
                                   &section->client.command, "cluster.client.command", words, error);
-    if (code < 0)
+    if (code < 0 || image_of(cluster, &section->client, node))
         return code;
     char *program =
         cluster_find_client_program(cluster, (*words)[0], "cluster.client.command", error);
@@ -102,13 +110,33 @@ static int use_builtin_client(const struct real_cluster *cluster,
     return 0;
 }
 
-void cluster_add_client_environment(char ***environment)
+static void add_credentials(char ***environment)
 {
     if (driver_user())
         placeholders_add_word(environment, join("SEVER_USER", "=", driver_user()));
     if (driver_password())
         placeholders_add_word(environment, join("SEVER_PASSWORD", "=", driver_password()));
+}
+
+void cluster_add_client_environment(char ***environment)
+{
+    add_credentials(environment);
     environment_inherit(NULL, environment);
+}
+
+/* Sever's own client program stays outside the image, and passes its environment to the commands. */
+static void add_image_environment(struct lab_image image, bool is_ours, char ***environment)
+{
+    add_credentials(environment);
+    environment_add_all(image.environment, environment);
+    if (!is_ours)
+        return;
+    image.environment = *environment;
+    *environment = NULL;
+    char *encoded = lab_image_encode(&image);
+    environment_add_value(environment, ANSWER_IMAGE_ENVIRONMENT, encoded);
+    free(encoded);
+    placeholders_free_words(image.environment);
 }
 
 static int check_visible(const struct real_cluster *cluster, const struct experiment_client *client,
@@ -135,15 +163,20 @@ static int prepare_place(const struct real_cluster *cluster, const struct experi
     int code = placeholders_expand_pairs(section, places, node, cluster->nodes[node].directory,
                                          client->environment, client->environment_count,
                                          "cluster.client.environment", &environment, error);
+    const struct lab_image *image = image_of(cluster, client, node);
+    if (image)
+        add_image_environment(*image, !client->command.count, &environment);
     if (code == 0)
         code = client->command.count
                    ? expand_command(cluster, places, node, &words, error)
                    : use_builtin_client(cluster, client, places, node, &words, &environment, error);
-    if (code == 0)
+    if (code == 0 && !image)
         code = check_visible(cluster, client, words, error);
-    cluster_add_client_environment(&environment);
+    if (!image || !client->command.count)
+        cluster_add_client_environment(&environment);
     *place = (struct programs_place){
         .arguments = words,
+        .image = client->command.count ? image : NULL,
         .environment = environment,
         .directory = cluster->file_directory,
         .log_path = memory_copy_text(log_path),

@@ -16,6 +16,7 @@
 #include <unistd.h>
 
 #include "chaos/cluster/internal.h"
+#include "chaos/cluster/local/images.h"
 #include "chaos/cluster/local/node.h"
 #include "chaos/experiment/experiment.h"
 #include "chaos/experiment/step/step.h"
@@ -58,6 +59,10 @@ static int expand(const struct real_cluster *cluster, const struct experiment_st
     struct experiment_words words = {.count = step->command.count};
     bool host = node == CLUSTER_HOST;
     assert(host || node < cluster->node_count);
+    for (size_t i = 0; !host && images_process(&cluster->nodes[node]) && i < words.count; i++)
+        if (strstr(step->command.items[i], "{history}"))
+            return error_set(error, -EINVAL,
+                             "{history} is not in the node's image: run this command on the host");
     memcpy(places, cluster->places, cluster->node_count * sizeof(places[0]));
     /* The host has the variables of the first node, but reaches that node as the others do. */
     if (host)
@@ -72,12 +77,7 @@ static int expand(const struct real_cluster *cluster, const struct experiment_st
     placeholders_free_words(words.items);
     if (code < 0)
         return code;
-    char *program = cluster_find_program(cluster, (*arguments)[0], error);
-    if (!program)
-        return -ENOENT;
-    free((*arguments)[0]);
-    (*arguments)[0] = program;
-    return host ? 0 : cluster_check_visible(cluster, program, error);
+    return cluster_resolve_program(cluster, node, *arguments, NULL, error);
 }
 
 int commands_check(const struct real_cluster *cluster, const struct experiment_step *step,
@@ -237,7 +237,8 @@ int commands_poll(struct real_cluster *cluster, const struct experiment_step *st
         return -EAGAIN;
     }
     bool lost_power =
-        code == -ECHILD && node != CLUSTER_HOST &&
+        code < 0 && node != CLUSTER_HOST &&
+        (code == -ECHILD || images_process(&cluster->nodes[node])) &&
         local_node_power_lost_ns(&cluster->nodes[node]) > command->deadline_ns - step->within_ns;
     if (lost_power)
         text_append(evidence, "its node lost power while the command ran: ");

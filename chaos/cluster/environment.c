@@ -46,7 +46,13 @@ static void add(char ***words, const char *word)
         placeholders_add_word(words, memory_copy_text(word));
 }
 
-static void add_value(char ***words, const char *key, const char *value)
+void environment_add_all(char *const *more, char ***words)
+{
+    for (; more && *more; more++)
+        add(words, *more);
+}
+
+void environment_add_value(char ***words, const char *key, const char *value)
 {
     struct text word = {0};
     text_append(&word, "%s=%s", key, value);
@@ -71,10 +77,10 @@ static void add_login(const char *user, char ***words)
     char buffer[4096];
     if (getpwnam_r(user, &entry, buffer, sizeof(buffer), &found) || !found)
         return;
-    add_value(words, "HOME", found->pw_dir);
-    add_value(words, "SHELL", found->pw_shell[0] ? found->pw_shell : "/bin/sh");
-    add_value(words, "USER", found->pw_name);
-    add_value(words, "LOGNAME", found->pw_name);
+    environment_add_value(words, "HOME", found->pw_dir);
+    environment_add_value(words, "SHELL", found->pw_shell[0] ? found->pw_shell : "/bin/sh");
+    environment_add_value(words, "USER", found->pw_name);
+    environment_add_value(words, "LOGNAME", found->pw_name);
 }
 
 void environment_inherit(const char *user, char ***words)

@@ -196,6 +196,10 @@ int cluster_expand_file(const struct real_cluster *cluster, size_t node, const c
 /* Works like process_find_program, but follows the experiment's `paths`. */
 char *cluster_find_program(const struct real_cluster *cluster, const char *name,
                            struct error *error);
+/* Replaces the first argument by the program's path, for a node or for CLUSTER_HOST. A program in
+ * an image is looked up only when it starts. `what` is the place of an error, or NULL. */
+int cluster_resolve_program(const struct real_cluster *cluster, size_t node, char **arguments,
+                            const char *what, struct error *error);
 int cluster_launch_prepare_program(struct real_cluster *cluster, size_t i,
                                    const struct experiment_words *words, const char *what,
                                    const char *log_name, char ***arguments, char **log,

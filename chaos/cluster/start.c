@@ -169,7 +169,7 @@ static int begin(struct real_cluster *cluster, size_t i, uint64_t deadline_ns, s
 {
     int code = run_init(cluster, i, deadline_ns, error);
     if (code == 0 && i < cluster->node_count)
-        code = power_save(cluster, i, error) ?: cluster_mount_disk(cluster, i, error);
+        code = power_save(cluster, i, error) ?: cluster_begin_disk(cluster, i, error);
     cluster->plays_startup = cluster->play_startup != NULL;
     code = code < 0 ? code : cluster_pause(cluster, 0, error);
     return code < 0 ? code : cluster_start_node(cluster, i, error);

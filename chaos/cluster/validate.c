@@ -57,10 +57,11 @@ static bool has_client(const struct real_cluster *cluster, const struct experime
 static bool can_launch(const struct real_cluster *cluster, size_t node, struct error *error)
 {
     const struct experiment_launch *launch = &cluster->experiment->cluster.launches[node];
-    bool ok = has_program(cluster, &launch->command, "cluster.command", error) &&
-              has_program(cluster, &launch->init, "cluster.init", error) &&
-              has_program(cluster, &launch->settings.health.command, "cluster.health", error);
-    for (size_t i = 0; ok && i < launch->also_count; i++)
+    bool ok = launch->image ||
+              (has_program(cluster, &launch->command, "cluster.command", error) &&
+               has_program(cluster, &launch->init, "cluster.init", error) &&
+               has_program(cluster, &launch->settings.health.command, "cluster.health", error));
+    for (size_t i = 0; ok && !launch->image && i < launch->also_count; i++)
         ok = has_program(cluster, &launch->also[i].command, "cluster.also", error);
     for (size_t i = 0; ok && i < launch->files.count; i++) {
         char *expanded = NULL;
@@ -78,6 +79,9 @@ static bool can_run_here(const struct real_cluster *cluster, struct error *error
     bool ok = true;
     for (size_t i = 0; ok && section->launches && i < experiment_launch_count(section); i++)
         ok = can_launch(cluster, i, error);
+    for (size_t i = 0; section->launches && i < experiment_launch_count(section); i++)
+        if (section->launches[i].image)
+            return ok; /* The other programs may be in an image. */
     for (size_t i = 0; ok && i < experiment->step_count; i++)
         ok = has_program(cluster, &experiment->steps[i].command, "timeline", error);
     for (size_t i = 0; ok && membership->members.count && i < EXPERIMENT_ACTIONS; i++)

@@ -1,6 +1,6 @@
 /* The control protocol of the FUSE server, sever-disk.
  *
- *     sever-disk ext4|posix MEMORY_BYTES [first-model]
+ *     sever-disk ext4|posix MEMORY_BYTES [first-model] [layered]
  *
  * The server's working directory is the one that the mount covers, and its contents count as
  * durable. Descriptor 0 is the mounted /dev/fuse, and descriptor 1 is a SOCK_SEQPACKET socket. The

@@ -30,6 +30,7 @@ struct disk_file {
     char *target;   /* A symbolic link has a target, which the disk frees. */
     uint64_t holds; /* The file outlives its names while this is not 0. See disk_release. */
     uint64_t marks; /* See control.h. */
+    bool is_opaque; /* For overlayfs, this directory hides that of the lower layer. */
     bool is_stale;  /* The kernel may have cached other contents. */
 
     uint64_t number; /* The root is 1. Numbers are never used again. */
@@ -121,6 +122,12 @@ int disk_unlink(struct disk *disk, struct disk_file *directory, const char *name
 /* Replaces the new name if it exists, or swaps the two files if `exchange` is true. */
 int disk_rename(struct disk *disk, struct disk_file *from, const char *old_name,
                 struct disk_file *to, const char *new_name, bool exchange);
+/* Creates an empty file at the name that disk_rename has just freed. A power loss undoes both
+ * changes or neither. */
+void disk_leave_whiteout(struct disk *disk, struct disk_file *directory, const char *name,
+                         uint32_t mode);
+/* Makes one new name durable, and no other. */
+void disk_commit_new_name(struct disk_file *directory, const char *name);
 /* Subtracts from file->holds, and frees the file if nothing refers to it any more. */
 void disk_release(struct disk *disk, struct disk_file *file, uint64_t holds);
 

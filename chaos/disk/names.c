@@ -81,7 +81,11 @@ const char *disk_path(const struct disk *disk, const struct disk_file *file,
         memcpy(buffer + at, file->name, strlen(file->name));
         file = disk->files[file->parent];
     }
-    return at < DISK_PATH_MAX ? buffer + at : ".";
+    const char *path = at < DISK_PATH_MAX ? buffer + at : ".";
+    for (int i = 0; i < 2 && disk->options.is_layered && file == disk->root && strchr(path, '/');
+         i++)
+        path = strchr(path, '/') + 1;
+    return path;
 }
 
 struct disk_file *disk_lookup(const struct disk_file *directory, const char *name)
@@ -191,6 +195,12 @@ int disk_rename(struct disk *disk, struct disk_file *from, const char *old_name,
     return 0;
 }
 
+void disk_leave_whiteout(struct disk *disk, struct disk_file *directory, const char *name,
+                         uint32_t mode)
+{
+    set_name(disk, directory, name, create_file(disk, mode), disk->group_count);
+}
+
 void disk_commit_names(struct disk *disk, struct disk_file *directory)
 {
     while (!directory && disk->changed_count) {
@@ -222,6 +232,15 @@ void disk_commit_names(struct disk *disk, struct disk_file *directory)
             disk_release(disk, old, 0);
         }
     }
+}
+
+void disk_commit_new_name(struct disk_file *directory, const char *name)
+{
+    struct disk_entry *entry = disk_find_entry(directory, name);
+    if (entry->durable)
+        return;
+    entry->durable = entry->file;
+    entry->file->durable_links++;
 }
 
 static void mark_tree(struct disk_file *file)

@@ -106,6 +106,7 @@ struct experiment_cluster {
     struct experiment_launch *launches; /* one per node, or NULL for an adopted cluster */
     struct experiment_order order;
     size_t load_job;                 /* the index of the job that is the workload, or 0 */
+    bool mentions_directory;         /* A template contains {dir}. */
     bool is_stack;                   /* See experiment_is_stack. */
     struct experiment_words once;    /* an optional command to run after all nodes have started */
     struct experiment_client client; /* used with EXPERIMENT_CLIENT */

@@ -261,6 +261,7 @@ static int try_expand(const struct reader *reader, const char *template, bool sc
 static int check(const struct reader *reader, const char *template, bool peers,
                  const char *const *more, struct error *error)
 {
+    reader->experiment->cluster.mentions_directory |= strstr(template, "{dir}") != NULL;
     if (reader_awaits_nodes(reader))
         return 0; /* The address variables are unknown until the nodes are adopted. */
     char *expanded = NULL;

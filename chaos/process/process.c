@@ -60,6 +60,7 @@
 #include "proxy/base/text.h"
 #include "proxy/clock/clock_tracer.h"
 #include "proxy/wire/lab_entry.h"
+#include "proxy/wire/lab_image.h"
 
 #define GIVE_UP_NS (PROCESS_GIVE_UP_S * NS_PER_S)
 enum { POLL_PAUSE_MS = 2, KILL_PAUSE_MS = 20, PIPE_BYTES = LOG_WRITER_BYTES };
@@ -170,7 +171,8 @@ static bool has_descendants(pid_t init_pid, int init_fd)
 }
 
 /* Returns when the reaper has no descendants left. */
-static void reaper_watch(struct process_shared *shared, pid_t init_pid, int *output)
+static void reaper_watch(struct process_shared *shared, pid_t init_pid, int stop_signal,
+                         int *output)
 {
     uint64_t killed_ns = 0; /* when the killing began */
     int init_fd = init_pid > 0 ? kernel_open_process(init_pid) : -1;
@@ -198,7 +200,7 @@ static void reaper_watch(struct process_shared *shared, pid_t init_pid, int *out
         while (number == 0 && !killing)
             number = reaper_wait(output, -1);
         if (number == SIGTERM && !ended)
-            kill(shared->pid, SIGTERM);
+            kill(shared->pid, stop_signal);
         killing |= number == SIGUSR1;
     }
 }
@@ -222,6 +224,24 @@ static int change_user(const struct process_setup *setup, pid_t parent)
     return done && getppid() == parent ? 0 : -1;
 }
 
+/* Sets errno if it returns. */
+static void execute(const struct process_setup *setup, pid_t parent)
+{
+    if (!setup->image) {
+        if ((!setup->directory || chdir(setup->directory) == 0) && change_user(setup, parent) == 0)
+            execve(setup->arguments[0], setup->arguments, setup->environment);
+        return;
+    }
+    for (int fd = STDIN_FILENO; fd <= STDERR_FILENO; fd++)
+        lab_image_hand_over(setup->image, fd);
+    sigaction(setup->stop_signal, &(struct sigaction){.sa_handler = SIG_DFL}, NULL);
+    kernel_close_from_at_exec(STDERR_FILENO + 1);
+    environ = (char **)(uintptr_t)setup->environment;
+    errno = -lab_image_enter(setup->image);
+    if (errno == 0 && prctl(PR_SET_PDEATHSIG, SIGKILL) == 0)
+        execvp(setup->arguments[0], setup->arguments);
+}
+
 /* Runs in the reaper's child until the exec. `parent` is the reaper, or 0 if it is not visible. */
 static void child_main(const struct process_setup *setup, pid_t parent, int log_fd, int report_fd)
 {
@@ -240,9 +260,8 @@ static void child_main(const struct process_setup *setup, pid_t parent, int log_
     sigprocmask(SIG_SETMASK, &none, NULL);
     int input = setup->input ? setup->input : open("/dev/null", O_RDONLY);
     int output = setup->output ? setup->output : log_fd;
-    if (input >= 0 && dup2(input, 0) == 0 && dup2(output, 1) == 1 && dup2(log_fd, 2) == 2 &&
-        (!setup->directory || chdir(setup->directory) == 0) && change_user(setup, parent) == 0)
-        execve(setup->arguments[0], setup->arguments, setup->environment);
+    if (input >= 0 && dup2(input, 0) == 0 && dup2(output, 1) == 1 && dup2(log_fd, 2) == 2)
+        execute(setup, parent);
     report_failure(report_fd);
     _exit(127);
 }
@@ -331,7 +350,8 @@ static void reaper_main(const struct process_setup *setup, pid_t parent, int log
     writer.log_fd = REAPER_LOG;
     writer.matches_fd = REAPER_MATCHES;
     log_writer_set_patterns(&writer, setup->log_patterns, setup->log_pattern_count);
-    reaper_watch(shared, setup->shares_node ? 0 : setup->init_pid, &output);
+    reaper_watch(shared, setup->shares_node ? 0 : setup->init_pid, setup->stop_signal ?: SIGTERM,
+                 &output);
     reaper_finish_log(output, setup->shares_node);
     _exit(0);
 }
@@ -392,7 +412,8 @@ int process_start(const struct process_setup *setup, struct process *process, st
     if (code < 0 && reaper > 0)
         process_kill(process);
     if (code < 0)
-        return error_set(error, code, "can't start %s: %s", setup->arguments[0], strerror(-code));
+        return error_set(error, code, "can't start %s: %s", setup->arguments[0],
+                         setup->image ? lab_image_describe_error(-code) : strerror(-code));
     return 0;
 }
 

@@ -64,6 +64,10 @@ struct process_setup {
     bool privileged; /* It keeps the capabilities that reach beyond the node (wire/lab_entry.h). */
     int input;       /* its standard input, or 0 for /dev/null */
     int output;      /* its standard output, or 0 for the log */
+    /* The process runs in this image of its node, unless it is NULL. The image's directory and user
+     * then apply, and the program is looked up in the PATH of `environment`. */
+    const struct lab_image *image;
+    int stop_signal; /* the signal that it gets instead of SIGTERM, or 0 */
     struct process_clock clock;
     struct process_disk disk;
 };

@@ -50,6 +50,8 @@ static bool has_programs(const struct experiment_cluster *cluster, struct error 
     bool found = true;
     for (size_t i = 0; found && cluster->launches && i < cluster->node_count; i++) {
         const struct experiment_launch *launch = &cluster->launches[i];
+        if (launch->image)
+            return true; /* The programs may be in an image. */
         found = has_program(&launch->command, error) && has_program(&launch->init, error);
         for (size_t k = 0; found && k < launch->also_count; k++)
             found = has_program(&launch->also[k].command, error);

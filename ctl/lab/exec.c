@@ -25,9 +25,12 @@
 #include "ctl/lib/clock_environment.h"
 #include "proxy/base/kernel.h"
 #include "proxy/base/text.h"
+#include "proxy/clock/clock_page.h"
+#include "proxy/clock/clock_program.h"
 #include "proxy/clock/clock_tracer.h"
 #include "proxy/wire/lab.h"
 #include "proxy/wire/lab_entry.h"
+#include "proxy/wire/lab_image.h"
 
 enum { EXEC_NOT_EXECUTABLE = 126, EXEC_NOT_FOUND = 127, EXIT_BY_SIGNAL = 128 };
 
@@ -98,10 +101,11 @@ static int find_node(struct session *session, const char *name, struct program *
 }
 
 /* Enters the node, and keeps the current directory if it exists there. */
-static int enter(pid_t node, struct error *error)
+static int enter(pid_t node, struct lab_image **image, struct error *error)
 {
     char *directory = getcwd(NULL, 0);
     int result = lab_entry_join(node, error);
+    *image = result ? NULL : lab_image_find(node);
     if (!result)
         result = lab_entry_enter(node, error);
     if (!result && (!directory || chdir(directory)) && chdir("/"))
@@ -111,7 +115,28 @@ static int enter(pid_t node, struct error *error)
     return result;
 }
 
-static _Noreturn void exec_program(const struct program *program, const sigset_t *mask)
+/* Of our own environment, the program keeps only the terminal's type and the node's clock. */
+static int enter_image(const struct lab_image *image)
+{
+    static const char *const kept[] = {"TERM", "SEVER_NODE", CLOCK_PAGE_ENVIRONMENT};
+    enum { KEPT = sizeof(kept) / sizeof(kept[0]) };
+    const char *values[KEPT];
+    char library[PATH_MAX];
+    for (size_t i = 0; i < KEPT; i++)
+        values[i] = getenv(kept[i]);
+    clock_program_find_library(library, sizeof(library));
+    environ = image->environment;
+    for (size_t i = 0; i < KEPT; i++)
+        if (values[i])
+            setenv(kept[i], values[i], 0);
+    int result = lab_image_enter(image);
+    if (access(library, R_OK) == 0)
+        clock_environment_preload(library);
+    return result;
+}
+
+static _Noreturn void exec_program(const struct program *program, const struct lab_image *image,
+                                   const sigset_t *mask)
 {
     struct sigaction plain = {.sa_handler = SIG_DFL};
     struct pollfd ended = {.fd = program->severctl, .events = POLLIN};
@@ -124,6 +149,8 @@ static _Noreturn void exec_program(const struct program *program, const sigset_t
         _exit(EXEC_NOT_EXECUTABLE);
     }
     int result = lab_entry_limit(program->privileged);
+    if (result == 0 && image)
+        result = enter_image(image);
     prctl(PR_SET_PDEATHSIG, SIGTERM);
     if (poll(&ended, 1, 0) == 1) /* severctl exited before the prctl, so no signal will come. */
         _exit(EXIT_BY_SIGNAL + SIGTERM);
@@ -134,7 +161,8 @@ static _Noreturn void exec_program(const struct program *program, const sigset_t
         execvp(argv[0], argv);
     int code = result ? -result : errno;
     fprintf(stderr, "severctl: can't run %s%s: %s%s\n", argv[0],
-            result ? " with a node's restricted privileges" : "", strerror(code),
+            result ? " with a node's restricted privileges" : "",
+            image ? lab_image_describe_error(code) : strerror(code),
             code == EPERM && !program->privileged ? " (if it needs capabilities, add --privileged)"
                                                   : "");
     _exit(code == ENOENT ? EXEC_NOT_FOUND : EXEC_NOT_EXECUTABLE);
@@ -163,13 +191,14 @@ static int wait_for_program(void)
 static _Noreturn void run_helper(const struct program *program, const sigset_t *mask, int report)
 {
     struct error error = {0};
-    if (enter(program->node, &error)) {
+    struct lab_image *image = NULL;
+    if (enter(program->node, &image, &error)) {
         fprintf(stderr, "severctl: %s\n", error.message);
         _exit(SESSION_REFUSED);
     }
     pid_t pid = (pid_t)syscall(SYS_clone, CLONE_PARENT | SIGCHLD, NULL, NULL, NULL, NULL);
     if (pid == 0)
-        exec_program(program, mask);
+        exec_program(program, image, mask);
     if (pid < 0)
         fprintf(stderr, "severctl: can't start a process in the node: %s\n", strerror(errno));
     _exit(pid > 0 && write(report, &pid, sizeof(pid)) == sizeof(pid) ? SESSION_DONE

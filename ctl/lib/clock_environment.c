@@ -64,6 +64,12 @@ static void put_first(const char *variable, const char *value)
     text_free(&whole);
 }
 
+void clock_environment_preload(const char *library)
+{
+    put_first("LD_PRELOAD", library);
+    put_first("ASAN_OPTIONS", CLOCK_SANITIZER_OPTION);
+}
+
 /* Sets the environment for a program that uses the clock. The clock page's path is resolved first,
  * because a symbolic link could be redirected after the check. */
 static int set_environment(struct session *session, const char *node, json_t *clock,
@@ -80,8 +86,7 @@ static int set_environment(struct session *session, const char *node, json_t *cl
             session, "the clock page of %s ('%s') can't be used: %s%s: nothing was started", node,
             named, reason.message, code == -EPERM ? " (is this your severd?)" : "");
     }
-    put_first("LD_PRELOAD", library);
-    put_first("ASAN_OPTIONS", CLOCK_SANITIZER_OPTION);
+    clock_environment_preload(library);
     setenv(CLOCK_PAGE_ENVIRONMENT, page, 1);
     setenv("SEVER_NODE", node, 1);
     free(page);

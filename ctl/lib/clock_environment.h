@@ -34,5 +34,7 @@ int clock_environment_set(struct session *session, const char *node, const char 
  * tracer is always started, because the program's children may need it. */
 int clock_environment_offer(struct session *session, const char *node, const char *program,
                             bool anyway, struct clock_launch *launch);
+/* Adds the clock library to our environment. The functions above do that themselves. */
+void clock_environment_preload(const char *library);
 
 #endif

@@ -24,6 +24,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "chaos/cluster/local/images.h"
 #include "chaos/cluster/local/internal.h"
 #include "chaos/cluster/local/power.h"
 #include "chaos/cluster/nodes.h"
@@ -42,6 +43,9 @@
 _Static_assert(SYNC_TRAP_IOCTL == DISK_IOCTL_SYNC, "the server must know the request");
 
 enum { TIMEOUT_MS = 30000, DATA_MARK = 1 };
+#define SHARED_ADVICE                                                                              \
+    " is in a shared volume, which no power loss or disk fault reaches: give each node its own "   \
+    "volume, or mount it read-only"
 #define AIM_TIMEOUT_NS (10 * NS_PER_S)
 #define RESPONSE_NS (10 * NS_PER_MS) /* A node runs on for this long after its disk has stopped. */
 
@@ -148,6 +152,7 @@ static int start_server(struct real_cluster *cluster, struct cluster_node *node,
 {
     const struct disk_options *options = &cluster->experiment->cluster.disk;
     char memory[24], own[PATH_MAX];
+    const char *layered = node->local->image ? "layered" : NULL;
     int ends[2];
     if (socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, ends) < 0)
         return -errno;
@@ -159,7 +164,8 @@ static int start_server(struct real_cluster *cluster, struct cluster_node *node,
         if (setsid() > 0 && chdir(own) == 0 && dup2(device, 0) == 0 && dup2(ends[1], 1) == 1 &&
             dup2(log, 2) == 2 && kernel_close_from(3) == 0)
             execl(program, program, options->strict_names ? "posix" : "ext4", memory,
-                  options->is_first_model ? "first-model" : NULL, (char *)NULL);
+                  options->is_first_model ? "first-model" : layered,
+                  options->is_first_model ? layered : NULL, (char *)NULL);
         _exit(127);
     }
     int code = pid < 0 ? -errno : 0;
@@ -186,7 +192,7 @@ int cluster_mount_disk(struct real_cluster *cluster, size_t i, struct error *err
     struct disk_response response = {0};
     bool again = node->local->disk.path.length > 0;
     if (!cluster->experiment->cluster.has_disks)
-        return 0;
+        return images_mount(cluster, i, error);
     int data = file_tree_open(cluster->directory_fd,
                               node->directory + strlen(cluster->directory) + 1, O_DIRECTORY);
     if (data < 0)
@@ -215,6 +221,8 @@ int cluster_mount_disk(struct real_cluster *cluster, size_t i, struct error *err
     free(program);
     if (code == 0)
         call_server(&node->local->disk, NULL, &response);
+    if (code == 0 && node->local->disk.server)
+        code = images_mount(cluster, i, error);
     for (size_t k = 0; code == 0 && k < node->local->disk.data_time_count; k++)
         mark_data(&node->local->disk, node->local->disk.data_times[k], &response);
     return code < 0 ? code : inject(cluster, i, &node->local->disk.fault, &response, error);
@@ -232,6 +240,16 @@ void cluster_end_disk(struct real_cluster *cluster, size_t i)
     await_server(&cluster->nodes[i].local->disk);
 }
 
+/* A node with an image has needed its disk for `init` already. */
+int cluster_begin_disk(struct real_cluster *cluster, size_t i, struct error *error)
+{
+    const struct local_node *node = cluster->nodes[i].local;
+    if (node->image && (!node->init || !node->disk.server))
+        return 0;
+    cluster_end_disk(cluster, i);
+    return cluster_mount_disk(cluster, i, error);
+}
+
 void cluster_free_disks(struct real_cluster *cluster)
 {
     for (size_t i = 0; i < cluster->node_count; i++) {
@@ -240,6 +258,7 @@ void cluster_free_disks(struct real_cluster *cluster)
         text_free(&disk->path);
         text_free(&disk->log_path);
         text_free(&disk->outside);
+        text_free(&disk->shared);
         free(disk->data_times);
     }
 }
@@ -260,6 +279,7 @@ int cluster_set_disk(struct real_cluster *cluster, size_t i, const struct disk_f
     int code = disk->path.length ? inject(cluster, i, fault, &response, error) : 0;
     if (code < 0)
         return code;
+    disk->had_fault |= fault->kind != DISK_HEALTHY;
     if (disk_fault_lasts(fault->kind)) {
         disk->fault = *fault;
         disk->affected_before = 0;
@@ -300,12 +320,21 @@ static void follow_data_files(struct cluster_disk *disk)
                      (struct disk_interval){response.modified_ns[i], response.modified_ns[i]});
 }
 
+/* Sockets, locks and PID files are written before the node serves, and so do not count. */
+static void follow_shared_files(const struct cluster_node *node)
+{
+    struct cluster_disk *disk = &node->local->disk;
+    if (disk->path.length && disk->serves)
+        images_find_shared_write(node, disk->serving_ns, &disk->shared);
+}
+
 void cluster_note_serving(struct real_cluster *cluster, size_t i, bool serves)
 {
     struct cluster_disk *disk = &cluster->nodes[i].local->disk;
     if (!serves)
         cluster_count_disk(cluster, i); /* This collects the syncs of the previous process. */
     follow_data_files(disk);
+    follow_shared_files(&cluster->nodes[i]);
     if (disk->serves)
         disk->data_times[disk->data_time_count - 1].last_ns = wall_now_ns();
     if (serves)
@@ -458,13 +487,27 @@ static void note_power_off(struct real_cluster *cluster, struct cluster_disk *di
                        node_set_has(cluster->experiment->cluster.unqueried, i);
     }
     cluster->local->blackout_ns = all_are_off ? outcome->effect_ns : cluster->local->blackout_ns;
-    outcome->failed = unused || effect->missed;
+    outcome->failed = unused || effect->missed || disk->shared.length;
     disk_effect_format(effect, DISK_POWER_OFF, &outcome->evidence);
     if (disk->outside.length)
         text_append(&outcome->evidence, "; %s is outside {dir} and can lose nothing",
                     text_get(&disk->outside));
-    if (unused && !effect->missed)
+    if (disk->shared.length)
+        text_append(&outcome->evidence, "; %s" SHARED_ADVICE, disk->shared.data);
+    else if (unused && !effect->missed)
         text_append(&outcome->evidence, " (the node must keep its data in {dir})");
+}
+
+static bool doubt_shared_volumes(const struct real_cluster *cluster, struct text *doubt)
+{
+    for (size_t i = 0; i < cluster->node_count && !doubt->length; i++) {
+        const struct cluster_disk *disk = &cluster->nodes[i].local->disk;
+        follow_shared_files(&cluster->nodes[i]);
+        if (disk->shared.length && (disk->has_lost_power || disk->had_fault))
+            text_append(doubt, "on %s, %s" SHARED_ADVICE, cluster_node_name(cluster, i),
+                        disk->shared.data);
+    }
+    return doubt->length > 0;
 }
 
 /* A node that reads nothing back may have been idle, or may get its data from the others. That is
@@ -474,6 +517,8 @@ bool cluster_doubt_power_losses(struct real_cluster *cluster, uint64_t written_n
 {
     bool has_restarted = false, has_synced = false;
     const char *outside = NULL;
+    if (doubt_shared_volumes(cluster, doubt))
+        return true;
     for (size_t i = 0; i < cluster->node_count; i++) {
         const struct cluster_disk *disk = &cluster->nodes[i].local->disk;
         if (node_set_has(cluster->experiment->cluster.unqueried, i))
@@ -520,6 +565,7 @@ int cluster_complete_power_off(struct real_cluster *cluster, size_t i,
     await_server(disk);
     disk->affected_before += response.effect.counters.affected;
     text_append(&outcome->evidence, "%s ", cluster_node_name(cluster, i));
+    follow_shared_files(&cluster->nodes[i]);
     note_power_off(cluster, disk, &response.effect, outcome);
     note_aim(disk, &fault->aim, &response.usage, outcome);
     code = disk_first ? nodes_local.complete(cluster, i, EXPERIMENT_KILL, error) : 0;

@@ -8,6 +8,8 @@
 /* Starts the node's server and mounts it, if the experiment has disks. What the directory holds
  * at this moment is durable. */
 int cluster_mount_disk(struct real_cluster *cluster, size_t node, struct error *error);
+/* Makes what `init` has written durable, and leaves the disk mounted for the first start. */
+int cluster_begin_disk(struct real_cluster *cluster, size_t node, struct error *error);
 /* Lets the node's server, if it has one, write its files back, and waits until it has ended. */
 void cluster_end_disk(struct real_cluster *cluster, size_t node);
 /* Lets all servers write their files back, and waits until they have ended. */

@@ -39,12 +39,15 @@ struct cluster_disk {
     uint64_t read_marks; /* See disks.c. */
     /* recent_marks identifies the files damaged since the node last served. */
     uint64_t damage_count, recent_marks;
+    bool had_fault;      /* The disk has had a fault other than a power loss. */
+    struct text shared;  /* This file of a shared volume has changed while the node served. */
     struct text outside; /* The node writes to this file, which is not on its disk. */
 };
 
 struct local_node {
     struct cluster_disk disk;
-    struct power *power; /* the state to which a power loss resets it, or NULL */
+    struct node_image *image; /* This is NULL for a node without an image. */
+    struct power *power;      /* the state to which a power loss resets it, or NULL */
     bool dying; /* It was running when it was sent SIGKILL, and has not been awaited yet. */
     struct process process;
     struct cluster_sidecar *sidecars;

@@ -13,10 +13,12 @@
 #include <unistd.h>
 
 #include "chaos/cluster/local/disks.h"
+#include "chaos/cluster/local/images.h"
 #include "chaos/cluster/local/internal.h"
 #include "chaos/cluster/local/node.h"
 #include "chaos/experiment/experiment.h"
 #include "chaos/experiment/placeholders.h"
+#include "chaos/nemesis/cluster.h"
 #include "proxy/base/text_file.h"
 
 enum { FILE_MAX_BYTES = 1024 * 1024 };
@@ -57,6 +59,21 @@ char *cluster_find_program(const struct real_cluster *cluster, const char *name,
     char *program = process_find_program(text_get(&path), error);
     text_free(&path);
     return program;
+}
+
+int cluster_resolve_program(const struct real_cluster *cluster, size_t node, char **arguments,
+                            const char *what, struct error *error)
+{
+    if (node != CLUSTER_HOST && images_process(&cluster->nodes[node]))
+        return 0;
+    char *program = cluster_find_program(cluster, arguments[0], error);
+    if (!program && what)
+        error_prefix_place(error, what);
+    if (!program)
+        return -ENOENT;
+    free(arguments[0]);
+    arguments[0] = program;
+    return node == CLUSTER_HOST ? 0 : cluster_check_visible(cluster, program, error);
 }
 
 /* ---- files ----------------------------------------------------------------------------------- */
@@ -131,19 +148,12 @@ int cluster_launch_prepare_program(struct real_cluster *cluster, size_t i,
                                          node->directory, words, what, arguments, error);
     if (code < 0)
         return code;
-    char *program = cluster_find_program(cluster, (*arguments)[0], error);
-    if (!program) {
-        error_prefix_place(error, what);
-        return -ENOENT;
-    }
-    free((*arguments)[0]);
-    (*arguments)[0] = program;
     struct text path = {0};
     text_append(&path, "%.*s/%s.log", (int)(strrchr(node->directory, '/') - node->directory),
                 node->directory, log_name);
     *log = memory_copy_text(text_get(&path));
     text_free(&path);
-    return cluster_check_visible(cluster, program, error);
+    return cluster_resolve_program(cluster, i, *arguments, what, error);
 }
 
 int cluster_launch_prepare(struct real_cluster *cluster, size_t i, struct error *error)
@@ -151,8 +161,8 @@ int cluster_launch_prepare(struct real_cluster *cluster, size_t i, struct error 
     const struct experiment_launch *launch = &cluster->experiment->cluster.launches[i];
     struct cluster_node *node = &cluster->nodes[i];
     char own[PATH_MAX];
-    int code = cluster_check_visible(cluster, node->local->arguments[0], error);
-    if (code == 0 && cluster->user &&
+    int code = 0;
+    if (cluster->user &&
         lchown(cluster_own_path(cluster, node->directory, own), cluster->user, cluster->group) < 0)
         code = error_set_at(error, -errno, node->directory, "its owner can't be changed: %s",
                             strerror(errno));
@@ -201,6 +211,8 @@ struct process_setup cluster_setup_in_node(const struct real_cluster *cluster,
         .user = cluster->user,
         .group = cluster->group,
         .init_pid = node->local->init_pid,
+        .image = images_process(node),
+        .stop_signal = arguments == node->local->arguments ? images_stop_signal(node) : 0,
         .clock = node->local->clock,
         .disk = {node->local->disk.path.data, cluster_hurry_disk, &node->local->disk},
         .privileged = cluster->experiment->cluster.privileged};

@@ -55,14 +55,7 @@ static int expand(const struct real_cluster *cluster, const struct experiment_wo
     placeholders_free_words(words.items);
     if (code < 0)
         return code;
-    char *program = cluster_find_program(cluster, (*arguments)[0], error);
-    if (!program) {
-        error_prefix_place(error, "cluster.membership");
-        return -ENOENT;
-    }
-    free((*arguments)[0]);
-    (*arguments)[0] = program;
-    return cluster_check_visible(cluster, program, error);
+    return cluster_resolve_program(cluster, leader, *arguments, "cluster.membership", error);
 }
 
 static void free_job(struct job *job)

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "chaos/cluster/local/disks.h"
+#include "chaos/cluster/local/images.h"
 #include "chaos/cluster/local/internal.h"
 #include "chaos/cluster/local/power.h"
 #include "proxy/clock/clock_program.h"
@@ -28,6 +29,7 @@ void local_node_free_all(struct real_cluster *cluster)
         free(node->local->clock.page);
     }
     cluster_free_disks(cluster);
+    images_free(cluster);
     for (size_t i = 0; i < EXPERIMENT_NODES_MAX; i++) {
         free(cluster->nodes[i].local);
         cluster->nodes[i].local = NULL;
@@ -73,6 +75,7 @@ char *const *local_node_init_command(const struct cluster_node *node, const char
 void local_node_replace_command(struct cluster_node *node, char **arguments)
 {
     placeholders_free_words(node->local->arguments);
+    images_add_entrypoint(node, &arguments);
     node->local->arguments = arguments;
     struct clock_program program = clock_program_inspect_path(arguments[0]);
     node->local->clock.insist = node->local->clock.page && (program.is_static || program.is_go);

@@ -15,6 +15,7 @@
 #include "chaos/cluster/backend.h"
 #include "chaos/cluster/environment.h"
 #include "chaos/cluster/local/disks.h"
+#include "chaos/cluster/local/images.h"
 #include "chaos/cluster/local/internal.h"
 #include "chaos/cluster/local/members.h"
 #include "chaos/cluster/local/power.h"
@@ -86,6 +87,10 @@ static void add_clock(struct real_cluster *cluster, const char *page, struct clu
     struct clock_program program = clock_program_inspect_path(node->local->arguments[0]);
     node->local->clock = (struct process_clock){memory_copy_text(page),
                                                 wanted && (program.is_static || program.is_go)};
+    if (node->local->image) { /* The host's values must not be inherited. */
+        environment_add_value(words, "LD_PRELOAD", "");
+        environment_add_value(words, "ASAN_OPTIONS", "");
+    }
     environment_put_first("LD_PRELOAD", library, words);
     environment_put_first("ASAN_OPTIONS", CLOCK_SANITIZER_OPTION, words);
     placeholders_add_word(words, join(CLOCK_PAGE_ENVIRONMENT "=", page));
@@ -103,20 +108,19 @@ static int prepare(struct real_cluster *cluster, size_t i, json_t *pages, struct
     if (code == 0)
         code = placeholders_expand_environment(described, cluster->places, i, node->directory,
                                                &node->local->environment, error);
+    if (code == 0)
+        code = images_prepare(cluster, i, error);
+    if (code == 0)
+        code =
+            cluster_resolve_program(cluster, i, node->local->arguments, "cluster.command", error);
     if (code < 0)
         return code;
-    char *program = cluster_find_program(cluster, node->local->arguments[0], error);
-    if (!program) {
-        error_prefix_place(error, "cluster.command");
-        return -ENOENT;
-    }
-    free(node->local->arguments[0]);
-    node->local->arguments[0] = program;
     for (size_t k = 0; i < cluster->node_count && k < cluster->extra_count; k++)
         placeholders_add_word(&node->local->arguments,
                               memory_copy_text(cluster->extra_arguments[k]));
     add_clock(cluster, json_string_value(json_object_get(pages, described->nodes[i])), node);
-    environment_inherit(cluster->user ? described->user : NULL, &node->local->environment);
+    if (!node->local->image)
+        environment_inherit(cluster->user ? described->user : NULL, &node->local->environment);
     return cluster_launch_prepare(cluster, i, error);
 }
 
@@ -127,6 +131,8 @@ static int prepare_all(struct real_cluster *cluster, struct error *error)
     for (size_t i = 0; code == 0 && i < cluster->node_count + cluster->job_count; i++)
         code = prepare(cluster, i, pages, error) ?: health_prepare(cluster, i, error);
     json_decref(pages);
+    if (code == 0)
+        code = images_mount_all(cluster, clock_library(cluster), error);
     return code < 0 ? code : members_prepare(cluster, error);
 }
 

@@ -148,6 +148,8 @@ static void add_process_tree(struct survey *survey, const struct process *proces
 
 static void add_node(struct survey *survey, const struct cluster_node *node)
 {
+    if (node->local->image) /* It sees none of the host's files. */
+        return;
     add_process_tree(survey, &node->local->process);
     for (size_t k = 0; k < node->local->sidecar_count; k++)
         add_process_tree(survey, &node->local->sidecars[k].process);

@@ -5,6 +5,7 @@
 #include <signal.h>
 #include <sys/wait.h>
 
+#include "chaos/cluster/local/images.h"
 #include "chaos/cluster/local/internal.h"
 #include "chaos/cluster/nodes.h"
 #include "proxy/base/units.h"
@@ -37,7 +38,8 @@ int cluster_confirm_stop(struct real_cluster *cluster, size_t i, uint64_t within
         struct process *process = cluster_process_at(node, k);
         process_kill(process);
         bool crashed = !node->local->restart_ns && !node->local->killed_as[k][0] &&
-                       WIFSIGNALED(process->status) && WTERMSIG(process->status) != SIGTERM;
+                       WIFSIGNALED(process->status) && WTERMSIG(process->status) != SIGTERM &&
+                       WTERMSIG(process->status) != images_stop_signal(node);
         if (k == 0 || crashed)
             node->status = process->status;
         outcome->failed |= runs || crashed;

@@ -155,6 +155,25 @@ static void remove_stored(uint64_t number)
 
 static const struct disk_medium medium = {read_stored, write_stored, resize_stored, remove_stored};
 
+/* The host's file system may refuse the marks of overlayfs. A whiteout is therefore stored as a
+ * sticky FIFO, and an opaque directory has the set-user-ID bit. Linux gives neither a meaning. */
+static void encode_overlay_marks(struct disk_file *file)
+{
+    if (S_ISCHR(file->mode) && file->device == 0)
+        file->mode = S_IFIFO | S_ISVTX;
+    else if (S_ISDIR(file->mode))
+        file->mode = (file->mode & ~(uint32_t)S_ISUID) | (file->is_opaque ? S_ISUID : 0);
+}
+
+static void decode_overlay_marks(struct disk_file *file)
+{
+    file->is_opaque = S_ISDIR(file->mode) && file->mode & S_ISUID;
+    if (file->mode == (S_IFIFO | S_ISVTX))
+        file->mode = S_IFCHR;
+    else if (file->is_opaque)
+        file->mode &= ~(uint32_t)S_ISUID;
+}
+
 static int import_file(struct disk *disk, struct disk_file *file, const char *path);
 
 static int import_name(struct disk *disk, struct disk_file *directory, const char *parent,
@@ -188,6 +207,8 @@ static int import_file(struct disk *disk, struct disk_file *file, const char *pa
         (S_ISLNK(status.st_mode) && readlink(path, target, sizeof(target) - 1) < 0))
         return report("read", path);
     file->mode = status.st_mode;
+    if (disk->options.is_layered)
+        decode_overlay_marks(file);
     file->uid = status.st_uid;
     file->gid = status.st_gid;
     file->device = (uint32_t)status.st_rdev;
@@ -296,6 +317,9 @@ int host_export(struct disk *disk)
     }
     free(imported);
     hash_table_free(&names); /* Any link that remains is not ours. */
+    for (size_t i = 0; disk->options.is_layered && i < disk->file_count; i++)
+        if (disk->files[i])
+            encode_overlay_marks(disk->files[i]);
     if (claim_files(disk) || !export_file(disk->root, "."))
         disk->medium = NULL; /* The stored files may be the only copies, so they stay. */
     disk_free(disk);

@@ -180,8 +180,9 @@ static bool serve(int signals, struct disk_response *response)
 int main(int argc, char **argv)
 {
     struct disk_options options = {.strict_names = argc >= 3 && !strcmp(argv[1], "posix"),
-                                   .is_first_model = argc == 4 && !strcmp(argv[3], "first-model")};
-    if (argc != 3 + options.is_first_model ||
+                                   .is_first_model = argc >= 4 && !strcmp(argv[3], "first-model"),
+                                   .is_layered = argc >= 4 && !strcmp(argv[argc - 1], "layered")};
+    if (argc != 3 + options.is_first_model + options.is_layered ||
         (!options.strict_names && strcmp(argv[1], "ext4") != 0) ||
         units_parse_size(argv[2], &options.memory_bytes, NULL)) {
         fputs("sever-disk is the file system behind disk faults. Only sever starts it.\n", stderr);

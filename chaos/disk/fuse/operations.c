@@ -19,6 +19,7 @@
 #include "proxy/base/monotonic.h"
 
 #define CACHE_SECONDS 1e6 /* Every change comes through the kernel, or is announced to it. */
+#define OVERLAY_PREFIX "user.overlay."
 #define SIZE_LIMIT ((off_t)1 << 40)
 
 /* After the requests of a write with O_DSYNC, the same thread sends an fsync request that does not
@@ -209,14 +210,30 @@ static void on_unlink(fuse_req_t request, fuse_ino_t parent, const char *name)
     fuse_reply_err(request, -code);
 }
 
+/* overlayfs copies a file of the image to LAYER/work/work, and then moves it into place. To the
+ * program that name has always existed, so it has no reason to sync it. */
+static bool is_copy_up(const struct disk *disk, const struct disk_file *from,
+                       const struct disk_file *file)
+{
+    const struct disk_file *work = disk->files[from->parent];
+    const struct disk_file *layer = work ? disk->files[work->parent] : NULL;
+    return disk->options.is_layered && layer && layer->parent == disk->root->number &&
+           strcmp(work->name, "work") == 0 && !S_ISCHR(file->mode);
+}
+
 static void on_rename(fuse_req_t request, fuse_ino_t old_parent, const char *old_name,
                       fuse_ino_t new_parent, const char *new_name, unsigned flags)
 {
     struct disk_file *from = file_of(request, old_parent), *to = file_of(request, new_parent);
     struct disk_file *other = disk_lookup(to, new_name);
-    int code = flags & RENAME_WHITEOUT ? -EINVAL
-                                       : disk_rename(disk_of(request), from, old_name, to, new_name,
-                                                     flags & RENAME_EXCHANGE);
+    struct disk *disk = disk_of(request);
+    int code = flags & RENAME_WHITEOUT && !disk->options.is_layered
+                   ? -EINVAL
+                   : disk_rename(disk, from, old_name, to, new_name, flags & RENAME_EXCHANGE);
+    if (!code && flags & RENAME_WHITEOUT)
+        disk_leave_whiteout(disk, from, old_name, S_IFCHR);
+    if (!code && !other && is_copy_up(disk, from, disk_lookup(to, new_name)))
+        disk_commit_new_name(to, new_name);
     if (!code) {
         mark_modified(from);
         mark_modified(to);
@@ -388,6 +405,29 @@ static void on_statfs(fuse_req_t request, fuse_ino_t number)
     fuse_reply_statfs(request, &status);
 }
 
+/* Extended attributes exist only for overlayfs, which needs just one of them to be stored. After
+ * ENOSYS, the kernel stops asking for them before each write. */
+static void on_getxattr(fuse_req_t request, fuse_ino_t number, const char *name, size_t size)
+{
+    if (!file_of(request, number)->is_opaque || strcmp(name, OVERLAY_PREFIX "opaque") != 0)
+        fuse_reply_err(request, disk_of(request)->options.is_layered ? ENODATA : ENOSYS);
+    else if (size)
+        fuse_reply_buf(request, "y", 1);
+    else
+        fuse_reply_xattr(request, 1);
+}
+
+static void on_setxattr(fuse_req_t request, fuse_ino_t number, const char *name, const char *value,
+                        size_t size, int flags)
+{
+    (void)flags;
+    bool is_known = disk_of(request)->options.is_layered &&
+                    strncmp(name, OVERLAY_PREFIX, strlen(OVERLAY_PREFIX)) == 0;
+    if (is_known && strcmp(name, OVERLAY_PREFIX "opaque") == 0)
+        file_of(request, number)->is_opaque = size == 1 && value[0] == 'y';
+    fuse_reply_err(request, is_known ? 0 : EOPNOTSUPP);
+}
+
 const struct fuse_lowlevel_ops server_operations = {.init = on_init,
                                                     .lookup = on_lookup,
                                                     .forget = on_forget,
@@ -410,4 +450,6 @@ const struct fuse_lowlevel_ops server_operations = {.init = on_init,
                                                     .fsyncdir = on_fsync,
                                                     .ioctl = on_ioctl,
                                                     .readdir = on_readdir,
+                                                    .getxattr = on_getxattr,
+                                                    .setxattr = on_setxattr,
                                                     .statfs = on_statfs};

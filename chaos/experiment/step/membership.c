@@ -22,6 +22,8 @@ static int read_join(const struct reader *reader, const struct document_node *no
     cluster->membership.can_wipe = true;
     for (size_t i = 0; !result && i < cluster->node_count; i++) {
         struct experiment_launch *launch = &cluster->launches[i];
+        if (!launch->command.count)
+            result = reader_refuse(reader, node, "'join' extends the command: add 'command'");
         append_words(&launch->joining, &launch->command);
         append_words(&launch->joining, &join);
         if (i >= cluster->node_count - cluster->membership.spares)

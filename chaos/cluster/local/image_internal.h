@@ -1,0 +1,59 @@
+/* Declares what the files about images share. images.h explains the design. */
+#ifndef SEVER_CHAOS_CLUSTER_LOCAL_IMAGE_INTERNAL_H
+#define SEVER_CHAOS_CLUSTER_LOCAL_IMAGE_INTERNAL_H
+
+#include "chaos/cluster/local/images.h"
+#include "chaos/experiment/image.h"
+#include "chaos/image/image.h"
+
+/* One node creates each volume, and mounts it at `view`. All its users copy that mount. */
+struct volume {
+    struct experiment_volume wanted; /* Only `path` and `copy` are owned, and both are absolute. */
+    /* The order is that of precedence among the users of a named volume. */
+    enum {
+        VOLUME_EMPTY,
+        VOLUME_EMPTY_IN_IMAGE,
+        VOLUME_FROM_IMAGE,
+        VOLUME_FROM_HOST,
+        VOLUME_FILE,
+    } origin;
+    size_t node;
+    pid_t init_pid;
+    const struct volume *owner; /* The following members are valid only in the owner. */
+    enum { VOLUME_ON_DISK, VOLUME_SHARED, VOLUME_UNWRITTEN } place;
+    struct text layer; /* What is written to PATH goes to LAYER/files/PATH. */
+    struct text view;
+};
+
+struct node_image {
+    const struct experiment_image *wanted;
+    struct image image;
+    struct lab_image process;
+    char *encoded_process;
+    char **entrypoint;
+    int stop_signal;
+    pid_t init_pid;
+    const char *data;  /* NODE/data */
+    struct text stage; /* the tmpfs of proxy/wire/lab_image.h */
+    const char *clock_files[2];
+    bool shows_directory; /* The image gets {dir}, because the experiment may use it. */
+    bool has_disk, has_root;
+    struct volume *volumes; /* A volume precedes those that are mounted inside it. */
+    size_t volume_count;
+};
+
+/* Opens a path as if the directory `root` were /. Returns a descriptor, or -1 with errno set. */
+int image_mounts_open_inside(const char *root, const char *path, int flags);
+/* The first function mounts the node's layers, and the second joins them into its root. */
+int image_mounts_create_layers(const struct node_image *image, struct error *error);
+int image_mounts_create_root(const struct node_image *image, struct error *error);
+
+/* Sets the user and groups of image->process, and appends the user's home directory. */
+int image_users_resolve(struct node_image *image, struct text *home, struct error *error);
+
+int image_volumes_list(const struct real_cluster *cluster, size_t node, struct error *error);
+/* Gives the node's volumes their owners and places, after those of all nodes have been listed. */
+void image_volumes_place(const struct real_cluster *cluster, size_t node);
+void image_volumes_free(const struct real_cluster *cluster, struct node_image *image);
+
+#endif

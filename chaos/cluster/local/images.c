@@ -1,0 +1,188 @@
+/* Combines an image's configuration with the experiment's, by Docker's rules. */
+#include "chaos/cluster/local/images.h"
+
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+
+#include "chaos/cluster/environment.h"
+#include "chaos/cluster/local/disks.h"
+#include "chaos/cluster/local/image_internal.h"
+#include "chaos/cluster/local/internal.h"
+#include "chaos/experiment/experiment.h"
+#include "proxy/base/json_text.h"
+
+#define DEFAULT_PATH "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"
+
+static void append_words(char ***words, char *const *more)
+{
+    for (; more && *more; more++)
+        placeholders_add_word(words, memory_copy_text(*more));
+}
+
+static void append_configured(char ***words, const struct node_image *image, const char *key)
+{
+    const json_t *list = json_object_get(image->image.config, key);
+    for (size_t i = 0; i < json_array_size(list); i++)
+        placeholders_add_word(words,
+                              memory_copy_text(json_string_value(json_array_get(list, i)) ?: ""));
+}
+
+void images_add_entrypoint(const struct cluster_node *node, char ***arguments)
+{
+    char **whole = NULL;
+    if (!node->local->image)
+        return;
+    append_words(&whole, node->local->image->entrypoint);
+    append_words(&whole, *arguments);
+    placeholders_free_words(*arguments);
+    *arguments = whole;
+}
+
+static int complete_command(const struct real_cluster *cluster, size_t i, struct error *error)
+{
+    const struct cluster_node *node = &cluster->nodes[i];
+    struct node_image *image = node->local->image;
+    char ***arguments = &node->local->arguments;
+    int code = placeholders_expand_words(&cluster->experiment->cluster, cluster->places, i,
+                                         node->directory, &image->wanted->entrypoint, "entrypoint",
+                                         &image->entrypoint, error);
+    if (code < 0)
+        return code;
+    if (!image->wanted->has_entrypoint)
+        append_configured(&image->entrypoint, image, "Entrypoint");
+    if (!image->wanted->has_entrypoint && (!*arguments || !**arguments))
+        append_configured(arguments, image, "Cmd");
+    images_add_entrypoint(node, arguments);
+    return *arguments ? 0 : error_set(error, -EINVAL, "there is nothing to run: add 'command'");
+}
+
+static void complete_environment(struct local_node *node, const char *host_name, const char *home)
+{
+    char **configured = NULL;
+    append_configured(&configured, node->image, "Env");
+    environment_add_all(configured, &node->environment);
+    placeholders_free_words(configured);
+    environment_add_value(&node->environment, "PATH", DEFAULT_PATH);
+    environment_add_value(&node->environment, "HOSTNAME", host_name);
+    environment_add_value(&node->environment, "HOME", home);
+    append_words(&node->image->process.environment, node->environment);
+}
+
+static int describe_process(const struct real_cluster *cluster, size_t i, struct error *error)
+{
+    struct node_image *image = cluster->nodes[i].local->image;
+    const char *stop = json_text_at(image->image.config, "StopSignal");
+    const char *directory =
+        image->wanted->directory ?: json_text_at(image->image.config, "WorkingDir");
+    struct text home = {0};
+    image->stop_signal =
+        image->wanted->stop_signal ?: experiment_parse_signal(*stop ? stop : "TERM");
+    if (!image->stop_signal)
+        return error_set(error, -EINVAL, "the stop signal %s is unknown: set 'stop_signal'", stop);
+    snprintf(image->process.root, PATH_MAX, "%s/root", image->stage.data);
+    snprintf(image->process.directory, PATH_MAX, "/%s", directory + (directory[0] == '/'));
+    int code = image_users_resolve(image, &home, error);
+    complete_environment(cluster->nodes[i].local, cluster->experiment->cluster.nodes[i],
+                         text_get(&home));
+    text_free(&home);
+    image->encoded_process = lab_image_encode(&image->process);
+    return code < 0 ? code : complete_command(cluster, i, error);
+}
+
+static int name_node(const struct real_cluster *cluster, size_t i, int code, struct error *error)
+{
+    char place[RULESET_NAME_MAX + 16];
+    snprintf(place, sizeof(place), "the image of %s", cluster->experiment->cluster.nodes[i]);
+    if (code < 0)
+        error_prefix_place(error, place);
+    return code;
+}
+
+int images_prepare(struct real_cluster *cluster, size_t i, struct error *error)
+{
+    const struct experiment_cluster *section = &cluster->experiment->cluster;
+    struct cluster_node *node = &cluster->nodes[i];
+    if (!section->launches[i].image)
+        return 0;
+    if (!cluster->type->creates_namespaces)
+        return error_set(error, -EOPNOTSUPP, "an image runs only in a lab: use the network lab");
+    struct node_image *image = node->local->image = memory_allocate_zeroed(1, sizeof(*image));
+    image->wanted = section->launches[i].image;
+    image->init_pid = node->local->init_pid;
+    image->data = node->directory;
+    image->shows_directory = section->mentions_directory || section->launches[i].files.count;
+    text_append(&image->stage, "%s/%s/image", cluster->directory, section->nodes[i]);
+    int code = image_open(image->wanted->digest, &image->image, error);
+    code = code < 0 ? code : describe_process(cluster, i, error);
+    code = code < 0 ? code : image_volumes_list(cluster, i, error);
+    return name_node(cluster, i, code, error);
+}
+
+int images_mount(struct real_cluster *cluster, size_t i, struct error *error)
+{
+    struct node_image *image = cluster->nodes[i].local->image;
+    if (!image)
+        return 0;
+    image->has_disk = cluster->nodes[i].local->disk.server != 0;
+    int code = image_mounts_create_layers(image, error);
+    if (code == 0 && image->has_root)
+        code = image_mounts_create_root(image, error);
+    return name_node(cluster, i, code, error);
+}
+
+/* A root may include the volumes of any other node, so all layers come first. */
+int images_mount_all(struct real_cluster *cluster, const char *library, struct error *error)
+{
+    size_t count = experiment_launch_count(&cluster->experiment->cluster);
+    int code = 0;
+    for (size_t i = 0; code == 0 && i < count; i++) {
+        if (!cluster->nodes[i].local->image)
+            continue;
+        image_volumes_place(cluster, i);
+        code = i < cluster->node_count ? cluster_mount_disk(cluster, i, error)
+                                       : images_mount(cluster, i, error);
+    }
+    for (size_t i = 0; code == 0 && i < count; i++) {
+        struct local_node *node = cluster->nodes[i].local;
+        if (!node->image)
+            continue;
+        node->image->clock_files[0] = node->clock.page;
+        node->image->clock_files[1] = node->clock.page ? library : NULL;
+        code = name_node(cluster, i, image_mounts_create_root(node->image, error), error);
+        node->image->has_root = true;
+    }
+    return code;
+}
+
+void images_free(struct real_cluster *cluster)
+{
+    for (size_t i = 0; i < EXPERIMENT_NODES_MAX; i++) {
+        struct node_image *image = cluster->nodes[i].local->image;
+        if (!image)
+            continue;
+        image_volumes_free(cluster, image);
+        image_close(&image->image);
+        placeholders_free_words(image->process.environment);
+        placeholders_free_words(image->entrypoint);
+        text_free(&image->stage);
+        free(image->encoded_process);
+        free(image);
+    }
+}
+
+const struct lab_image *images_process(const struct cluster_node *node)
+{
+    return node->local->image ? &node->local->image->process : NULL;
+}
+
+const json_t *images_configuration(const struct cluster_node *node)
+{
+    return node->local->image ? node->local->image->image.config : NULL;
+}
+
+int images_stop_signal(const struct cluster_node *node)
+{
+    return node->local->image ? node->local->image->stop_signal : 0;
+}

@@ -1,0 +1,39 @@
+/* Runs nodes in container images. The functions do nothing for a node without one.
+ *
+ * Theory of operation
+ *
+ * The node's root is an overlay of the image. Its writable layer and its volumes are directories in
+ * NODE/data, which the node's disk covers. Power loss and disk faults therefore reach every path
+ * that the node writes. A power loss replaces the disk, so the root is then mounted again.
+ *
+ * A volume that begins with files of the image or the host is an overlay too. Nothing is copied
+ * before it is changed, and the original never changes.
+ *
+ * A volume that several nodes share cannot be on the disk of one of them. It is in _volumes/data,
+ * and a run cannot pass if such a volume is written and one of its nodes gets a disk fault. */
+#ifndef SEVER_CHAOS_CLUSTER_LOCAL_IMAGES_H
+#define SEVER_CHAOS_CLUSTER_LOCAL_IMAGES_H
+
+#include "chaos/cluster/internal.h"
+#include "proxy/wire/lab_image.h"
+
+/* Opens the node's image, and completes the node's expanded command and environment from it. */
+int images_prepare(struct real_cluster *cluster, size_t node, struct error *error);
+/* Mounts the disks and roots of all nodes, once they are prepared. `library` shifts clocks. */
+int images_mount_all(struct real_cluster *cluster, const char *library, struct error *error);
+/* Mounts the node's layers after its directory has been emptied or covered by a new disk. */
+int images_mount(struct real_cluster *cluster, size_t node, struct error *error);
+/* Deletes the copies of the user's files. Call it after the disks have ended. */
+void images_free(struct real_cluster *cluster);
+
+/* These return NULL or 0 for a node without an image. */
+const struct lab_image *images_process(const struct cluster_node *node);
+const json_t *images_configuration(const struct cluster_node *node);
+int images_stop_signal(const struct cluster_node *node);
+/* Puts the entry point before a command. */
+void images_add_entrypoint(const struct cluster_node *node, char ***arguments);
+/* Unless *path is set, sets it to a file in a volume that the node shares and may write, if one has
+ * changed after the wall-clock time `since_ns`. */
+void images_find_shared_write(const struct cluster_node *node, int64_t since_ns, struct text *path);
+
+#endif

@@ -1,0 +1,115 @@
+#include "proxy/wire/lab_image.h"
+
+#include <errno.h>
+#include <jansson.h>
+#include <mntent.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <sys/syscall.h>
+#include <unistd.h>
+
+#include "proxy/base/memory.h"
+#include "proxy/base/text_file.h"
+
+enum { FILE_MAX_BYTES = 16 << 20 };
+
+char *lab_image_encode(const struct lab_image *image)
+{
+    json_t *groups = json_array(), *environment = json_array();
+    for (size_t i = 0; i < image->group_count; i++)
+        json_array_append_new(groups, json_integer(image->groups[i]));
+    for (char **word = image->environment; *word; word++)
+        json_array_append_new(environment, json_string(*word));
+    json_t *all =
+        json_pack("{s:s, s:s, s:I, s:o, s:o}", "root", image->root, "directory", image->directory,
+                  "user", (json_int_t)image->user, "groups", groups, "environment", environment);
+    char *text = json_dumps(all, JSON_COMPACT);
+    json_decref(all);
+    return text ?: memory_copy_text("");
+}
+
+struct lab_image *lab_image_decode(const char *text)
+{
+    json_t *all = text ? json_loads(text, 0, NULL) : NULL, *groups, *environment;
+    const char *root, *directory;
+    json_int_t user;
+    if (json_unpack(all, "{s:s, s:s, s:I, s:o, s:o}", "root", &root, "directory", &directory,
+                    "user", &user, "groups", &groups, "environment", &environment) ||
+        json_array_size(groups) > LAB_IMAGE_GROUPS_MAX) {
+        json_decref(all);
+        return NULL;
+    }
+    struct lab_image *image = memory_allocate_zeroed(1, sizeof(*image));
+    snprintf(image->root, sizeof(image->root), "%s", root);
+    snprintf(image->directory, sizeof(image->directory), "%s", directory);
+    image->user = (uid_t)user;
+    image->group_count = json_array_size(groups);
+    for (size_t i = 0; i < image->group_count; i++)
+        image->groups[i] = (gid_t)json_integer_value(json_array_get(groups, i));
+    image->environment = memory_allocate_zeroed(json_array_size(environment) + 1, sizeof(char *));
+    for (size_t i = 0; i < json_array_size(environment); i++)
+        image->environment[i] =
+            memory_copy_text(json_string_value(json_array_get(environment, i)) ?: "");
+    json_decref(all);
+    return image;
+}
+
+struct lab_image *lab_image_find(pid_t pid)
+{
+    char path[PATH_MAX], line[2 * PATH_MAX];
+    struct mntent entry;
+    struct text content = {0};
+    struct error ignored = {0};
+    snprintf(path, sizeof(path), "/proc/%d/mounts", (int)pid);
+    FILE *mounts = setmntent(path, "re");
+    if (!mounts)
+        return NULL;
+    while (!content.length && getmntent_r(mounts, &entry, line, sizeof(line))) {
+        snprintf(path, sizeof(path), "/proc/%d/root%s/" LAB_IMAGE_FILE, (int)pid, entry.mnt_dir);
+        if (strcmp(entry.mnt_fsname, LAB_IMAGE_SOURCE) == 0)
+            text_file_read(path, FILE_MAX_BYTES, &content, &ignored);
+    }
+    endmntent(mounts);
+    struct lab_image *image = lab_image_decode(content.data);
+    text_free(&content);
+    return image;
+}
+
+void lab_image_free(struct lab_image *image)
+{
+    if (!image)
+        return;
+    for (char **word = image->environment; *word; word++)
+        free(*word);
+    free(image->environment);
+    free(image);
+}
+
+/* A user namespace without subordinate IDs forbids setgroups. The C library's functions would try
+ * to reach threads that do not exist after a raw clone. */
+int lab_image_enter(const struct lab_image *image)
+{
+    if (chroot(image->root) || chdir(image->directory))
+        return -errno;
+    umask(022);
+    if ((syscall(SYS_setgroups, image->group_count, image->groups) && errno != EPERM) ||
+        syscall(SYS_setgid, image->groups[0]) || syscall(SYS_setuid, image->user))
+        return errno == EINVAL ? -EUSERS : -errno;
+    return 0;
+}
+
+const char *lab_image_describe_error(int code)
+{
+    if (code == ENOENT)
+        return "the node's image lacks this program or its interpreter";
+    return code == EUSERS ? "the image's user or group does not exist in the lab" : strerror(code);
+}
+
+void lab_image_hand_over(const struct lab_image *image, int fd)
+{
+    struct stat status;
+    if (fstat(fd, &status) == 0 && S_ISFIFO(status.st_mode))
+        (void)!fchown(fd, image->user, (gid_t)-1);
+}
