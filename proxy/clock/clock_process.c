@@ -175,6 +175,16 @@ static void classify(pid_t pid, const struct clock_maps *maps, struct clock_proc
     }
 }
 
+/* The kernel shows us a path with the process's root before it, if that process is in a chroot. */
+static const char *without_root(pid_t pid, const char *path)
+{
+    char link[64], root[PATH_MAX];
+    snprintf(link, sizeof(link), "/proc/%d/root", (int)pid);
+    ssize_t length = readlink(link, root, sizeof(root));
+    bool is_inside = length > 1 && strncmp(path, root, (size_t)length) == 0 && path[length] == '/';
+    return is_inside ? path + length : path;
+}
+
 bool clock_process_inspect(pid_t pid, struct clock_process *process)
 {
     struct clock_maps maps;
@@ -182,7 +192,7 @@ bool clock_process_inspect(pid_t pid, struct clock_process *process)
     *process = (struct clock_process){0};
     if (code == -ESRCH || each_line(pid, "comm", '\n', take_name, process))
         return false;
-    memcpy(process->page, maps.page, sizeof(process->page));
+    snprintf(process->page, sizeof(process->page), "%s", without_root(pid, maps.page));
     if (!maps.page[0])
         each_line(pid, "environ", '\0', take_variable, process);
     if (code)

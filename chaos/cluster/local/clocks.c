@@ -27,19 +27,12 @@ static bool is_excepted(const struct survey *survey, const struct clock_process 
     return false;
 }
 
-/* For a process in a chroot, the kernel puts the path of its root before that of the page. */
-static bool is_own_page(const struct survey *survey, const char *path)
-{
-    size_t length = strlen(path), own = strlen(survey->page);
-    return own && length >= own && strcmp(path + length - own, survey->page) == 0;
-}
-
 /* Retries for a while, because a process in the middle of an exec gets its clock a moment later.
  * Returns false if the process has exited. */
 static bool inspect(const struct survey *survey, pid_t pid, struct clock_process *process)
 {
     while (clock_process_inspect(pid, process)) {
-        if (process->readings && !is_own_page(survey, process->page)) {
+        if (process->readings && strcmp(process->page, survey->page) != 0) {
             process->readings = process->waits = NULL;
             process->why = "it uses the clock of another node";
         }
