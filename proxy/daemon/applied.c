@@ -244,7 +244,7 @@ static const char *note_on(const struct ruleset_fault *fault, unsigned acts,
         return mechanisms->icmp_unreachable
                    ? "on udp routes it drops datagrams and replies with ICMP port unreachable"
                    : "on udp routes it drops datagrams without an ICMP reply";
-    if (fault->type == RULESET_RESET_PEER && (acts & PACKETS))
+    if (fault->type == RULESET_RESET_PEER && (acts & PACKETS) && !ruleset_fault_has_point(fault))
         return "an idle connection is reset when it sends its next packet";
     if (fault->type == RULESET_IDLE_TIMEOUT && (acts & STREAMS) && !mechanisms->segment_filters)
         return "without socket filters, a forgotten connection stalls";

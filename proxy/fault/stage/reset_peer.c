@@ -74,7 +74,8 @@ const struct fault_type fault_type_reset_peer = {
              .summary = "reset connections (TCP RST)",
              .details =
                  "A connection is reset at once, or DURATION after the fault first applies to it. "
-                 "With wait_for_data, the time counts from the first data, which is discarded.",
+                 "With wait_for_data, the time counts from the first data, which is discarded. "
+                 "With request=N or at_byte=N, the fault begins at that point of a new connection.",
              .example = "severctl reset n1 n2 500ms",
              .values = {{.key = "timeout_ns"}}},
     .stage = &stage,

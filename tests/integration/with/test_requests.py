@@ -29,7 +29,7 @@ cluster:
             --peer-port, "{port.peer}", --peers, "{peers}", --data, "{dir}"]
   ports: {client: 6379, peer: 16379}
   peers: "{name}={address}:{port.peer}"
-workload: {kind: register}
+workload: {kind: register, clients: 2, keys: 1, rate: 50, mix: {read: 1, write: 1}}
 timeline:
   - {at: 0s, fault: {type: latency, link: n1<->n2, delay: 1ms, request: 1}}
 expect: [linearizable]
