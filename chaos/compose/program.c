@@ -70,6 +70,20 @@ static bool succeeds(char **words, const char *input, struct text *output, struc
     return status == 0;
 }
 
+/* Without a terminal, Compose prints a warning as time="..." level=warning msg="...". */
+static void simplify_messages(struct text *messages)
+{
+    struct text simple = {0};
+    for (char *rest = messages->data; rest && *rest;) {
+        const char *line = strsep(&rest, "\n"), *field = strstr(line, " msg=");
+        json_t *message = field ? json_loads(field + strlen(" msg="), JSON_DECODE_ANY, NULL) : NULL;
+        text_append(&simple, "%s\n", json_string_value(message) ?: line);
+        json_decref(message);
+    }
+    text_free(messages);
+    *messages = simple;
+}
+
 /* Version 1 and podman-compose cannot print JSON. */
 static bool is_suitable(const char *const *program)
 {
@@ -111,6 +125,7 @@ int compose_run_config(const struct experiment_stack *request, const char *direc
             succeeds(make_command(programs[i], request, directory), extra, &output, messages);
         *model = has_output ? json_loads(text_get(&output), 0, NULL) : NULL;
         text_free(&output);
+        simplify_messages(messages);
         if (*model)
             return 0;
         /* Compose may quote a secret, and an error can end up in a report. */
