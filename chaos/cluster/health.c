@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "chaos/cluster/internal.h"
+#include "chaos/cluster/local/images.h"
 #include "chaos/cluster/local/node.h"
 #include "chaos/driver/driver.h"
 #include "chaos/experiment/experiment.h"
@@ -18,6 +19,25 @@ static const struct experiment_health *settings_of(const struct real_cluster *cl
     return &cluster->experiment->cluster.launches[node].settings.health;
 }
 
+/* An image's test is ["NONE"], ["CMD", ARGUMENT...] or ["CMD-SHELL", SCRIPT]. */
+static void take_from_image(const struct real_cluster *cluster, size_t node, struct health *health)
+{
+    const json_t *configuration = images_configuration(&cluster->nodes[node]);
+    const json_t *test = json_object_get(json_object_get(configuration, "Healthcheck"), "Test");
+    struct text log = {0};
+    if (json_array_size(test) < 2)
+        return;
+    if (strcmp(json_string_value(json_array_get(test, 0)) ?: "", "CMD-SHELL") == 0) {
+        placeholders_add_word(&health->arguments, memory_copy_text("/bin/sh"));
+        placeholders_add_word(&health->arguments, memory_copy_text("-c"));
+    }
+    for (size_t i = 1; i < json_array_size(test); i++)
+        placeholders_add_word(&health->arguments,
+                              memory_copy_text(json_string_value(json_array_get(test, i)) ?: ""));
+    text_append(&log, "%s/%s/health.log", cluster->directory, cluster_node_name(cluster, node));
+    health->log_path = log.data;
+}
+
 int health_prepare(struct real_cluster *cluster, size_t node, struct error *error)
 {
     const struct experiment_health *settings = settings_of(cluster, node);
@@ -26,11 +46,31 @@ int health_prepare(struct real_cluster *cluster, size_t node, struct error *erro
         return cluster_launch_prepare_program(cluster, node, &settings->command, "cluster.health",
                                               "health", &health->arguments, &health->log_path,
                                               error);
-    if (settings->is_given)
+    if (!settings->is_off)
+        take_from_image(cluster, node, health);
+    if (settings->is_given && !health->arguments)
         return error_set_at(error, -EINVAL, "cluster.health",
                             "%s has no image with a health check: add 'command'",
                             cluster_node_name(cluster, node));
     return 0;
+}
+
+void health_warn_of_missing_checks(const struct real_cluster *cluster, struct text *warnings)
+{
+    const struct experiment *experiment = cluster->experiment;
+    struct text names = {0};
+    bool has_load =
+        experiment->probe_count ? !experiment->probes->is_health : !experiment->workload.is_absent;
+    for (size_t i = 0; experiment->cluster.is_stack && !has_load && i < cluster->node_count; i++)
+        if (!cluster->nodes[i].health.arguments &&
+            !(experiment->cluster.has_system && cluster_is_queried(cluster, i)))
+            text_append(&names, "%s%s", names.length ? ", " : "", cluster_node_name(cluster, i));
+    if (names.length)
+        text_append(warnings,
+                    "there is no health check for %s, so only an exit or a closed port is noticed "
+                    "there: add one, or a workload\n",
+                    text_get(&names));
+    text_free(&names);
 }
 
 void health_free(struct health *health)

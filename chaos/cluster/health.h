@@ -22,6 +22,8 @@ struct health {
 };
 
 int health_prepare(struct real_cluster *cluster, size_t node, struct error *error);
+/* Names the nodes of a stack to which nothing but health checks would send a request. */
+void health_warn_of_missing_checks(const struct real_cluster *cluster, struct text *warnings);
 void health_free(struct health *health);
 /* Returns whether the node has no check, or has passed it since its state last changed. It does not
  * wait, but repeats the check in the background as long as it is called. */

@@ -289,8 +289,8 @@ bool experiment_node_is_called(const struct experiment_cluster *cluster, size_t 
 {
     const struct experiment_settings *settings = settings_of(cluster, node);
     for (size_t i = 0; i < settings->aliases.count; i++)
-        if (strcmp(settings->aliases.items[i], name) == 0)
+        if (strcasecmp(settings->aliases.items[i], name) == 0)
             return true;
-    return strcmp(cluster->nodes[node], name) == 0 ||
-           (*name && strcmp(settings->hostname, name) == 0);
+    return strcasecmp(cluster->nodes[node], name) == 0 ||
+           (*name && strcasecmp(settings->hostname, name) == 0);
 }

@@ -18,6 +18,7 @@
 #include <unistd.h>
 
 #include "chaos/cluster/control.h"
+#include "chaos/cluster/health.h"
 #include "chaos/cluster/local/disks.h"
 #include "chaos/cluster/observer.h"
 #include "chaos/driver/direct.h"
@@ -431,6 +432,8 @@ static int bring_up(struct run *run, struct error *error)
     if (code == 0)
         code = choose_kinds(run, error);
     cluster_warn_of_shared_files(run->cluster, &run->context->report.verdicts.warnings);
+    if (code == 0)
+        health_warn_of_missing_checks(run->cluster, &run->context->report.verdicts.warnings);
     cluster_warn_of_early_restarts(run->cluster, &run->context->report.verdicts.warnings);
     if (code == 0)
         event_log_print(&run->context->event_log, monotonic_now_ns(), EVENT_LOG_PLAIN,

@@ -36,6 +36,7 @@ struct node_image {
     const char *data;  /* NODE/data */
     struct text stage; /* the tmpfs of proxy/wire/lab_image.h */
     const char *clock_files[2];
+    bool has_name_server; /* See name_server.h. */
     bool shows_directory; /* The image gets {dir}, because the experiment may use it. */
     bool has_disk, has_root;
     struct volume *volumes; /* A volume precedes those that are mounted inside it. */

@@ -23,6 +23,7 @@
 #include <linux/openat2.h>
 
 #include "chaos/cluster/local/image_internal.h"
+#include "chaos/cluster/local/name_server.h"
 #include "chaos/disk/control.h"
 #include "proxy/base/kernel.h"
 #include "proxy/base/kernel_file.h"
@@ -228,7 +229,9 @@ static void create_stage(const struct node_image *image, const char *base)
     write_file(PATH("%s/etc/hostname", stage), PATH("%s\n", name));
     copy_file("/etc/hosts", PATH("%s/etc/hosts", stage));
     create(PATH("%s/etc/resolv.conf", stage), S_IFREG);
-    if (access("/etc/resolv.conf", R_OK) == 0)
+    if (image->has_name_server)
+        write_file(PATH("%s/etc/resolv.conf", stage), "nameserver " NAME_SERVER_ADDRESS "\n");
+    else if (access("/etc/resolv.conf", R_OK) == 0)
         copy_file("/etc/resolv.conf", PATH("%s/etc/resolv.conf", stage));
     /* Docker lets every user of a container bind to any port. */
     kernel_file_write("/proc/sys/net/ipv4/ip_unprivileged_port_start", "0");

@@ -10,6 +10,7 @@
 #include "chaos/cluster/local/disks.h"
 #include "chaos/cluster/local/image_internal.h"
 #include "chaos/cluster/local/internal.h"
+#include "chaos/cluster/local/name_server.h"
 #include "chaos/experiment/experiment.h"
 #include "proxy/base/json_text.h"
 
@@ -84,8 +85,9 @@ static int describe_process(const struct real_cluster *cluster, size_t i, struct
     snprintf(image->process.root, PATH_MAX, "%s/root", image->stage.data);
     snprintf(image->process.directory, PATH_MAX, "/%s", directory + (directory[0] == '/'));
     int code = image_users_resolve(image, &home, error);
-    complete_environment(cluster->nodes[i].local, cluster->experiment->cluster.nodes[i],
-                         text_get(&home));
+    const char *host_name = cluster->experiment->cluster.launches[i].settings.hostname;
+    complete_environment(cluster->nodes[i].local,
+                         *host_name ? host_name : cluster_node_name(cluster, i), text_get(&home));
     text_free(&home);
     image->encoded_process = lab_image_encode(&image->process);
     return code < 0 ? code : complete_command(cluster, i, error);
@@ -111,6 +113,7 @@ int images_prepare(struct real_cluster *cluster, size_t i, struct error *error)
     struct node_image *image = node->local->image = memory_allocate_zeroed(1, sizeof(*image));
     image->wanted = section->launches[i].image;
     image->init_pid = node->local->init_pid;
+    image->has_name_server = name_server_serves(cluster, i);
     image->data = node->directory;
     image->shows_directory = section->mentions_directory || section->launches[i].files.count;
     text_append(&image->stage, "%s/%s/image", cluster->directory, section->nodes[i]);

@@ -68,6 +68,7 @@ struct local_cluster {
     uint64_t blackout_ns; /* when all nodes were last without power at once, or 0 */
     char **shared_paths;  /* the shared files that were already reported */
     size_t shared_count;
+    struct name_server *name_server;
 };
 
 /* Index 0 is the node's command, and the sidecar processes follow it. */

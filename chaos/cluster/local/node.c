@@ -6,6 +6,7 @@
 #include "chaos/cluster/local/disks.h"
 #include "chaos/cluster/local/images.h"
 #include "chaos/cluster/local/internal.h"
+#include "chaos/cluster/local/name_server.h"
 #include "chaos/cluster/local/power.h"
 #include "proxy/clock/clock_program.h"
 
@@ -18,6 +19,7 @@ void local_node_create_all(struct real_cluster *cluster)
 
 void local_node_free_all(struct real_cluster *cluster)
 {
+    name_server_stop(cluster);
     for (size_t i = 0; i < cluster->node_count + cluster->job_count; i++) {
         struct cluster_node *node = &cluster->nodes[i];
         health_free(&node->health);

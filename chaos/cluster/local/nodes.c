@@ -18,6 +18,7 @@
 #include "chaos/cluster/local/images.h"
 #include "chaos/cluster/local/internal.h"
 #include "chaos/cluster/local/members.h"
+#include "chaos/cluster/local/name_server.h"
 #include "chaos/cluster/local/power.h"
 #include "chaos/cluster/nodes.h"
 #include "chaos/experiment/experiment.h"
@@ -133,7 +134,7 @@ static int prepare_all(struct real_cluster *cluster, struct error *error)
     json_decref(pages);
     if (code == 0)
         code = images_mount_all(cluster, clock_library(cluster), error);
-    return code < 0 ? code : members_prepare(cluster, error);
+    return code < 0 ? code : members_prepare(cluster, error) ?: name_server_start(cluster, error);
 }
 
 /* ---- starting -------------------------------------------------------------------------------- */

@@ -1,5 +1,5 @@
 """Tests clusters whose nodes differ: start order, jobs, names, health checks and services."""
-# requires: namespaces redis-server redis-cli
+# requires: namespaces redis-server redis-cli busybox skopeo umoci
 import json
 import os
 import shutil
@@ -7,6 +7,9 @@ import signal
 import subprocess
 import sys
 from pathlib import Path
+
+sys.path.insert(0, str(Path(__file__).resolve().parents[2] / 'lib'))
+import oci  # noqa: E402
 
 REDIS = 'redis-server --protected-mode no'
 IDLE = 'sleep 1000'
@@ -102,6 +105,7 @@ def test_without_health_checks_a_port_must_open_again():
     output = run({'db': db, 'other': {'command': REDIS, 'ports': {'redis': 6379}, 'after': 'db'}},
                  timeline=KILL, audit={'within': '1s'})
     assert 'verdict: fail' in output and 'had responded before the faults' in output
+    assert 'no health check for db, other' in output
 
 
 def test_names_and_fixed_addresses():
@@ -138,6 +142,18 @@ def test_sentinels_may_have_their_own_nodes():
                  workload={'kind': 'set', 'clients': 1, 'sentinel': 'sentinel'},
                  expect=['no acknowledged write lost'])
     assert 'elements read on db' in output  # The Sentinel has to name the master for that.
+
+
+def test_an_image_has_its_health_check_and_a_name_server():
+    os.environ.update(SEVER_IMAGE_CACHE=os.path.abspath('cache'), SEVER_IMAGE_TOOL='skopeo')
+    image = oci.write(Path('images').absolute(), 'idle', oci.small(), Cmd=IDLE.split(),
+                      Healthcheck={'Test': ['CMD-SHELL', 'echo ${HOSTNAME}']})
+    lookup = 'busybox nslookup -type=a Pool && ! busybox nslookup nowhere'
+    run({'a': {'aliases': ['pool'], 'hostname': 'first'}, 'b': {'aliases': ['pool'], 'after': 'a'},
+         'job': {'command': shell(lookup)}}, {'image': image, 'jobs': ['job']}, duration='100ms')
+    log = Path('out/job/log').read_text()
+    assert all(each in log for each in ['127.0.0.11', '10.77.0.1', '10.77.0.2', 'NXDOMAIN']), log
+    assert Path('out/a/health.log').read_text().startswith('first\n')
 
 
 def test_mistakes_are_refused():

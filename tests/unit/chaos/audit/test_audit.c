@@ -136,8 +136,9 @@ static int find_leaders(void *context, node_set nodes, node_set *leaders, struct
     return 0;
 }
 
-static bool responds(void *context, size_t node)
+static bool responds(void *context, size_t node, struct history_operation *outcome)
 {
+    (void)outcome;
     return !node_set_has(((struct model *)context)->scenario->silent, node);
 }
 

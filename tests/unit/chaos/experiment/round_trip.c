@@ -9,7 +9,7 @@ bool timeline_round_trips(const struct experiment *experiment)
                                .duration_ns = experiment->duration_ns};
     struct experiment_adoption adoption = {.node_count = experiment->cluster.node_count,
                                            .groups = experiment->cluster.groups};
-    struct reader reader = {"yaml", &error, &again, &adoption};
+    struct reader reader = {"yaml", &error, &again, &adoption, NULL};
     if (experiment->step_count == 0)
         return true;
     for (size_t i = 0; i < experiment->step_count; i++) {

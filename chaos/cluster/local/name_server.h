@@ -1,0 +1,17 @@
+/* Answers DNS queries at Docker's address 127.0.0.11 in each node that has an image. Programs such
+ * as nginx and HAProxy ask there, and ignore /etc/hosts. It knows the IPv4 addresses of nodes and
+ * jobs, whether or not they run. The queries never leave their node, so no fault affects them. */
+#ifndef SEVER_CHAOS_CLUSTER_LOCAL_NAME_SERVER_H
+#define SEVER_CHAOS_CLUSTER_LOCAL_NAME_SERVER_H
+
+#include "chaos/cluster/cluster.h"
+
+#define NAME_SERVER_ADDRESS "127.0.0.11"
+
+/* A cluster with `dns` has its own name server, and a node with port 53 needs that port itself. */
+bool name_server_serves(const struct real_cluster *cluster, size_t node);
+/* Starts a thread if any node is served. Call name_server_stop even after a failure. */
+int name_server_start(struct real_cluster *cluster, struct error *error);
+void name_server_stop(struct real_cluster *cluster);
+
+#endif
