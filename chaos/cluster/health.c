@@ -59,8 +59,9 @@ void health_warn_of_missing_checks(const struct real_cluster *cluster, struct te
 {
     const struct experiment *experiment = cluster->experiment;
     struct text names = {0};
-    bool has_load =
-        experiment->probe_count ? !experiment->probes->is_health : !experiment->workload.is_absent;
+    bool has_load = experiment->workload.command.count ||
+                    (experiment->probe_count ? !experiment->probes->is_health
+                                             : !experiment->workload.is_absent);
     for (size_t i = 0; experiment->cluster.is_stack && !has_load && i < cluster->node_count; i++)
         if (!cluster->nodes[i].health.arguments &&
             !(experiment->cluster.has_system && cluster_is_queried(cluster, i)))

@@ -34,7 +34,7 @@ bool cluster_is_watched_by_listener(const struct real_cluster *cluster, size_t n
 {
     const struct experiment_cluster *section = &cluster->experiment->cluster;
     return !cluster_is_queried(cluster, node) ||
-           (!section->has_system &&
+           (section->is_stack && !section->has_system &&
             (cluster->nodes[node].health.arguments || !experiment_node_has_ports(section, node)));
 }
 

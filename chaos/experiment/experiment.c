@@ -161,7 +161,7 @@ static int read_sections(const struct reader *reader, const struct document_node
         result = experiment_check_own_keys(reader, cluster);
     if (!result && (node = document_get(root, "probes")))
         result = experiment_read_probes(reader, node);
-    if (!result && experiment->workload.is_absent)
+    if (!result && !experiment->probe_count && experiment_lacks_clients(root))
         experiment_add_health_probe(reader->experiment);
     if (!result && (node = document_get(root, "timeline")))
         result = experiment_read_timeline(reader, node);
