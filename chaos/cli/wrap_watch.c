@@ -25,6 +25,7 @@
 
 #define STOP_TIMEOUT_NS (10 * NS_PER_S)
 #define PROGRESS_NS (2 * NS_PER_S)
+#define ABSENCE_PAUSE_NS (4 * NS_PER_S) /* The survey after this pause is 7.5 s after the start. */
 #define SURVEY_MAX_NS (60 * NS_PER_S)
 #define SEVERD_END_NS (20 * NS_PER_S) /* on a busy machine */
 enum { WATCH_PAUSE_MS = 100, END_PAUSE_MS = 20 };
@@ -158,12 +159,32 @@ static void print_warnings(const char *lines)
     fflush(stdout);
 }
 
-/* The search for files that nodes share. Servers open most files when they start, so the pauses
- * between searches grow. */
+/* The search for files that nodes share, and for their sockets. Servers open most of both when they
+ * start, so the pauses between searches grow. */
 struct survey {
     struct text warnings;
     uint64_t last_ns, pause_ns;
+    node_set with_sockets;
 };
+
+/* A command such as `docker run` only asks a daemon to start the server, outside the lab. */
+static void warn_of_absent_servers(const struct real_cluster *cluster, struct survey *survey)
+{
+    struct text names = {0};
+    for (size_t i = 0; i < cluster_node_count(cluster); i++) {
+        if (node_set_has(survey->with_sockets, i) || cluster_has_sockets(cluster, i))
+            node_set_put(&survey->with_sockets, i, true);
+        else if (cluster_node_state(cluster, i) != CLUSTER_DOWN)
+            text_append(&names, "%s%s", names.length ? ", " : "", cluster_node_name(cluster, i));
+    }
+    if (names.length && survey->pause_ns == ABSENCE_PAUSE_NS)
+        text_append(&survey->warnings,
+                    "nothing listens or connects in %s yet. Faults miss a server that runs outside "
+                    "the lab, as after 'docker run'. For containers, use 'sever wrap compose.yaml' "
+                    "or 'severctl adopt'.\n",
+                    text_get(&names));
+    text_free(&names);
+}
 
 static void survey_when_due(struct real_cluster *cluster, struct survey *survey)
 {
@@ -171,6 +192,8 @@ static void survey_when_due(struct real_cluster *cluster, struct survey *survey)
     if (monotonic_now_ns() - survey->last_ns < survey->pause_ns)
         return;
     cluster_warn_of_shared_files(cluster, &survey->warnings);
+    if (survey->pause_ns <= ABSENCE_PAUSE_NS)
+        warn_of_absent_servers(cluster, survey);
     print_warnings(text_get(&survey->warnings) + printed);
     survey->last_ns = monotonic_now_ns();
     survey->pause_ns = 2 * survey->pause_ns < SURVEY_MAX_NS ? 2 * survey->pause_ns : SURVEY_MAX_NS;

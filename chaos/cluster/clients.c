@@ -179,6 +179,7 @@ static int prepare_place(const struct real_cluster *cluster, const struct experi
         .image = client->command.count ? image : NULL,
         .environment = environment,
         .directory = cluster->file_directory,
+        .resolver_directory = cluster->nodes[node].resolver_directory,
         .log_path = memory_copy_text(log_path),
         .own_log_path = memory_copy_text(cluster_own_path(cluster, log_path, own)),
     };

@@ -193,6 +193,8 @@ int cluster_check_severd(struct real_cluster *cluster, struct error *error);
  * a node to another node's private address, or to a route from an address that is not the node's
  * own. A lab cannot be bypassed. */
 int cluster_check_bypass(struct real_cluster *cluster, struct error *error);
+/* Returns whether the network of a lab node has a TCP or UDP socket at this moment. */
+bool cluster_has_sockets(const struct real_cluster *cluster, size_t node);
 /* Appends a line for each Unix socket or written file that several nodes have open at this moment,
  * unless an earlier call has reported it. */
 void cluster_warn_of_shared_files(struct real_cluster *cluster, struct text *warnings);

@@ -44,6 +44,7 @@ struct cluster_node {
     struct local_node *local; /* This is private to local/. See local/node.h. */
     struct cluster_silence_test silence_test;
     struct health health;
+    char *resolver_directory; /* If this is set, its clients look up names with these files. */
     char *directory;
     char *log_path;
     _Atomic int state;     /* an enum cluster_node_state, which other threads read */

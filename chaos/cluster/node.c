@@ -42,6 +42,7 @@ void cluster_free_nodes(struct real_cluster *cluster)
     for (size_t i = 0; i < cluster->node_count + cluster->job_count; i++) {
         struct cluster_node *node = &cluster->nodes[i];
         free(node->listeners);
+        free(node->resolver_directory);
         free(node->directory);
         free(node->log_path);
     }

@@ -1,5 +1,6 @@
 /* Checks that a node's server is running: a process must listen on the workload's port in the
  * node's network. */
+#include <stdio.h>
 #include <stdlib.h>
 
 #include "chaos/cluster/internal.h"
@@ -165,4 +166,21 @@ bool cluster_has_server(struct real_cluster *cluster, size_t node, struct text *
         return true;
     text_append(evidence, "no process of the node listens on port %u", port);
     return false;
+}
+
+bool cluster_has_sockets(const struct real_cluster *cluster, size_t node)
+{
+    static const char *const tables[] = {"tcp", "tcp6", "udp", "udp6"};
+    bool found = false;
+    for (size_t i = 0; !found && i < sizeof(tables) / sizeof(tables[0]); i++) {
+        char path[64], heading[256];
+        snprintf(path, sizeof(path), "/proc/%d/net/%s",
+                 (int)local_node_init_pid(&cluster->nodes[node]), tables[i]);
+        FILE *table = fopen(path, "re");
+        if (!table)
+            continue;
+        found = fgets(heading, sizeof(heading), table) && fgetc(table) != EOF;
+        fclose(table);
+    }
+    return found;
 }

@@ -19,8 +19,9 @@ struct cluster_type {
     const char *key;         /* the key that selects this kind, as the location of an error */
     const char *targets_key; /* the key that lists the nodes to adopt, or NULL */
 
-    /* The nodes run before and after the experiment. Sever has no access to their logs, clocks or
-     * disks, a restart may change their addresses, and only one run can use them at a time. */
+    /* The nodes run before and after the experiment. Sever cannot follow their logs, or change
+     * their clocks or disks. A restart may change their addresses, and only one run can use them
+     * at a time. */
     bool adopts_nodes;
     /* severd relays the TCP connections to the listed ports. Otherwise it forwards packets. */
     bool relays_streams;

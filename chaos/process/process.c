@@ -55,6 +55,7 @@
 #include "chaos/process/log_file.h"
 #include "chaos/process/log_writer.h"
 #include "chaos/process/proc.h"
+#include "chaos/process/resolver.h"
 #include "proxy/base/kernel.h"
 #include "proxy/base/monotonic.h"
 #include "proxy/base/text.h"
@@ -307,6 +308,8 @@ static void reaper_start(const struct process_setup *setup, int log_fd, int repo
     if (pid == 0 && setup->init_pid > 0)
         entrant_main(setup, log_fd, report_fd, shared);
     if (pid == 0) {
+        if (setup->resolver_directory)
+            resolver_use(setup->resolver_directory, log_fd);
         clock_tracer_join(shared->tracer, setup->clock.insist);
         child_main(setup, self, log_fd, report_fd);
     }

@@ -69,6 +69,7 @@ struct process_setup {
     const struct lab_image *image;
     int stop_signal; /* the signal that it gets instead of SIGTERM, or 0 */
     struct process_clock clock;
+    const char *resolver_directory; /* See resolver.h. This may be NULL. */
     struct process_disk disk;
 };
 

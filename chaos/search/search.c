@@ -35,6 +35,7 @@ struct search {
     uint64_t began_ns, progress_ns;
     struct totals totals;
     bool has_ended, gave_up;
+    bool is_cluster_broken; /* This has ended the search early. */
 };
 
 /* ---- running the seeds ----------------------------------------------------------------------- */
@@ -92,6 +93,15 @@ static bool is_hopeless(const struct search *search)
                (search->unstarted == seeds ? HOPELESS_SEEDS : HOPELESS_LATER_SEEDS);
 }
 
+/* Seeds share an adopted cluster, so later ones would only find what an earlier one has done. */
+static bool has_broken_cluster(const struct search *search, const struct run_result *last)
+{
+    uint64_t seeds = search->totals.seeds.count;
+    return cluster_type_of(search->context->experiment.cluster.network)->adopts_nodes &&
+           ((last->ends_in_outage && search->limit > seeds) ||
+            (search->unstarted && search->unstarted < seeds));
+}
+
 /* A real run that was cut short, or was no longer needed, counts if it has failed nevertheless. */
 static bool take_seed(void *argument, struct child_result *result)
 {
@@ -110,6 +120,8 @@ static bool take_seed(void *argument, struct child_result *result)
         discard_files(search->context, seed);
     search->gave_up |= is_hopeless(search);
     search->has_ended |= search->gave_up || (failed && !search->options->keep_going);
+    if (counts && !search->has_ended && has_broken_cluster(search, &result->run))
+        search->has_ended = search->is_cluster_broken = true;
     return !search->has_ended;
 }
 
@@ -149,6 +161,8 @@ static const char *describe_choice(const struct search *search, enum verdict_out
     };
     if (signals_count())
         return "the search was interrupted";
+    if (search->is_cluster_broken)
+        return "the cluster no longer works, so the search stopped";
     if (search->gave_up)
         return search->totals.seeds.count > HOPELESS_LATER_SEEDS
                    ? "the last seeds could not be run, so the search stopped"
@@ -156,6 +170,16 @@ static const char *describe_choice(const struct search *search, enum verdict_out
     if (outcome == VERDICT_PASS && verdict_of_seeds(&search->totals.seeds).excused)
         return "none fails, but some did not exercise every expectation";
     return found[outcome];
+}
+
+static void warn_of_broken_cluster(const struct search *search, struct run_result *result)
+{
+    size_t begin = result->warnings.length;
+    text_append(&result->warnings,
+                "the adopted cluster did not work after seed %" PRIu64 ", and all seeds share it: "
+                "repair it, or use 'compose: FILE', which starts a new cluster for each seed\n",
+                search->first_seed + search->totals.seeds.count - 1 - search->unstarted);
+    text_append(&result->notes, "warning: %s", text_get(&result->warnings) + begin);
 }
 
 static void summarize(const struct search *search, struct run_result *result)
@@ -169,6 +193,8 @@ static void summarize(const struct search *search, struct run_result *result)
         text_append(&result->notes, "seeds:   %" PRIu64 " tried, starting at %" PRIu64 ": %s\n",
                     seeds, search->first_seed, describe_choice(search, verdict_of_run(result)));
     totals_append_summary(totals, &result->notes);
+    if (search->is_cluster_broken)
+        warn_of_broken_cluster(search, result);
     if (search->mode->runs_in_process)
         return;
     char *directory = plain_copy(search->context->directory, PLAIN_LINE);
@@ -191,6 +217,8 @@ static struct run_result choose(const struct search *search)
             text_append(&result.run_error, " of %" PRIu64, search->options->search);
         text_append(&result.run_error, " seeds");
     }
+    if (search->is_cluster_broken && verdict_of_run(&result) == VERDICT_PASS)
+        run_result_set_error(&result, "the adopted cluster no longer works");
     search->context->report.options.seed = result.seed;
     if (verdict_of_run(&result) == VERDICT_CANNOT_RUN && !result.run_error.length)
         run_result_set_error(&result, run_result_describe_error(&result));

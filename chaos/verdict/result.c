@@ -70,6 +70,7 @@ static const struct field detail_fields[] = {
     {"final_writers", AT(final_writers), TYPE_JSON, EMPTY_OMITTED},
     {"complete", AT(is_complete), TYPE_FLAG, EMPTY_OMITTED},
     {"lost_data", AT(has_lost_data), TYPE_FLAG, EMPTY_OMITTED},
+    {"ends_in_outage", AT(ends_in_outage), TYPE_FLAG, EMPTY_OMITTED},
     {"crashes", AT(crashes), TYPE_NUMBER, EMPTY_OMITTED},
     {"failover", AT(failover), TYPE_NUMBER, EMPTY_OMITTED},
     {"conditions_met", AT(conditions.met), TYPE_NUMBER, EMPTY_OMITTED},

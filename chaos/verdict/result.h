@@ -56,8 +56,9 @@ struct run_result {
     struct text warnings;       /* Each is one line. They do not change the verdict. */
     uint64_t operations, operations_never_begun, faults_without_effect, leader_changes;
     uint64_t duration_ns;
-    bool is_complete;   /* The timeline and the audit were played to their end. */
-    bool has_lost_data; /* The audit has found that. */
+    bool is_complete;    /* The timeline and the audit were played to their end. */
+    bool has_lost_data;  /* The audit has found that. */
+    bool ends_in_outage; /* The cluster should have served at the end, and did not. */
     uint64_t crashes;
     uint64_t failover; /* an enum failover */
     struct check_conditions conditions;

@@ -3,6 +3,7 @@
  * instead of pipes, because processes that podman leaves running may keep them open. */
 #include "proxy/wire/runtime_call.h"
 
+#include <arpa/inet.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <poll.h>
@@ -22,6 +23,7 @@
 #include "proxy/base/plain.h"
 #include "proxy/base/wait.h"
 
+#define LOG_LINES_MAX "100000"
 enum { RESPONSE_MAX = 64 << 20, RESPONSE_S = 30, HTTP_ERRORS = 400 };
 
 const char *runtime_socket_path(const char *runtime)
@@ -70,18 +72,25 @@ static int spawn(struct runtime_call *call, const char *const *words)
     return -result;
 }
 
+/* A log consists of both output streams. */
+static int run_words(struct runtime_call *call, const char *const *words)
+{
+    if ((call->output = memfd_create("output", MFD_CLOEXEC)) < 0)
+        return -errno;
+    call->errors =
+        call->log ? fcntl(call->output, F_DUPFD_CLOEXEC, 0) : memfd_create("errors", MFD_CLOEXEC);
+    int result = call->errors < 0 ? -errno : spawn(call, words);
+    if (result == 0 && (call->fd = kernel_open_process(call->child)) < 0)
+        return -errno;
+    return result;
+}
+
 static int run_command(struct runtime_call *call, const char *runtime, const char *verb,
                        const char *container)
 {
     const char *const list[] = {runtime, "ps", "--format", "json", "--all", NULL};
     const char *const one[] = {runtime, "container", verb, "--", container, NULL};
-    if ((call->output = memfd_create("output", MFD_CLOEXEC)) < 0 ||
-        (call->errors = memfd_create("errors", MFD_CLOEXEC)) < 0)
-        return -errno;
-    int result = spawn(call, container ? one : list);
-    if (result == 0 && (call->fd = kernel_open_process(call->child)) < 0)
-        return -errno;
-    return result;
+    return run_words(call, container ? one : list);
 }
 
 static struct runtime_call new_call(void)
@@ -126,6 +135,21 @@ int runtime_call_change(struct runtime_call *call, const char *runtime, const ch
     call->changes = true;
     int result = runtime_socket_path(runtime) ? send_request(call, runtime, container, "/", verb)
                                               : run_command(call, runtime, verb, container);
+    return end_if_failed(call, result, error);
+}
+
+int runtime_call_log(struct runtime_call *call, const char *runtime, const char *container,
+                     int64_t since_ns, struct text *log, struct error *error)
+{
+    char since[32];
+    snprintf(since, sizeof(since), "%.3f", (double)since_ns / NS_PER_S);
+    const char *const words[] = {runtime,   "container", "logs", "--tail",  LOG_LINES_MAX,
+                                 "--since", since,       "--",   container, NULL};
+    const char *query = "/logs?stdout=1&stderr=1&tail=" LOG_LINES_MAX "&since=";
+    *call = new_call();
+    call->log = log;
+    int result = runtime_socket_path(runtime) ? send_request(call, runtime, container, query, since)
+                                              : run_words(call, words);
     return end_if_failed(call, result, error);
 }
 
@@ -177,6 +201,24 @@ static int report_refusal(struct runtime_call *call, unsigned status, const char
     return result;
 }
 
+/* Unless the container has a terminal, each piece of its output has a header: the stream's number,
+ * three zero bytes, and the length. */
+static void append_log(const char *at, const char *end, struct text *log)
+{
+    enum { HEADER_BYTES = 8, STREAMS = 4 };
+    while (end - at >= HEADER_BYTES && (uint8_t)at[0] < STREAMS && !at[1] && !at[2] && !at[3]) {
+        uint32_t length;
+        memcpy(&length, at + 4, sizeof(length));
+        length = ntohl(length);
+        at += HEADER_BYTES;
+        if (length > (size_t)(end - at))
+            break;
+        text_append_bytes(log, at, length);
+        at += length;
+    }
+    text_append_bytes(log, at, (size_t)(end - at));
+}
+
 int runtime_read_http(struct runtime_call *call, json_t **value, struct error *error)
 {
     const struct text *response = &call->response;
@@ -188,6 +230,10 @@ int runtime_read_http(struct runtime_call *call, json_t **value, struct error *e
         return 0;
     if (status != 200)
         return report_refusal(call, status, body, error);
+    if (call->log) {
+        append_log(body + 4, response->data + response->length, call->log);
+        return 0;
+    }
     *value = parse(body);
     return *value ? 0 : error_set(error, -EIO, "its response is not JSON");
 }
@@ -218,7 +264,10 @@ static int read_command(struct runtime_call *call, json_t **value, struct error 
     const char *errors = read_file(call, call->errors),
                *reason = strstr(errors, "Error: ") ?: errors;
     snprintf(call->reason, sizeof(call->reason), "%.*s", (int)strcspn(reason, "\n"), reason);
-    if (call->changes ? status == 0 : (*value = parse(read_file(call, call->output))) != NULL)
+    if (call->log && status == 0)
+        text_append_bytes(call->log, errors, call->response.length);
+    if (call->changes || call->log ? status == 0
+                                   : (*value = parse(read_file(call, call->output))) != NULL)
         return 0;
     if (!call->reason[0])
         return error_set(error, -EIO, "it gave no reason");

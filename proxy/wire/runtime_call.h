@@ -24,6 +24,7 @@ struct runtime_call {
     pid_t child;
     int output, errors; /* These files receive the output of the child. */
     bool changes;
+    struct text *log; /* If this is set, it receives the response, which is not JSON. */
     struct text response;
     unsigned timeout_s; /* The caller may change this after the call has begun. */
     uint64_t begin_ns;
@@ -39,6 +40,10 @@ int runtime_call_search(struct runtime_call *call, const char *runtime, const ch
 /* Applies "kill", "pause", "unpause" or "start" to the container. The response has no value. */
 int runtime_call_change(struct runtime_call *call, const char *runtime, const char *verb,
                         const char *container, struct error *error);
+/* Requests the container's output since that time of day, or its last 100,000 lines. The response
+ * has no value, and is appended to `log`. */
+int runtime_call_log(struct runtime_call *call, const char *runtime, const char *container,
+                     int64_t since_ns, struct text *log, struct error *error);
 
 /* Returns -EAGAIN if the response is incomplete. Otherwise the call has ended, with 0 and a new
  * reference in *value, with -ENOENT if there is no such container, or with another error. */

@@ -24,7 +24,7 @@ static int acquire(struct real_cluster *cluster, const struct cluster_setup *set
 {
     struct adopted *adopted = adopted_of(cluster);
     adopted->on_adoption = setup->on_adoption;
-    adopted->cleanup_process = cleanup_process_start(error);
+    adopted->cleanup_process = cleanup_process_start(setup->directory_fd, error);
     return adopted->cleanup_process < 0 ? adopted->cleanup_process : 0;
 }
 

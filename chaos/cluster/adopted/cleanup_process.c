@@ -21,13 +21,14 @@
 #include <unistd.h>
 
 #include "chaos/experiment/limits.h"
+#include "chaos/process/log_file.h"
 #include "proxy/base/kernel.h"
 #include "proxy/base/monotonic.h"
 #include "proxy/base/plain.h"
 
 #define END_TIMEOUT_NS (10 * NS_PER_S)
 #define END_PAUSE_NS (20 * NS_PER_MS)
-enum { REQUESTS_FD = 3 };
+enum { REQUESTS_FD = 3, DIRECTORY_FD };
 
 struct request {
     size_t node;
@@ -99,6 +100,7 @@ static void undo(const struct runtime_container *container, struct error *error)
 struct worker {
     struct request request;
     struct runtime_container to_restore; /* the container to restore, unless its ID is empty */
+    int64_t since_ns;                    /* the time of day at which the run began */
     pthread_t thread;
     bool has_thread;
 };
@@ -117,36 +119,61 @@ static void *work(void *context)
     return NULL;
 }
 
+static void *save_log(void *context)
+{
+    const struct worker *worker = context;
+    const struct runtime_container *container = &worker->request.container;
+    char path[RUNTIME_NAME_MAX + 32];
+    snprintf(path, sizeof(path), "/proc/self/fd/%d/%s/log", DIRECTORY_FD, container->node);
+    int fd = log_file_open(path);
+    if (fd >= 0)
+        runtime_save_log(container, worker->since_ns, fd);
+    kernel_close(&fd);
+    return NULL;
+}
+
+static void start_worker(struct worker *worker, void *(*job)(void *))
+{
+    worker->has_thread = pthread_create(&worker->thread, NULL, job, worker) == 0;
+    if (!worker->has_thread)
+        job(worker);
+}
+
 static void await_worker(struct worker *worker)
 {
     if (worker->has_thread)
         pthread_join(worker->thread, NULL);
+    worker->has_thread = false;
 }
 
 static void serve(void)
 {
     static struct worker workers[EXPERIMENT_NODES_MAX];
     struct request request;
+    int64_t since_ns = wall_now_ns();
     while (receive(REQUESTS_FD, &request, sizeof(request))) {
         struct worker *worker = &workers[request.node];
         await_worker(worker);
         worker->request = request;
-        worker->has_thread = pthread_create(&worker->thread, NULL, work, worker) == 0;
-        if (!worker->has_thread)
-            work(worker);
+        worker->since_ns = since_ns;
+        start_worker(worker, work);
     }
     struct reply last = {.last = true};
     for (size_t i = 0; i < EXPERIMENT_NODES_MAX; i++) {
         await_worker(&workers[i]);
         if (workers[i].to_restore.id[0])
             undo(&workers[i].to_restore, &last.error);
+        if (workers[i].request.container.id[0])
+            start_worker(&workers[i], save_log);
     }
+    for (size_t i = 0; i < EXPERIMENT_NODES_MAX; i++)
+        await_worker(&workers[i]);
     if (!transmit(REQUESTS_FD, &last, sizeof(last)) && last.error.code)
         dprintf(STDERR_FILENO, "sever: %s\n", plain_copy(last.error.message, PLAIN_LINE));
 }
 
 /* Runs the intermediate process, and then the cleanup process. */
-static void __attribute__((noreturn)) detach(int requests)
+static void __attribute__((noreturn)) detach(int requests, int directory)
 {
     sigset_t all;
     sigfillset(&all);
@@ -156,24 +183,25 @@ static void __attribute__((noreturn)) detach(int requests)
         _exit(0);
     /* The name does not contain "sever", so `pkill sever` spares this process. */
     prctl(PR_SET_NAME, "steward");
+    directory = fcntl(directory, F_DUPFD, DIRECTORY_FD + 1);
     int null = open("/dev/null", O_RDWR);
     if (null >= 0 && dup2(null, STDIN_FILENO) >= 0 && dup2(null, STDOUT_FILENO) >= 0 &&
         dup2(requests, REQUESTS_FD) >= 0 && fcntl(REQUESTS_FD, F_SETFD, FD_CLOEXEC) == 0 &&
-        kernel_close_from(REQUESTS_FD + 1) == 0)
+        dup3(directory, DIRECTORY_FD, O_CLOEXEC) >= 0 && kernel_close_from(DIRECTORY_FD + 1) == 0)
         serve();
     _exit(0);
 }
 
 /* ---- sever ----------------------------------------------------------------------------------- */
 
-int cleanup_process_start(struct error *error)
+int cleanup_process_start(int directory_fd, struct error *error)
 {
     int ends[2];
     if (socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, ends) < 0)
         return error_set(error, -errno, "can't create a socket pair: %s", strerror(errno));
     pid_t pid = fork();
     if (pid == 0)
-        detach(ends[1]);
+        detach(ends[1], directory_fd);
     int code = -errno;
     close(ends[1]);
     if (pid < 0) {

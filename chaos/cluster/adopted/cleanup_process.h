@@ -1,5 +1,6 @@
 /* The cleanup process acts on containers for a run. When the run ends, even by kill -9, it resumes
- * the containers that it paused and starts those that it killed. */
+ * the containers that it paused and starts those that it killed. Then it saves the log of each
+ * container that it was asked about, as NODE/log in the run's directory. */
 #ifndef SEVER_CHAOS_CLUSTER_ADOPTED_CLEANUP_PROCESS_H
 #define SEVER_CHAOS_CLUSTER_ADOPTED_CLEANUP_PROCESS_H
 
@@ -16,7 +17,7 @@ struct cleanup_result {
 
 /* Starts the cleanup process, and returns the socket to it or a negative errno. Call this while
  * there is only one thread, before process_init, and before entering any namespace. */
-int cleanup_process_start(struct error *error);
+int cleanup_process_start(int directory_fd, struct error *error);
 /* Sends a request, and does not wait for it. `node` identifies the container and is below
  * EXPERIMENT_NODES_MAX. Collect the result before you send another request for that node. */
 void cleanup_process_send(int cleanup_process, size_t node,

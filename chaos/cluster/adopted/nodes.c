@@ -1,6 +1,7 @@
 /* Controls adopted nodes. Only a container runtime can kill and pause them reversibly, so the
  * cleanup process sends these requests to it. */
 #include <errno.h>
+#include <limits.h>
 #include <poll.h>
 #include <signal.h>
 #include <stdio.h>
@@ -10,6 +11,7 @@
 #include "chaos/cluster/adopted/adopted.h"
 #include "chaos/cluster/adopted/cleanup_process.h"
 #include "chaos/cluster/nodes.h"
+#include "chaos/process/resolver.h"
 #include "proxy/base/text_file.h"
 
 #define STATUS_TIMEOUT_NS (2 * NS_PER_S)
@@ -45,6 +47,19 @@ static bool pause_briefly(const struct real_cluster *cluster)
 
 /* ---- preparing ------------------------------------------------------------------------------- */
 
+/* A restart may change the container's files, so this is called again then. */
+static void copy_resolver(struct real_cluster *cluster, size_t i)
+{
+    struct cluster_node *node = &cluster->nodes[i];
+    struct text directory = {0};
+    char own[PATH_MAX];
+    text_append(&directory, "%s/.resolver", node->directory);
+    if (resolver_copy(adopted_pid(cluster, i), cluster_own_path(cluster, directory.data, own)) &&
+        !node->resolver_directory)
+        node->resolver_directory = memory_copy_text(directory.data);
+    text_free(&directory);
+}
+
 static int prepare_one(struct real_cluster *cluster, size_t i, struct error *error)
 {
     struct adopted_node *node = &adopted_of(cluster)->nodes[i];
@@ -53,13 +68,17 @@ static int prepare_one(struct real_cluster *cluster, size_t i, struct error *err
     snprintf(container->runtime, RUNTIME_NAME_MAX, "%s", adopted_text(cluster, i, "engine"));
     snprintf(container->id, RUNTIME_NAME_MAX, "%s", adopted_text(cluster, i, "id"));
     snprintf(container->name, RUNTIME_NAME_MAX, "%s", adopted_text(cluster, i, "container"));
+    snprintf(container->node, RUNTIME_NAME_MAX, "%s", cluster_node_name(cluster, i));
     int code = container->runtime[0] ? inspect(cluster, i, &state, error) : 0;
     if (code == 0 && state.paused)
         return error_set_at(error, -EBUSY, "cluster.adopt", "container %s is paused: unpause it",
                             container->name);
     node->ephemeral = state.ephemeral;
     cluster_set_state(&cluster->nodes[i], CLUSTER_RUNNING);
-    return code < 0 ? code : cluster_make_directories(cluster, i, error);
+    code = code ?: cluster_make_directories(cluster, i, error);
+    if (code == 0)
+        copy_resolver(cluster, i);
+    return code;
 }
 
 static int prepare(struct real_cluster *cluster, struct error *error)
@@ -173,6 +192,7 @@ static int poll_adoption(struct real_cluster *cluster, size_t i, struct error *e
     if (adopted_pid(cluster, i) == node->started_pid && strcmp(state, "adopted") == 0) {
         node->started_pid = 0;
         node->devices = 0;
+        copy_resolver(cluster, i);
         code = location_update(cluster, i, error);
         if (code == 0)
             cluster_set_state(&cluster->nodes[i], CLUSTER_RUNNING);

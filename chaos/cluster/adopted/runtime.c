@@ -2,7 +2,9 @@
 
 #include <errno.h>
 
-enum { TIMEOUT_S = 60 };
+#include "chaos/process/log_file.h"
+
+enum { TIMEOUT_S = 60, LOG_TIMEOUT_S = 10 };
 
 static const char *const verbs[] = {
     [RUNTIME_INSPECT] = "inspect", [RUNTIME_KILL] = "kill",   [RUNTIME_PAUSE] = "pause",
@@ -55,4 +57,22 @@ int runtime_do(const struct runtime_container *container, enum runtime_verb verb
 {
     int code = verb == RUNTIME_INSPECT ? 0 : request(container, verb, state, error);
     return code < 0 ? code : request(container, RUNTIME_INSPECT, state, error);
+}
+
+void runtime_save_log(const struct runtime_container *container, int64_t since_ns, int log_fd)
+{
+    struct runtime_call call;
+    struct error cause = {0};
+    struct text log = {0};
+    int code = runtime_call_log(&call, container->runtime, container->id, since_ns, &log, &cause);
+    call.timeout_s = LOG_TIMEOUT_S;
+    if (code < 0 || runtime_call_wait(&call, -1, NULL, &cause) < 0)
+        text_append(&log, "sever: the container runtime did not provide the log of %s: %s\n",
+                    container->name, cause.message);
+    for (size_t at = 0; at < log.length; at += LOG_FILE_KEPT_BYTES) {
+        size_t rest = log.length - at;
+        log_file_append(log_fd, log.data + at,
+                        rest < LOG_FILE_KEPT_BYTES ? rest : LOG_FILE_KEPT_BYTES);
+    }
+    text_free(&log);
 }

@@ -9,6 +9,7 @@ struct runtime_container {
     char runtime[RUNTIME_NAME_MAX]; /* This is "" if the node is not a container. */
     char id[RUNTIME_NAME_MAX];
     char name[RUNTIME_NAME_MAX];
+    char node[RUNTIME_NAME_MAX]; /* its name in the experiment */
 };
 
 enum runtime_verb { RUNTIME_INSPECT, RUNTIME_KILL, RUNTIME_PAUSE, RUNTIME_UNPAUSE, RUNTIME_START };
@@ -26,5 +27,8 @@ const char *runtime_describe(const struct runtime_state *state);
  * explanation. */
 int runtime_do(const struct runtime_container *container, enum runtime_verb verb,
                struct runtime_state *state, struct error *error);
+/* Appends to a log what the container has printed since that time of day, or else a line that says
+ * why that is not available. */
+void runtime_save_log(const struct runtime_container *container, int64_t since_ns, int log_fd);
 
 #endif

@@ -292,6 +292,69 @@ static void a_connection_that_may_bypass_a_partition_prevents_a_pass(void **stat
     child_kill(&dialler);
 }
 
+static void the_logs_of_containers_are_saved(void **state)
+{
+    (void)state;
+    struct child child;
+    start_cluster("");
+    shell(
+        "echo '[ $n != 3 ] || { echo Error: no log driver >&2; exit 125; }' >$ENGINE/before-logs");
+    begin(&child, "logs", "shop", ENDLESS "timeline: [{at: 1ms, kill: n2}]\n");
+    await_line(&child, "container shop-2 has ended");
+    kill(child.pid, SIGTERM);
+    expect_end(&child, 128 + SIGTERM, "interrupted");
+    shell("cat $ENGINE/../logs/n?/log");
+    expect_printed("output of 1\nerrors of 1\noutput of 2\nerrors of 2\n");
+    expect_printed("the log of shop-3: it reported 'Error: no log driver'");
+}
+
+static void clients_look_up_names_as_their_container_does(void **state)
+{
+    (void)state;
+    struct child child;
+    start_cluster("");
+    shell("cd $ENGINE; mkdir etc; echo 10.78.0.2 store >etc/hosts; echo nameserver 127.0.0.11 "
+          ">etc/resolv.conf;"
+          "echo 'mount --bind etc /etc && exec \"$@\"' >own-etc; echo 'under=\"unshare -m sh "
+          "own-etc\"' >before-start;"
+          "podman container kill -- 1; podman container start -- 1");
+    expect_whole();
+    begin(&child, "names", "shop",
+          ENDLESS "probes: {store: {shell: 'grep -q 127.0.0.11 /etc/resolv.conf && "
+                  "redis-cli -h store ping && touch $ENGINE/resolved'}}\n");
+    await_line(&child, "keys begin with ");
+    shell("until [ -e $ENGINE/resolved ]; do sleep 0.05; done; ! grep -w store /etc/hosts");
+    kill(child.pid, SIGTERM);
+    expect_end(&child, 128 + SIGTERM, "interrupted");
+}
+
+/* The first seed runs the script, and the search must end after that many seeds. */
+static void expect_search_to_stop(const char *script, const char *patience, const char *seeds)
+{
+    char top[256];
+    start_cluster("");
+    setenv("SCRIPT", script, 1);
+    snprintf(top, sizeof(top),
+             "name: a\naudit: {within: %s}\n"
+             "cluster: {ports: {client: 6379}, ready: {within: 25s}, adopt: shop}\n",
+             patience);
+    write_experiment("search.yaml", top,
+                     LOAD "duration: 1s\nexpect: [serves again]\n"
+                          "timeline: [{at: 300ms, run: [sh, -c, 'eval $SCRIPT']}]\n");
+    shell("cd $ENGINE; ! sever run ../search.yaml --seed 1 --search 9 --keep-going");
+    expect_printed(seeds);
+    expect_printed("the adopted cluster did not work after seed 1");
+    expect_printed("'compose: FILE'");
+}
+
+static void a_search_stops_when_a_seed_has_broken_the_cluster(void **state)
+{
+    (void)state;
+    expect_search_to_stop("nsenter -t 1 -n ip link set br0 down", "1s", "seeds:   1 tried");
+    shell("ip link set br0 up");
+    expect_search_to_stop("touch $ENGINE/2.paused", "30s", "seeds:   2 tried");
+}
+
 static void unsupported_steps_are_refused_before_the_load(void **state)
 {
     (void)state;
@@ -343,6 +406,9 @@ int main(int argc, char **argv)
         cmocka_unit_test(outside_interference_with_a_node_prevents_a_pass),
         cmocka_unit_test(a_cut_that_failed_open_prevents_a_pass),
         cmocka_unit_test(a_connection_that_may_bypass_a_partition_prevents_a_pass),
+        cmocka_unit_test(the_logs_of_containers_are_saved),
+        cmocka_unit_test(clients_look_up_names_as_their_container_does),
+        cmocka_unit_test(a_search_stops_when_a_seed_has_broken_the_cluster),
         cmocka_unit_test(unsupported_steps_are_refused_before_the_load),
     };
     inside = argc > 1 && getppid() == 1;

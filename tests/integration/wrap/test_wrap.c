@@ -474,6 +474,21 @@ static void a_failed_start_leaves_no_results(void **state)
     }
 }
 
+static void a_node_without_a_server_in_the_lab_causes_a_warning(void **state)
+{
+    become_as_asked(state);
+    char out[256];
+    struct wrapped wrapped;
+    child_needs("redis-server");
+    path_of(out, sizeof(out), "absent", "");
+    const char *script = "[ {name} = n2 ] && exec sleep 600; exec redis-server --save ''";
+    const char *const words[] = {sever, "wrap", "--port", "6379", "--out", out,
+                                 "--",  "sh",   "-c",     script, NULL};
+    wrap(&wrapped, words);
+    await_line(&wrapped.child, "warning: nothing listens or connects in n2 yet");
+    expect_end(&wrapped, SIGTERM, 0, "absent");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -488,6 +503,7 @@ int main(void)
         cmocka_unit_test(an_inaccessible_directory_is_reported),
         AS_BOTH(a_killed_severd_is_reported),
         AS_BOTH(a_failed_start_leaves_no_results),
+        cmocka_unit_test(a_node_without_a_server_in_the_lab_causes_a_warning),
         cmocka_unit_test(an_etcd_minority_serves_stale_reads),
     };
     return cmocka_run_group_tests_name("wrap", tests, sever_set_up, sever_tear_down);

@@ -64,9 +64,32 @@ static void a_container_request_returns_the_new_state_or_the_runtime_error(void 
     assert_non_null(strstr(error.message, strerror(ENOENT)));
 }
 
+static void expect_log(const char *body, size_t length, const char *expected)
+{
+    struct text log = {0};
+    struct runtime_call call = {.log = &log};
+    text_append(&call.response, "HTTP/1.0 200 OK\r\n\r\n");
+    text_append_bytes(&call.response, body, length);
+    assert_int_equal(runtime_read_http(&call, NULL, NULL), 0);
+    assert_string_equal(text_get(&log), expected);
+    text_free(&call.response);
+    text_free(&log);
+}
+
+static void a_log_is_read_with_or_without_frames(void **state)
+{
+    (void)state;
+    static const char frames[] = "\1\0\0\0\0\0\0\4out\n\2\0\0\0\0\0\0\6error\n";
+    expect_log(frames, sizeof(frames) - 1, "out\nerror\n");
+    expect_log(frames, sizeof(frames) - 4, "out\nerr");
+    expect_log("a terminal\r\n", 12, "a terminal\r\n");
+    expect_log("", 0, "");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(a_log_is_read_with_or_without_frames),
         cmocka_unit_test(a_container_request_returns_the_new_state_or_the_runtime_error),
     };
     return cmocka_run_group_tests_name("runtime", tests, NULL, NULL);
