@@ -32,7 +32,7 @@ static json_t *describe_fault(const struct sweep_injection *injection)
     const struct sweep_request *request = injection->point.request;
     enum sweep_fault fault = injection->point.fault;
     const char *service = injection->plan->services[request->service].name;
-    bool on_reply = fault == SWEEP_REPLY_LOST || fault == SWEEP_HALF_REPLY;
+    bool on_reply = sweep_fault_is_on_reply(fault);
     json_t *link =
         on_reply ? json_sprintf("%s->" WITH_APP, service)
                  : json_sprintf(WITH_APP "%s%s", fault == SWEEP_SILENCE ? "<->" : "->", service);
@@ -98,6 +98,18 @@ static int read_requests(struct with_daemon *daemon, size_t service, struct swee
     return code;
 }
 
+/* severd answers a change only when its worker has applied it. After these two harmless
+ * changes, the worker has therefore taken the connections that were waiting for it. */
+static int await_worker(const struct with_plan *plan, struct with_daemon *daemon,
+                        struct error *error)
+{
+    json_t *body = json_pack("{s:s, s:s, s:o}", "name", "barrier", "type", "record", "link",
+                             json_sprintf(WITH_APP "->%s", plan->services[0].name));
+    int code = with_daemon_send(daemon, "POST", "/v1/faults", body, NULL, error);
+    return code < 0 ? code
+                    : with_daemon_send(daemon, "DELETE", "/v1/faults/barrier", NULL, NULL, error);
+}
+
 /* A command may exit before severd has read its last request. */
 static int await_last_request(struct sweep_injection *injection, struct with_daemon *daemon,
                               struct error *error)
@@ -123,7 +135,9 @@ int sweep_inject_collect(void *context, struct with_daemon *daemon, struct error
     json_t *routes = NULL;
     listing->count = 0;
     listing->is_truncated = false;
-    int code = await_last_request(injection, daemon, error);
+    int code = await_worker(injection->plan, daemon, error);
+    if (code == 0)
+        code = await_last_request(injection, daemon, error);
     for (size_t i = 0; code == 0 && i < injection->plan->service_count; i++)
         code = read_requests(daemon, i, listing, error);
     if (code == -ENOENT)

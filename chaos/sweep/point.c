@@ -15,6 +15,11 @@ const char *sweep_fault_name(enum sweep_fault fault)
     return names[fault];
 }
 
+bool sweep_fault_is_on_reply(enum sweep_fault fault)
+{
+    return fault == SWEEP_REPLY_LOST || fault == SWEEP_HALF_REPLY;
+}
+
 bool sweep_point_exists(struct sweep_point point)
 {
     const bool exists[SWEEP_FAULTS] = {[SWEEP_REQUEST_LOST] = point.request->bytes > 0,
@@ -24,38 +29,49 @@ bool sweep_point_exists(struct sweep_point point)
     return exists[point.fault];
 }
 
-static bool is_at_aim(const struct sweep_request *wanted, enum sweep_aim aim,
-                      const struct sweep_request *seen)
+const struct sweep_request *sweep_point_find(struct sweep_point point, enum sweep_aim aim,
+                                             const struct sweep_listing *seen)
 {
-    if (seen->service != wanted->service ||
-        (aim != SWEEP_ANY_CONNECTION && seen->connection != wanted->connection))
-        return false;
-    return aim == SWEEP_BY_NUMBER
-               ? seen->number == wanted->number
-               : seen->offset == wanted->offset && !seen->bytes == !wanted->bytes;
+    const struct sweep_request *wanted = point.request;
+    uint64_t least_bytes = sweep_fault_is_on_reply(point.fault) ? wanted->bytes : 1;
+    for (size_t i = 0; i < seen->count; i++) {
+        const struct sweep_request *other = &seen->requests[i];
+        bool is_there = aim == SWEEP_BY_NUMBER || !wanted->number
+                            ? other->number == wanted->number
+                            : other->offset == wanted->offset && other->bytes >= least_bytes;
+        if (is_there && other->service == wanted->service &&
+            other->connection == wanted->connection)
+            return other;
+    }
+    return NULL;
 }
 
 bool sweep_point_was_hit(struct sweep_point point, enum sweep_aim aim,
-                         const struct sweep_listing *seen)
+                         const struct sweep_request *hit)
 {
-    const struct sweep_request *request = point.request;
-    uint64_t slack = aim == SWEEP_BY_NUMBER ? request->bytes / 4 : 0;
-    for (size_t i = 0; i < seen->count; i++) {
-        const struct sweep_request *other = &seen->requests[i];
-        if (!is_at_aim(request, aim, other))
-            continue;
-        /* A reset may cut a request short, and a client may go on sending into silence. */
-        return (other->bytes + slack >= request->bytes || point.fault == SWEEP_REQUEST_LOST) &&
-               (other->bytes <= request->bytes + slack || point.fault == SWEEP_SILENCE) &&
-               (!request->fingerprint || request->fingerprint == other->fingerprint);
-    }
-    return false;
+    const struct sweep_request *wanted = point.request;
+    uint64_t slack = aim == SWEEP_BY_NUMBER ? wanted->bytes / 4 : 0;
+    if (!hit || wanted->fingerprint)
+        return hit && hit->fingerprint == wanted->fingerprint;
+    /* A reset may cut a request short, and a client may go on sending into silence. */
+    return (hit->bytes + slack >= wanted->bytes || point.fault == SWEEP_REQUEST_LOST) &&
+           (hit->bytes <= wanted->bytes + slack || point.fault == SWEEP_SILENCE);
 }
 
 bool sweep_requests_look_alike(const struct sweep_request *one, const struct sweep_request *other)
 {
-    return one->service == other->service && one->fingerprint == other->fingerprint &&
-           (one->fingerprint || one->bytes == other->bytes);
+    return one->service == other->service &&
+           (one->fingerprint ? one->fingerprint == other->fingerprint : one->bytes == other->bytes);
+}
+
+bool sweep_listing_has_pool(const struct sweep_listing *listing,
+                            const struct sweep_request *request)
+{
+    for (size_t i = 0; i < listing->count; i++)
+        if (listing->requests[i].service == request->service &&
+            listing->requests[i].connection != request->connection)
+            return true;
+    return false;
 }
 
 void sweep_listing_compare(struct sweep_listing *listing, const struct sweep_listing *earlier)

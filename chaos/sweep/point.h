@@ -36,12 +36,20 @@ struct sweep_point {
 };
 
 const char *sweep_fault_name(enum sweep_fault fault);
+bool sweep_fault_is_on_reply(enum sweep_fault fault);
 /* Returns false if there is nothing to lose, as for the reply to a request that has none. */
 bool sweep_point_exists(struct sweep_point point);
-/* Returns whether the listing of a run has the request at the place where the fault was aimed. */
+/* Returns the request of a run that began where the fault was aimed and received it, or NULL. */
+const struct sweep_request *sweep_point_find(struct sweep_point point, enum sweep_aim aim,
+                                             const struct sweep_listing *seen);
+/* Returns whether that request, which may be NULL, is the point's own. */
 bool sweep_point_was_hit(struct sweep_point point, enum sweep_aim aim,
-                         const struct sweep_listing *seen);
+                         const struct sweep_request *hit);
+/* Compares their fingerprints, or their sizes if the first has no fingerprint. */
 bool sweep_requests_look_alike(const struct sweep_request *one, const struct sweep_request *other);
+/* Returns whether the request's service has another connection. */
+bool sweep_listing_has_pool(const struct sweep_listing *listing,
+                            const struct sweep_request *request);
 /* Clears each fingerprint that the earlier listing lacks, such as those of encrypted requests. */
 void sweep_listing_compare(struct sweep_listing *listing, const struct sweep_listing *earlier);
 /* Returns all points, with the first of each group of similar requests before any second one. The

@@ -49,13 +49,14 @@ int sweep_shell_status(const struct with_exit *ending)
                                        : WEXITSTATUS(ending->status);
 }
 
-/* A shell or npm reports the signal that killed its child as 128 plus its number. */
+/* A shell or npm reports the signal that killed its child as 128 plus its number. SIGALRM is left
+ * out, because Bash's `read -t` reports an ordinary timeout with that status. */
 static int fatal_signal(int status)
 {
     int number = WEXITSTATUS(status) - STATUS_BY_SIGNAL;
     if (WIFSIGNALED(status))
         return WTERMSIG(status);
-    return (number > 0 && number <= SIGTERM) || number == SIGSYS ? number : 0;
+    return (number > 0 && number <= SIGTERM && number != SIGALRM) || number == SIGSYS ? number : 0;
 }
 
 enum sweep_outcome sweep_judge_run(const struct with_exit endings[SWEEP_PHASES], bool must_succeed)
@@ -107,18 +108,14 @@ struct sweep_totals sweep_count(const struct sweep_result *result)
     return totals;
 }
 
-/* A pool divides its work differently in each run, so some of its points may never come again. */
-static bool was_tested_on_other_connection(const struct sweep_result *result,
-                                           const struct sweep_request *request, size_t fault)
+void sweep_note_survival(struct sweep_result *result, const struct sweep_request *hit,
+                         enum sweep_fault fault)
 {
-    for (size_t i = 0; i < result->listing.count; i++) {
-        const struct sweep_request *other = &result->listing.requests[i];
-        const struct sweep_cell *cell = &result->cells[i][fault];
-        if (other->connection != request->connection && sweep_requests_look_alike(request, other) &&
-            sweep_is_survival(cell->outcome) && !cell->is_inexact)
-            return true;
-    }
-    return false;
+    if (!hit || !sweep_listing_has_pool(&result->listing, hit))
+        return;
+    for (size_t i = 0; i < result->listing.count; i++)
+        result->has_stand_in[i][fault] |=
+            sweep_requests_look_alike(&result->listing.requests[i], hit);
 }
 
 static void append_coverage_gaps(const struct sweep_result *result, struct text *gaps)
@@ -129,12 +126,11 @@ static void append_coverage_gaps(const struct sweep_result *result, struct text 
         is_used[request->service] = true;
         for (size_t fault = 0; fault < SWEEP_FAULTS; fault++)
             has_missed |= result->cells[i][fault].outcome == SWEEP_NOT_REACHED &&
-                          !was_tested_on_other_connection(result, request, fault);
+                          !result->has_stand_in[i][fault];
     }
     if (has_missed)
-        text_append(
-            gaps,
-            "Some points were not reached. Make the command send the same requests in each run.\n");
+        text_append(gaps, "Some points were not reached. Use a smaller pool, or make the command "
+                          "send the same requests in each run.\n");
     for (size_t i = 0; !result->options->only && i < result->plan->service_count; i++)
         if (!is_used[i] && strcmp(result->plan->services[i].name, WITH_OTHER) != 0)
             text_append(

@@ -117,6 +117,9 @@ static int attempt(struct sweep *sweep, struct sweep_point point, enum sweep_aim
 {
     const struct sweep_options *options = sweep->result.options;
     const struct sweep_injection *injection = &sweep->runner.shared->injection;
+    /* In a pool, a request that is missing from its place has probably used another connection. */
+    bool needs_hit =
+        point.request->fingerprint && sweep_listing_has_pool(&sweep->result.listing, point.request);
     bool was_hit = false;
     *found = (struct sweep_cell){.outcome = SWEEP_NOT_REACHED};
     for (int i = 0; i < ATTEMPTS; i++, *aim = (*aim + 1) % SWEEP_AIMS) {
@@ -126,12 +129,18 @@ static int attempt(struct sweep *sweep, struct sweep_point point, enum sweep_aim
         if (!injection->has_fired)
             continue;
         enum sweep_outcome outcome = sweep_judge_run(sweep->runner.endings, options->must_succeed);
-        /* A survival on another connection says nothing about this one. */
-        if (*aim == SWEEP_ANY_CONNECTION && !sweep_is_finding(outcome))
+        if (sweep_is_finding(outcome)) {
+            found->outcome = outcome;
+            break;
+        }
+        if (*aim == SWEEP_ANY_CONNECTION) /* It is not known which request has survived. */
             continue;
-        was_hit |= sweep_point_was_hit(point, *aim, &injection->listing);
-        *found = (struct sweep_cell){.outcome = outcome, .is_inexact = !was_hit};
-        if (sweep_is_finding(outcome) || (was_hit && !options->only))
+        const struct sweep_request *hit = sweep_point_find(point, *aim, &injection->listing);
+        sweep_note_survival(&sweep->result, hit, point.fault);
+        was_hit |= sweep_point_was_hit(point, *aim, hit);
+        if (was_hit || !needs_hit)
+            *found = (struct sweep_cell){.outcome = outcome, .is_inexact = !was_hit};
+        if (was_hit && !options->only)
             break;
     }
     return 0;
@@ -173,6 +182,14 @@ static int compare_requests(const void *left, const void *right)
     return (one->number > other->number) - (one->number < other->number);
 }
 
+static uint64_t count_bytes(const struct sweep_listing *listing)
+{
+    uint64_t bytes = 0;
+    for (size_t i = 0; i < listing->count; i++)
+        bytes += listing->requests[i].bytes;
+    return bytes;
+}
+
 static int list_requests(struct sweep *sweep, struct error *error)
 {
     struct sweep_listing *listing = &sweep->result.listing,
@@ -185,10 +202,10 @@ static int list_requests(struct sweep *sweep, struct error *error)
     *listing = *seen;
     if (code < 0 || (code = run_control(sweep, error)) < 0)
         return code;
-    if (listing->count != seen->count)
+    if (count_bytes(listing) != count_bytes(seen) && listing->count != seen->count)
         terminal_print_line(stderr,
                             "sever: the number of requests was %zu in the first run, and %zu in "
-                            "the second, which is swept. Unless the client pipelines or has a "
+                            "the second, which is swept. Unless the client has a "
                             "pool, check that --setup resets all state.",
                             listing->count, seen->count);
     if (seen->count == 0)
@@ -196,11 +213,24 @@ static int list_requests(struct sweep *sweep, struct error *error)
             error, -ENODATA, "the command sent no request to its services: %s",
             why_no_lab->code || sweep->result.plan->network == WITH_ROUTES
                 ? "on routes, it must connect to the port in {port.NAME} or $SEVER_PORT_NAME"
-                : "check --port, and that it uses TCP and not a Unix socket");
+                : "check --port, that the service is up, and that the command uses TCP and not a "
+                  "Unix socket");
     sweep_listing_compare(seen, listing);
     *listing = *seen;
     qsort(listing->requests, listing->count, sizeof(listing->requests[0]), compare_requests);
     return 0;
+}
+
+static const char *format_estimate(uint64_t time_ns, char buffer[UNITS_TEXT_MAX])
+{
+    double seconds = (double)whole_seconds(time_ns) / NS_PER_S;
+    if (seconds < 120)
+        snprintf(buffer, UNITS_TEXT_MAX, "%.0f s", seconds);
+    else if (seconds < 7200)
+        snprintf(buffer, UNITS_TEXT_MAX, "%.0f minutes", seconds / 60);
+    else
+        snprintf(buffer, UNITS_TEXT_MAX, "%.0f hours", seconds / 3600);
+    return buffer;
 }
 
 static void print_estimate(const struct sweep *sweep)
@@ -216,9 +246,8 @@ static void print_estimate(const struct sweep *sweep)
                             "sever: %zu request%s %zu points. They will take about %s, or %s if "
                             "every silent connection causes a hang.",
                             result->listing.count, result->listing.count == 1 ? " gives" : "s give",
-                            sweep->point_count,
-                            units_format_duration(whole_seconds(least_ns), times[0]),
-                            units_format_duration(whole_seconds(most_ns), times[1]));
+                            sweep->point_count, format_estimate(least_ns, times[0]),
+                            format_estimate(most_ns, times[1]));
     if (result->options->time_ns)
         terminal_print_line(stderr, "sever: no point will be started after %s (--time).",
                             units_format_duration(result->options->time_ns, times[0]));

@@ -103,7 +103,7 @@ def test_a_payment_is_charged_twice_through_tls_unless_it_has_a_key():
 def test_each_fault_has_its_outcome_and_the_printed_line_repeats_it():
     script = '''ask hunter2 && exit
                 [ "$REPLY" != hunt ] || sh -c 'ulimit -c 0; kill -SEGV $$' || exit
-                exit 1'''
+                exit 142  # This is how `read -t` reports a timeout.'''
     done = run(1, command_line(script, '--deadline', '4s', '--out', 'out'))
     result = json.loads(pathlib.Path('out/sweep.json').read_text())
     assert outcomes(result) == ['clean error', 'clean error', 'crash', 'hang'], result

@@ -55,17 +55,19 @@ static void another_request_at_the_point_is_not_a_hit(void **state)
     struct sweep_point point = {add(&result.listing, 20, 1), SWEEP_REPLY_LOST};
     struct sweep_request *seen = add(&earlier, 20, 1);
     (void)state;
-    assert_true(sweep_point_was_hit(point, SWEEP_BY_OFFSET, &earlier));
+    assert_ptr_equal(sweep_point_find(point, SWEEP_BY_OFFSET, &earlier), seen);
     seen->bytes--;
-    assert_false(sweep_point_was_hit(point, SWEEP_BY_OFFSET, &earlier));
-    assert_true(sweep_point_was_hit(point, SWEEP_BY_NUMBER, &earlier));
+    assert_null(sweep_point_find(point, SWEEP_BY_OFFSET, &earlier));
+    assert_ptr_equal(sweep_point_find(point, SWEEP_BY_NUMBER, &earlier), seen);
+    assert_true(sweep_point_was_hit(point, SWEEP_BY_NUMBER, seen));
     seen->fingerprint++;
-    assert_false(sweep_point_was_hit(point, SWEEP_BY_NUMBER, &earlier));
+    assert_false(sweep_point_was_hit(point, SWEEP_BY_NUMBER, seen));
 }
 
 static enum verdict_outcome judge(void)
 {
     struct text gaps = {0};
+    sweep_note_survival(&result, &result.listing.requests[0], SWEEP_SILENCE);
     enum verdict_outcome verdict = sweep_judge(&result, &gaps);
     text_free(&gaps);
     return verdict;
@@ -79,11 +81,11 @@ static void only_a_similar_request_of_a_pool_stands_in_for_a_missed_one(void **s
     result.cells[0][SWEEP_SILENCE].outcome = SWEEP_OK;
     result.cells[1][SWEEP_SILENCE].outcome = SWEEP_NOT_REACHED;
     assert_int_equal(judge(), VERDICT_UNKNOWN);
-    tested->connection = 2;
+    tested->connection = tested->fingerprint = 2;
+    assert_int_equal(judge(), VERDICT_UNKNOWN);
+    tested->fingerprint = 1;
     assert_int_equal(judge(), VERDICT_PASS);
     assert_int_equal(sweep_count(&result).survived, 1);
-    tested->fingerprint = 2;
-    assert_int_equal(judge(), VERDICT_UNKNOWN);
 }
 
 int main(void)
