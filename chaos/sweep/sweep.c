@@ -290,11 +290,27 @@ static bool has_time(const struct sweep *sweep)
     return !time_ns || monotonic_now_ns() - sweep->start_ns < time_ns;
 }
 
+/* Among many points, a flaky check may well fail twice at one of them. */
+static int repeat_lone_finding(struct sweep *sweep, struct error *error)
+{
+    const struct sweep_point *point = sweep->points;
+    enum sweep_aim aim = SWEEP_BY_OFFSET;
+    struct sweep_cell third;
+    while (!sweep_is_finding(cell_of(sweep, *point)->outcome))
+        point++;
+    int code = attempt(sweep, *point, &aim, &third, error);
+    if (code == 0 && sweep_is_survival(third.outcome))
+        cell_of(sweep, *point)->outcome = SWEEP_UNCONFIRMED;
+    return code;
+}
+
 static int try_points(struct sweep *sweep, struct error *error)
 {
     int code = 0;
     for (; code == 0 && sweep->done < sweep->point_count && has_time(sweep); sweep->done++)
         code = try_point(sweep, sweep->points[sweep->done], error);
+    if (code == 0 && sweep->done > 1 && sweep_count(&sweep->result).findings == 1)
+        code = repeat_lone_finding(sweep, error);
     if (code == 0 && sweep->done)
         code = run_control(sweep, error);
     struct sweep_totals totals = sweep_count(&sweep->result);

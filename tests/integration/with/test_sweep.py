@@ -147,7 +147,7 @@ def test_what_was_not_exercised_does_not_pass():
 
 def test_a_flaky_check_or_lasting_damage_is_not_a_finding():
     # The runs 3 and 4 have the two faults, unless run 3 fails.
-    for runs, status in ('1', 2), ('2', 2), ('3', 3), ('[3-9]', 2), ('5', 2):
+    for runs, status in ('2', 2), ('3', 3), ('3|5', 3), ('[3-9]', 2), ('5', 2):
         result = sweep(status, NOTIFY, '--check', fail_in_runs(runs))
         assert result['totals']['findings'] == 0, result
 
