@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "chaos/cluster/internal.h"
+#include "chaos/cluster/local/images.h"
 #include "chaos/cluster/local/node.h"
 
 void cluster_get_layout(const struct real_cluster *cluster, struct cluster_layout *layout)
@@ -14,6 +15,9 @@ void cluster_get_layout(const struct real_cluster *cluster, struct cluster_layou
         layout->init_pids[i] = local_node_init_pid(&cluster->nodes[i]);
         snprintf(layout->directories[i], sizeof(layout->directories[i]), "%s",
                  cluster->nodes[i].directory ?: "");
+        const struct lab_image *image = images_process(&cluster->nodes[i]);
+        snprintf(layout->roots[i], sizeof(layout->roots[i]), "%.*s",
+                 (int)sizeof(layout->roots[i]) - 1, image ? image->root : "");
     }
 }
 

@@ -14,6 +14,7 @@ struct cluster_layout {
     struct template_place places[EXPERIMENT_NODES_MAX];
     pid_t init_pids[EXPERIMENT_NODES_MAX];                        /* These are 0 without a lab. */
     char directories[EXPERIMENT_NODES_MAX][2 * RULESET_NAME_MAX]; /* A guest's paths are short. */
+    char roots[EXPERIMENT_NODES_MAX][2 * RULESET_NAME_MAX]; /* These are empty without an image. */
 };
 
 /* Sever must have started the nodes itself. */

@@ -45,14 +45,16 @@ int debug_command_make(const struct run_context *context, const struct cluster_l
     const struct experiment_cluster *cluster = &context->experiment.cluster;
     char **own = NULL;
     command->init_pid = layout->init_pids[node];
-    command->directory = layout->directories[node];
-    int code = placeholders_expand_environment(cluster, layout->places, node, command->directory,
-                                               &own, error);
+    const char *directory = layout->directories[node];
+    /* Few images have a debugger, so the command keeps the host's root and tools. */
+    command->directory = layout->roots[node][0] ? layout->roots[node] : directory;
+    int code =
+        placeholders_expand_environment(cluster, layout->places, node, directory, &own, error);
     if (code == 0)
         code = add_variables(&context->options.virtual, own, &command->variables, error);
     placeholders_free_words(own);
     if (code == 0 && words->count)
-        return placeholders_expand_words(cluster, layout->places, node, command->directory, words,
+        return placeholders_expand_words(cluster, layout->places, node, directory, words,
                                          "the command", &command->arguments, error);
     make_shell(cluster->nodes[node], command);
     return code;

@@ -9,6 +9,8 @@
 #include "chaos/debug/moment.h"
 #include "chaos/debug/packets.h"
 #include "chaos/debug/recording.h"
+#include "chaos/experiment/image.h"
+#include "chaos/image/cache.h"
 #include "chaos/process/process.h"
 #include "chaos/terminal/terminal.h"
 #include "proxy/base/monotonic.h"
@@ -174,16 +176,39 @@ static int on_core(struct replay *replay, const struct replay_message *message)
     return message->report.kind == SEVER_REPORT_CORE ? REPLAY_DONE : 0;
 }
 
-static void describe_core(struct debugger *self)
+/* Appends the arguments with which gdb finds the crashed program and its libraries on the host. */
+static void append_program(const struct debugger *self, struct text *gdb)
 {
+    const struct experiment_cluster *cluster = &self->recording.context.experiment.cluster;
+    size_t node = node_set_first(experiment_find_nodes(cluster, self->failure.crashed_node));
+    const struct experiment_image *image = experiment_image_of(cluster, node);
+    if (image) {
+        struct image_path root = image_path_join(image_cache_unpacked(image->digest).text, "root");
+        struct text setting = {0};
+        text_append(&setting, "set sysroot %s", root.text);
+        text_append(gdb, "-iex ");
+        report_append_shell_word(gdb, setting.data);
+        text_append(gdb, " ");
+        report_append_shell_word(gdb, image_path_join(root.text, self->crash.exit.program).text);
+        text_free(&setting);
+        return;
+    }
     const struct guest_view view = {self->survey.project, self->survey.work,
                                     self->options->directory, ""};
-    char *name = view_to_host(&view, self->crash.exit.program), ending[64];
+    char *name = view_to_host(&view, self->crash.exit.program);
     char *program = process_find_program(name, NULL);
+    report_append_shell_word(gdb, program ?: name);
+    free(program);
+    free(name);
+}
+
+static void describe_core(struct debugger *self)
+{
+    char ending[64];
     struct text core = {0}, gdb = {0};
     text_append(&core, "%s/core", self->recording.context.directory);
     text_append(&gdb, "gdb ");
-    report_append_shell_word(&gdb, program ?: name);
+    append_program(self, &gdb);
     text_append(&gdb, " ");
     report_append_shell_word(&gdb, text_get(&core));
     SAY(self,
@@ -195,8 +220,6 @@ static void describe_core(struct debugger *self)
     summarize(self, "gdb", text_get(&gdb));
     text_free(&core);
     text_free(&gdb);
-    free(program);
-    free(name);
 }
 
 static int write_core(struct debugger *self)

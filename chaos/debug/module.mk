@@ -1,2 +1,2 @@
 $(eval $(call module,chaos/debug,proxy/base proxy/capture proxy/wire chaos/cluster chaos/experiment chaos/process \
-    chaos/report chaos/run chaos/terminal chaos/verdict chaos/virtual,))
+    chaos/image chaos/report chaos/run chaos/terminal chaos/verdict chaos/virtual,))

@@ -38,6 +38,7 @@
 #include <fcntl.h>
 #include <grp.h>
 #include <limits.h>
+#include <linux/sched.h>
 #include <poll.h>
 #include <sched.h>
 #include <signal.h>
@@ -268,9 +269,13 @@ static void child_main(const struct process_setup *setup, pid_t parent, int log_
 }
 
 /* Works like fork, but the new process is a child of our parent. */
-static pid_t fork_for_parent(void)
+static pid_t fork_for_parent(pid_t wanted)
 {
-    return (pid_t)syscall(SYS_clone, CLONE_PARENT | SIGCHLD, NULL, NULL, NULL, NULL);
+    struct clone_args exact = {
+        .flags = CLONE_PARENT, .set_tid = (uintptr_t)&wanted, .set_tid_size = 1};
+    pid_t pid = wanted ? (pid_t)syscall(SYS_clone3, &exact, sizeof(exact)) : -1;
+    return pid >= 0 ? pid
+                    : (pid_t)syscall(SYS_clone, CLONE_PARENT | SIGCHLD, NULL, NULL, NULL, NULL);
 }
 
 /* Enters the lab node, starts the process there, and exits. */
@@ -280,7 +285,7 @@ static void __attribute__((noreturn)) entrant_main(const struct process_setup *s
     int code = lab_entry_join(setup->init_pid, NULL);
     if (code == 0)
         code = lab_entry_enter(setup->init_pid, NULL);
-    pid_t pid = code < 0 ? -1 : fork_for_parent();
+    pid_t pid = code < 0 ? -1 : fork_for_parent(setup->pid_in_node);
     errno = code < 0 ? -code : errno;
     if (pid == 0) {
         if (setup->disk.path)

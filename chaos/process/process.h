@@ -67,7 +67,8 @@ struct process_setup {
     /* The process runs in this image of its node, unless it is NULL. The image's directory and user
      * then apply, and the program is looked up in the PATH of `environment`. */
     const struct lab_image *image;
-    int stop_signal; /* the signal that it gets instead of SIGTERM, or 0 */
+    int stop_signal;   /* the signal that it gets instead of SIGTERM, or 0 */
+    pid_t pid_in_node; /* It gets this PID if possible, unless this is 0. */
     struct process_clock clock;
     const char *resolver_directory; /* See resolver.h. This may be NULL. */
     struct process_disk disk;

@@ -15,9 +15,12 @@ omit_cores() {
 }
 
 # The upload would follow symbolic links, and fail for a name with one of these characters.
+# What a node writes in a container image may come from mounted files or from .env.
+omit_layers() { grep -avE '/_volumes/|/data/(\.sever-disk|(root|volume-[0-9]+)/(files|work))/' || :; }
+
 if [ -d results ]; then
     (cd results && find . -type f -readable ! -path $'*[":<>|*?\r\n]*' |
-        { grep -avxFf "$STATE/earlier-files" || :; } | omit_cores |
+        { grep -avxFf "$STATE/earlier-files" || :; } | omit_layers | omit_cores |
         xargs -r -d '\n' cp --parents -t "$STATE/artifact") ||
         echo '::warning::Some result files could not be read.'
 fi

@@ -379,6 +379,15 @@ static void allow_search(const char *path)
     }
 }
 
+/* The node init has the host's root, which these links would show to a program in the image. */
+static void cover_links_of_init(void)
+{
+    static const char *const links[] = {"/proc/1/root", "/proc/1/cwd"};
+    for (size_t i = 0; i < sizeof(links) / sizeof(links[0]); i++)
+        syscall(SYS_move_mount, clone_mount("/dev/null"), "", AT_FDCWD, links[i],
+                MOVE_MOUNT_F_EMPTY_PATH);
+}
+
 /* The finished root is moved into place, so that no program starts in an incomplete one. */
 static void create_root(const struct node_image *image)
 {
@@ -396,6 +405,7 @@ static void create_root(const struct node_image *image)
     create(image->process.directory, S_IFDIR);
     (void)!symlink("/proc/mounts", "/etc/mtab");
     attach(proc, "/proc");
+    cover_links_of_init();
     for (size_t i = 0; i < count; i++)
         if (list[i].is_read_only)
             make_read_only(list[i].tree, list[i].path);

@@ -2,9 +2,10 @@
 #include "chaos/cluster/local/images.h"
 
 #include <errno.h>
+#include <signal.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/stat.h>
+#include <unistd.h>
 
 #include "chaos/cluster/environment.h"
 #include "chaos/cluster/local/disks.h"
@@ -123,11 +124,27 @@ int images_prepare(struct real_cluster *cluster, size_t i, struct error *error)
     return name_node(cluster, i, code, error);
 }
 
+/* Clients and commands cannot go on in a root that is replaced. Clients are started again. */
+static void kill_users_of_root(const struct node_image *image)
+{
+    struct proc_tree tree;
+    proc_read_tree(&(pid_t){getpid()}, 1, &tree);
+    for (size_t i = 0; i < tree.count; i++) {
+        char link[64], root[PATH_MAX] = "";
+        snprintf(link, sizeof(link), "/proc/%d/root", (int)tree.items[i].stat.pid);
+        if (readlink(link, root, sizeof(root) - 1) > 0 && strcmp(root, image->process.root) == 0)
+            kill(tree.items[i].stat.pid, SIGKILL);
+    }
+    proc_tree_free(&tree);
+}
+
 int images_mount(struct real_cluster *cluster, size_t i, struct error *error)
 {
     struct node_image *image = cluster->nodes[i].local->image;
     if (!image)
         return 0;
+    if (image->has_root)
+        kill_users_of_root(image);
     image->has_disk = cluster->nodes[i].local->disk.server != 0;
     int code = image_mounts_create_layers(image, error);
     if (code == 0 && image->has_root)

@@ -1,0 +1,225 @@
+"""Tests nodes that run in container images: their processes, files, volumes and disks."""
+# requires: namespaces fuse skopeo umoci busybox
+import json
+import os
+import shutil
+import signal
+import socket
+import subprocess
+import sys
+from pathlib import Path
+
+sys.path.insert(0, str(Path(__file__).parents[2] / 'lib'))
+import oci  # noqa: E402
+
+SERVE = 'exec httpd -f -p 80'
+POWER_OFF = {'at': '200ms', 'power-off': 'a'}
+RESTART = {'at': '300ms', 'restart': 'a'}
+
+
+def also_as_nobody(case):
+    """Marks a case for python_cases.c, which starts it a second time as an ordinary user."""
+    return case
+
+
+def shell(script):
+    return ['sh', '-ec', script]
+
+
+def build(layer=None, **configuration):
+    return oci.write('layout', 'app', oci.small() + ([layer] if layer else []),
+                     **{'Cmd': shell(SERVE), **configuration})
+
+
+def on(node, script):
+    return {'at': '50ms', 'run': {'node': node, 'command': shell(script), 'within': '60s'}}
+
+
+def write(cluster, timeline=(), **keys):
+    cluster = {'nodes': ['a'], 'ports': {'http': 80}, 'ready': {'within': '60s'},
+               'overrides': {'a': {'ports': {'http': 80}}}, **cluster}
+    steps = {'timeline': timeline} if timeline else {}
+    Path('e.yaml').write_text(json.dumps({'name': 'e', 'duration': '1s', 'cluster': cluster,
+                                          'expect': ['no node crashes'], **steps, **keys}))
+
+
+def run(*arguments, **keys):
+    write(*arguments, **keys)
+    shutil.rmtree('out', ignore_errors=True)
+    output = subprocess.run(['sever', 'run', 'e.yaml', '--out', 'out'], text=True,
+                            stdout=subprocess.PIPE, stderr=subprocess.STDOUT).stdout
+    print(output)
+    return ' '.join(output.split())
+
+
+def log(name='a/log'):
+    text = Path('out', name).read_text()
+    print(f'{name}: {text}')
+    return text.split()
+
+
+def starts(*scripts):
+    """Returns a command that runs the first script at its first start, and the second later."""
+    return shell(f'if mkdir /started 2>/dev/null; then sync; {scripts[0]}; '
+                 f'else {scripts[1]}; fi; {SERVE}')
+
+
+def test_the_configuration_applies_and_the_host_does_not_leak():
+    if os.geteuid():
+        sys.exit(77)
+    script = ('#!/bin/sh\necho "$@" $(id -u) $(id -G) $PWD $HOME $A $B ${LEAK:-none} >/dev/stdout\n'
+              'httpd -f -p 80 & trap "echo stopped; exit" USR1; wait')
+    name = build(oci.Layer().file('/opt/start', script, 0o755), Entrypoint=['start'], Cmd=['cmd'],
+                 Env=['PATH=/opt:/bin', 'A=image', 'B=image'], User='app', WorkingDir='/work/dir',
+                 StopSignal='SIGUSR1')
+    os.environ['LEAK'] = 'host'
+    other = {'name': name, 'entrypoint': 'start {name}', 'user': '7:staff', 'groups': [8],
+             'directory': '/tmp'}
+    run({'nodes': ['a', 'b'], 'image': name, 'environment': {'B': 'own'},
+         'overrides': {'b': {'image': other, 'ports': {'http': 80}}}},
+        [{'at': '100ms', 'stop': 'a'}])
+    assert log() == 'cmd 999 999 50 /work/dir /home/app image own none stopped'.split()
+    assert log('b/log') == 'b 7 50 8 /tmp / image own none'.split()
+
+
+@also_as_nobody
+def test_a_kill_keeps_all_files_and_the_pid():
+    Path('config').write_text('{name}\n')
+    run({'image': build(), 'files': ['config'], 'init': shell('echo init >/made'),
+         'command': starts('echo $$ >/tmp/pid; rm /etc/group',
+                           'cat /made {dir}/config; grep -cx $$ /tmp/pid; test ! -e /etc/group')},
+        [{'at': '50ms', 'kill': 'a'}, RESTART])
+    assert log() == ['init', 'a', '1']
+
+
+@also_as_nobody
+def test_a_power_loss_reaches_every_path():
+    Path('host').mkdir()
+    Path('file').write_text('')
+    layer = oci.Layer().file('/seeded/f').file('/var/lib/app/f').file('/moved/old')
+    volumes = [{'path': '/named', 'name': 'n'}, {'path': '/copy', 'copy': 'host'},
+               {'path': '/single/f', 'copy': 'file'}, {'path': '/memory', 'tmpfs': True}]
+    image = {'name': build(layer, Volumes={'/seeded/': {}}), 'volumes': volumes}
+    each = 'for d in /tmp /var/lib/app /seeded /named /copy /single {dir} /memory /dev/shm; do'
+    command = starts(
+        'rm -r /opt/replaced; mkdir /opt/replaced; mv /moved/old /moved/new; sync; '
+        f'{each} echo synced | dd of=$d/f conv=fsync 2>/dev/null; '
+        'test $d = /var/lib/app || sync $d; done; '
+        f'{each} echo lost >>$d/f; done',
+        f'cat /made; ls /opt/replaced; ls /moved; {each} cat $d/f 2>/dev/null || echo gone; done')
+    for names in 'ext4', 'posix':
+        output = run({'image': image, 'command': command, 'init': shell('echo init >/made'),
+                      'disk': {'names': names}}, [POWER_OFF, RESTART])
+        assert log() == ['init', 'new'] + ['synced'] * 7 + ['gone'] * 2
+        assert '5 bytes of var/lib/app/f' in output and '5 bytes of copy/f' in output
+
+
+def test_a_full_disk_stays_full_after_a_power_loss():
+    run({'image': build(), 'command': starts('echo >/x', 'touch /tmp/x /y || ls /y')},
+        [{'at': '50ms', 'disk': {'node': 'a', 'fault': 'full', 'path': 'tmp/*'}}, POWER_OFF,
+         RESTART])
+    assert ' '.join(log()) == 'touch: /tmp/x: No space left on device /y'
+
+
+def test_data_in_a_shared_volume_prevents_a_pass():
+    image = {'name': build(), 'volumes': [{'path': '/shared', 'name': 's'}]}
+    cluster = {'nodes': ['a', 'b'], 'image': image,
+               'command': shell(f'echo >/shared/{{name}}.pid; echo >/own; {SERVE}')}
+    output = run(cluster, [on('b', 'ls /shared'), POWER_OFF, RESTART])
+    assert log('b/run-1.log') == ['a.pid', 'b.pid'] and 'shared volume' not in output
+    output = run(cluster, [on('a', 'echo >/shared/data'), POWER_OFF, RESTART])
+    assert '/shared/data is in a shared volume' in output and 'verdict: pass' not in output
+
+
+def test_a_volume_that_a_job_prepares_stays_on_the_disk():
+    image = {'name': build(), 'volumes': [{'path': '/data', 'copy': 'missing'}]}
+    server = {'after': {'job': 'completed'}, 'ports': {'http': 80},
+              'command': starts('echo lost >>/data/f', 'cat /data/f')}
+    run({'nodes': ['a', 'job'], 'image': image,
+         'overrides': {'a': server, 'job': {'command': shell('echo job >/data/f')}}},
+        [POWER_OFF, RESTART])
+    assert log() == ['job'] and not Path('missing').exists()
+
+
+@also_as_nobody
+def test_no_link_or_mount_changes_or_discloses_the_users_files():
+    mine = Path('mine').absolute()
+    (mine / 'copied').mkdir(parents=True)
+    for name in 'file', 'copied/changed', 'copied/deleted':
+        (mine / name).write_text('canary')
+    (mine / 'copied/absolute').symlink_to(mine / 'file')
+    (mine / 'copied/up').symlink_to('../' * 20 + str(mine))
+    layer = (oci.Layer().symlink('/data', str(mine)).symlink('/etc/hosts', f'{mine}/file')
+             .symlink('/work', '../' * 20 + f'{mine}/new').symlink('/out', f'/proc/1/root{mine}'))
+    volumes = [{'path': '/copy', 'copy': 'mine/copied'}, {'path': '/one', 'copy': 'mine/file'},
+               {'path': '/copy/up/point'}, {'path': '/project', 'copy': '.'},
+               {'path': '/fixed', 'copy': 'mine', 'read_only': True}]
+    name = build(layer, WorkingDir='/work', Volumes={'/data': {}, '../' * 20 + f'{mine}/v': {}})
+    paths = ('/copy/changed /copy/absolute /copy/up/file /one /data/file x /project/mine/file '
+             '/fixed/file /out/file /etc/passwd')
+
+    def snapshot():
+        return {path: path.lstat().st_ctime_ns for path in [mine, *mine.rglob('*')]}
+
+    before = snapshot()
+    run({'image': {'name': name, 'volumes': volumes, 'read_only': True}, 'command': shell(
+        f'rm /copy/deleted; for f in {paths}; do (echo >>$f) 2>/dev/null || echo $f; done; '
+        f'cat /one /copy/changed | wc -c; mount -o remount,rw / 2>/dev/null || {SERVE}')})
+    assert log() == ['/fixed/file', '/out/file', '/etc/passwd', '14'] and snapshot() == before
+    assert subprocess.run(['grep', '-r', 'canary', 'out']).returncode == 1
+
+
+def test_a_client_on_the_node_uses_its_image_across_a_power_loss():
+    add = '#!/bin/sh\necho $1 >>/tmp/set && $SYNC /tmp/set'
+    name = build(oci.Layer().file('/bin/add', add, 0o755).file('/tmp/set'), Env=['SYNC=true'])
+    client = {'on_node': True, 'add': 'add {value}', 'final': 'cat /tmp/set'}
+    timeline = [on('a', 'until test $(wc -l </tmp/set) -gt 1; do sleep .05; done'), POWER_OFF,
+                RESTART]
+    for environment, loses in ({}, True), ({'SYNC': 'sync'}, False):
+        output = run({'image': name, 'system': 'client', 'overrides': {},
+                      'client': {**client, 'environment': environment}}, timeline,
+                     workload={'kind': 'set', 'clients': 1, 'rate': 40},
+                     expect=['no acknowledged write lost'])
+        assert ('verdict: fail' in output) == loses and 'cannot run' not in output
+
+
+@also_as_nobody
+def test_a_lab_shell_has_the_image_and_its_clock():
+    write({'image': build(Env=['A=image'], WorkingDir='/opt/replaced')})
+    with subprocess.Popen(['sever', 'wrap', 'e.yaml', '--out', 'out', '--json'],
+                          stdout=subprocess.PIPE) as wrap:
+        try:
+            assert wrap.stdout.readline()
+            severctl = ['severctl', '--server', 'unix:out/severd.sock']
+            subprocess.check_call([*severctl, 'clock', 'a', '+1000h'])
+            seen = subprocess.check_output(
+                [*severctl, 'lab', 'exec', 'a', '--', *shell('echo * $A $SEVER_IMAGE_TOOL; date +%s')],
+                text=True).split()
+        finally:
+            wrap.send_signal(signal.SIGINT)
+    assert seen[:-1] == ['new', 'image']
+    assert int(seen[-1]) > Path('e.yaml').stat().st_mtime + 999 * 3600
+
+
+def test_what_cannot_work_is_refused_with_its_reason():
+    name = build()
+    with socket.socket(socket.AF_UNIX) as listener:
+        listener.bind('my.sock')
+    for keys, message in [
+            ({'entrypoint': []}, "nothing to run: add 'command'"),
+            ({'entrypoint': 'python3'}, 'image lacks this program'),
+            ({'user': 'daemon'}, 'has no user daemon'),
+            ({'stop_signal': 'SIGFOO'}, "unknown signal 'SIGFOO'"),
+            ({'volumes': [{'path': '/a/../b'}]}, "without '..'"),
+            ({'volumes': [{'path': '/a'}, {'path': '/a/'}]}, 'two volumes have the path /a'),
+            ({'volumes': [{'path': '/opt', 'content': 'x'}]}, "can't mount a file at /opt"),
+            ({'volumes': [{'path': '/s', 'copy': 'my.sock'}]}, 'my.sock is a socket')]:
+        assert message in run({'image': {'name': name, **keys}})
+    assert 'only in a lab' in run({'image': name, 'network': 'routes'})
+    assert '{history} is not in' in run({'image': name}, [
+        {'at': 'end', 'check': {'node': 'a', 'command': shell('! grep fail {history}')}}])
+
+
+os.chdir(sys.argv[2])
+os.environ.update(SEVER_IMAGE_CACHE=os.path.abspath('cache'), SEVER_IMAGE_TOOL='skopeo')
+globals()[sys.argv[1]]()
