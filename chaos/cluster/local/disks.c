@@ -320,21 +320,13 @@ static void follow_data_files(struct cluster_disk *disk)
                      (struct disk_interval){response.modified_ns[i], response.modified_ns[i]});
 }
 
-/* Sockets, locks and PID files are written before the node serves, and so do not count. */
-static void follow_shared_files(const struct cluster_node *node)
-{
-    struct cluster_disk *disk = &node->local->disk;
-    if (disk->path.length && disk->serves)
-        images_find_shared_write(node, disk->serving_ns, &disk->shared);
-}
-
 void cluster_note_serving(struct real_cluster *cluster, size_t i, bool serves)
 {
     struct cluster_disk *disk = &cluster->nodes[i].local->disk;
     if (!serves)
         cluster_count_disk(cluster, i); /* This collects the syncs of the previous process. */
     follow_data_files(disk);
-    follow_shared_files(&cluster->nodes[i]);
+    disk->first_start_ns = disk->first_start_ns ?: wall_now_ns();
     if (disk->serves)
         disk->data_times[disk->data_time_count - 1].last_ns = wall_now_ns();
     if (serves)
@@ -470,11 +462,14 @@ static bool needs_data(const struct experiment *experiment)
            workload_type_of(experiment->workload.kind)->runs_command;
 }
 
-/* One node that has written nothing may have been idle. If none has, the disks are not in use. */
-static void note_power_off(struct real_cluster *cluster, struct cluster_disk *disk,
+/* One node that has written nothing may have been idle. If none has, the disks are not in use.
+ * A node with an image has no other place for its files. */
+static void note_power_off(struct real_cluster *cluster, struct local_node *node,
                            const struct disk_effect *effect, struct cluster_outcome *outcome)
 {
-    bool unused = !disk->was_written && needs_data(cluster->experiment), all_are_off = true;
+    struct cluster_disk *disk = &node->disk;
+    bool unused = !node->image && !disk->was_written && needs_data(cluster->experiment);
+    bool all_are_off = true;
     disk->is_off = disk->has_lost_power = true;
     disk->read_marks |=
         /* The next server cannot track the damaged files, so treat them as read. */
@@ -501,9 +496,10 @@ static void note_power_off(struct real_cluster *cluster, struct cluster_disk *di
 static bool doubt_shared_volumes(const struct real_cluster *cluster, struct text *doubt)
 {
     for (size_t i = 0; i < cluster->node_count && !doubt->length; i++) {
-        const struct cluster_disk *disk = &cluster->nodes[i].local->disk;
-        follow_shared_files(&cluster->nodes[i]);
-        if (disk->shared.length && (disk->has_lost_power || disk->had_fault))
+        struct cluster_disk *disk = &cluster->nodes[i].local->disk;
+        if (disk->had_fault)
+            images_find_shared_write(&cluster->nodes[i], disk->first_start_ns, &disk->shared);
+        if (disk->shared.length)
             text_append(doubt, "on %s, %s" SHARED_ADVICE, cluster_node_name(cluster, i),
                         disk->shared.data);
     }
@@ -515,7 +511,7 @@ static bool doubt_shared_volumes(const struct real_cluster *cluster, struct text
 bool cluster_doubt_power_losses(struct real_cluster *cluster, uint64_t written_ns,
                                 struct text *doubt)
 {
-    bool has_restarted = false, has_synced = false;
+    bool has_restarted = false, has_synced = false, needs_directory = false;
     const char *outside = NULL;
     if (doubt_shared_volumes(cluster, doubt))
         return true;
@@ -527,13 +523,15 @@ bool cluster_doubt_power_losses(struct real_cluster *cluster, uint64_t written_n
         if (disk->read_marks & DATA_MARK)
             return false;
         has_restarted |= disk->has_restarted;
+        needs_directory |= disk->has_restarted && !cluster->nodes[i].local->image;
         has_synced |= disk->has_synced;
         outside = disk->outside.length ? text_get(&disk->outside) : outside;
     }
     if (!has_restarted)
         return false;
-    text_append(doubt, "no node that lost power read back a file that it had written under {dir} "
-                       "during the workload: keep the data in {dir}");
+    text_append(doubt, "no node that lost power read back a file that it had written %s",
+                needs_directory ? "under {dir} during the workload: keep the data in {dir}"
+                                : "during the workload: keep the data in files");
     if (outside)
         text_append(doubt, " (%s is elsewhere)", outside);
     text_append(doubt, ", and cut the power after some writes");
@@ -565,8 +563,8 @@ int cluster_complete_power_off(struct real_cluster *cluster, size_t i,
     await_server(disk);
     disk->affected_before += response.effect.counters.affected;
     text_append(&outcome->evidence, "%s ", cluster_node_name(cluster, i));
-    follow_shared_files(&cluster->nodes[i]);
-    note_power_off(cluster, disk, &response.effect, outcome);
+    images_find_shared_write(&cluster->nodes[i], disk->first_start_ns, &disk->shared);
+    note_power_off(cluster, cluster->nodes[i].local, &response.effect, outcome);
     note_aim(disk, &fault->aim, &response.usage, outcome);
     code = disk_first ? nodes_local.complete(cluster, i, EXPERIMENT_KILL, error) : 0;
     code = code < 0 ? code : power_reset(cluster, i, error);

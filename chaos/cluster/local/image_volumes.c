@@ -162,6 +162,16 @@ void image_volumes_place(const struct real_cluster *cluster, size_t node)
     }
 }
 
+/* Servers share sockets with their locks, and Python writes its cache beside the sources. */
+static bool may_be_data(const FTSENT *entry)
+{
+    const char *suffix = strrchr(entry->fts_name, '.') ?: "";
+    if (entry->fts_info == FTS_DEFAULT) /* A whiteout is a character device. */
+        return S_ISCHR(entry->fts_statp->st_mode);
+    return (entry->fts_info == FTS_F || entry->fts_info == FTS_SL) && strcmp(suffix, ".pid") != 0 &&
+           strcmp(suffix, ".lock") != 0 && strcmp(suffix, ".pyc") != 0;
+}
+
 static void find_change(const struct volume *volume, int64_t since_ns, struct text *path)
 {
     const struct volume *owner = volume->owner;
@@ -170,7 +180,7 @@ static void find_change(const struct volume *volume, int64_t since_ns, struct te
                 owner->wanted.path);
     FTS *tree = memory_must(fts_open((char *[]){top.data, NULL}, FTS_PHYSICAL | FTS_NOCHDIR, NULL));
     for (const FTSENT *entry; !path->length && (entry = fts_read(tree));) {
-        if (entry->fts_info != FTS_F && entry->fts_info != FTS_SL)
+        if (!may_be_data(entry))
             continue;
         struct timespec changed = entry->fts_statp->st_ctim;
         if (changed.tv_sec * (int64_t)NS_PER_S + changed.tv_nsec > since_ns)

@@ -30,6 +30,7 @@ struct cluster_disk {
     bool serves;        /* The workload has begun, and the node has responded since its start. */
     int64_t serving_ns; /* This is the wall-clock time at which `serves` last became true. */
     int64_t started_ns; /* This is the wall-clock time at which the node was last started. */
+    int64_t first_start_ns;
     struct disk_interval
         *data_times; /* A file that was last modified in one of these intervals is a data file. */
     size_t data_time_count;
@@ -40,7 +41,7 @@ struct cluster_disk {
     /* recent_marks identifies the files damaged since the node last served. */
     uint64_t damage_count, recent_marks;
     bool had_fault;      /* The disk has had a fault other than a power loss. */
-    struct text shared;  /* This file of a shared volume has changed while the node served. */
+    struct text shared;  /* This file of a shared volume has escaped a fault. */
     struct text outside; /* The node writes to this file, which is not on its disk. */
 };
 

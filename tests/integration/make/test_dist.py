@@ -160,6 +160,12 @@ def test_the_artifact_has_only_files_that_can_be_uploaded():
     assert run_action("run --out=out -- --out other", 0)[3] == ["n1/log", "output.txt"]
 
 
+def test_the_artifact_has_nothing_that_was_written_in_an_image():
+    mock("sever", "for d in n1/data n1/data/root/files n1/data/volume-1/files _volumes/data; "
+                  "do mkdir -p out/$d; touch out/$d/file; done")
+    assert run_action("run --out=out", 0)[3] == ["n1/data/file", "output.txt"]
+
+
 def test_the_artifact_has_no_core_file():
     Path("dump").write_bytes(b"\x7fELF\2\1\1".ljust(16, b"\0") + b"\4\0secret")
     mock("sever", "mkdir out; cp dump /bin/true out; echo text >out/core")

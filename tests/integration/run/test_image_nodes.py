@@ -129,6 +129,10 @@ def test_data_in_a_shared_volume_prevents_a_pass():
     assert log('b/run-1.log') == ['a.pid', 'b.pid'] and 'shared volume' not in output
     output = run(cluster, [on('a', 'echo >/shared/data'), POWER_OFF, RESTART])
     assert '/shared/data is in a shared volume' in output and 'verdict: pass' not in output
+    output = run(cluster, [{'at': '10ms', 'disk': {'node': 'a', 'fault': 'write-error'}},
+                           on('a', 'echo >/own || echo >/shared/data'),
+                           {'at': 'end', 'check': {'node': 'a', 'command': 'cat /shared/data'}}])
+    assert '/shared/data is in a shared volume' in output and 'verdict: pass' not in output
 
 
 def test_a_volume_that_a_job_prepares_stays_on_the_disk():
@@ -190,11 +194,11 @@ def test_a_lab_shell_has_the_image_and_its_clock():
                           stdout=subprocess.PIPE) as wrap:
         try:
             assert wrap.stdout.readline()
-            severctl = ['severctl', '--server', 'unix:out/severd.sock']
-            subprocess.check_call([*severctl, 'clock', 'a', '+1000h'])
-            seen = subprocess.check_output(
-                [*severctl, 'lab', 'exec', 'a', '--', *shell('echo * $A $SEVER_IMAGE_TOOL; date +%s')],
-                text=True).split()
+            os.environ['SEVER_URL'] = 'unix:' + os.path.abspath('out/severd.sock')
+            subprocess.check_call(['severctl', 'clock', 'a', '+1000h'])
+            script = shell('echo * $A $SEVER_URL; date +%s')
+            seen = subprocess.check_output(['severctl', 'lab', 'exec', 'a', '--', *script],
+                                           text=True).split()
         finally:
             wrap.send_signal(signal.SIGINT)
     assert seen[:-1] == ['new', 'image']
