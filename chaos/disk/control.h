@@ -31,6 +31,7 @@ struct disk_request {
         DISK_HURRY,
         /* Stops the disk at the operation of fault.aim, until a power loss or DISK_HURRY. */
         DISK_AIM,
+        DISK_SETTLE, /* Makes everything durable. No fault affects this, and it is not counted. */
     } command;
     struct disk_fault fault;
     uint64_t mark; /* The client chooses this bit, and learns when a file with it is read. */

@@ -240,14 +240,20 @@ void cluster_end_disk(struct real_cluster *cluster, size_t i)
     await_server(&cluster->nodes[i].local->disk);
 }
 
+/* Makes all that a node with an image has written durable. */
+static void settle(struct cluster_disk *disk)
+{
+    call_server(disk, &(struct disk_request){.command = DISK_SETTLE}, &(struct disk_response){0});
+    disk->settled_ns = wall_now_ns();
+}
+
 /* A node with an image has needed its disk for `init` already. */
 int cluster_begin_disk(struct real_cluster *cluster, size_t i, struct error *error)
 {
-    const struct local_node *node = cluster->nodes[i].local;
-    if (node->image && (!node->init || !node->disk.server))
-        return 0;
-    cluster_end_disk(cluster, i);
-    return cluster_mount_disk(cluster, i, error);
+    if (!cluster->nodes[i].local->image)
+        return cluster_mount_disk(cluster, i, error);
+    settle(&cluster->nodes[i].local->disk);
+    return 0;
 }
 
 void cluster_free_disks(struct real_cluster *cluster)
@@ -326,7 +332,6 @@ void cluster_note_serving(struct real_cluster *cluster, size_t i, bool serves)
     if (!serves)
         cluster_count_disk(cluster, i); /* This collects the syncs of the previous process. */
     follow_data_files(disk);
-    disk->first_start_ns = disk->first_start_ns ?: wall_now_ns();
     if (disk->serves)
         disk->data_times[disk->data_time_count - 1].last_ns = wall_now_ns();
     if (serves)
@@ -346,6 +351,9 @@ void cluster_note_workload(struct real_cluster *cluster)
     for (size_t i = 0; i < cluster->node_count; i++) {
         struct cluster_disk *disk = &cluster->nodes[i].local->disk;
         disk->has_lost_power = false;
+        /* An entry point does the work of `init`, and rarely syncs the configuration it writes. */
+        if (cluster->nodes[i].local->image)
+            settle(disk);
         cluster_note_serving(cluster, i, true);
     }
 }
@@ -498,7 +506,7 @@ static bool doubt_shared_volumes(const struct real_cluster *cluster, struct text
     for (size_t i = 0; i < cluster->node_count && !doubt->length; i++) {
         struct cluster_disk *disk = &cluster->nodes[i].local->disk;
         if (disk->had_fault)
-            images_find_shared_write(&cluster->nodes[i], disk->first_start_ns, &disk->shared);
+            images_find_shared_write(&cluster->nodes[i], disk->settled_ns, &disk->shared);
         if (disk->shared.length)
             text_append(doubt, "on %s, %s" SHARED_ADVICE, cluster_node_name(cluster, i),
                         disk->shared.data);
@@ -563,7 +571,7 @@ int cluster_complete_power_off(struct real_cluster *cluster, size_t i,
     await_server(disk);
     disk->affected_before += response.effect.counters.affected;
     text_append(&outcome->evidence, "%s ", cluster_node_name(cluster, i));
-    images_find_shared_write(&cluster->nodes[i], disk->first_start_ns, &disk->shared);
+    images_find_shared_write(&cluster->nodes[i], disk->settled_ns, &disk->shared);
     note_power_off(cluster, cluster->nodes[i].local, &response.effect, outcome);
     note_aim(disk, &fault->aim, &response.usage, outcome);
     code = disk_first ? nodes_local.complete(cluster, i, EXPERIMENT_KILL, error) : 0;

@@ -19,7 +19,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include <linux/mount.h> /* This conflicts with sys/mount.h in some versions of glibc. */
+#include <linux/mount.h> /* This conflicts with <sys/mount.h> in some versions of glibc. */
 #include <linux/openat2.h>
 
 #include "chaos/cluster/local/image_internal.h"

@@ -124,8 +124,7 @@ static bool may_borrow(const struct real_cluster *cluster, size_t node, size_t o
 {
     const struct experiment *experiment = cluster->experiment;
     return node == owner || (node >= cluster->node_count && !experiment->startup_ns &&
-                             node != experiment->cluster.load_job &&
-                             !experiment->cluster.launches[owner].init.count);
+                             node != experiment->cluster.load_job);
 }
 
 static void choose_place(const struct real_cluster *cluster, struct volume *volume)

@@ -30,7 +30,7 @@ struct cluster_disk {
     bool serves;        /* The workload has begun, and the node has responded since its start. */
     int64_t serving_ns; /* This is the wall-clock time at which `serves` last became true. */
     int64_t started_ns; /* This is the wall-clock time at which the node was last started. */
-    int64_t first_start_ns;
+    int64_t settled_ns; /* With an image, writes before this wall-clock time count as durable. */
     struct disk_interval
         *data_times; /* A file that was last modified in one of these intervals is a data file. */
     size_t data_time_count;

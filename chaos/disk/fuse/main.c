@@ -121,6 +121,17 @@ static void mark_files(const struct disk_request *request, struct disk_response 
     }
 }
 
+static int settle(void)
+{
+    struct disk_counters counters = disk->counters;
+    enum disk_fault_kind active = disk->fault.kind;
+    disk->fault.kind = DISK_HEALTHY;
+    int code = disk_sync(disk, NULL);
+    disk->fault.kind = active;
+    disk->counters = counters;
+    return code;
+}
+
 static void handle_request(const struct disk_request *request)
 {
     struct disk_response response = {.effect.counters = disk->counters};
@@ -138,6 +149,8 @@ static void handle_request(const struct disk_request *request)
     }
     if (request->command == DISK_INJECT)
         response.code = disk_inject(disk, &request->fault, &response.effect);
+    if (request->command == DISK_SETTLE)
+        response.code = settle();
     if (request->command == DISK_MARK)
         mark_files(request, &response);
     /* Damage changes a size. Only attributes are invalidated, because the kernel might wait for

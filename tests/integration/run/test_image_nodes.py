@@ -12,8 +12,7 @@ from pathlib import Path
 sys.path.insert(0, str(Path(__file__).parents[2] / 'lib'))
 import oci  # noqa: E402
 
-SERVE = 'exec httpd -f -p 80'
-POWER_OFF = {'at': '200ms', 'power-off': 'a'}
+SERVE = 'echo $$ >/dev/shm/pid; exec httpd -f -p 80'
 RESTART = {'at': '300ms', 'restart': 'a'}
 
 
@@ -33,6 +32,13 @@ def build(layer=None, **configuration):
 
 def on(node, script):
     return {'at': '50ms', 'run': {'node': node, 'command': shell(script), 'within': '60s'}}
+
+
+def power_loss_after(script):
+    """Returns the steps. The command tells the node's log when it is done."""
+    return [on('a', f'{script}; echo done >/proc/$(cat /dev/shm/pid)/fd/1'),
+            {'at': '50ms', 'when': {'logs': '^done', 'after': '50ms', 'early': '50ms'},
+             'power-off': 'a'}, RESTART]
 
 
 def write(cluster, timeline=(), **keys):
@@ -55,12 +61,12 @@ def run(*arguments, **keys):
 def log(name='a/log'):
     text = Path('out', name).read_text()
     print(f'{name}: {text}')
-    return text.split()
+    return [word for word in text.split() if word != 'done']
 
 
 def starts(*scripts):
     """Returns a command that runs the first script at its first start, and the second later."""
-    return shell(f'if mkdir /started 2>/dev/null; then sync; {scripts[0]}; '
+    return shell(f'if mkdir /started 2>/dev/null; then {scripts[0]}; '
                  f'else {scripts[1]}; fi; {SERVE}')
 
 
@@ -101,23 +107,25 @@ def test_a_power_loss_reaches_every_path():
                {'path': '/single/f', 'copy': 'file'}, {'path': '/memory', 'tmpfs': True}]
     image = {'name': build(layer, Volumes={'/seeded/': {}}), 'volumes': volumes}
     each = 'for d in /tmp /var/lib/app /seeded /named /copy /single {dir} /memory /dev/shm; do'
-    command = starts(
+    timeline = power_loss_after(
         'rm -r /opt/replaced; mkdir /opt/replaced; mv /moved/old /moved/new; sync; '
         f'{each} echo synced | dd of=$d/f conv=fsync 2>/dev/null; '
         'test $d = /var/lib/app || sync $d; done; '
-        f'{each} echo lost >>$d/f; done',
+        f'{each} echo lost >>$d/f; done')
+    command = starts(
+        'true',
         f'cat /made; ls /opt/replaced; ls /moved; {each} cat $d/f 2>/dev/null || echo gone; done')
     for names in 'ext4', 'posix':
         output = run({'image': image, 'command': command, 'init': shell('echo init >/made'),
-                      'disk': {'names': names}}, [POWER_OFF, RESTART])
+                      'disk': {'names': names}}, timeline)
         assert log() == ['init', 'new'] + ['synced'] * 7 + ['gone'] * 2
         assert '5 bytes of var/lib/app/f' in output and '5 bytes of copy/f' in output
 
 
 def test_a_full_disk_stays_full_after_a_power_loss():
     run({'image': build(), 'command': starts('echo >/x', 'touch /tmp/x /y || ls /y')},
-        [{'at': '50ms', 'disk': {'node': 'a', 'fault': 'full', 'path': 'tmp/*'}}, POWER_OFF,
-         RESTART])
+        [{'at': '10ms', 'disk': {'node': 'a', 'fault': 'full', 'path': 'tmp/*'}},
+         *power_loss_after('true')])
     assert ' '.join(log()) == 'touch: /tmp/x: No space left on device /y'
 
 
@@ -125,9 +133,9 @@ def test_data_in_a_shared_volume_prevents_a_pass():
     image = {'name': build(), 'volumes': [{'path': '/shared', 'name': 's'}]}
     cluster = {'nodes': ['a', 'b'], 'image': image,
                'command': shell(f'echo >/shared/{{name}}.pid; echo >/own; {SERVE}')}
-    output = run(cluster, [on('b', 'ls /shared'), POWER_OFF, RESTART])
-    assert log('b/run-1.log') == ['a.pid', 'b.pid'] and 'shared volume' not in output
-    output = run(cluster, [on('a', 'echo >/shared/data'), POWER_OFF, RESTART])
+    output = run(cluster, power_loss_after('ls /shared; echo >/shared/a.pid'))
+    assert log('a/run-1.log') == ['a.pid', 'b.pid'] and 'shared volume' not in output
+    output = run(cluster, power_loss_after('echo >/shared/data'))
     assert '/shared/data is in a shared volume' in output and 'verdict: pass' not in output
     output = run(cluster, [{'at': '10ms', 'disk': {'node': 'a', 'fault': 'write-error'}},
                            on('a', 'echo >/own || echo >/shared/data'),
@@ -135,14 +143,14 @@ def test_data_in_a_shared_volume_prevents_a_pass():
     assert '/shared/data is in a shared volume' in output and 'verdict: pass' not in output
 
 
-def test_a_volume_that_a_job_prepares_stays_on_the_disk():
+def test_the_startup_is_durable_and_a_volume_from_a_job_is_on_the_disk():
     image = {'name': build(), 'volumes': [{'path': '/data', 'copy': 'missing'}]}
     server = {'after': {'job': 'completed'}, 'ports': {'http': 80},
-              'command': starts('echo lost >>/data/f', 'cat /data/f')}
+              'command': starts('echo startup >>/data/f', 'cat /data/f')}
     run({'nodes': ['a', 'job'], 'image': image,
          'overrides': {'a': server, 'job': {'command': shell('echo job >/data/f')}}},
-        [POWER_OFF, RESTART])
-    assert log() == ['job'] and not Path('missing').exists()
+        power_loss_after('echo lost >>/data/f'))
+    assert log() == ['job', 'startup'] and not Path('missing').exists()
 
 
 @also_as_nobody
@@ -168,7 +176,7 @@ def test_no_link_or_mount_changes_or_discloses_the_users_files():
     before = snapshot()
     run({'image': {'name': name, 'volumes': volumes, 'read_only': True}, 'command': shell(
         f'rm /copy/deleted; for f in {paths}; do (echo >>$f) 2>/dev/null || echo $f; done; '
-        f'cat /one /copy/changed | wc -c; mount -o remount,rw / 2>/dev/null || {SERVE}')})
+        f'cat /one /copy/changed | wc -c; mount -o remount,rw / 2>/dev/null && exit 1; {SERVE}')})
     assert log() == ['/fixed/file', '/out/file', '/etc/passwd', '14'] and snapshot() == before
     assert subprocess.run(['grep', '-r', 'canary', 'out']).returncode == 1
 
@@ -177,12 +185,11 @@ def test_a_client_on_the_node_uses_its_image_across_a_power_loss():
     add = '#!/bin/sh\necho $1 >>/tmp/set && $SYNC /tmp/set'
     name = build(oci.Layer().file('/bin/add', add, 0o755).file('/tmp/set'), Env=['SYNC=true'])
     client = {'on_node': True, 'add': 'add {value}', 'final': 'cat /tmp/set'}
-    timeline = [on('a', 'until test $(wc -l </tmp/set) -gt 1; do sleep .05; done'), POWER_OFF,
-                RESTART]
+    timeline = power_loss_after('until test $(wc -l </tmp/set) -gt 4; do sleep .05; done')
     for environment, loses in ({}, True), ({'SYNC': 'sync'}, False):
         output = run({'image': name, 'system': 'client', 'overrides': {},
                       'client': {**client, 'environment': environment}}, timeline,
-                     workload={'kind': 'set', 'clients': 1, 'rate': 40},
+                     workload={'kind': 'set', 'clients': 1, 'rate': 40, 'timeout': '10s'},
                      expect=['no acknowledged write lost'])
         assert ('verdict: fail' in output) == loses and 'cannot run' not in output
 
