@@ -155,7 +155,7 @@ static int read_clock(const char *text, struct clock_rule *rule, struct error *e
 }
 
 /* Reads "random" or "random:KIND:KIND". Not every program's clock can be shifted, so that kind is
- * used only on request. These nodes have no disks or connections, and accept no membership requests. */
+ * used only on request. These nodes have no disks, connections or membership requests. */
 static int read_random(struct maelstrom_fault *fault, const char *text, struct error *error)
 {
     fault->kind = MAELSTROM_RANDOM;

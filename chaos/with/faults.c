@@ -42,7 +42,7 @@ struct with_faults {
     struct nemesis *scripted, *random;
     uint64_t round_count;
     size_t random_count, random_effective;
-    unsigned effective_kinds;
+    unsigned usable_kinds, effective_kinds;
 };
 
 /* ---- the cluster ----------------------------------------------------------------------------- */
@@ -294,7 +294,9 @@ static int choose_kinds(struct with_faults *faults, struct error *error)
     struct experiment_nemesis *nemesis = &faults->round.nemesis;
     nemesis->kinds = faults->plan->random_kinds;
     nemesis->kinds_are_listed = faults->plan->needs_every_kind;
-    return experiment_nemesis_check_kinds(&faults->round, check_kind, faults, error);
+    int code = experiment_nemesis_check_kinds(&faults->round, check_kind, faults, error);
+    faults->usable_kinds = nemesis->kinds;
+    return code;
 }
 
 int with_faults_create(const struct with_plan *plan, struct with_daemon *daemon,
@@ -343,13 +345,23 @@ void with_faults_draw_round(uint64_t seed, struct experiment *round)
     round->duration_ns = burst_ns + round->nemesis.quiet_ns;
 }
 
-/* The command may end soon, so a round hurries through all kinds until each has had an effect.
- * Later rounds have fewer kinds and longer faults, as all rounds of `random` do. */
+/* TCP does not retransmit a reset. If a partition or packet loss dropped one, the command's
+ * connection would stay silent for good, so those kinds take turns with the ones that reset. */
+unsigned with_faults_round_kinds(unsigned kinds, uint64_t round)
+{
+    unsigned drops = kinds & (1U << NEMESIS_PARTITION | 1U << NEMESIS_LOSS);
+    unsigned resets = kinds & experiment_nemesis_kinds_needing(NEMESIS_NEEDS_CONNECTIONS);
+    return drops && resets ? kinds & ~(round % 2 ? resets : drops) : kinds;
+}
+
+/* The command may end soon, so a round hurries through its kinds until each has had an effect.
+ * The rounds of `random` insist only on a partition. */
 static void begin_round(struct with_faults *faults)
 {
     struct experiment_nemesis *nemesis = &faults->round.nemesis;
+    nemesis->kinds = with_faults_round_kinds(faults->usable_kinds, faults->round_count);
     nemesis->kinds_are_listed =
-        (faults->plan->needs_every_kind || breaks_connections(nemesis->kinds)) &&
+        (faults->plan->needs_every_kind || breaks_connections(faults->usable_kinds)) &&
         nemesis->kinds & ~faults->effective_kinds;
     with_faults_draw_round(round_seed(faults), &faults->round);
     faults->random = create_nemesis(faults, &faults->round);
@@ -436,7 +448,7 @@ static void print_random_effect(const struct with_faults *faults, double seconds
 static bool print_untested_kinds(const struct with_faults *faults)
 {
     const struct with_plan *plan = faults->plan;
-    unsigned missing = faults->round.nemesis.kinds & ~faults->effective_kinds;
+    unsigned missing = faults->usable_kinds & ~faults->effective_kinds;
     struct text names = {0};
     for (enum nemesis_kind kind = 0; kind < NEMESIS_KINDS; kind++)
         if (missing >> kind & 1)

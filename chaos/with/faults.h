@@ -24,5 +24,7 @@ void with_faults_destroy(struct with_faults *faults); /* It accepts NULL. */
 
 /* Sets the times of one round of the nemesis: a burst of random faults, and a quiet time. */
 void with_faults_draw_round(uint64_t seed, struct experiment *round);
+/* Returns which of these kinds the round with this number may use. The first has the number 0. */
+unsigned with_faults_round_kinds(unsigned kinds, uint64_t round);
 
 #endif

@@ -146,7 +146,8 @@ static void slow_network(struct generator *generator, size_t node)
 
 /* All three kinds are forms of reset_peer, which works on routes and on packets. It resets every
  * connection whose data it has taken, so that none stays silent after the fault. Half of the faults
- * spare new connections, so that a client can retry at once. */
+ * spare new connections, so that a client can retry at once. In a lab, an overlapping partition or
+ * packet loss can hide the reset from one end, just as it can hide that of a killed node. */
 static void break_connections(struct generator *generator, size_t node, enum nemesis_kind kind)
 {
     struct experiment_step step = {.action = EXPERIMENT_FAULT,

@@ -79,9 +79,23 @@ static void every_round_has_faults_and_is_mostly_healthy(void **unused)
     assert_compare(cuts, >=, SEEDS * 9 / 10);
 }
 
+static void resets_come_first_and_never_share_a_round_with_faults_that_drop_them(void **unused)
+{
+    const unsigned links = experiment_nemesis_kinds_needing(NEMESIS_NEEDS_LINKS);
+    const unsigned resets = experiment_nemesis_kinds_needing(NEMESIS_NEEDS_CONNECTIONS);
+    (void)unused;
+    for (uint64_t round = 0; round < 4; round++) {
+        assert_int_equal(with_faults_round_kinds(links | resets, round),
+                         round % 2 ? links : resets | 1U << NEMESIS_DELAY);
+        assert_int_equal(with_faults_round_kinds(links, round), links);
+        assert_int_equal(with_faults_round_kinds(resets, round), resets);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(every_round_has_faults_and_is_mostly_healthy)};
+        cmocka_unit_test(every_round_has_faults_and_is_mostly_healthy),
+        cmocka_unit_test(resets_come_first_and_never_share_a_round_with_faults_that_drop_them)};
     return cmocka_run_group_tests_name("with/faults", tests, NULL, NULL);
 }
