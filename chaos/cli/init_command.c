@@ -242,7 +242,7 @@ static int write_for_compose(const char *file, const char *out, struct error *er
                          "this file already exists: remove it, or choose a directory with --out");
     if (code == 0) {
         char *relative = project_make_relative(real ?: file, directory);
-        compose_append_experiment(relative, &text);
+        compose_append_experiment(real ?: file, relative, &text);
         code = init_write_file(fd, &(struct init_file){name, text_get(&text), false}, error);
         free(relative);
     }

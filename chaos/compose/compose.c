@@ -38,7 +38,41 @@ bool compose_recognizes(const struct text *text)
     return found;
 }
 
-void compose_append_experiment(const char *path, struct text *out)
+/* `docker compose up` merges a file that has a default name with the override file beside it. */
+static const char *find_override(const char *file)
+{
+    static const char *const names[][2] = {{"compose.yml", "compose.override.yml"},
+                                           {"compose.yaml", "compose.override.yaml"},
+                                           {"docker-compose.yml", "docker-compose.override.yml"},
+                                           {"docker-compose.yaml", "docker-compose.override.yaml"}};
+    const char *name = basename(file), *found = NULL;
+    bool is_default = false;
+    for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++) {
+        struct text path = {0};
+        text_append(&path, "%.*s%s", (int)(name - file), file, names[i][1]);
+        if (!found && access(text_get(&path), F_OK) == 0)
+            found = names[i][1];
+        is_default |= strcmp(name, names[i][0]) == 0;
+        text_free(&path);
+    }
+    return is_default ? found : NULL;
+}
+
+static void append_files(const char *path, const char *override, struct text *out)
+{
+    struct text second = {0};
+    text_append(out, "%s", override ? "[" : "");
+    step_append_quoted(out, path);
+    if (!override)
+        return;
+    text_append(&second, "%.*s%s", (int)(basename(path) - path), path, override);
+    text_append(out, ", ");
+    step_append_quoted(out, text_get(&second));
+    text_append(out, "]");
+    text_free(&second);
+}
+
+void compose_append_experiment(const char *file, const char *path, struct text *out)
 {
     text_append(out,
                 "# This experiment injects random faults into the services of a Compose file.\n"
@@ -46,7 +80,7 @@ void compose_append_experiment(const char *path, struct text *out)
                 "name: compose\n"
                 "cluster:\n"
                 "  compose: ");
-    step_append_quoted(out, path);
+    append_files(path, find_override(file), out);
     text_append(out, "\n"
                      "nemesis:\n"
                      "  interval: 1s   # Use about the time that your system needs to fail over.\n"
@@ -61,7 +95,7 @@ void compose_replace_text(const char *file, struct text *text)
         return;
     char *real = realpath(file, NULL);
     text_clear(text);
-    compose_append_experiment(basename(real ?: file), text);
+    compose_append_experiment(real ?: file, basename(real ?: file), text);
     free(real);
 }
 

@@ -8,17 +8,26 @@
 
 enum { NODE_PORTS_MAX = 8 }; /* This many are enough to tell whether a node is up. */
 
+/* The lab's own nodes are called gateway, client-1, client-2 and so on. */
+static bool is_taken(const char *name)
+{
+    const char *number = strncmp(name, "client-", 7) == 0 ? name + 7 : "";
+    return reader_is_reserved(name) || strcmp(name, "gateway") == 0 ||
+           (*number && !number[strspn(number, "0123456789")]);
+}
+
 json_t *compose_name_nodes(const char *name, const json_t *keys)
 {
     const json_t *scale = json_object_get(keys, "scale")
                               ?: json_object_get(json_object_get(keys, "deploy"), "replicas");
     json_int_t count = scale ? json_integer_value(scale) : keys != NULL;
     json_t *names = json_array();
-    if (count == 1 && !reader_is_reserved(name) && strcmp(name, "gateway") != 0)
+    if (count == 1 && !is_taken(name))
         json_array_append_new(names, json_string(name));
     else
         for (int i = 1; i <= count && i <= EXPERIMENT_NODES_MAX + 1; i++)
-            json_array_append_new(names, json_sprintf("%s-%d", name, i));
+            json_array_append_new(
+                names, json_sprintf("%s%c%d", name, strcmp(name, "client") ? '-' : '_', i));
     return names;
 }
 

@@ -55,8 +55,9 @@ def test_init_writes_a_valid_experiment_and_keeps_an_existing_one():
     assert "sever run chaos.yaml" in sever("init", "compose.yaml")
     assert "already exists" in sever("init", "compose.yaml", status=2)
     assert "not a Compose file" in sever("init", "chaos.yaml", status=2)
+    Path("compose.override.yml").write_text("services: {}")
     sever("init", "compose.yaml", "--out", "tests")
-    assert '"../compose.yaml"' in Path("tests/chaos.yaml").read_text()
+    assert '["../compose.yaml", "../compose.override.yml"]' in Path("tests/chaos.yaml").read_text()
     output = sever("validate", "chaos.yaml", "tests", "compose.yaml")
     assert "3 valid" in output and "no effect in a lab: mem_limit" in output, output
 

@@ -122,6 +122,8 @@ static void replicas_share_a_name_and_a_range_of_ports(void **state)
     expect("published",
            "[{'node': 'w-1', 'port': 80, 'listen': '127.0.0.1:8000'}, {'node': 'w-2', 'port': 80, "
            "'listen': '127.0.0.1:8001'}, {'node': 'w-3', 'port': 80, 'listen': '127.0.0.1:0'}]");
+    translate("'services': {'client': {'image': 'i', 'scale': 2}, 'client-1': {'image': 'i'}}");
+    expect("cluster/nodes", "['client_1', 'client_2', 'client-1-1']");
 }
 
 static void a_node_has_the_names_of_its_container(void **state)
