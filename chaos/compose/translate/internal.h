@@ -14,7 +14,7 @@ struct translation {
     json_t *cluster, *jobs, *published; /* These become parts of the stack. */
     json_t *ignored;                    /* Its keys are listed in the warning. */
     struct text passed; /* This has every text that reaches a program, one on each line. */
-    uint64_t ready_within_ns;
+    uint64_t start_periods_ns, retries_ns; /* Their sum limits the startup. */
     struct error error;
 };
 

@@ -4,6 +4,7 @@
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 
 #include "chaos/compose/translate/internal.h"
 #include "chaos/experiment/limits.h"
@@ -12,8 +13,23 @@
 #include "proxy/base/secret.h"
 #include "proxy/base/units.h"
 
-#define READY_WITHIN_NS (90 * NS_PER_S) /* By default, Docker waits as long for a health check. */
+enum { RETRIES = 3 }; /* This and the interval are Docker's defaults for a health check. */
+#define INTERVAL_NS (30 * NS_PER_S)
 #define READY_WITHIN_MAX_NS (3600 * NS_PER_S)
+
+/* Docker gives up after the start period and all retries. Services may start one after another, so
+ * their start periods add up. Retries are usually generous, and only the longest series counts. */
+static void extend_startup(struct translation *all, const json_t *check)
+{
+    uint64_t start_ns = 0, interval_ns = INTERVAL_NS;
+    uint64_t retries = (uint64_t)json_integer_value(json_object_get(check, "retries")) ?: RETRIES;
+    if (json_object_get(check, "interval"))
+        units_parse_duration(json_text_at(check, "interval"), &interval_ns, NULL);
+    units_parse_duration(json_text_at(check, "start_period"), &start_ns, NULL);
+    all->start_periods_ns += MIN(start_ns, READY_WITHIN_MAX_NS);
+    interval_ns = MIN(interval_ns, READY_WITHIN_MAX_NS / retries);
+    all->retries_ns = MAX(all->retries_ns, retries * interval_ns);
+}
 
 static json_t *make_health(const struct service *service)
 {
@@ -21,7 +37,6 @@ static json_t *make_health(const struct service *service)
     const json_t *keys = json_object_get(service->keys, "healthcheck");
     const json_t *test = json_object_get(keys, "test");
     const char *form = json_text(json_array_get(test, 0));
-    uint64_t start_ns = 0;
     if (json_is_true(json_object_get(keys, "disable")) || strcmp(form, "NONE") == 0)
         return json_array();
     if (!keys)
@@ -35,9 +50,7 @@ static json_t *make_health(const struct service *service)
     compose_set(health, "command", command);
     if (strcmp(json_text_at(keys, "timeout"), "0s") != 0)
         compose_set(health, "timeout", compose_unescape(json_object_get(keys, "timeout")));
-    units_parse_duration(json_text_at(keys, "start_period"), &start_ns, NULL);
-    uint64_t room_ns = READY_WITHIN_MAX_NS - all->ready_within_ns;
-    all->ready_within_ns += start_ns < room_ns ? start_ns : room_ns;
+    extend_startup(all, keys);
     return health;
 }
 
@@ -164,15 +177,16 @@ int compose_translate(const struct compose_input *input, char **stack, struct te
         .jobs = json_array(),
         .published = json_array(),
         .ignored = json_object(),
-        .ready_within_ns = READY_WITHIN_NS};
+        .retries_ns = RETRIES * INTERVAL_NS};
     struct service service = {.all = &all};
     char within[UNITS_TEXT_MAX];
     compose_check_keys(&all);
     json_object_foreach(all.services, service.name, service.keys) add_service(&service);
     compose_choose_families(&all);
     compose_set(all.cluster, "jobs", all.jobs);
+    uint64_t within_ns = MIN(all.start_periods_ns + all.retries_ns, READY_WITHIN_MAX_NS);
     compose_set(all.cluster, "ready",
-                json_pack("{s:s}", "within", units_format_duration(all.ready_within_ns, within)));
+                json_pack("{s:s}", "within", units_format_duration(within_ns, within)));
     json_t *masked = compose_find_secrets(&all);
     json_t *result = json_pack("{s:o, s:o, s:o}", "cluster", all.cluster, "published",
                                all.published, "masked", masked);

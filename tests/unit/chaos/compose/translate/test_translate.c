@@ -167,6 +167,8 @@ static void health_checks_and_restart_policies_apply(void **state)
     expect(NODE "health", "{'command': ['/bin/sh', '-c', 'a | b'], 'timeout': '1.5s'}");
     expect(NODE "restart", "{'when': 'always'}");
     assert_int_equal(experiment.cluster.ready_within_ns, 180000000000);
+    translate(SERVICE("'healthcheck': {'interval': '10s', 'retries': 20}"));
+    assert_int_equal(experiment.cluster.ready_within_ns, 200000000000);
     translate(SERVICE("'healthcheck': {'test': ['NONE']}, 'restart': 'always', 'deploy': "
                       "{'restart_policy': {'condition': 'on-failure', 'delay': '2s'}}"));
     expect(NODE "health", "[]");
