@@ -81,12 +81,15 @@ void compose_append_experiment(const char *file, const char *path, struct text *
                 "cluster:\n"
                 "  compose: ");
     append_files(path, find_override(file), out);
-    text_append(out, "\n"
-                     "nemesis:\n"
-                     "  interval: 1s   # Use about the time that your system needs to fail over.\n"
-                     "expect:\n"
-                     "  - serves again\n"
-                     "  - no node crashes\n");
+    text_append(out,
+                "\n"
+                "nemesis:\n"
+                "  interval: 1s   # Use about the time that your system needs to fail over.\n"
+                "# A service has at least 100s to recover. A lower limit speeds up shrinking.\n"
+                "# audit: {within: 15s}\n"
+                "expect:\n"
+                "  - serves again\n"
+                "  - no node crashes\n");
 }
 
 void compose_replace_text(const char *file, struct text *text)
