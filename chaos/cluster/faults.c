@@ -7,6 +7,7 @@
 #include "chaos/cluster/commands.h"
 #include "chaos/cluster/internal.h"
 #include "chaos/cluster/local/disks.h"
+#include "chaos/cluster/local/name_server.h"
 #include "chaos/cluster/local/standby.h"
 #include "chaos/cluster/local/stop.h"
 #include "chaos/cluster/membership.h"
@@ -178,6 +179,7 @@ int cluster_confirm(struct real_cluster *cluster, const struct experiment_step *
 
 int cluster_poll_exit(struct real_cluster *cluster, char *what, size_t size)
 {
+    name_server_update(cluster, 0);
     for (size_t i = 0; i < cluster->node_count; i++) {
         if (cluster_node_state(cluster, i) == CLUSTER_DOWN ||
             !cluster->backend->nodes->has_ended(cluster, i, what, size) ||

@@ -4,9 +4,11 @@
 #include <string.h>
 
 #include "chaos/cluster/internal.h"
+#include "chaos/cluster/local/images.h"
 #include "chaos/cluster/local/node.h"
 #include "chaos/driver/driver.h"
 #include "chaos/experiment/experiment.h"
+#include "chaos/experiment/image.h"
 #include "chaos/experiment/type.h"
 #include "proxy/base/monotonic.h"
 
@@ -55,6 +57,30 @@ static bool reports_ready(const struct real_cluster *cluster)
            !lacks_system(cluster);
 }
 
+/* An image's ports say nothing about a node that runs another of its programs. */
+static bool runs_server_of_image(const struct experiment_launch *launch,
+                                 const json_t *configuration)
+{
+    const char *usual = json_string_value(json_array_get(json_object_get(configuration, "Cmd"), 0));
+    const char *program = launch->command.count ? launch->command.items[0] : NULL;
+    return json_object_size(json_object_get(configuration, "ExposedPorts")) &&
+           !launch->image->has_entrypoint &&
+           (!program || program[0] == '-' || (usual && strcmp(program, usual) == 0));
+}
+
+/* The entry points of databases prepare their data with a temporary server, which passes health
+ * checks but is not on the network. The wait is limited, because a port may never open. */
+static bool is_initializing(struct real_cluster *cluster, size_t index)
+{
+    const struct experiment_cluster *section = &cluster->experiment->cluster;
+    const struct cluster_node *node = &cluster->nodes[index];
+    return section->is_stack && index < cluster->node_count &&
+           (section->launches[index].settings.ports ||
+            runs_server_of_image(&section->launches[index], images_configuration(node))) &&
+           monotonic_now_ns() < atomic_load(&node->since_ns) + section->ready_within_ns / 2 &&
+           !cluster_listens(cluster, index, QUERY_TIMEOUT_NS);
+}
+
 /* A witness or a worker may never open a TCP port, so the wait for one is short, unless others wait
  * for it by name. A health check that has passed ends the wait too. */
 static bool has_listener_started(struct real_cluster *cluster, size_t index)
@@ -76,7 +102,7 @@ static bool is_ready(struct real_cluster *cluster, size_t node)
         node >= cluster->node_count - cluster->experiment->cluster.membership.spares)
         return local_node_is_on_standby(&cluster->nodes[node]) ||
                cluster_any_port_is_open(cluster, node, QUERY_TIMEOUT_NS);
-    if (!health_has_passed(cluster, node))
+    if (is_initializing(cluster, node) || !health_has_passed(cluster, node))
         return false;
     if (cluster_is_watched_by_listener(cluster, node))
         return has_listener_started(cluster, node) &&
@@ -107,12 +133,13 @@ static int report_not_ready(struct real_cluster *cluster, size_t i, struct error
 {
     char waiting[ERROR_MESSAGE_MAX / 2] = "";
     struct text info = {0}, why = {0};
-    if (!health_has_passed(cluster, i))
+    bool initializes = is_initializing(cluster, i);
+    if (!initializes && !health_has_passed(cluster, i))
         return health_report_failure(cluster, i, error);
     int code = cluster_query_info(cluster, i, QUERY_TIMEOUT_NS, &info);
     if (resp_info_field(text_get(&info), info.length, "refused", waiting, sizeof(waiting)))
         text_append(&why, "is not ready: it answers %s", waiting);
-    else if (lacks_system(cluster) ||
+    else if (initializes || lacks_system(cluster) ||
              (cluster_is_watched_by_listener(cluster, i) && !cluster_is_sentinel(cluster, i)))
         text_append(&why, "has opened none of its ports");
     else if (!reports_ready(cluster))
@@ -124,7 +151,7 @@ static int report_not_ready(struct real_cluster *cluster, size_t i, struct error
                     waiting);
     else
         text_append(&why, "is not ready");
-    if (code < 0 && cluster->experiment->cluster.is_stack && !cluster->programs &&
+    if (code < 0 && !initializes && cluster->experiment->cluster.is_stack && !cluster->programs &&
         !cluster_is_watched_by_listener(cluster, i))
         text_append(&why, "; if it runs another kind of server, list it in 'without_clients'");
     if (cluster->type->adopts_nodes)
@@ -158,6 +185,8 @@ bool cluster_has_started(struct real_cluster *cluster, size_t node)
 {
     if (local_node_is_on_standby(&cluster->nodes[node]))
         return true;
+    if (is_initializing(cluster, node))
+        return false;
     if (cluster->nodes[node].health.arguments)
         return health_has_passed(cluster, node);
     if (cluster_is_watched_by_listener(cluster, node))

@@ -73,13 +73,6 @@ static void init_workload(const struct experiment *experiment, const char *name,
     snprintf(workload->probe, sizeof(workload->probe), "%s", name);
 }
 
-static void limit_in_flight(struct experiment_workload *workload)
-{
-    uint64_t needed = workload->timeout_ns / workload->interval_ns + 2;
-    workload->probes_in_flight =
-        needed < PROBES_IN_FLIGHT_MAX ? (unsigned)needed : PROBES_IN_FLIGHT_MAX;
-}
-
 static int read_probe(const struct reader *reader, const struct document_node *name,
                       const struct document_node *map, struct experiment_probe *probe)
 {
@@ -105,7 +98,9 @@ static int read_probe(const struct reader *reader, const struct document_node *n
         workload->side = EXPERIMENT_WITH_NODE;
     if (result)
         return result;
-    limit_in_flight(workload);
+    uint64_t needed = workload->timeout_ns / workload->interval_ns + 2;
+    workload->probes_in_flight =
+        needed < PROBES_IN_FLIGHT_MAX ? (unsigned)needed : PROBES_IN_FLIGHT_MAX;
     return 0;
 }
 
@@ -150,7 +145,7 @@ void experiment_add_health_probe(struct experiment *experiment)
     }
     if (!workload->interval_ns)
         return;
-    limit_in_flight(workload);
+    workload->probes_in_flight = 1; /* A check may be as heavy as the start of a JVM. */
     experiment->probes = memory_copy(&probe, 1, sizeof(probe));
     experiment->probe_count = 1;
     experiment->workload.is_absent = false;

@@ -10,7 +10,7 @@
 #include "proxy/base/monotonic.h"
 
 #define HEALTH_INTERVAL_NS (500 * NS_PER_MS)
-#define HEALTH_TIMEOUT_NS (5 * NS_PER_S)
+#define HEALTH_TIMEOUT_NS (30 * NS_PER_S) /* This is Docker's default. */
 #define HOUR_NS (3600 * NS_PER_S)
 #define LETTERS "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz"
 enum { ENVIRONMENT_MAX = 128, ALIASES_MAX = 16 };

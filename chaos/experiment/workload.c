@@ -360,7 +360,8 @@ bool experiment_lacks_clients(const struct document_node *root)
         return experiment_runs_command(workload) ||
                (workload->kind == DOCUMENT_MAP && !workload->count);
     const struct document_node *cluster = document_get(root, "cluster");
-    if (experiment_is_stack(cluster) && !document_get(cluster, "system"))
+    if (experiment_is_stack(cluster) && !document_get(cluster, "system") &&
+        !document_get(cluster, "client") && !document_get(cluster, "leader"))
         return true;
     /* A nemesis has a default workload, unless the client has no operation for it. */
     const struct document_node *client = document_get(cluster, "client");

@@ -2,17 +2,20 @@
 
 #include <arpa/inet.h>
 #include <errno.h>
+#include <fcntl.h>
 #include <poll.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/eventfd.h>
 #include <unistd.h>
 
+#include "chaos/cluster/local/image_internal.h"
 #include "chaos/cluster/local/internal.h"
 #include "chaos/experiment/experiment.h"
+#include "proxy/base/text_file.h"
 #include "proxy/fault/stage/dns_message.h"
 
-enum { PORT = 53, MESSAGE_MAX = 512, TTL_S = 60 };
+enum { PORT = 53, MESSAGE_MAX = 512, TTL_S = 60, HOSTS_MAX = 1024 * 1024 };
 enum { FLAGS_AT = 2, ANSWER_COUNT_AT = 7, QUESTION_AT = 12, IS_RESPONSE = 0x80, RECURSES = 0x80 };
 
 struct name_server {
@@ -21,6 +24,7 @@ struct name_server {
     size_t count;
     pthread_t thread;
     bool runs;
+    _Atomic uint64_t hidden; /* one bit for each node that is down */
 };
 
 /* Turns a query into its response. Returns the new length, or 0 if it is not a valid query. */
@@ -38,6 +42,7 @@ static size_t answer(const struct real_cluster *cluster, unsigned char bytes[MES
         return 0;
     for (size_t i = 0; i < experiment_launch_count(section); i++)
         node_set_put(&nodes, i, experiment_node_is_called(section, i, response.name));
+    nodes &= ~cluster->local->name_server->hidden;
     response.has_opt = false;
     dns_response_replace(bytes, &response, nodes ? DNS_NOERROR : DNS_NXDOMAIN, NULL, 0);
     bytes[FLAGS_AT + 1] |= RECURSES;
@@ -120,6 +125,56 @@ int name_server_start(struct real_cluster *cluster, struct error *error)
     return code < 0
                ? error_set(error, code, "can't start the nodes' name server: %s", strerror(-code))
                : 0;
+}
+
+static size_t find_address(const struct real_cluster *cluster, const char *text, size_t length)
+{
+    size_t i = 0;
+    while (i < cluster->node_count && (strlen(cluster->places[i].seen) != length ||
+                                       strncmp(cluster->places[i].seen, text, length) != 0))
+        i++;
+    return i;
+}
+
+/* A '#' in place of the space after an address hides its names. Only single bytes change, so a
+ * reader never sees a broken file. A node's IPv6 line follows its IPv4 line. */
+static void edit_hosts(const struct real_cluster *cluster, const struct node_image *image,
+                       node_set hidden)
+{
+    struct text path = {0}, content = {0};
+    size_t node = cluster->node_count;
+    text_append(&path, "/proc/%d/root%s/etc/hosts", (int)image->init_pid, image->stage.data);
+    int fd = open(path.data, O_WRONLY | O_NOFOLLOW | O_CLOEXEC);
+    if (fd >= 0)
+        text_file_read(path.data, HOSTS_MAX, &content, NULL);
+    for (char *rest = content.data, *line; (line = strsep(&rest, "\n"));) {
+        size_t length = strcspn(line, " #");
+        if (!memchr(line, ':', length))
+            node = find_address(cluster, line, length);
+        if (node < cluster->node_count && line[length] &&
+            pwrite(fd, node_set_has(hidden, node) ? "#" : " ", 1, line + length - content.data) < 0)
+            break;
+    }
+    if (fd >= 0)
+        close(fd);
+    text_free(&path);
+    text_free(&content);
+}
+
+void name_server_update(struct real_cluster *cluster, node_set starting)
+{
+    struct name_server *server = cluster->local ? cluster->local->name_server : NULL;
+    node_set hidden = 0;
+    if (!server || !server->runs)
+        return;
+    for (size_t i = 0; i < cluster->node_count; i++)
+        if (cluster_node_state(cluster, i) == CLUSTER_DOWN && cluster->nodes[i].since_ns)
+            hidden |= node_set_of(i) & ~starting;
+    if (atomic_exchange(&server->hidden, (uint64_t)hidden) == hidden)
+        return;
+    for (size_t i = 0; i < cluster->node_count + cluster->job_count; i++)
+        if (name_server_serves(cluster, i))
+            edit_hosts(cluster, cluster->nodes[i].local->image, hidden & ~node_set_of(i));
 }
 
 void name_server_stop(struct real_cluster *cluster)

@@ -1,6 +1,6 @@
 /* Answers DNS queries at Docker's address 127.0.0.11 in each node that has an image. Programs such
  * as nginx and HAProxy ask there, and ignore /etc/hosts. It knows the IPv4 addresses of nodes and
- * jobs, whether or not they run. The queries never leave their node, so no fault affects them. */
+ * jobs. The queries never leave their node, so no fault affects them. */
 #ifndef SEVER_CHAOS_CLUSTER_LOCAL_NAME_SERVER_H
 #define SEVER_CHAOS_CLUSTER_LOCAL_NAME_SERVER_H
 
@@ -12,6 +12,9 @@
 bool name_server_serves(const struct real_cluster *cluster, size_t node);
 /* Starts a thread if any node is served. Call name_server_stop even after a failure. */
 int name_server_start(struct real_cluster *cluster, struct error *error);
+/* As under Docker, the names of a node that has gone down do not resolve in other images. This
+ * updates the server and their hosts files. The nodes in `starting` count as running. */
+void name_server_update(struct real_cluster *cluster, node_set starting);
 void name_server_stop(struct real_cluster *cluster);
 
 #endif

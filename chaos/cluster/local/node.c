@@ -105,6 +105,7 @@ int local_node_start_health_check(const struct real_cluster *cluster, struct clu
     struct process_setup setup =
         cluster_setup_in_node(cluster, node, node->health.arguments, node->health.log_path, own);
     setup.shares_node = true;
+    setup.clock = (struct process_clock){0}; /* Each tracer would leave a zombie. */
     setup.disk = (struct process_disk){0}; /* Only the main thread may talk to the disk's server. */
     return process_start(&setup, process, error);
 }

@@ -145,6 +145,7 @@ int cluster_start_node(struct real_cluster *cluster, size_t i, struct error *err
     node->local->restart_ns = 0;
     memset(node->local->killed_as, 0, sizeof(node->local->killed_as));
     cluster_note_serving(cluster, i, false);
+    name_server_update(cluster, node_set_of(i));
     int code = power_reconnect(cluster, i, error);
     if (code == 0 && standby_defers_start(cluster, i))
         return 0;

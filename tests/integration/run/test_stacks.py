@@ -89,6 +89,12 @@ def test_nothing_starts_after_an_unhealthy_node():
     assert 'db is not healthy' in output and not Path('out/app/log').exists()
 
 
+def test_a_health_check_counts_only_once_a_port_is_open():
+    db = {'command': shell('sleep .5; exec ' + REDIS), 'health': 'true', 'ports': {'redis': 6379}}
+    job = {'command': 'redis-cli -h db ping', 'after': 'db'}
+    assert 'ready after' in run({'db': db, 'job': job}, {'jobs': ['job']}, duration='100ms')
+
+
 def test_an_application_beside_a_system_must_become_healthy_again():
     app = {'command': shell('redis-cli -h db blpop nothing 0; exec ' + IDLE),
            'health': shell('redis-cli -h db client list | grep blpop'), 'after': 'db'}
@@ -149,8 +155,11 @@ def test_an_image_has_its_health_check_and_a_name_server():
     image = oci.write(Path('images').absolute(), 'idle', oci.small(), Cmd=IDLE.split(),
                       Healthcheck={'Test': ['CMD-SHELL', 'echo ${HOSTNAME}']})
     lookup = 'busybox nslookup -type=a Pool && ! busybox nslookup nowhere'
+    gone = 'while busybox nslookup b || grep "[0-9] b" /etc/hosts; do sleep .1; done; echo gone'
     run({'a': {'aliases': ['pool'], 'hostname': 'first'}, 'b': {'aliases': ['pool'], 'after': 'a'},
-         'job': {'command': shell(lookup)}}, {'image': image, 'jobs': ['job']}, duration='100ms')
+         'job': {'command': shell(lookup)}}, {'image': image, 'jobs': ['job']}, duration='60s',
+        workload={'service': 'a', 'command': shell(gone)}, timeline=[{'at': '0s', 'kill': 'b'}])
+    assert Path('out/command.log').read_text().endswith('gone\n')
     log = Path('out/job/log').read_text()
     assert all(each in log for each in ['127.0.0.11', '10.77.0.1', '10.77.0.2', 'NXDOMAIN']), log
     assert Path('out/a/health.log').read_text().startswith('first\n')

@@ -207,8 +207,8 @@ class Reference(unittest.TestCase):
                          schema['system']['enum'])
         for key in 'network', 'start':
             self.assert_same(choices(cluster(f'{key}: ?')), cells[key], schema[key]['enum'])
-        self.assert_same(choices(cluster('overrides: {n1: {?: 1}}')), cells['overrides'],
-                         keys_of(DEFINITIONS['override']))
+        self.assert_same(choices(cluster('overrides: {n1: {?: 1}}')),
+                         first_column('Nodes that differ'), keys_of(DEFINITIONS['override']))
         self.assert_same(choices(cluster('ready: {?: 1}')), cells['ready'] - {'{within: 10s}'},
                          keys_of(schema['ready']))
 
