@@ -3,7 +3,6 @@
 import json
 import os
 import shutil
-import signal
 import subprocess
 import sys
 from pathlib import Path
@@ -71,7 +70,7 @@ def test_wrap_keeps_the_order_and_tolerates_an_undeclared_job():
     with subprocess.Popen(['sever', 'wrap', 'stack.yaml', '--out', 'out', '--json'],
                           stdout=subprocess.PIPE) as wrap:
         started = wrap.stdout.readline()
-        wrap.send_signal(signal.SIGINT)
+        wrap.terminate()
     assert started and 'own-all' in Path('out/app/log').read_text()
 
 
