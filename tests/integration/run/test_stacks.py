@@ -154,11 +154,13 @@ def test_an_image_has_its_health_check_and_a_name_server():
     image = oci.write(Path('images').absolute(), 'idle', oci.small(), Cmd=IDLE.split(),
                       Healthcheck={'Test': ['CMD-SHELL', 'echo ${HOSTNAME}']})
     lookup = 'busybox nslookup -type=a Pool && ! busybox nslookup nowhere'
-    gone = 'while busybox nslookup b || grep "[0-9] b" /etc/hosts; do sleep .1; done; echo gone'
+    gone = ('known() { busybox nslookup -type=a $1; }; listed() { grep "[0-9] $1" /etc/hosts; }; '
+            'until ! known a && ! listed first && known b && listed b; do sleep .1; done; echo ok')
     run({'a': {'aliases': ['pool'], 'hostname': 'first'}, 'b': {'aliases': ['pool'], 'after': 'a'},
          'job': {'command': shell(lookup)}}, {'image': image, 'jobs': ['job']}, duration='60s',
-        workload={'service': 'a', 'command': shell(gone)}, timeline=[{'at': '0s', 'kill': 'b'}])
-    assert Path('out/command.log').read_text().endswith('gone\n')
+        workload={'service': 'a', 'command': shell(gone)}, expect=['command succeeds'],
+        timeline=[{'at': '0s', 'kill': 'b', 'for': '200ms'}, {'at': '400ms', 'kill': 'a'}])
+    assert Path('out/command.log').read_text().endswith('ok\n')
     log = Path('out/job/log').read_text()
     assert all(each in log for each in ['127.0.0.11', '10.77.0.1', '10.77.0.2', 'NXDOMAIN']), log
     assert Path('out/a/health.log').read_text().startswith('first\n')
