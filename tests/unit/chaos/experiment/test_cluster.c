@@ -38,7 +38,7 @@ static void sections_other_than_the_cluster_are_ignored(void **state)
     refused("", "a.yaml:1:1", "the file has no cluster");
     refused("[cluster]", "a.yaml:1:1", "the file has no cluster");
     refused("name: x", "a.yaml:1:1", "the file has no cluster");
-    refused("cluster: {nodes: 2}", "a.yaml:1:10", "the key 'command'");
+    refused("cluster: {nodes: 2, network: lab}", "a.yaml:1:10", "the key 'command'");
 }
 
 static void routes_need_ports_and_a_lab_does_not(void **state)
