@@ -154,6 +154,7 @@ def write(directory, tag, layers, **configuration):
         blobs.append(write_blob(directory, "layer.v1.tar+gzip", gzip.compress(archive, 0, mtime=0)))
     image = {"architecture": {"x86_64": "amd64", "aarch64": "arm64"}[platform.machine()],
              "os": "linux", "config": {"Env": [PATH], **configuration},
+             "history": [{"created": "2023-11-14T22:13:20Z"} for _ in layers],
              "rootfs": {"type": "layers", "diff_ids": digests}}
     manifest = write_blob(directory, "manifest.v1+json", {
         "schemaVersion": 2, "mediaType": MEDIA_TYPE + "manifest.v1+json",

@@ -1,0 +1,48 @@
+"""Runs experiments on Compose files as an ordinary user, who has no access to an engine."""
+import pytest
+from project import USER, Project
+
+
+def test_a_sentinel_stack_is_searched_shrunk_and_replayed():
+    project = Project("sentinel", USER)
+    found = project.sever("run", "chaos.yaml", "--virtual", "--seed", "1", "--search", "20",
+                          status=1)
+    shrunk = project.sever("shrink", found["directory"], "--time", "90s")
+    assert shrunk["reproduced"] and shrunk["expectation"] == "no acknowledged write lost"
+    assert 0 < shrunk["after"]["faults"] < shrunk["before"]["faults"]
+    for name in "first", "second":
+        project.sever("run", shrunk["file"], "--virtual", "--out", name, status=1)
+    assert project.read("first/history.jsonl") == project.read("second/history.jsonl") != ""
+    print(found["searched"]["verdicts"], shrunk["before"], shrunk["after"])
+    project.remove()
+
+
+@pytest.mark.parametrize("options, commit, status, line", [
+    ([], "on", 0, "All orders are stored"),
+    (["--virtual"], "on", 0, "All orders are stored"),
+    ([], "off", 1, "Confirmed orders were lost")], ids=["durable", "virtual", "lossy"])
+def test_an_application_runs_its_tests_through_a_power_loss(options, commit, status, line):
+    project = Project("orders", USER)
+    project.edit("compose.yaml", "synchronous_commit=on", f"synchronous_commit={commit}")
+    project.sever("run", "chaos.yaml", "--out", "run", *options, status=status)
+    assert "is retried" in project.read("run/command.log")
+    assert line in project.read("run/command.log")
+    assert "automatic recovery in progress" in project.read("run/db/log")
+    password = project.read(".env").strip().split("=")[1]
+    project.run("grep", "-r", "--exclude-dir=data", password, "run", status=1)
+    project.remove()
+
+
+@pytest.mark.parametrize("options", [[], ["--virtual"]], ids=["real", "virtual"])
+def test_clock_skew_reaches_a_jvm_and_musl(options):
+    project = Project("servers", USER)
+    project.sever("run", "clocks.yaml", "--out", "run", *options)
+    project.remove()
+
+
+def test_an_unedited_experiment_gives_a_verdict():
+    project = Project("servers", USER)
+    project.run("sever", "init", "compose.yaml")
+    result = project.sever("run", "chaos.yaml", "--virtual", "--seed", "1")
+    assert result["verdict"] == "pass" and result["details"]["faults"]
+    project.remove()
