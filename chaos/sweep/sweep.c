@@ -324,7 +324,7 @@ static int perform(struct sweep *sweep, struct error *error)
 {
     struct sweep_result *result = &sweep->result;
     struct sweep_runner *runner = &sweep->runner;
-    struct sweep_request request;
+    struct sweep_request request = {0};
     struct sweep_point only = {.request = result->options->only ? &request : NULL};
     for (size_t i = 0; i < result->plan->service_count; i++)
         if (result->plan->services[i].is_udp)
