@@ -16,6 +16,7 @@
 #include "proxy/base/kernel.h"
 #include "proxy/base/safe_path.h"
 #include "proxy/base/siphash.h"
+#include "proxy/base/subordinate.h"
 
 #define DIGEST_PREFIX "sha256:"
 enum { DIGEST_DIGITS = 64, KEY_DIGITS = 32 };
@@ -241,6 +242,8 @@ int image_cache_clear(struct error *error)
         return error_set(error, -EBUSY,
                          "another sever is using the images in %s; try again when it has ended",
                          cache_directory);
+    if (geteuid() != 0 && subordinate_has_ranges())
+        subordinate_enter_namespace();
     struct image_path trash = image_cache_keyed("partial", "trash");
     int code = access(trash.text, F_OK) == 0 ? remove_entry(trash.text) : 0;
     for (const char *const *section = sections; *section; section++) {

@@ -62,12 +62,6 @@ static const char *find_tool(struct image_progress *progress, struct error *erro
     return NULL;
 }
 
-const char *image_find_tool(struct error *error)
-{
-    struct image_progress progress = {.name = "tools", .start_ns = monotonic_now_ns()};
-    return check_choice(error) < 0 ? NULL : find_tool(&progress, error);
-}
-
 static int build(struct image_job *job, struct error *error)
 {
     struct error reason = {0};

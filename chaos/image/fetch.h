@@ -27,7 +27,4 @@ struct image_source {
 int image_fetch(const struct image_source *source, const atomic_bool *stop,
                 char digest[IMAGE_DIGEST_BYTES], struct error *error);
 
-/* Returns the name of the tool that would pull an image, or NULL with advice. */
-const char *image_find_tool(struct error *error);
-
 #endif

@@ -1,11 +1,18 @@
 #include "chaos/image/image.h"
 
 #include <errno.h>
+#include <fcntl.h>
+#include <linux/magic.h>
 #include <stdlib.h>
+#include <string.h>
+#include <sys/vfs.h>
 
 #include "chaos/image/cache.h"
 #include "chaos/image/owners.h"
+#include "chaos/image/tool.h"
+#include "proxy/base/kernel.h"
 #include "proxy/base/kernel_file.h"
+#include "proxy/base/monotonic.h"
 #include "proxy/base/text_file.h"
 
 enum { OWNERS_BYTES_MAX = 1 << 30 };
@@ -15,17 +22,45 @@ static int fill_layer(void *image, const char *work, struct error *error)
     return image_owners_make_layer(image, image_path_join(work, "entry").text, error);
 }
 
+static int fill_copy(void *context, const char *work, struct error *error)
+{
+    const struct image *image = context;
+    struct image_path copy = image_path_join(work, "entry");
+    struct image_progress progress = {.name = "cache", .start_ns = monotonic_now_ns()};
+    struct image_tool tool = {"copying", .words = IMAGE_WORDS("cp", "-a", image->root, copy.text)};
+    int code = image_tool_run(&progress, tool, error), fd = open(copy.text, O_PATH | O_CLOEXEC);
+    if (code == 0 && (code = image_restore_owners(image, fd)) < 0)
+        error_set(error, code, "cannot set the owners of an image's files: %s", strerror(-code));
+    kernel_close(&fd);
+    return code;
+}
+
+/* The kernel stacks only two overlays. If the cache is on one, as in a container, none is left for
+ * restoring the owners. The image is then replaced by a whole copy that has them. */
+static int use_copy(const char *path, struct image *image, struct error *error)
+{
+    int code = image_cache_make(path, fill_copy, image, NULL, error);
+    free(image->root);
+    image->root = memory_copy_text(path);
+    text_clear(&image->owners);
+    return code;
+}
+
 /* The layer's owners on the disk depend on how this namespace maps IDs. */
 static int add_owned_layer(const char *digest, struct image *image, struct text *layers,
                            struct error *error)
 {
     char users[1024], groups[1024];
     struct text key = {0};
-    text_append(&key, "%s\n%s\n%s", digest,
+    struct statfs system;
+    bool needs_copy = statfs(image->root, &system) == 0 && system.f_type == OVERLAYFS_SUPER_MAGIC;
+    text_append(&key, "%s %d\n%s\n%s", digest, needs_copy,
                 kernel_file_read("/proc/self/uid_map", users, sizeof(users)),
                 kernel_file_read("/proc/self/gid_map", groups, sizeof(groups)));
     struct image_path layer = image_cache_keyed("owned", text_get(&key));
     text_free(&key);
+    if (needs_copy)
+        return use_copy(layer.text, image, error);
     text_append(layers, "%s:", layer.text);
     return image_cache_make(layer.text, fill_layer, image, NULL, error);
 }

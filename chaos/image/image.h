@@ -8,11 +8,11 @@
 #include "proxy/base/text.h"
 
 struct image {
-    char *root;   /* This directory has the image's files, but not their owners (owners.h). */
+    char *root;   /* This directory has the image's files. */
     char *layers; /* the value for an overlay's option lowerdir */
     /* the object `config` of the OCI image specification, with Entrypoint, Cmd, Env and so on */
     json_t *config;
-    struct text owners;
+    struct text owners; /* This lists the owners and modes that `root` lacks (owners.h). */
 };
 
 /* Call this in the user namespace of the lab. It needs neither a tool nor the network. */

@@ -11,6 +11,7 @@
 #include "chaos/run/guest/virtual_record.h"
 #include "chaos/run/images.h"
 #include "chaos/run/project.h"
+#include "chaos/terminal/terminal.h"
 #include "chaos/verdict/input.h"
 #include "chaos/verdict/result.h"
 #include "proxy/base/array.h"
@@ -38,6 +39,17 @@ static int read_journal(const char *path, struct failed_run *run, json_t **journ
     return code;
 }
 
+static int fetch_images(struct failed_run *run, struct error *error)
+{
+    struct text changes = {0};
+    int code = run_images_fetch(&run->experiment, run->options.file, error);
+    run_images_append_changes(&run->experiment, &changes);
+    for (char *rest = changes.data; code == 0 && rest && *rest;)
+        terminal_print_line(stderr, "sever: warning: %s", strsep(&rest, "\n"));
+    text_free(&changes);
+    return code;
+}
+
 static int read_replay(const char *path, const char *failed, struct failed_run *run,
                        struct error *error)
 {
@@ -61,7 +73,7 @@ static int read_replay(const char *path, const char *failed, struct failed_run *
     if (code == 0)
         code = run_virtual_check(experiment, &run->options, error);
     if (code == 0 && !cluster_mode_of(run->options.mode)->runs_in_process)
-        code = run_images_fetch(experiment, run->options.file, error);
+        code = fetch_images(run, error);
     for (size_t i = 0; code == 0 && i < experiment->expectation_count; i++) {
         struct experiment_expectation expectation = experiment->expectations[i];
         if (strcmp(expectation.text, failed) != 0)

@@ -518,8 +518,8 @@ json_t *shrink_run(const struct shrink_setup *setup)
 {
     struct shrink shrink = {.setup = *setup, .scratch_fd = -1, .lock_fd = -1};
     shrink.began_ns = shrink.printed_ns = monotonic_now_ns();
-    int code = prepare(&shrink);
     signals_catch(true);
+    int code = prepare(&shrink);
     json_t *summary = code == 0 ? perform(&shrink) : NULL;
     if (shrink.scratch_fd >= 0) {
         directory_discard(shrink.scratch_fd, shrink.scratch_absolute, false);

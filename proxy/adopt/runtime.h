@@ -13,6 +13,8 @@ struct runtimes {
 
 /* Looks at DOCKER_HOST, CONTAINER_HOST and the usual places. It does not contact any runtime. */
 struct runtimes runtimes_find(void);
+/* Returns whether a program is in PATH. */
+bool runtime_has_command(const char *command);
 /* Returns whether the user may open the socket of one of root's runtimes, and so can act as
  * root. */
 bool runtimes_admit(uid_t user);

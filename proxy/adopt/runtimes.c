@@ -38,7 +38,7 @@ static void add_usual(struct runtimes *runtimes, const char *file)
     }
 }
 
-static bool has_command(const char *command)
+bool runtime_has_command(const char *command)
 {
     char path[PATH_MAX];
     for (const char *directory = getenv("PATH"); directory && *directory;
@@ -59,7 +59,7 @@ static struct runtimes find(bool commands)
         add_usual(&runtimes, "docker.sock");
     if (add_named(&runtimes, "CONTAINER_HOST"))
         return runtimes;
-    if (commands && has_command("podman"))
+    if (commands && runtime_has_command("podman"))
         snprintf(runtimes.names[runtimes.count++], RUNTIME_NAME_MAX, "podman");
     else
         add_usual(&runtimes, "podman/podman.sock");

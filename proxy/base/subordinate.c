@@ -35,6 +35,11 @@ static struct range find_range(const char *path)
     return best;
 }
 
+bool subordinate_has_ranges(void)
+{
+    return find_range("/etc/subuid").count && find_range("/etc/subgid").count;
+}
+
 /* The set-user-ID helper must stay outside the namespace. It starts when the pipe is closed. */
 static pid_t start_helper(const char *program, unsigned own, struct range range, const int ready[2])
 {

@@ -5,10 +5,12 @@
 #include <stdbool.h>
 
 #define SUBORDINATE_ADVICE                                                                         \
-    "install newuidmap (the package uidmap), and give this user 65536 IDs in /etc/subuid and "     \
-    "/etc/subgid, as with 'sudo usermod --add-subuids 1000000-1065535 --add-subgids "              \
-    "1000000-1065535 $USER'; or use --virtual"
+    "install newuidmap (the package uidmap), and give this user 65536 unused IDs in /etc/subuid "  \
+    "and /etc/subgid, as with 'sudo usermod --add-subuids 1000000-1065535 --add-subgids "          \
+    "1000000-1065535 $USER'; or use 'sever run --virtual'"
 
+/* Returns whether /etc/subuid and /etc/subgid both list this user. */
+bool subordinate_has_ranges(void);
 /* Moves the single-threaded caller into a new user namespace, in which it is root and its
  * subordinate IDs are the users and groups from 1 on. A map that this cannot set up stays empty.
  * Returns 0, or -errno if there is no new namespace. */

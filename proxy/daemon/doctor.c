@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "proxy/base/subordinate.h"
 #include "proxy/daemon/doctor_probes.h"
 #include "proxy/lab/advice.h"
 #include "proxy/wire/lab_disk.h"
@@ -92,6 +93,11 @@ static const struct check checks[] = {
     {"container engines", false, doctor_runtimes, "containers can be adopted by name",
      "only PIDs and namespaces can be adopted",
      "start severd with DOCKER_HOST=unix://PATH, or with podman in its PATH"},
+    {"image tools", false, doctor_image_tools,
+     "sever fetches container images with the first that works",
+     "sever can run only the images in its cache", "install skopeo and umoci, Docker, or Podman"},
+    {"subordinate IDs", false, doctor_subordinate_ids, "images can have users other than root",
+     "chown, gosu and USER fail in images", SUBORDINATE_ADVICE},
 };
 #define CHECK_COUNT (sizeof(checks) / sizeof(checks[0]))
 _Static_assert(CHECK_COUNT <= API_CHECKS_MAX, "all checks must fit into the response");

@@ -63,4 +63,8 @@ bool doctor_packet(const struct doctor *doctor, char *found);
 bool doctor_disks(const struct doctor *doctor, char *found);
 bool doctor_netem(const struct doctor *doctor, char *found);
 
+/* doctor_images.c */
+bool doctor_image_tools(const struct doctor *doctor, char *found);
+bool doctor_subordinate_ids(const struct doctor *doctor, char *found);
+
 #endif

@@ -1,0 +1,278 @@
+"""Tests how images are fetched and cached, and who owns their files."""
+# requires: namespaces skopeo umoci busybox newuidmap
+import contextlib
+import json
+import os
+import shutil
+import signal
+import subprocess
+import sys
+import tarfile
+import time
+from pathlib import Path
+
+HERE = Path(__file__).resolve().parent
+sys.path.insert(0, str(HERE.parents[1] / 'lib'))
+import oci  # noqa: E402
+
+NOBODY = 65534
+USER = {}  # These arguments of subprocess choose who runs Sever.
+LIST_OWNERS = 'stat -c "%u:%g:%a" /srv /srv/*; cat /srv/secret'
+OWNERS = ['999:999:2750', '0:0:555', '999:999:644', '0:50:2755', '0:50:2755', '999:0:0', 'hidden']
+WRITE_AS_APP = ('mkdir /data; chown app /data; '
+                'su app -c "mkdir /data/a; touch /data/a/b; chmod 0 /data/a"')
+
+
+def add_owned_files(layer):
+    layer.directory('/srv', 0o2750, oci.APP).directory('/srv/closed', 0o555).file('/srv/closed/a')
+    layer.file('/srv/odd "é\n\\', owner=oci.APP).file('/srv/program', '', 0o2755, (0, 50))
+    layer.hard_link('/srv/program2', '/srv/program')
+    return layer.file('/srv/secret', 'hidden\n', 0, (999, 0))
+
+
+def write_layout(*layers):
+    oci.write('layout', 'app', [*oci.small(), *layers])
+    return 'oci:layout:app'
+
+
+def install_engine(name='docker'):
+    os.mkdir('engine')
+    shutil.copy(HERE / 'engine.py', f'engine/{name}')
+    os.environ.update(ENGINE=os.path.abspath('engine'), SEVER_IMAGE_TOOL=name)
+    os.environ['PATH'] = os.environ['ENGINE'] + ':' + os.environ['PATH']
+
+
+def put_version(place, version):
+    Path('engine', place).write_bytes(oci.small()[0].file('/version', version).archive())
+
+
+def calls(verb):
+    return [line for line in Path('engine/calls').read_text().splitlines() if line.startswith(verb)]
+
+
+def experiment(image, script='true'):
+    Path('test.yaml').write_text(json.dumps({
+        'name': 'test', 'duration': '30s', 'workload': {'command': ['/bin/true']},
+        'cluster': {'nodes': 1, 'image': image, 'ports': {'client': 80}, 'ready': {'within': '30s'},
+                    'command': ['sh', '-ec', f'{script}; exec httpd -f']},
+        'expect': ['no node crashes']}))
+
+
+@contextlib.contextmanager
+def start(*words, **environment):
+    with subprocess.Popen([shutil.which('sever'), *words], stdout=subprocess.PIPE, text=True,
+                          stderr=subprocess.PIPE, env={**os.environ, **environment},
+                          **USER) as process:
+        try:
+            yield process
+        finally:
+            process.kill()
+
+
+def sever(*words, status=0, **environment):
+    with start(*words, '--json', **environment) as process:
+        output, errors = process.communicate()
+    assert process.returncode == status, output + errors
+    return output or errors
+
+
+def run(*words, file='test.yaml', **options):
+    return json.loads(sever('run', file, *words, **options))
+
+
+def refusal(**environment):
+    return sever('run', 'test.yaml', status=2, **environment)
+
+
+def printed(result):
+    lines = Path(result['directory'], 'n1/log').read_text().splitlines()
+    return [line for line in lines if not line.startswith('---')]
+
+
+def cached():
+    return [image['digest'] for image in json.loads(sever('images'))['images']]
+
+
+def wait_until(condition):
+    deadline = time.monotonic() + 30
+    while not condition():
+        assert time.monotonic() < deadline
+        time.sleep(0.02)
+
+
+def mount_overlay(lower, path):
+    os.mkdir(layer := f'layer-{os.path.basename(path)}')
+    subprocess.check_call(['mount', '-t', 'tmpfs', 'none', layer])
+    os.mkdir(f'{layer}/upper')
+    os.mkdir(f'{layer}/work')
+    subprocess.check_call(['mount', '-t', 'overlay', 'none', path, '-o',
+                           f'lowerdir={lower},upperdir={layer}/upper,workdir={layer}/work'])
+
+
+def become_nobody(ranges):
+    """Only this case's mount namespace sees the subordinate IDs."""
+    USER.update(user=NOBODY, group=NOBODY, extra_groups=[])
+    mount_overlay('/etc', '/etc')
+    for name in 'subuid', 'subgid':
+        Path('/etc', name).write_text('other:200000:70000\n' + ranges)
+    probe = ['unshare', '-Urn', *(['--map-auto'] if ranges else []), 'test', '-x']
+    if 'TSAN_OPTIONS' in os.environ or subprocess.call([*probe, shutil.which('sever')], **USER):
+        sys.exit(77)
+    os.chown('.', NOBODY, NOBODY)
+
+
+def doctor_accepts(name):
+    return next(row['ok'] for row in json.loads(sever('doctor'))['checks'] if row['name'] == name)
+
+
+def test_a_cached_layout_needs_no_tool_and_a_replay_notices_another_image():
+    experiment(write_layout(add_owned_files(oci.Layer())), LIST_OWNERS)
+    wait_until(lambda: time.time() > os.stat('layout/index.json').st_ctime + 1)
+    assert 'install skopeo and umoci' in refusal(PATH='/nonexistent')
+    first = run('--out', 'first')
+    digest = json.loads(Path('layout/index.json').read_text())['manifests'][0]['digest']
+    assert printed(first) == OWNERS, printed(first)
+    assert first['digests'] == {'n1': digest} and cached() == [digest]
+    assert 'has changed' not in sever('run', 'first/replay.yaml', PATH='/nonexistent')
+    write_layout(oci.Layer().file('/srv/secret', 'new\n'))
+    second = run(file='first/replay.yaml')
+    assert f'n1 has changed since the recorded run, from {digest[:19]}' in str(second), second
+    assert printed(second)[-1] == 'new'
+
+
+def test_a_name_means_the_image_of_the_engine_and_then_of_the_cache():
+    install_engine('podman')
+    put_version('remote', '1\n')
+    experiment({'name': 'app', 'pull': 'never'})
+    assert "'pull' is never" in refusal()
+    experiment('app', 'cat /version')
+    assert printed(run()) == ['1']
+    put_version('local', '2\n')
+    assert printed(run()) == ['2']
+    Path('engine/image.fails').touch()
+    assert printed(run()) == ['2'] and calls('pull') == ['pull -- docker.io/app']
+    experiment({'name': 'app', 'pull': 'always'})
+    Path('engine/pull.fails').touch()
+    assert 'image app: podman failed while pulling: Error: cannot pull' in refusal()
+
+
+def test_a_suite_builds_once_and_a_failed_build_is_not_quoted():
+    install_engine()
+    put_version('remote', '1')
+    experiment({'build': {'context': 'app', 'dockerfile': 'File', 'args': {'KEY': 'canary'}}})
+    sever('test', 'test.yaml', '--seeds', '2')
+    [build] = calls('build')
+    assert '--file app/File --build-arg KEY=canary' in build and build.endswith(' app'), build
+    Path('engine/build.fails').touch()
+    result = refusal()
+    assert 'docker failed while building' in result and 'canary' not in result, result
+
+
+def test_a_waiting_job_takes_over_from_an_interrupted_one():
+    install_engine()
+    Path('engine/local').write_bytes(add_owned_files(oci.small()[0]).archive())
+    for name in 'calls', 'export.hangs':
+        Path('engine', name).touch()
+    experiment('app', LIST_OWNERS)
+    words = 'run', 'test.yaml', '--json'
+    with start(*words) as first:
+        wait_until(lambda: calls('export'))
+        with start(*words) as second, start(*words) as third:
+            for job in second, third:
+                assert any('image app: waiting for another job' in line for line in job.stderr)
+            assert 'another sever is using' in sever('images', '--clear', status=2)
+            os.remove('engine/export.hangs')
+            first.send_signal(signal.SIGTERM)
+            assert first.wait() == -signal.SIGTERM
+            for job in second, third:
+                assert printed(json.loads(job.communicate()[0])) == OWNERS
+    assert len(calls('create')) == len(calls('rm')) == 2
+    assert not list(Path('cache').glob('partial/*/*'))
+    Path('cache/images/mine').touch()
+    sever('images', '--clear')
+    assert list(Path('cache').glob('*/*')) == [Path('cache/images/mine')]
+
+
+def test_nothing_is_cached_from_a_broken_source():
+    install_engine()
+    put_version('local', '1')
+    experiment('app')
+    for verb, output, reason in [
+            ('export', Path('engine/local').read_bytes()[:100_000], 'tar failed'),
+            ('image', b'garbage', 'did not print valid JSON'),
+            ('image', b'[{"Id": "sha256:../x"}]', 'did not report a SHA-256 digest'),
+            ('image', b'[{"Id": "sha256:%064d", "Os": "windows"}]' % 0, 'built for windows')]:
+        Path(f'engine/{verb}.garbles').write_bytes(output)
+        assert reason in refusal(), reason
+    experiment(write_layout())
+    blob = max(Path('layout/blobs/sha256').iterdir(), key=os.path.getsize)
+    blob.write_bytes(blob.read_bytes().replace(b'nobody', b'NOBODY'))
+    assert 'skopeo failed while copying' in refusal()
+    assert not cached()
+
+
+def test_no_layer_writes_outside_the_cache():
+    outside = Path('outside').absolute()
+    outside.mkdir()
+    (outside / 'kept').write_text('mine')
+    before = [path.stat().st_ctime_ns for path in (outside, outside / 'kept')]
+    upward = '../' * 6 + 'outside'  # An image is unpacked in cache/partial/KEY/WORK/entry/root.
+    links = oci.Layer().symlink('/a', str(outside)).symlink('/b', upward)
+    links.add('/c', tarfile.SYMTYPE, 0o777, oci.APP, target=f'{outside}/kept')
+    links.file('/a/new', owner=oci.APP).file('/b/kept', 'theirs').whiteout('/a/kept')
+    dots = oci.Layer().file('/new')
+    dots.entries['new'][0].name = f'{upward}/new'
+    hard = oci.Layer().add('/d', tarfile.LNKTYPE, 0o4777, target=f'{outside}/kept')
+    install_engine()
+    for layer in links, dots, hard:
+        Path('engine/local').write_bytes(layer.archive())
+        for image in 'app', oci.write('layout', 'app', [layer]):
+            experiment(image)
+            refusal()  # An image that can be unpacked still has no shell.
+            assert [path.stat().st_ctime_ns for path in (outside, outside / 'kept')] == before
+    assert list(Path('cache').glob('images/*/root/outside/new'))
+
+
+def test_an_ordinary_user_has_other_users_and_can_delete_their_files():
+    become_nobody('nobody:300000:65536\n')
+    experiment(write_layout(add_owned_files(oci.Layer())), f'{LIST_OWNERS}; {WRITE_AS_APP}')
+    assert doctor_accepts('subordinate IDs')
+    assert printed(run('--out', 'ended')) == OWNERS
+    with start('wrap', 'test.yaml', '--out', 'killed', '--json') as wrap:
+        assert wrap.stdout.readline(), wrap.stderr.read()
+    subprocess.check_call(['rm', '-rf', 'ended'], **USER)
+    wait_until(lambda: subprocess.call(['rm', '-rf', 'killed'], **USER) == 0)
+    sever('images', '--clear')
+    assert not list(Path('cache').glob('*/*'))
+
+
+def test_without_subordinate_ids_the_error_says_what_to_set_up():
+    become_nobody('')
+    image = write_layout(add_owned_files(oci.Layer()))
+    experiment(image, 'cat /srv/secret')
+    assert '/etc/subuid' not in sever('run', 'test.yaml')
+    experiment(image, WRITE_AS_APP)
+    assert '/etc/subuid' in refusal()
+    assert not doctor_accepts('subordinate IDs')
+
+
+def test_the_cache_may_be_on_overlayfs():
+    install_engine()
+    Path('engine/local').write_bytes(add_owned_files(oci.small()[0]).archive())
+    os.mkdir('cache')
+    subprocess.check_call(['mount', '-t', 'tmpfs', 'none', 'cache'])
+    mount_overlay('cache', 'cache')
+    experiment('app', LIST_OWNERS)
+    assert printed(run()) == OWNERS
+
+
+if os.geteuid() != 0:
+    sys.exit(77)
+if sys.argv[-1] != 'inside':
+    os.execvp('unshare', ['unshare', '--net', '--mount', sys.executable, '-B', *sys.argv, 'inside'])
+os.chdir(sys.argv[2])
+os.umask(0o022)
+os.environ.update(HOME=os.getcwd(), XDG_RUNTIME_DIR=os.getcwd(), SEVER_IMAGE_TOOL='skopeo',
+                  SEVER_IMAGE_CACHE=os.path.abspath('cache'))
+subprocess.check_call(['ip', 'link', 'set', 'lo', 'up'])
+globals()[sys.argv[1]]()
