@@ -1,0 +1,34 @@
+"""Tests what a guest sees of the cache of images."""
+import os
+import sys
+from pathlib import Path
+
+from fixture import GuestTest
+
+sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "lib"))
+import oci  # noqa: E402
+
+NOBODY = {"user": 65534, "group": 65534, "extra_groups": []} if os.geteuid() == 0 else {}
+SCRIPT = ("stat -c %u:%g:%a /srv /srv/secret; su app -c 'cat /srv/secret; touch /srv/new'; "
+          "exec httpd -f")
+
+
+class ImageCacheTest(GuestTest):
+    def write_image(self, secret):
+        layer = oci.Layer().directory("/srv", 0o700, oci.APP)
+        layer.file("/srv/secret", secret, 0o600, oci.APP)
+        oci.write(self.project / "layout", "app", [*oci.small(), layer])
+
+    def test_owners_and_history_do_not_depend_on_who_has_cached_the_image(self):
+        self.write_image("first\n")
+        self.experiment({"at": "100ms", "kill": "n1", "for": "100ms"},
+                        cluster={"nodes": 1, "image": "oci:layout:app", "ports": {"client": 80},
+                                 "peers": "{name}", "command": ["sh", "-ec", SCRIPT]},
+                        workload={"command": ["sleep", "0.5"]})
+        self.sever(env={"SEVER_IMAGE_CACHE": self.top / "theirs"}, **NOBODY)
+        self.assertIn("999:999:700\n999:999:600\nfirst\n", self.result("n1/log"))
+        self.assertNotIn("theirs", self.result("replay.yaml"))
+        replay = {"file": self.out / "replay.yaml", "env": {"SEVER_IMAGE_CACHE": self.top / "ours"}}
+        self.assertIn("identical to the recorded run", self.sever(**replay))
+        self.write_image("second\n")
+        self.assertIn("the image of n1 has changed", self.sever(**replay))
