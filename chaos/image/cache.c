@@ -66,6 +66,14 @@ static void choose_directory(struct text *path)
         text_append(path, "/var/tmp/sever-images-%u", geteuid());
 }
 
+static void create_parents(char *path)
+{
+    for (char *slash = path; (slash = strchr(slash + 1, '/')); *slash = '/') {
+        *slash = '\0';
+        mkdir(path, 0700);
+    }
+}
+
 /* The sections are private, because images have set-user-ID and world-writable files. */
 static int prepare(int fd, const char *path, struct error *error)
 {
@@ -91,6 +99,7 @@ int image_cache_open(struct error *error)
     if (cache_directory[0])
         return 0;
     choose_directory(&path);
+    create_parents(path.data);
     cache_fd = safe_path_make_directory(text_get(&path), &made, &cause);
     char *real = realpath(text_get(&path), NULL);
     int code = cache_fd < 0 ? cache_fd : prepare(cache_fd, real, &cause);

@@ -9,7 +9,7 @@
  *
  * An entry appears by a rename and never changes, so readers do not lock it. Every process that
  * uses the cache holds a shared lock on the whole until it exits, which keeps it from being cleared.
- * All directories belong to the user, so `rm -r` needs no privileges, unless the cache is on overlayfs (image.c). */
+ * All directories belong to the user, so `rm -r` needs no privileges, except for whole copies (image.c). */
 #ifndef SEVER_CHAOS_IMAGE_CACHE_H
 #define SEVER_CHAOS_IMAGE_CACHE_H
 

@@ -15,7 +15,7 @@
 #include "proxy/base/monotonic.h"
 #include "proxy/base/text_file.h"
 
-enum { OWNERS_BYTES_MAX = 1 << 30 };
+enum { OWNERS_BYTES_MAX = 1 << 30, LONG_LIST_BYTES = 32 << 10 };
 
 static int fill_layer(void *image, const char *work, struct error *error)
 {
@@ -35,8 +35,9 @@ static int fill_copy(void *context, const char *work, struct error *error)
     return code;
 }
 
-/* The kernel stacks only two overlays. If the cache is on one, as in a container, none is left for
- * restoring the owners. The image is then replaced by a whole copy that has them. */
+/* Replaces the image by a whole copy that has the owners. That saves each node from applying a long
+ * list. It is also needed if the cache is on an overlay, as in a container, because the kernel
+ * stacks only two. */
 static int use_copy(const char *path, struct image *image, struct error *error)
 {
     int code = image_cache_make(path, fill_copy, image, NULL, error);
@@ -53,7 +54,8 @@ static int add_owned_layer(const char *digest, struct image *image, struct text 
     char users[1024], groups[1024];
     struct text key = {0};
     struct statfs system;
-    bool needs_copy = statfs(image->root, &system) == 0 && system.f_type == OVERLAYFS_SUPER_MAGIC;
+    bool needs_copy = image->owners.length > LONG_LIST_BYTES ||
+                      (statfs(image->root, &system) == 0 && system.f_type == OVERLAYFS_SUPER_MAGIC);
     text_append(&key, "%s %d\n%s\n%s", digest, needs_copy,
                 kernel_file_read("/proc/self/uid_map", users, sizeof(users)),
                 kernel_file_read("/proc/self/gid_map", groups, sizeof(groups)));

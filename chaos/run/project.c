@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include "chaos/compose/compose.h"
+#include "chaos/experiment/image.h"
 #include "chaos/experiment/type.h"
 #include "chaos/run/directory.h"
 #include "chaos/terminal/terminal.h"
@@ -202,6 +203,11 @@ static bool needs_files(const struct experiment *experiment, const struct text *
                  (cluster->has_system && system_type_of(cluster->system)->answers_by_program);
     for (size_t i = 0; cluster->launches && i < cluster->node_count; i++)
         needs |= cluster->launches[i].files.count > 0;
+    for (size_t i = 0; i < experiment_launch_count(cluster); i++) {
+        const struct experiment_image *image = experiment_image_of(cluster, i);
+        for (size_t k = 0; image && k < image->volume_count; k++)
+            needs |= image->volumes[k].copy && image->volumes[k].copy[0] != '/';
+    }
     return needs;
 }
 

@@ -659,10 +659,12 @@ static int find_file_directory(const struct run_context *context, char **directo
 static void note_images(struct run_context *context)
 {
     struct run_result *result = &context->result;
+    enum verdict_outcome outcome = verdict_of_run(result);
     const char *advice = run_images_advise(&context->experiment);
     result->digests = result->digests ?: run_images_encode(&context->experiment);
     run_images_append_changes(&context->experiment, &result->warnings);
-    if (advice && !result->is_virtual && !signals_count() && verdict_of_run(result) != VERDICT_PASS)
+    if (advice && !result->is_virtual && !signals_count() &&
+        (outcome == VERDICT_FAIL || outcome == VERDICT_CANNOT_RUN))
         text_append(&result->warnings, "%s\n", advice);
 }
 

@@ -16,6 +16,7 @@ sys.path.insert(0, str(HERE.parents[1] / 'lib'))
 import oci  # noqa: E402
 
 NOBODY = 65534
+UNKNOWN = 3  # These runs have no faults, so this is their best exit status.
 USER = {}  # These arguments of subprocess choose who runs Sever.
 LIST_OWNERS = 'stat -c "%u:%g:%a" /srv /srv/*; cat /srv/secret'
 OWNERS = ['999:999:2750', '0:0:555', '999:999:644', '0:50:2755', '0:50:2755', '999:0:0', 'hidden']
@@ -77,7 +78,7 @@ def sever(*words, status=0, **environment):
 
 
 def run(*words, file='test.yaml', **options):
-    return json.loads(sever('run', file, *words, **options))
+    return json.loads(sever('run', file, *words, status=UNKNOWN, **options))
 
 
 def refusal(**environment):
@@ -133,7 +134,7 @@ def test_a_cached_layout_needs_no_tool_and_a_replay_notices_another_image():
     digest = json.loads(Path('layout/index.json').read_text())['manifests'][0]['digest']
     assert printed(first) == OWNERS, printed(first)
     assert first['digests'] == {'n1': digest} and cached() == [digest]
-    assert 'has changed' not in sever('run', 'first/replay.yaml', PATH='/nonexistent')
+    assert 'has changed' not in str(run(file='first/replay.yaml', PATH='/nonexistent'))
     write_layout(oci.Layer().file('/srv/secret', 'new\n'))
     second = run(file='first/replay.yaml')
     assert f'n1 has changed since the recorded run, from {digest[:19]}' in str(second), second
@@ -160,7 +161,7 @@ def test_a_suite_builds_once_and_a_failed_build_is_not_quoted():
     install_engine()
     put_version('remote', '1')
     experiment({'build': {'context': 'app', 'dockerfile': 'File', 'args': {'KEY': 'canary'}}})
-    sever('test', 'test.yaml', '--seeds', '2')
+    sever('test', 'test.yaml', '--seeds', '2', status=UNKNOWN)
     [build] = calls('build')
     assert '--file app/File --build-arg KEY=canary' in build and build.endswith(' app'), build
     Path('engine/build.fails').touch()
@@ -241,19 +242,31 @@ def test_an_ordinary_user_has_other_users_and_can_delete_their_files():
     with start('wrap', 'test.yaml', '--out', 'killed', '--json') as wrap:
         assert wrap.stdout.readline(), wrap.stderr.read()
     subprocess.check_call(['rm', '-rf', 'ended'], **USER)
-    wait_until(lambda: subprocess.call(['rm', '-rf', 'killed'], **USER) == 0)
+    wait_until(lambda: subprocess.call(['rm', '-rf', 'killed', 'cache'], **USER) == 0)
+
+
+def test_many_owned_files_get_their_owners_in_the_cache_and_can_be_cleared():
+    become_nobody(f'{NOBODY}:300000:65536\n')
+    layer = add_owned_files(oci.Layer()).directory('/many', 0o700, oci.APP)
+    for number in range(150):
+        layer.file(f'/many/{number:0250}', owner=oci.APP)
+    experiment(write_layout(layer), LIST_OWNERS)
+    assert printed(run()) == OWNERS
+    assert [path.stat().st_uid for path in Path('cache').glob('owned/*/many')] == [300998]
     sever('images', '--clear')
     assert not list(Path('cache').glob('*/*'))
 
 
 def test_without_subordinate_ids_the_error_says_what_to_set_up():
     become_nobody('')
+    os.environ.update(SEVER_IMAGE_CACHE='', XDG_CACHE_HOME='')
     image = write_layout(add_owned_files(oci.Layer()))
     experiment(image, 'cat /srv/secret')
-    assert '/etc/subuid' not in sever('run', 'test.yaml')
+    assert '/etc/subuid' not in str(run())
     experiment(image, WRITE_AS_APP)
     assert '/etc/subuid' in refusal()
     assert not doctor_accepts('subordinate IDs')
+    assert len(os.listdir('.cache/sever/images/images')) == 1
 
 
 def test_the_cache_may_be_on_overlayfs():
