@@ -8,8 +8,9 @@
  *     partial/KEY/       holds an entry while it is being made, and serves as its lock
  *
  * An entry appears by a rename and never changes, so readers do not lock it. Every process that
- * uses the cache holds a shared lock on the whole until it exits, which keeps it from being cleared.
- * All directories belong to the user, so `rm -r` needs no privileges, except for whole copies (image.c). */
+ * uses the cache holds a shared lock on the whole until it exits, which keeps it from being
+ * cleared. All directories belong to the user, so `rm -r` needs no privileges, except for whole
+ * copies (image.c). */
 #ifndef SEVER_CHAOS_IMAGE_CACHE_H
 #define SEVER_CHAOS_IMAGE_CACHE_H
 
@@ -55,7 +56,8 @@ bool image_cache_recall(const char *name, char digest[IMAGE_DIGEST_BYTES]);
 
 /* Returns a new list with the name, digest and bytes of each image. */
 json_t *image_cache_list(void);
-/* Deletes all entries, for which it may enter a user namespace. Fails with -EBUSY while another process uses the cache. */
+/* Deletes all entries, for which it may enter a user namespace. Fails with -EBUSY while another
+ * process uses the cache. */
 int image_cache_clear(struct error *error);
 
 #endif

@@ -52,19 +52,17 @@ static int flatten(struct image_found *found, const char *work, const char *root
     struct image_path archive = image_path_join(work, "export.tar");
     struct text listing = {0};
     struct image_tool extract = {"unpacking",
-                                 IMAGE_WORDS("tar", "-xpvvf", archive.text, "--no-same-owner",
-                                             "--numeric-owner", "--quoting-style=c",
-                                             "--delay-directory-restore", "--anchored",
-                                             "--exclude=dev/?*"),
+                                 IMAGE_WORDS("tar", "-xpf", archive.text, "--no-same-owner",
+                                             IMAGE_LISTING_OPTIONS, "--delay-directory-restore",
+                                             "--anchored", "--exclude=dev/?*"),
                                  root, .output = &listing};
     mkdir(root, 0755);
     int code = export_files(found, archive.text, error);
     code = code ?: image_tool_run(&found->job->progress, extract, error);
     unlink(archive.text);
-    if (code == 0 &&
-        (!listing.length || !(found->owners = image_owners_parse_listing(listing.data))))
-        code = error_set(error, -EPROTO, "tar did not list the files that %s has exported",
-                         found->tool);
+    if (code == 0 && !listing.length)
+        code = error_set(error, -EPROTO, "%s has exported no files", found->tool);
+    code = code ?: image_owners_read_listing(listing.data, found->owners, error);
     text_free(&listing);
     found->config = json_copy(json_object_get(found->details, "Config"));
     /* Podman reports the health check beside the configuration. */

@@ -3,8 +3,8 @@
  * Theory of operation
  *
  * A name means what it means to the user's engine, so an image that was just rebuilt is the one
- * that runs. If no engine has it, the name means what it meant last time, which needs no tool and no
- * network. Only then is it pulled. A local file is read again when it has changed.
+ * that runs. If no engine has it, the name means what it meant last time, which needs no tool and
+ * no network. Only then is it pulled. A local file is read again when it has changed.
  *
  * A process resolves each source once, and its forks inherit the results. All runs of a search
  * therefore use the same images. */

@@ -2,9 +2,9 @@
  *
  * Theory of operation
  *
- * An unpacked image belongs to the user, who is root in a lab or a guest. It is readable, and has no
- * set-ID bits. A list has a record for each file that should differ from this. The records have the
- * form "UID GID MODE PATH", end with a NUL, and are sorted, so that guests stay deterministic.
+ * An unpacked image belongs to the user, who is root in a lab or a guest. It is readable, and has
+ * no set-ID bits. A list has a record for each file that should differ from this. The records have
+ * the form "UID GID MODE PATH", end with a NUL, and are sorted, so that guests stay deterministic.
  *
  * image_restore_owners applies the list to a node's overlay. In a user namespace, overlayfs would
  * copy a file's data for that. The listed regular files are therefore copied once, with their real
@@ -16,15 +16,13 @@
 
 #include "chaos/image/image.h"
 
-/* umoci keeps a file's owner in this extended attribute (https://rootlesscontaine.rs/proto). */
-#define IMAGE_OWNER_ATTRIBUTE "user.rootlesscontainers"
-
-/* Returns a new map from paths to [UID, GID], or NULL if a line is not understood. The listing is
- * from GNU tar with -vv, --numeric-owner and --quoting-style=c, and is overwritten. */
-json_t *image_owners_parse_listing(char *listing);
+#define IMAGE_LISTING_OPTIONS "-vv", "--numeric-owner", "--quoting-style=c"
+/* Updates a map from paths to [UID, GID] with what GNU tar prints with these options. The listing
+ * is overwritten, and may be NULL. */
+int image_owners_read_listing(char *listing, json_t *map, struct error *error);
 
 struct image_survey {
-    json_t *listed;    /* such a map, or NULL if the owners are in umoci's attributes */
+    json_t *listed;    /* such a map */
     int64_t started_s; /* Later modification times come from the unpacking, and are reset. */
     struct text owners;
     uint64_t bytes;

@@ -14,8 +14,8 @@ struct image_progress {
     uint64_t shown_ns; /* the time from the start to the last line */
 };
 
-/* Waits briefly for `fd` to become readable, and now and then prints the activity with the last line
- * of a log. Either descriptor may be -1. Fails with -ECANCELED once `stop` is set. */
+/* Waits briefly for `fd` to become readable, and now and then prints the activity with the last
+ * line of a log. Either descriptor may be -1. Fails with -ECANCELED once `stop` is set. */
 int image_progress_wait(struct image_progress *progress, const char *activity, int fd, int log_fd,
                         struct error *error);
 

@@ -2,7 +2,6 @@
  * layers. umoci verifies their digests, and resolves every path within the image's root. */
 #include <errno.h>
 #include <string.h>
-#include <sys/xattr.h>
 
 #include "chaos/image/internal.h"
 #include "proxy/base/json_text.h"
@@ -40,18 +39,29 @@ static int check_unchanged(const struct image_found *found, struct error *error)
     return code;
 }
 
+/* umoci notes owners in extended attributes, but without privileges it skips read-only files. */
+static int read_owners(struct image_found *found, const char *work, const char *digest,
+                       struct error *error)
+{
+    if (!image_is_digest(digest))
+        return error_set(error, -EPROTO, "one of its layers has no SHA-256 digest");
+    struct image_path blob = image_path_join("layout/blobs/sha256", strchr(digest, ':') + 1);
+    struct text listing = {0};
+    struct image_tool list = {"unpacking",
+                              IMAGE_WORDS("tar", "-tf", blob.text, IMAGE_LISTING_OPTIONS), work,
+                              .output = &listing};
+    int code = image_tool_run(&found->job->progress, list, error);
+    code = code ?: image_owners_read_listing(listing.data, found->owners, error);
+    text_free(&listing);
+    return code;
+}
+
 static int flatten(struct image_found *found, const char *work, const char *root,
                    struct error *error)
 {
-    /* umoci would only warn, and lose the owners. */
-    if (setxattr(work, IMAGE_OWNER_ATTRIBUTE, "", 0, 0) < 0)
-        return error_set(error, -errno,
-                         "umoci needs extended attributes in %s (%s); set SEVER_IMAGE_CACHE to a "
-                         "directory on another file system",
-                         image_cache_directory(), strerror(errno));
     const char *directory = found->job->source->directory;
     struct text layout = {0};
-    json_t *original = NULL;
+    json_t *original = NULL, *manifest = NULL;
     text_append(&layout, "oci:%s/layout:image", work);
     /* The configuration comes from the original, because the OCI format has no health check. */
     const struct image_tool steps[] = {
@@ -64,10 +74,15 @@ static int flatten(struct image_found *found, const char *work, const char *root
         {"unpacking",
          IMAGE_WORDS("umoci", "raw", "unpack", "--rootless", "--image", "layout:image", root),
          .directory = work},
+        {"unpacking", IMAGE_WORDS("skopeo", "inspect", "--raw", layout.data), .json = &manifest},
     };
     int code = 0;
     for (size_t i = 0; code == 0 && i < sizeof(steps) / sizeof(steps[0]); i++)
         code = image_tool_run(&found->job->progress, steps[i], error);
+    const json_t *layers = json_object_get(manifest, "layers");
+    for (size_t i = 0; code == 0 && i < json_array_size(layers); i++)
+        code = read_owners(found, work, json_text_at(json_array_get(layers, i), "digest"), error);
+    json_decref(manifest);
     found->config = json_incref(json_object_get(original, "config"));
     json_decref(original);
     text_free(&layout);

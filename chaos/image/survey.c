@@ -32,42 +32,24 @@ static bool unquote(char *text)
     return is_closed;
 }
 
-json_t *image_owners_parse_listing(char *listing)
+int image_owners_read_listing(char *listing, json_t *map, struct error *error)
 {
-    json_t *map = json_object();
     while (listing && *listing) {
         char *line = strsep(&listing, "\n"), *name = strchr(line, '"');
         unsigned user = 0, group = 0;
         /* A line without an owner announces a parent directory that the archive lacks. */
         if (!name || !unquote(++name) ||
-            (sscanf(line, "%*s %u/%u", &user, &group) != 2 && line[0] != 'd')) {
-            json_decref(map);
-            return NULL;
-        }
+            (sscanf(line, "%*s %u/%u", &user, &group) != 2 && line[0] != 'd'))
+            return error_set(error, -EPROTO, "cannot read the list of its files; install GNU tar");
         name += strncmp(name, "./", 2) == 0 ? 2 : strspn(name, "/");
         if (*name && name[strlen(name) - 1] == '/')
             name[strlen(name) - 1] = '\0';
+        json_object_del(map, name);
         if (user || group)
             json_object_set_new_nocheck(map, name,
                                         json_pack("[I, I]", (json_int_t)user, (json_int_t)group));
     }
-    return map;
-}
-
-/* The attribute is a Protocol Buffers message. Its varints 1 and 2 are the user and the group. */
-static void read_attribute(const char *path, uint32_t ids[2])
-{
-    unsigned char bytes[16];
-    ssize_t size = lgetxattr(path, IMAGE_OWNER_ATTRIBUTE, bytes, sizeof(bytes));
-    for (ssize_t at = 0; at < size;) {
-        bool is_group = bytes[at++] >> 3 == 2, continues = true;
-        uint32_t id = 0;
-        for (unsigned shift = 0; continues && at < size && shift < 32; shift += 7) {
-            continues = bytes[at] & 0x80;
-            id |= (bytes[at++] & 0x7fU) << shift;
-        }
-        ids[is_group] = id == UINT32_MAX ? 0 : id;
-    }
+    return 0;
 }
 
 /* A guest shows every directory of the host as readable by all. */
@@ -85,8 +67,6 @@ static int record_file(const FTSENT *entry, const char *name, struct image_surve
     const json_t *listed = json_object_get(survey->listed, name);
     for (size_t i = 0; i < 2; i++)
         ids[i] = (uint32_t)json_integer_value(json_array_get(listed, i));
-    if (!survey->listed)
-        read_attribute(entry->fts_path, ids);
     if (*name && (ids[0] || ids[1] || readable_mode(mode) != mode || mode & (S_ISUID | S_ISGID))) {
         text_append(&survey->owners, "%u %u %o %s", ids[0], ids[1], mode, name);
         text_append_bytes(&survey->owners, "", 1);
@@ -105,8 +85,8 @@ static int normalize_file(const FTSENT *entry, const struct image_survey *survey
     if (status->st_mtime >= survey->started_s && status->st_mtime <= status->st_ctime &&
         utimensat(AT_FDCWD, path, epoch, AT_SYMLINK_NOFOLLOW) < 0)
         return -errno;
-    lremovexattr(path, IMAGE_OWNER_ATTRIBUTE);
-    lremovexattr(path, "security.capability"); /* Only root would have unpacked it. */
+    lremovexattr(path, "user.rootlesscontainers"); /* umoci adds it. */
+    lremovexattr(path, "security.capability");     /* Only root would have unpacked it. */
     if (status->st_mode & (S_ISUID | S_ISGID) && chmod(path, status->st_mode & 01777) < 0)
         return -errno;
     return 0;

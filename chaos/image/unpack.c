@@ -54,6 +54,7 @@ static int fill(void *context, const char *work, struct error *error)
     struct stat created;
     if (mkdir(entry.text, 0755) < 0 || stat(entry.text, &created) < 0)
         return error_set(error, -errno, "cannot create %.300s: %s", entry.text, strerror(errno));
+    found->owners = json_object();
     int code = found->flatten(found, work, root.text, error);
     struct image_survey survey = {.listed = found->owners, .started_s = created.st_mtime};
     code = code ?: image_owners_survey(root.text, &survey, error);

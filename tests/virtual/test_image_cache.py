@@ -1,9 +1,10 @@
 """Tests what a guest sees of the cache of images."""
+import json
 import os
 import sys
 from pathlib import Path
 
-from fixture import GuestTest
+from fixture import GuestTest, write
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "lib"))
 import oci  # noqa: E402
@@ -21,10 +22,12 @@ class ImageCacheTest(GuestTest):
 
     def test_owners_and_history_do_not_depend_on_who_has_cached_the_image(self):
         self.write_image("first\n")
-        self.experiment({"at": "100ms", "kill": "n1", "for": "100ms"},
-                        cluster={"nodes": 1, "image": "oci:layout:app", "ports": {"client": 80},
-                                 "peers": "{name}", "command": ["sh", "-ec", SCRIPT]},
-                        workload={"command": ["sleep", "0.5"]})
+        write(self.project / "test.yaml", json.dumps({
+            "name": "test", "duration": "5s", "workload": {"command": ["sleep", "1"]},
+            "cluster": {"nodes": 1, "image": "oci:layout:app", "ports": {"client": 80},
+                        "command": ["sh", "-ec", SCRIPT]},
+            "timeline": [{"at": "100ms", "kill": "n1", "for": "100ms"}],
+            "expect": ["no node crashes"]}))
         self.sever(env={"SEVER_IMAGE_CACHE": self.top / "theirs"}, **NOBODY)
         self.assertIn("999:999:700\n999:999:600\nfirst\n", self.result("n1/log"))
         self.assertNotIn("theirs", self.result("replay.yaml"))

@@ -90,6 +90,10 @@ def printed(result):
     return [line for line in lines if not line.startswith('---')]
 
 
+def check_owners(result):
+    assert printed(result) == OWNERS, printed(result)
+
+
 def cached():
     return [image['digest'] for image in json.loads(sever('images'))['images']]
 
@@ -127,12 +131,13 @@ def doctor_accepts(name):
 
 
 def test_a_cached_layout_needs_no_tool_and_a_replay_notices_another_image():
-    experiment(write_layout(add_owned_files(oci.Layer())), LIST_OWNERS)
+    replaced = oci.Layer().directory('/srv/closed', owner=oci.APP)
+    experiment(write_layout(replaced, oci.Layer(), add_owned_files(oci.Layer())), LIST_OWNERS)
     wait_until(lambda: time.time() > os.stat('layout/index.json').st_ctime + 1)
     assert 'install skopeo and umoci' in refusal(PATH='/nonexistent')
     first = run('--out', 'first')
     digest = json.loads(Path('layout/index.json').read_text())['manifests'][0]['digest']
-    assert printed(first) == OWNERS, printed(first)
+    check_owners(first)
     assert first['digests'] == {'n1': digest} and cached() == [digest]
     assert 'has changed' not in str(run(file='first/replay.yaml', PATH='/nonexistent'))
     write_layout(oci.Layer().file('/srv/secret', 'new\n'))
@@ -186,7 +191,7 @@ def test_a_waiting_job_takes_over_from_an_interrupted_one():
             first.send_signal(signal.SIGTERM)
             assert first.wait() == -signal.SIGTERM
             for job in second, third:
-                assert printed(json.loads(job.communicate()[0])) == OWNERS
+                check_owners(json.loads(job.communicate()[0]))
     assert len(calls('create')) == len(calls('rm')) == 2
     assert not list(Path('cache').glob('partial/*/*'))
     Path('cache/images/mine').touch()
@@ -238,7 +243,7 @@ def test_an_ordinary_user_has_other_users_and_can_delete_their_files():
     become_nobody('nobody:300000:65536\n')
     experiment(write_layout(add_owned_files(oci.Layer())), f'{LIST_OWNERS}; {WRITE_AS_APP}')
     assert doctor_accepts('subordinate IDs')
-    assert printed(run('--out', 'ended')) == OWNERS
+    check_owners(run('--out', 'ended'))
     with start('wrap', 'test.yaml', '--out', 'killed', '--json') as wrap:
         assert wrap.stdout.readline(), wrap.stderr.read()
     subprocess.check_call(['rm', '-rf', 'ended'], **USER)
@@ -251,7 +256,7 @@ def test_many_owned_files_get_their_owners_in_the_cache_and_can_be_cleared():
     for number in range(150):
         layer.file(f'/many/{number:0250}', owner=oci.APP)
     experiment(write_layout(layer), LIST_OWNERS)
-    assert printed(run()) == OWNERS
+    check_owners(run())
     assert [path.stat().st_uid for path in Path('cache').glob('owned/*/many')] == [300998]
     sever('images', '--clear')
     assert not list(Path('cache').glob('*/*'))
@@ -276,7 +281,7 @@ def test_the_cache_may_be_on_overlayfs():
     subprocess.check_call(['mount', '-t', 'tmpfs', 'none', 'cache'])
     mount_overlay('cache', 'cache')
     experiment('app', LIST_OWNERS)
-    assert printed(run()) == OWNERS
+    check_owners(run())
 
 
 if os.geteuid() != 0:
