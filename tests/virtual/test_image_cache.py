@@ -10,6 +10,7 @@ sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "lib"))
 import oci  # noqa: E402
 
 NOBODY = {"user": 65534, "group": 65534, "extra_groups": []} if os.geteuid() == 0 else {}
+UNKNOWN = 3  # The workload sends nothing, so this is the best exit status.
 SCRIPT = ("stat -c %u:%g:%a /srv /srv/secret; su app -c 'cat /srv/secret; touch /srv/new'; "
           "exec httpd -f")
 
@@ -28,10 +29,10 @@ class ImageCacheTest(GuestTest):
                         "command": ["sh", "-ec", SCRIPT]},
             "timeline": [{"at": "100ms", "kill": "n1", "for": "100ms"}],
             "expect": ["no node crashes"]}))
-        self.sever(env={"SEVER_IMAGE_CACHE": self.top / "theirs"}, **NOBODY)
+        self.sever(status=UNKNOWN, env={"SEVER_IMAGE_CACHE": self.top / "theirs"}, **NOBODY)
         self.assertIn("999:999:700\n999:999:600\nfirst\n", self.result("n1/log"))
         self.assertNotIn("theirs", self.result("replay.yaml"))
         replay = {"file": self.out / "replay.yaml", "env": {"SEVER_IMAGE_CACHE": self.top / "ours"}}
-        self.assertIn("identical to the recorded run", self.sever(**replay))
+        self.assertIn("identical to the recorded run", self.sever(status=UNKNOWN, **replay))
         self.write_image("second\n")
-        self.assertIn("the image of n1 has changed", self.sever(**replay))
+        self.assertIn("the image of n1 has changed", self.sever(status=UNKNOWN, **replay))
