@@ -103,7 +103,8 @@ static int read_entrypoint(const struct reader *reader, const struct document_no
                            struct experiment_image *image)
 {
     image->has_entrypoint = true;
-    if (is_empty(node) || (node->kind == DOCUMENT_LIST && node->count == 0))
+    if (is_empty(node) || (node->kind == DOCUMENT_LIST &&
+                           (node->count == 0 || (node->count == 1 && is_empty(node->items[0])))))
         return 0;
     return experiment_read_command(reader, node, "entrypoint", experiment_check_argument,
                                    &image->entrypoint);

@@ -44,8 +44,8 @@ _Static_assert(SYNC_TRAP_IOCTL == DISK_IOCTL_SYNC, "the server must know the req
 
 enum { TIMEOUT_MS = 30000, DATA_MARK = 1 };
 #define SHARED_ADVICE                                                                              \
-    " is in a shared volume, which no power loss or disk fault reaches: give each node its own "   \
-    "volume, or mount it read-only"
+    " is in a shared volume, which no power loss or disk fault reaches: remove it from the other " \
+    "nodes and the workload, or make it read-only there"
 #define AIM_TIMEOUT_NS (10 * NS_PER_S)
 #define RESPONSE_NS (10 * NS_PER_MS) /* A node runs on for this long after its disk has stopped. */
 

@@ -38,7 +38,8 @@ struct node_image {
     const char *clock_files[2];
     bool has_name_server; /* See name_server.h. */
     bool shows_directory; /* The image gets {dir}, because the experiment may use it. */
-    bool has_disk, has_root;
+    bool has_disk, has_root, has_started;
+    bool gets_copies; /* Our own files seem to be root's, so their copies go to the image's user. */
     struct volume *volumes; /* A volume precedes those that are mounted inside it. */
     size_t volume_count;
 };
@@ -48,13 +49,17 @@ int image_mounts_open_inside(const char *root, const char *path, int flags);
 /* The first function mounts the node's layers, and the second joins them into its root. */
 int image_mounts_create_layers(const struct node_image *image, struct error *error);
 int image_mounts_create_root(const struct node_image *image, struct error *error);
+/* Mounts a volume again after its owner's disk has been replaced. */
+int image_mounts_renew(const struct node_image *image, const struct volume *volume,
+                       struct error *error);
+int image_mounts_create_working_directory(const struct node_image *image, struct error *error);
 
 /* Sets the user and groups of image->process, and appends the user's home directory. */
 int image_users_resolve(struct node_image *image, struct text *home, struct error *error);
 
 int image_volumes_list(const struct real_cluster *cluster, size_t node, struct error *error);
 /* Gives the node's volumes their owners and places, after those of all nodes have been listed. */
-void image_volumes_place(const struct real_cluster *cluster, size_t node);
+int image_volumes_place(const struct real_cluster *cluster, size_t node, struct error *error);
 void image_volumes_free(const struct real_cluster *cluster, struct node_image *image);
 
 #endif

@@ -31,7 +31,8 @@
 enum { DETACH = 2, LINKS_MAX = 16, MOUNTS_MAX = EXPERIMENT_VOLUMES_MAX + 16 };
 
 static struct error *failure; /* The parent shares this memory. */
-static int descriptors;       /* This is /proc/self/fd, which the node's /proc does not have. */
+static const struct volume *renewed;
+static int descriptors; /* This is /proc/self/fd, which the node's /proc does not have. */
 
 static int require(long result, const char *action, const char *path)
 {
@@ -296,8 +297,11 @@ static void create_layers(const struct node_image *image)
     for (size_t i = 0; i < image->volume_count; i++) {
         const struct volume *volume = &image->volumes[i];
         bool is_own = volume->place == VOLUME_ON_DISK;
-        if (volume->owner == volume && (is_own || !image->has_root))
-            mount_volume(volume, base, is_own && image->has_disk);
+        if (volume->owner != volume || (!is_own && image->has_root))
+            continue;
+        mount_volume(volume, base, is_own && image->has_disk);
+        if (volume->wanted.copy && image->gets_copies && !image->has_root)
+            (void)!chown(volume->view.data, image->process.user, image->process.groups[0]);
     }
 }
 
@@ -379,13 +383,16 @@ static void allow_search(const char *path)
     }
 }
 
-/* The node init has the host's root, which these links would show to a program in the image. */
-static void cover_links_of_init(void)
+/* Images expect their entry point at /proc/1, and log to /proc/1/fd/1. The real directory describes
+ * the node init, whose links lead to the host's files. Without `stat`, ps does not list it. */
+static void replace_first_process(void)
 {
-    static const char *const links[] = {"/proc/1/root", "/proc/1/cwd"};
-    for (size_t i = 0; i < sizeof(links) / sizeof(links[0]); i++)
-        syscall(SYS_move_mount, clone_mount("/dev/null"), "", AT_FDCWD, links[i],
-                MOVE_MOUNT_F_EMPTY_PATH);
+    static const char *const names[] = {"cgroup", "cmdline",   "comm",   "cwd", "environ", "fd",
+                                        "limits", "mountinfo", "mounts", "net", "ns",      "root"};
+    mount_new("tmpfs", "/proc/1", "tmpfs", "mode=555");
+    for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++)
+        require(symlink(PATH("../%d/%s", IMAGES_MAIN_PID, names[i]), PATH("/proc/1/%s", names[i])),
+                "fill", "/proc/1");
 }
 
 /* The finished root is moved into place, so that no program starts in an incomplete one. */
@@ -405,7 +412,7 @@ static void create_root(const struct node_image *image)
     create(image->process.directory, S_IFDIR);
     (void)!symlink("/proc/mounts", "/etc/mtab");
     attach(proc, "/proc");
-    cover_links_of_init();
+    replace_first_process();
     for (size_t i = 0; i < count; i++)
         if (list[i].is_read_only)
             make_read_only(list[i].tree, list[i].path);
@@ -416,6 +423,24 @@ static void create_root(const struct node_image *image)
     require(syscall(SYS_move_mount, root, "", place, "",
                     MOVE_MOUNT_F_EMPTY_PATH | MOVE_MOUNT_T_EMPTY_PATH),
             "mount", "its root");
+}
+
+static void renew_volume(const struct node_image *image)
+{
+    enter(renewed->owner->init_pid);
+    int tree = clone_mount(renewed->owner->view.data);
+    enter(image->init_pid);
+    require(chdir(image->process.root) ?: chroot("."), "enter", "its root");
+    if (renewed->wanted.is_read_only)
+        make_read_only(tree, renewed->wanted.path);
+    syscall(SYS_umount2, renewed->wanted.path, DETACH);
+    attach(tree, renewed->wanted.path);
+}
+
+static void create_working_directory(const struct node_image *image)
+{
+    require(chdir(image->process.root) ?: chroot("."), "enter", "its root");
+    create(image->process.directory, S_IFDIR);
 }
 
 /* ---- the child ------------------------------------------------------------------------------- */
@@ -452,4 +477,16 @@ int image_mounts_create_layers(const struct node_image *image, struct error *err
 int image_mounts_create_root(const struct node_image *image, struct error *error)
 {
     return run(create_root, image, error);
+}
+
+int image_mounts_renew(const struct node_image *image, const struct volume *volume,
+                       struct error *error)
+{
+    renewed = volume;
+    return run(renew_volume, image, error);
+}
+
+int image_mounts_create_working_directory(const struct node_image *image, struct error *error)
+{
+    return run(create_working_directory, image, error);
 }

@@ -119,38 +119,86 @@ static bool are_same(const struct experiment_volume *a, const struct experiment_
            (a->copy && b->copy && strcmp(a->copy, b->copy) == 0);
 }
 
-/* A job of the startup may use another node's disk, because it ends before that disk is replaced. */
-static bool may_borrow(const struct real_cluster *cluster, size_t node, size_t owner)
+static bool contains(const char *directory, const char *path)
 {
-    const struct experiment *experiment = cluster->experiment;
-    return node == owner || (node >= cluster->node_count && !experiment->startup_ns &&
-                             node != experiment->cluster.load_job);
+    size_t length = strlen(directory);
+    return strncmp(path, directory, length) == 0 && (!path[length] || path[length] == '/');
 }
 
-static void choose_place(const struct real_cluster *cluster, struct volume *volume)
+/* Returns whether the volume can be replaced while its node runs. */
+static bool is_renewable(const struct node_image *image, const struct volume *volume)
+{
+    for (const struct volume *later = volume + 1; later < image->volumes + image->volume_count;
+         later++)
+        if (contains(volume->wanted.path, later->wanted.path))
+            return false;
+    return !contains(volume->wanted.path, image->process.directory);
+}
+
+/* A volume can stay on its owner's disk if the other users are readers, jobs that end before the
+ * faults, or a workload that only borrows the owner's image. */
+static bool may_borrow(const struct real_cluster *cluster, const struct volume *user,
+                       const struct volume *owner)
+{
+    const struct experiment *experiment = cluster->experiment;
+    const struct node_image *image = cluster->nodes[user->node].local->image;
+    bool is_job = user->node >= cluster->node_count;
+    if (user->node == owner->node ||
+        (is_job && !experiment->startup_ns && user->node != experiment->cluster.load_job))
+        return true;
+    bool has_same_image = strcmp(image->wanted->digest,
+                                 cluster->nodes[owner->node].local->image->wanted->digest) == 0;
+    return !owner->wanted.is_read_only && is_renewable(image, user) &&
+           (user->wanted.is_read_only || (is_job && has_same_image));
+}
+
+static unsigned rank_as_owner(const struct volume *volume)
+{
+    return 2U * volume->origin + !volume->wanted.is_read_only;
+}
+
+/* Returns whether a missing directory is evidently meant to be filled through its parent's copy. */
+static bool awaits_files(const struct volume *inner, const struct volume *outer)
+{
+    return inner->wanted.copy && outer->wanted.copy && inner->origin == VOLUME_EMPTY &&
+           !are_same(&inner->wanted, &outer->wanted) &&
+           contains(outer->wanted.copy, inner->wanted.copy) && !outer->wanted.is_read_only &&
+           (inner->wanted.is_read_only || outer->origin == VOLUME_EMPTY) &&
+           inner->node != outer->node;
+}
+
+static int choose_place(const struct real_cluster *cluster, struct volume *volume,
+                        struct error *error)
 {
     bool is_written = false, is_shared = false;
     for (size_t i = 0; i < experiment_launch_count(&cluster->experiment->cluster); i++) {
         const struct node_image *image = cluster->nodes[i].local->image;
         for (size_t k = 0; image && k < image->volume_count; k++) {
             const struct volume *other = &image->volumes[k];
+            if (awaits_files(volume, other))
+                return error_set(error, -EINVAL,
+                                 "%s does not exist, and what another node writes to its copy of "
+                                 "%s would not appear there: mount the same directory in both",
+                                 volume->wanted.copy, other->wanted.copy);
             if (!are_same(&volume->wanted, &other->wanted))
                 continue;
-            if (!volume->owner || other->origin > volume->owner->origin)
+            if (!volume->owner || rank_as_owner(other) > rank_as_owner(volume->owner))
                 volume->owner = other;
             is_written |= !other->wanted.is_read_only;
-            is_shared |= !may_borrow(cluster, i, volume->node);
+            is_shared |= !may_borrow(cluster, other, volume);
         }
     }
     volume->place = !is_written ? VOLUME_UNWRITTEN : is_shared ? VOLUME_SHARED : VOLUME_ON_DISK;
+    return 0;
 }
 
-void image_volumes_place(const struct real_cluster *cluster, size_t node)
+int image_volumes_place(const struct real_cluster *cluster, size_t node, struct error *error)
 {
     struct node_image *image = cluster->nodes[node].local->image;
     for (size_t i = 0; i < image->volume_count; i++) {
         struct volume *volume = &image->volumes[i];
-        choose_place(cluster, volume);
+        if (choose_place(cluster, volume, error) < 0)
+            return -EINVAL;
         text_append(&volume->view, "%s/%zu", image->stage.data, i + 1);
         if (volume->place == VOLUME_SHARED)
             text_append(&volume->layer, "%s/_volumes/data/%s-%zu", cluster->directory,
@@ -159,6 +207,7 @@ void image_volumes_place(const struct real_cluster *cluster, size_t node)
             text_append(&volume->layer, "%s/volume-%zu",
                         volume->place == VOLUME_ON_DISK ? image->data : image->stage.data, i + 1);
     }
+    return 0;
 }
 
 /* Servers share sockets with their locks, and Python writes its cache beside the sources. */

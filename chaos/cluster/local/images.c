@@ -2,6 +2,7 @@
 #include "chaos/cluster/local/images.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <signal.h>
 #include <stdlib.h>
 #include <string.h>
@@ -13,7 +14,11 @@
 #include "chaos/cluster/local/internal.h"
 #include "chaos/cluster/local/name_server.h"
 #include "chaos/experiment/experiment.h"
+#include "chaos/image/cache.h"
+#include "proxy/base/file_tree.h"
 #include "proxy/base/json_text.h"
+#include "proxy/base/kernel.h"
+#include "proxy/base/kernel_file.h"
 
 #define DEFAULT_PATH "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"
 
@@ -72,6 +77,14 @@ static void complete_environment(struct local_node *node, const char *host_name,
     append_words(&node->image->process.environment, node->environment);
 }
 
+/* This is false in a user namespace, and in a guest, which alone has a read-only cache. */
+static bool sees_real_owners(void)
+{
+    char map[256];
+    return strstr(kernel_file_read("/proc/self/uid_map", map, sizeof(map)), "4294967295") &&
+           image_cache_is_writable();
+}
+
 static int describe_process(const struct real_cluster *cluster, size_t i, struct error *error)
 {
     struct node_image *image = cluster->nodes[i].local->image;
@@ -90,6 +103,7 @@ static int describe_process(const struct real_cluster *cluster, size_t i, struct
     complete_environment(cluster->nodes[i].local,
                          *host_name ? host_name : cluster_node_name(cluster, i), text_get(&home));
     text_free(&home);
+    image->gets_copies = image->process.user != 0 && !sees_real_owners();
     image->encoded_process = lab_image_encode(&image->process);
     return code < 0 ? code : complete_command(cluster, i, error);
 }
@@ -138,6 +152,25 @@ static void kill_users_of_root(const struct node_image *image)
     proc_tree_free(&tree);
 }
 
+static int renew_lent_volumes(const struct real_cluster *cluster, size_t owner, struct error *error)
+{
+    int code = 0;
+    for (size_t i = 0; i < experiment_launch_count(&cluster->experiment->cluster); i++) {
+        const struct local_node *node = cluster->nodes[i].local;
+        /* A node that loses power at the same time will get a whole new root. */
+        if (i == owner || !node->image ||
+            (node->dying &&
+             node->disk.power_lost_ns == cluster->nodes[owner].local->disk.power_lost_ns))
+            continue;
+        for (size_t k = 0; code == 0 && k < node->image->volume_count; k++) {
+            const struct volume *volume = &node->image->volumes[k];
+            if (volume->owner->node == owner && volume->owner->place == VOLUME_ON_DISK)
+                code = image_mounts_renew(node->image, volume, error);
+        }
+    }
+    return code;
+}
+
 int images_mount(struct real_cluster *cluster, size_t i, struct error *error)
 {
     struct node_image *image = cluster->nodes[i].local->image;
@@ -148,7 +181,7 @@ int images_mount(struct real_cluster *cluster, size_t i, struct error *error)
     image->has_disk = cluster->nodes[i].local->disk.server != 0;
     int code = image_mounts_create_layers(image, error);
     if (code == 0 && image->has_root)
-        code = image_mounts_create_root(image, error);
+        code = image_mounts_create_root(image, error) ?: renew_lent_volumes(cluster, i, error);
     return name_node(cluster, i, code, error);
 }
 
@@ -160,9 +193,10 @@ int images_mount_all(struct real_cluster *cluster, const char *library, struct e
     for (size_t i = 0; code == 0 && i < count; i++) {
         if (!cluster->nodes[i].local->image)
             continue;
-        image_volumes_place(cluster, i);
-        code = i < cluster->node_count ? cluster_mount_disk(cluster, i, error)
-                                       : images_mount(cluster, i, error);
+        code = name_node(cluster, i, image_volumes_place(cluster, i, error), error);
+        if (code == 0)
+            code = i < cluster->node_count ? cluster_mount_disk(cluster, i, error)
+                                           : images_mount(cluster, i, error);
     }
     for (size_t i = 0; code == 0 && i < count; i++) {
         struct local_node *node = cluster->nodes[i].local;
@@ -174,6 +208,37 @@ int images_mount_all(struct real_cluster *cluster, const char *library, struct e
         node->image->has_root = true;
     }
     return code;
+}
+
+/* Mounts inside the directory stay. */
+static void empty_tmpfs(const struct node_image *image, const char *path)
+{
+    struct text root = {0};
+    text_append(&root, "/proc/%d/root%s", (int)image->init_pid, image->process.root);
+    int fd = image_mounts_open_inside(root.data, path, O_PATH);
+    if (fd >= 0)
+        file_tree_empty(fd, ".");
+    kernel_close(&fd);
+    text_free(&root);
+}
+
+int images_begin_start(const struct cluster_node *node, struct error *error)
+{
+    struct node_image *image = node->local->image;
+    bool is_restart = image && image->has_started, has_own_memory = true;
+    if (image)
+        image->has_started = true;
+    if (!is_restart)
+        return 0;
+    for (size_t i = 0; i < image->volume_count; i++) {
+        const struct experiment_volume *volume = &image->volumes[i].wanted;
+        has_own_memory &= strcmp(volume->path, "/dev/shm") != 0;
+        if (volume->is_tmpfs)
+            empty_tmpfs(image, volume->path);
+    }
+    if (has_own_memory)
+        empty_tmpfs(image, "/dev/shm");
+    return image_mounts_create_working_directory(image, error);
 }
 
 void images_free(struct real_cluster *cluster)

@@ -9,7 +9,7 @@
  * A volume that begins with files of the image or the host is an overlay too. Nothing is copied
  * before it is changed, and the original never changes.
  *
- * A volume that several nodes share cannot be on the disk of one of them. It is in _volumes/data,
+ * A volume that several nodes write cannot be on the disk of one of them. It is in _volumes/data,
  * and a run cannot pass if such a volume is written and one of its nodes gets a disk fault. */
 #ifndef SEVER_CHAOS_CLUSTER_LOCAL_IMAGES_H
 #define SEVER_CHAOS_CLUSTER_LOCAL_IMAGES_H
@@ -17,12 +17,17 @@
 #include "chaos/cluster/internal.h"
 #include "proxy/wire/lab_image.h"
 
+/* A restarted container has the same PID, so a stale PID file seems to name a live process. */
+enum { IMAGES_MAIN_PID = 32000 };
+
 /* Opens the node's image, and completes the node's expanded command and environment from it. */
 int images_prepare(struct real_cluster *cluster, size_t node, struct error *error);
 /* Mounts the disks and roots of all nodes, once they are prepared. `library` shifts clocks. */
 int images_mount_all(struct real_cluster *cluster, const char *library, struct error *error);
 /* Mounts the node's layers after its directory has been emptied or covered by a new disk. */
 int images_mount(struct real_cluster *cluster, size_t node, struct error *error);
+/* Call this before each start. A restart empties the node's tmpfs mounts, as under Docker. */
+int images_begin_start(const struct cluster_node *node, struct error *error);
 /* Deletes the copies of the user's files. Call it after the disks have ended. */
 void images_free(struct real_cluster *cluster);
 

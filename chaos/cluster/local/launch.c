@@ -22,8 +22,6 @@
 #include "proxy/base/text_file.h"
 
 enum { FILE_MAX_BYTES = 1024 * 1024 };
-/* A restarted container has the same PID, so a stale PID file seems to name a live process. */
-enum { ENTRY_POINT_PID = 32000 };
 
 int cluster_launch_find_user(struct real_cluster *cluster, struct error *error)
 {
@@ -216,7 +214,7 @@ struct process_setup cluster_setup_in_node(const struct real_cluster *cluster,
         .init_pid = node->local->init_pid,
         .image = images_process(node),
         .stop_signal = is_entry_point ? images_stop_signal(node) : 0,
-        .pid_in_node = is_entry_point ? ENTRY_POINT_PID : 0,
+        .pid_in_node = is_entry_point ? IMAGES_MAIN_PID : 0,
         .clock = node->local->clock,
         .disk = {node->local->disk.path.data, cluster_hurry_disk, &node->local->disk},
         .privileged = cluster->experiment->cluster.privileged};

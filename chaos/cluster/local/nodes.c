@@ -146,7 +146,7 @@ int cluster_start_node(struct real_cluster *cluster, size_t i, struct error *err
     memset(node->local->killed_as, 0, sizeof(node->local->killed_as));
     cluster_note_serving(cluster, i, false);
     name_server_update(cluster, node_set_of(i));
-    int code = power_reconnect(cluster, i, error);
+    int code = power_reconnect(cluster, i, error) ?: images_begin_start(node, error);
     if (code == 0 && standby_defers_start(cluster, i))
         return 0;
     if (code == 0)

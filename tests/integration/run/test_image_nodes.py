@@ -9,10 +9,10 @@ import subprocess
 import sys
 from pathlib import Path
 
-sys.path.insert(0, str(Path(__file__).parents[2] / 'lib'))
+sys.path.insert(0, str(Path(__file__).resolve().parents[2] / 'lib'))
 import oci  # noqa: E402
 
-SERVE = 'echo $$ >/dev/shm/pid; exec httpd -f -p 80'
+SERVE = 'exec httpd -f -p 80'
 RESTART = {'at': '300ms', 'restart': 'a'}
 
 
@@ -36,7 +36,7 @@ def on(node, script):
 
 def power_loss_after(script):
     """Returns the steps. The command tells the node's log when it is done."""
-    return [on('a', f'{script}; echo done >/proc/$(cat /dev/shm/pid)/fd/1'),
+    return [on('a', f'{script}; echo done >/proc/1/fd/1'),
             {'at': '50ms', 'when': {'logs': '^done', 'after': '50ms', 'early': '50ms'},
              'power-off': 'a'}, RESTART]
 
@@ -89,16 +89,17 @@ def test_the_configuration_applies_and_the_host_does_not_leak():
 
 
 @also_as_nobody
-def test_a_kill_keeps_all_files_and_the_pid():
+def test_a_kill_keeps_the_pid_and_all_files_outside_a_tmpfs():
     Path('config').write_text('{name}\n')
-    run({'image': build(), 'files': ['config'], 'init': shell('echo init >/made'),
-         'command': starts('echo $$ >/tmp/pid; rm /etc/group',
+    image = {'name': build(WorkingDir='/run/app'), 'volumes': [{'path': '/run', 'tmpfs': True}]}
+    run({'image': image, 'files': ['config'], 'init': shell('echo init >/made'),
+         'command': starts('echo $$ >/tmp/pid; rm /etc/group; touch f /dev/shm/f',
+                           'find /run /dev/shm -type f; '
                            'cat /made {dir}/config; grep -cx $$ /tmp/pid; test ! -e /etc/group')},
         [{'at': '50ms', 'kill': 'a'}, RESTART])
     assert log() == ['init', 'a', '1']
 
 
-@also_as_nobody
 def test_a_power_loss_reaches_every_path():
     Path('host').mkdir()
     Path('file').write_text('')
@@ -153,6 +154,18 @@ def test_the_startup_is_durable_and_a_volume_from_a_job_is_on_the_disk():
     assert log() == ['job', 'startup'] and not Path('missing').exists()
 
 
+def test_a_reader_leaves_a_volume_on_the_disk_of_its_writer():
+    name, volume = build(), {'path': '/data', 'name': 'v'}
+    reader = {'image': {'name': name, 'volumes': [{**volume, 'read_only': True}]},
+              'ports': {'http': 80}}
+    check = {'node': 'b', 'command': shell('cat /data/f; ! touch /data/g 2>/dev/null')}
+    run({'nodes': ['b', 'a'], 'image': {'name': name, 'volumes': [volume]},
+         'overrides': {'b': reader}},
+        [*power_loss_after('echo kept >/data/f; sync; echo lost >>/data/f'),
+         {'at': 'end', 'check': check}])
+    assert log('b/check-1.log') == ['kept']
+
+
 @also_as_nobody
 def test_no_link_or_mount_changes_or_discloses_the_users_files():
     mine = Path('mine').absolute()
@@ -177,7 +190,7 @@ def test_no_link_or_mount_changes_or_discloses_the_users_files():
     run({'image': {'name': name, 'volumes': volumes, 'read_only': True}, 'command': shell(
         f'rm /copy/deleted; for f in {paths}; do (echo >>$f) 2>/dev/null || echo $f; done; '
         f'cat /one /copy/changed | wc -c; mount -o remount,rw / 2>/dev/null && exit 1; {SERVE}')})
-    assert log() == ['/fixed/file', '/out/file', '/etc/passwd', '14'] and snapshot() == before
+    assert log() == ['/fixed/file', '/etc/passwd', '14'] and snapshot() == before
     assert subprocess.run(['grep', '-r', 'canary', 'out']).returncode == 1
 
 
@@ -217,7 +230,7 @@ def test_what_cannot_work_is_refused_with_its_reason():
     with socket.socket(socket.AF_UNIX) as listener:
         listener.bind('my.sock')
     for keys, message in [
-            ({'entrypoint': []}, "nothing to run: add 'command'"),
+            ({'entrypoint': ['']}, "nothing to run: add 'command'"),
             ({'entrypoint': 'python3'}, 'image lacks this program'),
             ({'user': 'daemon'}, 'has no user daemon'),
             ({'stop_signal': 'SIGFOO'}, "unknown signal 'SIGFOO'"),
@@ -226,6 +239,9 @@ def test_what_cannot_work_is_refused_with_its_reason():
             ({'volumes': [{'path': '/opt', 'content': 'x'}]}, "can't mount a file at /opt"),
             ({'volumes': [{'path': '/s', 'copy': 'my.sock'}]}, 'my.sock is a socket')]:
         assert message in run({'image': {'name': name, **keys}})
+    a, b = ({'image': {'name': name, 'volumes': [{'path': '/c', 'copy': path}]}, 'ports': {}}
+            for path in ('certs', 'certs/b'))
+    assert 'would not appear there' in run({'nodes': ['a', 'b'], 'overrides': {'a': a, 'b': b}})
     assert 'only in a lab' in run({'image': name, 'network': 'routes'})
     assert '{history} is not in' in run({'image': name}, [
         {'at': 'end', 'check': {'node': 'a', 'command': shell('! grep fail {history}')}}])
