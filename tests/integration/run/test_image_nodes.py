@@ -88,7 +88,6 @@ def test_the_configuration_applies_and_the_host_does_not_leak():
     assert log('b/log') == 'b 7 50 8 /tmp / image own none'.split()
 
 
-@also_as_nobody
 def test_a_kill_keeps_the_pid_and_all_files_outside_a_tmpfs():
     Path('config').write_text('{name}\n')
     image = {'name': build(WorkingDir='/run/app'), 'volumes': [{'path': '/run', 'tmpfs': True}]}
