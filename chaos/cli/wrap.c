@@ -200,10 +200,11 @@ static void print_moved_stack_ports(const json_t *published, const struct wire_l
 {
     for (size_t i = 0; i < made->port_count; i++) {
         const json_t *wanted = json_array_get(published, i);
-        if (!json_object_get(wanted, "moved"))
-            continue;
-        printf("\n");
-        print_moved_port(&made->ports[i], json_text_at(wanted, "listen"));
+        const struct wire_lab_port *port = &made->ports[i];
+        if (json_object_get(wanted, "refusal"))
+            printf("\nWARNING: %s does not lead to %s (%s).\n  To reach %s, connect to %s.\n",
+                   json_text_at(wanted, "listen"), port->node, json_text_at(wanted, "refusal"),
+                   port->node, port->listen);
     }
 }
 
@@ -360,11 +361,12 @@ static int publish_stack(struct wrap *wrap, struct error *error)
     int code = 0;
     for (size_t i = 0; code == 0 && i < json_array_size(published); i++) {
         json_t *wanted = json_array_get(published, i);
-        if (wire_client_request(client, "POST", "/v1/lab/ports", wanted, NULL, NULL) == 0)
+        struct error refusal = {0};
+        if (wire_client_request(client, "POST", "/v1/lab/ports", wanted, NULL, &refusal) == 0)
             continue;
         json_t *any = json_copy(wanted);
         json_object_set_new(any, "listen", json_string("127.0.0.1:0"));
-        json_object_set_new(wanted, "moved", json_true());
+        json_object_set_new(wanted, "refusal", json_string(refusal.message));
         code = wire_client_request(client, "POST", "/v1/lab/ports", any, NULL, error);
         json_decref(any);
     }

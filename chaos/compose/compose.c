@@ -3,6 +3,7 @@
  * every name in .env. The output then has their values, as Compose itself has parsed them. */
 #include "chaos/compose/compose.h"
 
+#include <assert.h>
 #include <ctype.h>
 #include <stdlib.h>
 #include <string.h>
@@ -162,6 +163,7 @@ int compose_load(const struct experiment_stack *request, const char *directory, 
                                   .directory = directory,
                                   .project = project};
     if (code == 0) {
+        assert(absolute.files.count > 0);
         char *home = memory_copy_text(absolute.files.items[0]);
         strrchr(home, '/')[1] = '\0';
         char *extra = make_extra_file(home);

@@ -4,7 +4,6 @@
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/param.h>
 
 #include "chaos/compose/translate/internal.h"
 #include "chaos/experiment/limits.h"
@@ -17,6 +16,11 @@ enum { RETRIES = 3 }; /* This and the interval are Docker's defaults for a healt
 #define INTERVAL_NS (30 * NS_PER_S)
 #define READY_WITHIN_MAX_NS (3600 * NS_PER_S)
 
+static uint64_t at_most(uint64_t value, uint64_t limit)
+{
+    return value < limit ? value : limit;
+}
+
 /* Docker gives up after the start period and all retries. Services may start one after another, so
  * their start periods add up. Retries are usually generous, and only the longest series counts. */
 static void extend_startup(struct translation *all, const json_t *check)
@@ -26,9 +30,10 @@ static void extend_startup(struct translation *all, const json_t *check)
     if (json_object_get(check, "interval"))
         units_parse_duration(json_text_at(check, "interval"), &interval_ns, NULL);
     units_parse_duration(json_text_at(check, "start_period"), &start_ns, NULL);
-    all->start_periods_ns += MIN(start_ns, READY_WITHIN_MAX_NS);
-    interval_ns = MIN(interval_ns, READY_WITHIN_MAX_NS / retries);
-    all->retries_ns = MAX(all->retries_ns, retries * interval_ns);
+    all->start_periods_ns += at_most(start_ns, READY_WITHIN_MAX_NS);
+    interval_ns = at_most(interval_ns, READY_WITHIN_MAX_NS / retries);
+    if (retries * interval_ns > all->retries_ns)
+        all->retries_ns = retries * interval_ns;
 }
 
 static json_t *make_health(const struct service *service)
@@ -184,7 +189,7 @@ int compose_translate(const struct compose_input *input, char **stack, struct te
     json_object_foreach(all.services, service.name, service.keys) add_service(&service);
     compose_choose_families(&all);
     compose_set(all.cluster, "jobs", all.jobs);
-    uint64_t within_ns = MIN(all.start_periods_ns + all.retries_ns, READY_WITHIN_MAX_NS);
+    uint64_t within_ns = at_most(all.start_periods_ns + all.retries_ns, READY_WITHIN_MAX_NS);
     compose_set(all.cluster, "ready",
                 json_pack("{s:s}", "within", units_format_duration(within_ns, within)));
     json_t *masked = compose_find_secrets(&all);

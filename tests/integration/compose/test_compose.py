@@ -92,7 +92,8 @@ def test_wrap_publishes_ports_and_reports_one_that_is_taken():
                     assert client.makefile().readline() == "hello\n"
             finally:
                 wrap.terminate()
-            assert f"127.0.0.1:{port} belongs to ANOTHER PROGRAM" in wrap.stderr.read()
+            output = wrap.stderr.read()
+        assert f"127.0.0.1:{port} does not lead to web" in output and "in use" in output, output
         assert wrap.returncode == 0
 
 
