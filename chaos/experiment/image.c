@@ -9,13 +9,18 @@
 
 enum { TEXT_MAX = 1024, FIRST_REAL_TIME_SIGNAL = 34, LAST_SIGNAL = 64 };
 
+/* The browser's C library has no names for the signals of Linux. */
 int experiment_parse_signal(const char *text)
 {
+    static const char *const names[] = {
+        "HUP",  "INT",  "QUIT", "ILL",    "TRAP",   "ABRT",  "BUS",  "FPE",  "KILL", "USR1", "SEGV",
+        "USR2", "PIPE", "ALRM", "TERM",   "STKFLT", "CHLD",  "CONT", "STOP", "TSTP", "TTIN", "TTOU",
+        "URG",  "XCPU", "XFSZ", "VTALRM", "PROF",   "WINCH", "IO",   "PWR",  "SYS"};
     char *end;
     text += strncasecmp(text, "SIG", 3) == 0 ? 3 : 0;
-    for (int number = 1; number < FIRST_REAL_TIME_SIGNAL; number++)
-        if (sigabbrev_np(number) && strcasecmp(text, sigabbrev_np(number)) == 0)
-            return number;
+    for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++)
+        if (strcasecmp(text, names[i]) == 0)
+            return (int)i + 1;
     int base = strncasecmp(text, "RTMIN", 5) == 0 ? FIRST_REAL_TIME_SIGNAL : 0;
     long offset = strtol(base ? text + 5 : text, &end, 10);
     return *end || offset < 0 || offset > LAST_SIGNAL - base ? 0 : base + (int)offset;
