@@ -4,7 +4,8 @@
 #
 # It needs root. Everything runs in new namespaces, with no route out and with private copies of
 # /etc and /run, and ends with the command. Inside, the registry takes the place of Docker Hub, and
-# the ordinary user sever-test has subordinate IDs. SEVER_KEEP=1 keeps the files.
+# the ordinary user sever-test has subordinate IDs. SEVER_KEEP=1 keeps the files. Without a command,
+# it only downloads the programs.
 set -euo pipefail
 umask 022
 build=$(realpath "$1")
@@ -92,6 +93,7 @@ if [ $$ = 1 ] && [ -n "${STATE-}" ]; then
 fi
 [ "$(id -u)" = 0 ] || die "Docker needs root."
 [ -e "$tools/complete" ] || install_tools
+[ $# -gt 1 ] || exit 0
 STATE=$(mktemp -d -t sever-images.XXXXXX)
 trap clean_up EXIT
 env -i STATE="$STATE" HOME="$STATE" TMPDIR="$STATE/tmp" DOCKER_CONFIG="$STATE/client" PYTHONDONTWRITEBYTECODE=1 \

@@ -9,7 +9,7 @@ from stand_ins import HERE, debian, oci
 
 OBSERVERS = ["plain", "changed", "named", "numbered", "sealed"]
 # chaos/doc/IMAGES.md names each of these.
-DIFFERENCES = {"first process", "/proc/1/fd/1", "added variables", "runs a new program"}
+DIFFERENCES = {"first process", "added variables", "runs a new program"}
 
 
 def await_finished(read_log, services):
