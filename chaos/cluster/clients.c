@@ -124,7 +124,7 @@ void cluster_add_client_environment(char ***environment)
     environment_inherit(NULL, environment);
 }
 
-/* Sever's own client program stays outside the image, and passes its environment to the commands. */
+/* Sever's own client stays outside the image, and passes its environment to the commands. */
 static void add_image_environment(struct lab_image image, bool is_ours, char ***environment)
 {
     add_credentials(environment);
