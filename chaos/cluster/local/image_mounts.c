@@ -309,9 +309,9 @@ static void create_layers(const struct node_image *image)
 
 struct binding {
     int tree;
-    const char *path;
     bool is_read_only;
     bool is_ours; /* It keeps its path on the host, which every user must be able to reach. */
+    const char *path;
 };
 
 static int create_devices(const char *top)
@@ -356,8 +356,9 @@ static size_t list_bindings(const struct node_image *image, struct binding *list
     for (size_t i = 0; i < image->volume_count; i++) {
         const struct volume *volume = &image->volumes[i];
         enter(volume->owner->init_pid);
-        list[count++] = (struct binding){clone_mount(volume->owner->view.data), volume->wanted.path,
-                                         .is_read_only = volume->wanted.is_read_only};
+        list[count++] =
+            (struct binding){clone_mount(volume->owner->view.data), .path = volume->wanted.path,
+                             .is_read_only = volume->wanted.is_read_only};
     }
     enter(image->init_pid);
     for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++)
@@ -366,10 +367,11 @@ static size_t list_bindings(const struct node_image *image, struct binding *list
                 (struct binding){clone_mount(PATH("%s%s", stage, names[i])), .path = names[i]};
     if (image->shows_directory)
         list[count++] = (struct binding){clone_mount(PATH("%s/.dir/files", image->data)),
-                                         image->data, .is_ours = true};
+                                         .path = image->data, .is_ours = true};
     for (size_t i = 0; i < 2 && image->clock_files[i]; i++)
-        list[count++] = (struct binding){clone_mount(image->clock_files[i]), image->clock_files[i],
-                                         .is_read_only = true, .is_ours = true};
+        list[count++] =
+            (struct binding){clone_mount(image->clock_files[i]), .path = image->clock_files[i],
+                             .is_read_only = true, .is_ours = true};
     return count;
 }
 
