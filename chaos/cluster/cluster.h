@@ -183,6 +183,8 @@ void cluster_warn_of_early_restarts(const struct real_cluster *cluster, struct t
 /* Kills all nodes at the end of the run, unless they are adopted. cluster_poll_exit still reports
  * those that had already exited by themselves. */
 void cluster_end_nodes(struct real_cluster *cluster);
+/* Pauses nodes that are about to be killed together, so that none exits because another has. */
+void cluster_halt_nodes(struct real_cluster *cluster, node_set nodes);
 /* Works like cluster_poll_exit, but finds a process that crashed (by SIGSEGV, SIGABRT or the like)
  * while the node's command kept running, because it is one of several or was restarted. This needs
  * Linux 6.15, and a process that has lived for a second. */

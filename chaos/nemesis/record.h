@@ -92,7 +92,8 @@ struct nemesis_exit {
 };
 
 /* Returns whether a node without a majority may end by itself with this exit status. It may with 0,
- * with a status that the experiment allows, and with raftkv's 3, but never by a signal (-1). */
+ * with a status that the experiment allows, and with raftkv's 3, but never by a signal (-1). The
+ * services of a stack without a leader need no majority, so only allowed statuses count there. */
 bool nemesis_excuses_status(const struct experiment_cluster *cluster, size_t node, int exit_status);
 
 /* A sample of the length of a node's log. Logs are sampled about 50 times a second, except during a

@@ -2,13 +2,13 @@
 #include "chaos/verdict/verdict.h"
 #include "proxy/base/plain.h"
 
-/* One check that works is enough for "checks pass" to fail. */
+/* One check that works is enough for "checks pass" to fail. The same holds for crashes. */
 static uint64_t find_broken_parts(const struct run_result *result)
 {
     uint64_t broken = 0, working = 0;
     for (size_t i = 0; i < result->suspect_count; i++)
         *(result->suspects[i].is_broken ? &broken : &working) |= result->suspects[i].part;
-    return broken & ~(working & TEST_CHECK);
+    return broken & ~(working & (TEST_CHECK | TEST_JOB));
 }
 
 static void change(struct result_expectation *item, enum check_cause cause, const char *before)

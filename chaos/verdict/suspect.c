@@ -33,6 +33,7 @@ uint64_t judge_dependencies(const struct experiment_expectation *expectation)
         [INPUT_VALUES] = TEST_CLIENT,
         [INPUT_REQUESTS] = TEST_CLIENT,
         [INPUT_WRITES] = TEST_CLIENT,
+        [INPUT_PROCESSES] = TEST_JOB,
         [INPUT_COMMAND] = TEST_COMMAND,
         [INPUT_CHECKS] = TEST_CHECK | TEST_RUN_STEP | TEST_CLIENT | TEST_COMMAND,
     };
@@ -226,9 +227,26 @@ static void suspect_step(const struct judge *judge, const struct nemesis_record 
     }
 }
 
+/* A service that exits with 0 may have finished its work. Any other crash stands by itself. */
+static void suspect_jobs(const struct judge *judge)
+{
+    const struct experiment_cluster *cluster = &judge->experiment->cluster;
+    for (size_t i = 0; cluster->is_stack && i < judge->observed->exit_count; i++) {
+        const struct nemesis_exit *exit = &judge->observed->exits[i];
+        struct test_suspect suspect = {
+            TEST_JOB, exit->node, exit->status, .needs_fault = exit->status != 0,
+            .is_broken = exit->status == 0 && first_fault_ns(judge->observed) == UINT64_MAX};
+        if (!exit->excused)
+            judge_suspect(judge->findings, suspect,
+                          "%s exits with 0 without any fault too: list it in the cluster's 'jobs'",
+                          cluster->nodes[exit->node]);
+    }
+}
+
 void judge_find_suspects(const struct judge *judge)
 {
     const struct observations *observed = judge->observed;
+    suspect_jobs(judge);
     if (experiment_workload_has_clients(&judge->experiment->workload))
         suspect_client(judge);
     if (observed->command && !observed->command->succeeded)

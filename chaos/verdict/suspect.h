@@ -15,6 +15,7 @@ enum test_part {
     TEST_CHECK = 1 << 3,
     TEST_RUN_STEP = 1 << 4,
     TEST_HOST = 1 << 5,
+    TEST_JOB = 1 << 6, /* a one-shot service that is not listed as one */
 };
 
 struct test_suspect {

@@ -14,7 +14,8 @@
  *
  * A broken test (suspect.c, control.c)
  *  3. These are suspects: a failed check or command, an interrupted `run` step, an operation or
- *     probe that never succeeds, and a user's client that never reads a write.
+ *     probe that never succeeds, a user's client that never reads a write, and a service of a stack
+ *     that exits with 0.
  *  4. A suspect is broken if it fails in the same way without faults, which the time before the
  *     first fault or a control run shows. A full disk of the host breaks the whole test.
  *  5. There is no control on adopted nodes, without faults, or for a check of a fault's effect. If

@@ -236,6 +236,8 @@ static void describe_exit(const struct real_cluster *cluster, const struct proce
     text_free(&tail);
 }
 
+#define HALT_TIMEOUT_NS (100 * NS_PER_MS)
+
 /* Kills all processes of the node. Returns false if its command had already exited. */
 static bool kill_all(struct cluster_node *node)
 {
@@ -245,10 +247,21 @@ static bool kill_all(struct cluster_node *node)
     return WIFSIGNALED(node->status) && WTERMSIG(node->status) == SIGKILL;
 }
 
+void cluster_halt_nodes(struct real_cluster *cluster, node_set nodes)
+{
+    if (cluster->type->adopts_nodes || node_set_count(nodes) < 2)
+        return;
+    for (size_t i = 0; i < cluster->node_count; i++)
+        if (node_set_has(nodes, i))
+            process_pause(&cluster->nodes[i].local->process, HALT_TIMEOUT_NS, &(size_t){0},
+                          &(struct error){0});
+}
+
 void cluster_end_nodes(struct real_cluster *cluster)
 {
     if (cluster->backend->nodes->await_exits)
         cluster->backend->nodes->await_exits(cluster);
+    cluster_halt_nodes(cluster, node_set_all(cluster->node_count));
     for (size_t i = 0; !cluster->type->adopts_nodes && i < cluster->node_count; i++) {
         if (cluster_node_state(cluster, i) != CLUSTER_DOWN &&
             (kill_all(&cluster->nodes[i]) || cluster_is_between_starts(cluster, i)))

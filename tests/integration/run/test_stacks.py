@@ -82,6 +82,22 @@ def test_a_job_that_fails_or_hangs_prevents_the_run():
         assert message in output and 'verdict: cannot run' in output
 
 
+def test_a_clean_exit_is_a_crash_only_if_a_fault_causes_it():
+    for script, verdict in [('until test -e go; do sleep .1; done', 'cannot run'),
+                            ('redis-cli -h db blpop nothing 0; true', 'fail')]:
+        app = {'command': shell(script), 'health': 'true', 'after': 'db'}
+        go = {'at': '1s', 'check': {'node': 'app', 'command': 'touch go'}}
+        output = run({'db': database(), 'app': app}, timeline=[*KILL, go], duration='4s',
+                     expect=['no node crashes'])
+        assert 'verdict: ' + verdict in output
+
+
+def test_the_end_of_the_run_crashes_no_dependent_service():
+    app = {'command': 'redis-cli -h db blpop nothing 0', 'health': 'true', 'after': 'db'}
+    output = run({'db': database(), **{name: app for name in 'abc'}}, expect=['no node crashes'])
+    assert 'PASS no node crashes' in output
+
+
 def test_nothing_starts_after_an_unhealthy_node():
     output = run({'db': database(health='false'), 'app': {'command': IDLE, 'after': 'db'}},
                  {'ready': {'within': '300ms'}})

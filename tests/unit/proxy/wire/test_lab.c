@@ -79,13 +79,14 @@ static void invalid_lab_requests_are_rejected_with_their_location(void **state)
         {"{\"nodes\":[\"n1\",3]}", "nodes[1]: expected an object, not a number"},
         {"{\"nodes\":[{\"kind\":\"member\"}]}", "nodes[0].name: 'name' is missing"},
         {"{\"nodes\":[{\"name\":\"n1\",\"pid\":1}]}",
-         "nodes[0].pid: unknown key 'pid'; the allowed keys are name, kind, host, dns"},
+         "nodes[0].pid: unknown key 'pid'; the allowed keys are name, kind, host, dns, hostname, "
+         "aliases, address"},
         {"{\"nodes\":[\"n1\"],\"mtu\":-1}", "mtu: expected a number of at least 0, not -1"},
         {"{\"nodes\":[\"n1\"],\"mtu\":5000000000}",
          "mtu: expected a number of at most 4294967295, not 5000000000"},
         {"{\"nodes\":[\"n1\"],\"subnets\":[]}",
          "subnets: unknown key 'subnets'; the allowed keys are nodes, subnet, subnet6, mtu, "
-         "ring_bytes, private, shared"},
+         "ring_bytes, private, shared, map_root"},
         {"{\"nodes\":[\"n1\"],\"private\":[\"/run\",\"a\\nb\"]}", "private[1]: expected a path"},
         {"{\"nodes\":[\"n1\"],\"private\":\"/run\"}", "private: expected an array, not a string"},
     };
