@@ -56,25 +56,22 @@ uint64_t verdict_open_suspects(const struct run_result *result)
     return find_broken_parts(result) & TEST_HOST ? 0 : parts & ~find_broken_parts(result);
 }
 
-static const struct test_suspect *find_suspect(const struct run_result *control,
-                                               const struct test_suspect *wanted)
+static bool has_suspect(const struct run_result *control, const struct test_suspect *wanted,
+                        bool needs_same_status)
 {
-    for (size_t i = 0; i < control->suspect_count; i++)
-        if (control->suspects[i].part == wanted->part && control->suspects[i].id == wanted->id)
-            return &control->suspects[i];
-    return NULL;
-}
-
-static bool fails_alike(const struct run_result *control, const struct test_suspect *wanted)
-{
-    const struct test_suspect *suspect = find_suspect(control, wanted);
-    return suspect && suspect->status == wanted->status;
+    for (size_t i = 0; i < control->suspect_count; i++) {
+        const struct test_suspect *suspect = &control->suspects[i];
+        if (suspect->part == wanted->part && suspect->id == wanted->id &&
+            (!needs_same_status || suspect->status == wanted->status))
+            return true;
+    }
+    return false;
 }
 
 bool verdict_control_fails(const struct run_result *result, const struct run_result *control)
 {
     for (size_t i = 0; i < result->suspect_count; i++)
-        if (is_open(&result->suspects[i]) && fails_alike(control, &result->suspects[i]))
+        if (is_open(&result->suspects[i]) && has_suspect(control, &result->suspects[i], true))
             return true;
     return false;
 }
@@ -146,8 +143,8 @@ bool verdict_apply_control(struct run_result *result, const struct run_result *c
                                                  control->run_error_cause == CAUSE_BROKEN_TEST);
     for (size_t i = 0; i < result->suspect_count; i++) {
         struct test_suspect *suspect = &result->suspects[i];
-        if (!is_open(suspect) || !fails_alike(control, suspect) ||
-            (bare && suspect->part != TEST_RUN_STEP && !find_suspect(bare, suspect)))
+        if (!is_open(suspect) || !has_suspect(control, suspect, true) ||
+            (bare && suspect->part != TEST_RUN_STEP && !has_suspect(bare, suspect, false)))
             continue;
         has_failed = true;
         suspect->is_doubtful = suspect->may_need_fault;
