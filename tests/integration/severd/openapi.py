@@ -69,6 +69,8 @@ def add_every_fault(api):
             fault[key] = max(field['minimum'], 1) if 'minimum' in field \
                 else field.get('enum', ['name'])[0]
         name = api.call('post', 'faults', {**fault, **EXTRA.get(kind, {})})['name']
+        if kind == 'record':
+            api.call('get', 'faults/{name}/requests', name=name)
         api.call('delete', 'faults/{name}', name=name)
 
 

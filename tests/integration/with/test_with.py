@@ -211,6 +211,8 @@ def test_every_fault_of_severctl_is_an_option():
     # The command is not a node with a data directory.
     for_clusters |= {'power-off', 'disk'}
     settings = {'port', 'all', 'add', 'network', 'nemesis', 'seed', 'help'}
+    settings |= set('sweep setup check must-succeed deadline time only show-requests out '
+                    'json'.split())
     commands = listed(r'^  ([a-z][a-z-]*) ', 'severctl') - no_faults - for_clusters
     options = listed(r'^  --([a-z-]+) ', 'sever', 'with') - settings
     assert commands == options and {'cut', 'clock', 'delay'} < options, commands ^ options
