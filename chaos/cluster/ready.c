@@ -63,9 +63,16 @@ static bool runs_server_of_image(const struct experiment_launch *launch,
 {
     const char *usual = json_string_value(json_array_get(json_object_get(configuration, "Cmd"), 0));
     const char *program = launch->command.count ? launch->command.items[0] : NULL;
-    return json_object_size(json_object_get(configuration, "ExposedPorts")) &&
-           !launch->image->has_entrypoint &&
-           (!program || program[0] == '-' || (usual && strcmp(program, usual) == 0));
+    const char *argument = launch->command.count > 1 ? launch->command.items[1] : "-", *port;
+    json_t *unused;
+    bool has_tcp = false;
+    json_object_foreach(json_object_get(configuration, "ExposedPorts"), port, unused) has_tcp |=
+        !strstr(port, "/udp");
+    /* If the image's command has arguments, others may select another script. */
+    bool has_options =
+        argument[0] == '-' && json_array_size(json_object_get(configuration, "Cmd")) == 1;
+    return has_tcp && !launch->image->has_entrypoint &&
+           (!program || program[0] == '-' || (usual && strcmp(program, usual) == 0 && has_options));
 }
 
 /* The entry points of databases prepare their data with a temporary server, which passes health

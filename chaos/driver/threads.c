@@ -283,6 +283,8 @@ static void record_missed_slot(struct client_thread *self, uint64_t due_ns)
     if (due_ns < self->waited_from_ns || due_ns >= self->waited_until_ns ||
         due_ns >= atomic_load(&workload->stopped_ns))
         return; /* The client was not waiting: its thread was late, or the load had ended. */
+    if (workload->parameters.probes_in_flight == 1 && !self->has_failed)
+        return; /* A health check may take longer than its interval. */
     snprintf(missed.node, sizeof(missed.node), "%s", workload->setup.nodes[self->node]);
     missed.blocked_ns = self->has_failed ? HISTORY_NEVER : atomic_load(&self->latency_ns);
     history_add_missed(&self->history, &missed);

@@ -82,6 +82,9 @@ static int prepare(int fd, const char *path, struct error *error)
                          "its path is too long, or has a colon, comma or backslash");
     if (!safe_path_is_stable(path))
         return error_set(error, -EPERM, "another user can replace a directory above it");
+    for (const char *const *name = sections + 1; *name; name++) /* We create the first one first. */
+        if (faccessat(fd, *name, F_OK, 0) == 0 && faccessat(fd, *sections, F_OK, 0) < 0)
+            return error_set(error, -EEXIST, "it already has '%s', which is not Sever's", *name);
     for (const char *const *name = sections; *name; name++)
         if ((mkdirat(fd, *name, 0700) < 0 && errno != EEXIST) || fchmodat(fd, *name, 0700, 0) < 0)
             return error_set(error, -errno, "%s", strerror(errno));

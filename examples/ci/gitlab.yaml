@@ -14,6 +14,9 @@
   artifacts:
     when: always
     paths: [results]
+    exclude: # What nodes write in container images may come from mounted files or from .env.
+      - results/**/data/{root,volume-*,.dir,.sever-disk}/**/*
+      - results/**/_volumes/**/*
     reports: {junit: results/junit.xml}
 
 suite:

@@ -16,7 +16,7 @@ omit_cores() {
 
 # The upload would follow symbolic links, and fail for a name with one of these characters.
 # What a node writes in a container image may come from mounted files or from .env.
-omit_layers() { grep -avE '/_volumes/|/data/(\.sever-disk|(root|volume-[0-9]+)/(files|work))/' || :; }
+omit_layers() { grep -avE '/_volumes/|/data/(\.sever-disk|(\.dir|root|volume-[0-9]+)/(files|work))/' || :; }
 
 if [ -d results ]; then
     (cd results && find . -type f -readable ! -path $'*[":<>|*?\r\n]*' |

@@ -299,8 +299,9 @@ static void create_layers(const struct node_image *image)
         bool is_own = volume->place == VOLUME_ON_DISK;
         if (volume->owner != volume || (!is_own && image->has_root))
             continue;
+        bool is_new = !image->has_root || access(PATH("%s/files", volume->layer.data), F_OK) < 0;
         mount_volume(volume, base, is_own && image->has_disk);
-        if (volume->wanted.copy && image->gets_copies && !image->has_root)
+        if (volume->wanted.copy && image->gets_copies && is_new)
             (void)!chown(volume->view.data, image->process.user, image->process.groups[0]);
     }
 }

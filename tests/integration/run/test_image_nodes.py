@@ -74,7 +74,7 @@ def test_the_configuration_applies_and_the_host_does_not_leak():
     if os.geteuid():
         sys.exit(77)
     script = ('#!/bin/sh\necho "$@" $(id -u) $(id -G) $PWD $HOME $A $B ${LEAK:-none} >/dev/stdout\n'
-              'httpd -f -p 80 & trap "echo stopped; exit" USR1; wait')
+              'trap "echo stopped; exit" USR1; httpd -f -p 80 & wait')
     name = build(oci.Layer().file('/opt/start', script, 0o755), Entrypoint=['start'], Cmd=['cmd'],
                  Env=['PATH=/opt:/bin', 'A=image', 'B=image'], User='app', WorkingDir='/work/dir',
                  StopSignal='SIGUSR1')

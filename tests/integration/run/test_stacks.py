@@ -83,9 +83,11 @@ def test_a_job_that_fails_or_hangs_prevents_the_run():
 
 
 def test_a_clean_exit_is_a_crash_only_if_a_fault_causes_it():
-    for script, verdict in [('until test -e go; do sleep .1; done', 'cannot run'),
-                            ('redis-cli -h db blpop nothing 0; true', 'fail')]:
-        app = {'command': shell(script), 'health': 'true', 'after': 'db'}
+    for script, health, verdict in [
+            ('until test -e go; do sleep .1; done', 'true', 'cannot run'),
+            ('redis-cli -h db blpop nothing 0; true', 'redis-cli -h db client list | grep blpop',
+             'fail')]:
+        app = {'command': shell(script), 'health': shell(health), 'after': 'db'}
         go = {'at': '1s', 'check': {'node': 'app', 'command': 'touch go'}}
         output = run({'db': database(), 'app': app}, timeline=[*KILL, go], duration='4s',
                      expect=['no node crashes'])
