@@ -20,6 +20,7 @@ services:
   musl:
     image: musl
     command: clock cache db
+    restart: on-failure # It exits if one of these names does not resolve.
     depends_on: [cache, db]
     healthcheck: {<<: *quickly, test: "nc 127.0.0.1 7000"}
   client:
