@@ -92,9 +92,10 @@ endif
 
 # These run whole examples in real time, with deadlines that are meant for the release build. Shorter
 # tests cover the same code under the sanitizer. A sanitizer build is never distributed,
-# so test_dist is omitted too.
+# so test_dist and the kernel's build are omitted too. ONLY=integration runs them all.
 ifeq ($(CONFIG)$(ONLY),asan)
-integration_ALL := $(filter-out %/test_clusters_postgres %/test_documents %/test_dist,$(integration_ALL))
+RELEASE_ONLY := clusters clusters_postgres clusters_redis documents durability equivalence lessons truth dist kernel_build
+integration_ALL := $(filter-out $(addprefix %/test_,$(RELEASE_ONLY)),$(integration_ALL))
 endif
 
 # ONLY selects the tests whose source path contains one of its words.
@@ -113,6 +114,7 @@ $(foreach kind,$(TEST_KINDS),$(eval \
 endif
 # The slowest programs start first, so that none of them runs alone at the end.
 SLOW_TESTS := documents truth run_kubernetes clusters clients lab clusters_redis run run_lab clock_vdso workloads lessons routed maelstrom \
+    replay shrink sweep inputs control stacks image_nodes \
     clusters_postgres run_adopt lab_cleanup adopt wrap severctl with scene live filters filter ends apkv_sim faults raft_sim
 slow_first = $(foreach name,$(SLOW_TESTS),$(filter %/test_$(name),$(1))) \
     $(filter-out $(addprefix %/test_,$(SLOW_TESTS)),$(1))
