@@ -10,6 +10,8 @@ import os
 import socket
 import subprocess
 import sys
+import time
+from contextlib import suppress
 from pathlib import Path
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "lib"))
@@ -78,18 +80,27 @@ def test_a_missing_or_failing_program_is_explained():
     assert "version 2 or later" in sever("run", "compose.yaml", status=2)
 
 
+def await_greeting(address):
+    """sever wrap prints its line when the nodes have started, which may be before they listen."""
+    deadline = time.monotonic() + 60
+    while time.monotonic() < deadline:
+        with suppress(ConnectionError), socket.create_connection(address.split(":"), 30) as client:
+            if line := client.makefile().readline():
+                return line
+        time.sleep(0.05)
+
+
 def test_wrap_publishes_ports_and_reports_one_that_is_taken():
     with socket.create_server(("127.0.0.1", 0)) as taken:
         port = taken.getsockname()[1]
-        write_stack(ports=[{"target": 7000, "published": str(port)}])
+        write_stack("sleep 0.5; " + SERVER, ports=[{"target": 7000, "published": str(port)}])
         with subprocess.Popen(["sever", "wrap", "compose.yaml", "--json"], text=True,
                               stdout=subprocess.PIPE, stderr=subprocess.PIPE) as wrap:
             try:
                 line = wrap.stdout.readline()
                 assert line, wrap.stderr.read()
                 web, = (node for node in json.loads(line)["nodes"] if node["name"] == "web")
-                with socket.create_connection(web["published"]["7000"].split(":"), 30) as client:
-                    assert client.makefile().readline() == "hello\n"
+                assert await_greeting(web["published"]["7000"]) == "hello\n"
             finally:
                 wrap.terminate()
             output = wrap.stderr.read()
