@@ -74,6 +74,72 @@ bool sweep_listing_has_pool(const struct sweep_listing *listing,
     return false;
 }
 
+static const struct sweep_request *find_previous(const struct sweep_listing *listing,
+                                                 const struct sweep_request *request)
+{
+    for (const struct sweep_request *other = request; other > listing->requests;) {
+        other--;
+        if (other->service == request->service && other->connection == request->connection)
+            return other;
+    }
+    return NULL;
+}
+
+static bool follow_alike(const struct sweep_request *listed, const struct sweep_request *seen)
+{
+    if (!listed || !seen)
+        return listed == seen;
+    return sweep_point_was_hit((struct sweep_point){listed, SWEEP_REPLY_LOST}, SWEEP_BY_NUMBER,
+                               seen);
+}
+
+/* Returns the request in which the fault began, even if that was not at its start. */
+static const struct sweep_request *find_victim(struct sweep_point point, enum sweep_aim aim,
+                                               const struct sweep_listing *seen)
+{
+    const struct sweep_request *wanted = point.request;
+    uint64_t byte = wanted->offset + (sweep_fault_is_on_reply(point.fault) ? wanted->bytes : 1);
+    for (size_t i = 0; aim == SWEEP_BY_OFFSET && wanted->number && i < seen->count; i++) {
+        const struct sweep_request *other = &seen->requests[i];
+        if (other->service == wanted->service && other->connection == wanted->connection &&
+            other->offset < byte && byte <= other->offset + other->bytes)
+            return other;
+    }
+    return sweep_point_find(point, aim, seen);
+}
+
+enum sweep_hit sweep_point_identify(struct sweep_point point, enum sweep_aim aim,
+                                    const struct sweep_listing *listing,
+                                    const struct sweep_listing *seen, bool *stands_in)
+{
+    enum { DIFFERENT, ALIKE, ALIKE_WITH_PREVIOUS };
+    const struct sweep_request *hit = sweep_point_find(point, aim, seen);
+    const struct sweep_request *victim = find_victim(point, aim, seen), *wanted = point.request;
+    const struct sweep_request *previous = victim ? find_previous(seen, victim) : NULL;
+    bool has_pool = sweep_listing_has_pool(listing, wanted);
+    bool was_hit = sweep_point_was_hit(point, aim, hit);
+    uint8_t likeness[SWEEP_REQUESTS_MAX] = {DIFFERENT}, best = DIFFERENT;
+    for (size_t i = 0; victim && i < listing->count; i++) {
+        const struct sweep_request *listed = &listing->requests[i];
+        /* A size that the wanted request has too is no sign of another one. */
+        if (!has_pool && !listed->fingerprint && listed->bytes == wanted->bytes && listed != wanted)
+            continue;
+        if (sweep_requests_look_alike(listed, victim) || (listed == wanted && was_hit))
+            likeness[i] = has_pool && follow_alike(find_previous(listing, listed), previous)
+                              ? ALIKE_WITH_PREVIOUS
+                              : ALIKE;
+        best = likeness[i] > best ? likeness[i] : best;
+    }
+    for (size_t i = 0; has_pool && hit && best != DIFFERENT && i < listing->count; i++)
+        stands_in[i] |= likeness[i] == best;
+    if (likeness[wanted - listing->requests] < best)
+        return SWEEP_MISSED;
+    if (was_hit)
+        return SWEEP_EXACT;
+    /* In a pool, a request that is missing from its place has probably used another connection. */
+    return has_pool && wanted->fingerprint ? SWEEP_MISSED : SWEEP_INEXACT;
+}
+
 void sweep_listing_compare(struct sweep_listing *listing, const struct sweep_listing *earlier)
 {
     for (size_t i = 0; i < listing->count; i++) {

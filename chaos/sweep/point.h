@@ -45,6 +45,17 @@ const struct sweep_request *sweep_point_find(struct sweep_point point, enum swee
 /* Returns whether that request, which may be NULL, is the point's own. */
 bool sweep_point_was_hit(struct sweep_point point, enum sweep_aim aim,
                          const struct sweep_request *hit);
+enum sweep_hit {
+    SWEEP_MISSED,  /* The fault hit another of the listed requests. */
+    SWEEP_INEXACT, /* It hit the right place, where the content or the pipelining had changed. */
+    SWEEP_EXACT,
+};
+/* Decides which request of the listing got a fault that has fired. A pool divides its work
+ * differently in each run, so this sets stands_in[i] if request i got it on any connection. Equal
+ * requests of a pool, such as two COMMITs, are told apart by the requests before them. */
+enum sweep_hit sweep_point_identify(struct sweep_point point, enum sweep_aim aim,
+                                    const struct sweep_listing *listing,
+                                    const struct sweep_listing *seen, bool *stands_in);
 /* Compares their fingerprints, or their sizes if the first has no fingerprint. */
 bool sweep_requests_look_alike(const struct sweep_request *one, const struct sweep_request *other);
 /* Returns whether the request's service has another connection. */

@@ -108,14 +108,11 @@ struct sweep_totals sweep_count(const struct sweep_result *result)
     return totals;
 }
 
-void sweep_note_survival(struct sweep_result *result, const struct sweep_request *hit,
-                         enum sweep_fault fault)
+bool sweep_has_missed(const struct sweep_result *result, struct sweep_point point)
 {
-    if (!hit || !sweep_listing_has_pool(&result->listing, hit))
-        return;
-    for (size_t i = 0; i < result->listing.count; i++)
-        result->has_stand_in[i][fault] |=
-            sweep_requests_look_alike(&result->listing.requests[i], hit);
+    size_t row = (size_t)(point.request - result->listing.requests);
+    return result->cells[row][point.fault].outcome == SWEEP_NOT_REACHED &&
+           !result->has_stand_in[point.fault][row];
 }
 
 static void append_coverage_gaps(const struct sweep_result *result, struct text *gaps)
@@ -125,8 +122,7 @@ static void append_coverage_gaps(const struct sweep_result *result, struct text 
         const struct sweep_request *request = &result->listing.requests[i];
         is_used[request->service] = true;
         for (size_t fault = 0; fault < SWEEP_FAULTS; fault++)
-            has_missed |= result->cells[i][fault].outcome == SWEEP_NOT_REACHED &&
-                          !result->has_stand_in[i][fault];
+            has_missed |= sweep_has_missed(result, (struct sweep_point){request, fault});
     }
     if (has_missed)
         text_append(gaps, "Some points were not reached. Use a smaller pool, or make the command "

@@ -41,7 +41,7 @@ struct sweep_result {
     struct error error; /* It is set if the sweep ended early. */
     struct sweep_listing listing;
     struct sweep_cell cells[SWEEP_REQUESTS_MAX][SWEEP_FAULTS];
-    bool has_stand_in[SWEEP_REQUESTS_MAX][SWEEP_FAULTS];
+    bool has_stand_in[SWEEP_FAULTS][SWEEP_REQUESTS_MAX]; /* See sweep_point_identify. */
 };
 
 const char *sweep_phase_name(enum sweep_phase phase);
@@ -57,10 +57,8 @@ enum sweep_outcome sweep_judge_run(const struct with_exit endings[SWEEP_PHASES],
 void sweep_append_ending(const struct sweep_result *result, enum sweep_phase phase,
                          const struct with_exit *ending, struct text *out);
 
-/* A pool divides its work differently in each run, so some of its points never come again. The
- * request that a fault has hit, if any, therefore stands in for the similar ones of its pool. */
-void sweep_note_survival(struct sweep_result *result, const struct sweep_request *hit,
-                         enum sweep_fault fault);
+/* Returns whether the point was tried, but its request has not got the fault on any connection. */
+bool sweep_has_missed(const struct sweep_result *result, struct sweep_point point);
 
 struct sweep_totals {
     size_t of[SWEEP_OUTCOMES], points, survived, findings, inexact;

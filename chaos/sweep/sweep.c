@@ -18,7 +18,7 @@
 #define BASE_TIMEOUT_NS (10 * NS_PER_S)
 #define FIRST_PROGRESS_NS (2 * NS_PER_S)
 #define PROGRESS_NS (5 * NS_PER_S)
-enum { TIMEOUT_FACTOR = 3, ATTEMPTS = 2 * SWEEP_AIMS, CONTROLS_IF_FLAKY = 20 };
+enum { TIMEOUT_FACTOR = 3, ATTEMPTS = 2 * SWEEP_AIMS, POOL_ROUNDS = 5, CONTROLS_IF_FLAKY = 20 };
 
 struct sweep {
     struct sweep_result result;
@@ -117,9 +117,6 @@ static int attempt(struct sweep *sweep, struct sweep_point point, enum sweep_aim
 {
     const struct sweep_options *options = sweep->result.options;
     const struct sweep_injection *injection = &sweep->runner.shared->injection;
-    /* In a pool, a request that is missing from its place has probably used another connection. */
-    bool needs_hit =
-        point.request->fingerprint && sweep_listing_has_pool(&sweep->result.listing, point.request);
     bool was_hit = false;
     *found = (struct sweep_cell){.outcome = SWEEP_NOT_REACHED};
     for (int i = 0; i < ATTEMPTS; i++, *aim = (*aim + 1) % SWEEP_AIMS) {
@@ -135,10 +132,11 @@ static int attempt(struct sweep *sweep, struct sweep_point point, enum sweep_aim
         }
         if (*aim == SWEEP_ANY_CONNECTION) /* It is not known which request has survived. */
             continue;
-        const struct sweep_request *hit = sweep_point_find(point, *aim, &injection->listing);
-        sweep_note_survival(&sweep->result, hit, point.fault);
-        was_hit |= sweep_point_was_hit(point, *aim, hit);
-        if (was_hit || !needs_hit)
+        enum sweep_hit hit =
+            sweep_point_identify(point, *aim, &sweep->result.listing, &injection->listing,
+                                 sweep->result.has_stand_in[point.fault]);
+        was_hit |= hit == SWEEP_EXACT;
+        if (hit != SWEEP_MISSED)
             *found = (struct sweep_cell){.outcome = outcome, .is_inexact = !was_hit};
         if (was_hit && !options->only)
             break;
@@ -304,11 +302,26 @@ static int repeat_lone_finding(struct sweep *sweep, struct error *error)
     return code;
 }
 
+/* It is a matter of chance which request a pool sends at a point. */
+static int retry_pools(struct sweep *sweep, struct error *error)
+{
+    int code = 0;
+    for (size_t i = 0; code == 0 && i < POOL_ROUNDS * sweep->done && has_time(sweep); i++) {
+        struct sweep_point point = sweep->points[i % sweep->done];
+        if (sweep_has_missed(&sweep->result, point) && !sweep_count(&sweep->result).findings &&
+            sweep_listing_has_pool(&sweep->result.listing, point.request))
+            code = try_point(sweep, point, error);
+    }
+    return code;
+}
+
 static int try_points(struct sweep *sweep, struct error *error)
 {
     int code = 0;
     for (; code == 0 && sweep->done < sweep->point_count && has_time(sweep); sweep->done++)
         code = try_point(sweep, sweep->points[sweep->done], error);
+    if (code == 0)
+        code = retry_pools(sweep, error);
     if (code == 0 && sweep->done > 1 && sweep_count(&sweep->result).findings == 1)
         code = repeat_lone_finding(sweep, error);
     if (code == 0 && sweep->done)

@@ -67,7 +67,9 @@ static void another_request_at_the_point_is_not_a_hit(void **state)
 static enum verdict_outcome judge(void)
 {
     struct text gaps = {0};
-    sweep_note_survival(&result, &result.listing.requests[0], SWEEP_SILENCE);
+    struct sweep_point point = {result.listing.requests, SWEEP_SILENCE};
+    sweep_point_identify(point, SWEEP_BY_NUMBER, &result.listing, &result.listing,
+                         result.has_stand_in[SWEEP_SILENCE]);
     enum verdict_outcome verdict = sweep_judge(&result, &gaps);
     text_free(&gaps);
     return verdict;
@@ -88,12 +90,52 @@ static void only_a_similar_request_of_a_pool_stands_in_for_a_missed_one(void **s
     assert_int_equal(sweep_count(&result).survived, 1);
 }
 
+static void a_fault_on_another_listed_request_has_missed(void **state)
+{
+    bool stands_in[2] = {0};
+    struct sweep_point point = {add(&result.listing, 20, 1), SWEEP_REPLY_LOST};
+    struct sweep_request *seen = add(&earlier, 30, 2);
+    (void)state;
+    add(&result.listing, 30, 2)->offset = 20;
+    assert_int_equal(
+        sweep_point_identify(point, SWEEP_BY_OFFSET, &result.listing, &earlier, stands_in),
+        SWEEP_MISSED);
+    seen->bytes = 50; /* Now the client has pipelined both. */
+    seen->fingerprint = 3;
+    assert_int_equal(
+        sweep_point_identify(point, SWEEP_BY_OFFSET, &result.listing, &earlier, stands_in),
+        SWEEP_INEXACT);
+}
+
+static void the_commit_of_another_transaction_is_not_a_hit(void **state)
+{
+    enum { DEBIT = 1, CREDIT, COMMIT };
+    bool stands_in[4] = {0};
+    (void)state;
+    add(&result.listing, 20, DEBIT);
+    struct sweep_point point = {add(&result.listing, 6, COMMIT), SWEEP_REPLY_LOST};
+    add(&result.listing, 20, CREDIT)->connection = 2;
+    add(&result.listing, 6, COMMIT)->connection = 2;
+    struct sweep_request *before = add(&earlier, 20, CREDIT);
+    add(&earlier, 6, COMMIT);
+    assert_int_equal(
+        sweep_point_identify(point, SWEEP_BY_NUMBER, &result.listing, &earlier, stands_in),
+        SWEEP_MISSED);
+    assert_true(stands_in[3] && !stands_in[1]);
+    before->fingerprint = DEBIT;
+    assert_int_equal(
+        sweep_point_identify(point, SWEEP_BY_NUMBER, &result.listing, &earlier, stands_in),
+        SWEEP_EXACT);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup(different_requests_come_first, set_up),
         cmocka_unit_test_setup(another_request_at_the_point_is_not_a_hit, set_up),
         cmocka_unit_test_setup(only_a_similar_request_of_a_pool_stands_in_for_a_missed_one, set_up),
+        cmocka_unit_test_setup(a_fault_on_another_listed_request_has_missed, set_up),
+        cmocka_unit_test_setup(the_commit_of_another_transaction_is_not_a_hit, set_up),
     };
     return cmocka_run_group_tests_name("sweep/point", tests, NULL, NULL);
 }
