@@ -75,6 +75,8 @@ struct threads {
     pthread_cond_t barrier;
     struct error start_error; /* the error of the first client that failed to start */
     atomic_bool stopping;
+    atomic_size_t finished; /* This many threads have completed their last operation. */
+
     _Atomic uint64_t stopped_ns; /* This is UINT64_MAX while the load runs. */
     int stop_fd;                 /* Once this is readable, no new operation begins. */
     int abort_fd;                /* Once this is readable, operations in flight are abandoned. */
@@ -372,6 +374,7 @@ static void *client_main(void *context)
     struct client_thread *self = context;
     if (node_set_has(self->workload->parameters.skipped_nodes, self->node)) {
         eventfd_write(self->workload->ready_fd, 1);
+        self->workload->finished++;
         return NULL;
     }
     open_connection(self);
@@ -380,6 +383,7 @@ static void *client_main(void *context)
         watch_node(self);
     else
         send_load(self);
+    self->workload->finished++;
     self->workload->driver->close(self->connection);
     return NULL;
 }
@@ -548,12 +552,13 @@ void threads_note_outage(struct threads *workload)
     atomic_store(&workload->outage_ns, monotonic_now_ns());
 }
 
-void threads_end_schedule(struct threads *workload)
+bool threads_end_schedule(struct threads *workload)
 {
     if (!atomic_load(&workload->stopping))
         atomic_store(&workload->stopped_ns, monotonic_now_ns());
     atomic_store(&workload->stopping, true);
     raise_flag(workload->stop_fd);
+    return workload->finished == workload->started;
 }
 
 void threads_stop(struct threads *workload, bool abandon, struct history *history)

@@ -63,8 +63,9 @@ int threads_start(const struct driver_setup *setup, struct threads **workload, u
                   struct error *error);
 /* Copies the counters of each node. Any thread may call it. */
 void threads_read_counts(struct threads *workload, struct workload_counts *counts);
-/* Lets no further operation begin, and does not wait. threads_stop must follow. */
-void threads_end_schedule(struct threads *workload);
+/* Lets no further operation begin, and returns whether the last one has ended. It does not wait,
+ * and can be called repeatedly. threads_stop must follow. */
+bool threads_end_schedule(struct threads *workload);
 /* Waits for the operations in flight, or cancels them if `abandon` is set. It then joins and frees
  * the threads, and returns the sorted history, which the caller frees. */
 void threads_stop(struct threads *workload, bool abandon, struct history *history);

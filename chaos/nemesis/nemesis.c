@@ -382,10 +382,9 @@ int nemesis_await_late_restarts(struct nemesis *nemesis, uint64_t until_ns, stru
             uint64_t now_ns = nemesis_now(nemesis);
             if (now_ns >= until_ns || !is_running(nemesis, i))
                 return 0;
-            int code = nemesis->cluster->wait(nemesis->context, now_ns + NEMESIS_TICK_NS, error);
+            int code = nemesis_supervise(nemesis, NEMESIS_TICK_NS, error);
             if (code < 0)
                 return code;
-            nemesis_note_exits(nemesis); /* The restart policy still applies. */
         }
     }
     for (size_t i = 0; i < nemesis->state.count; i++)

@@ -76,6 +76,9 @@ const struct periods *nemesis_periods(const struct nemesis *nemesis);
 const struct cluster_rule *nemesis_rule(const struct nemesis *nemesis, size_t index,
                                         size_t *record);
 
+/* Waits briefly, and applies the restart policy. Every wait after the timeline must use this,
+ * because a node that exits would otherwise stay down, and then seem to have run all that time. */
+int nemesis_supervise(struct nemesis *nemesis, uint64_t wait_ns, struct error *error);
 /* Records the exits since nemesis_finish, and returns the nodes that are down after an exit.
  * Sets *crashed to those of them that had no reason to exit. */
 node_set nemesis_find_late_exits(struct nemesis *nemesis, node_set *crashed);

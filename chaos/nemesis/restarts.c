@@ -67,6 +67,17 @@ void nemesis_follow_policy(struct nemesis *nemesis, size_t node)
     nemesis_state_changed(nemesis, nemesis_now(nemesis));
 }
 
+int nemesis_supervise(struct nemesis *nemesis, uint64_t wait_ns, struct error *error)
+{
+    int code = nemesis->cluster->wait(nemesis->context, nemesis_now(nemesis) + wait_ns, error);
+    if (code < 0)
+        return code;
+    nemesis_note_exits(nemesis);
+    for (size_t i = 0; !nemesis->finished && i < nemesis->state.count; i++)
+        nemesis_follow_policy(nemesis, i);
+    return 0;
+}
+
 static bool may_be_looping(const struct nemesis *nemesis)
 {
     for (size_t i = 0; i < nemesis->state.count; i++)
@@ -82,10 +93,7 @@ int nemesis_await_stable_nodes(struct nemesis *nemesis, struct error *error)
     uint64_t longest_ns = experiment_longest_restart_ns(&nemesis->setup.experiment->cluster);
     uint64_t until_ns = nemesis_now(nemesis) + 3 * longest_ns + STABLE_MARGIN_NS;
     int code = 0;
-    while (code == 0 && may_be_looping(nemesis) && nemesis_now(nemesis) < until_ns) {
-        code =
-            nemesis->cluster->wait(nemesis->context, nemesis_now(nemesis) + NEMESIS_TICK_NS, error);
-        nemesis_note_exits(nemesis);
-    }
+    while (code == 0 && may_be_looping(nemesis) && nemesis_now(nemesis) < until_ns)
+        code = nemesis_supervise(nemesis, NEMESIS_TICK_NS, error);
     return code;
 }

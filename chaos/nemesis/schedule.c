@@ -452,12 +452,10 @@ static int play_final_check(struct nemesis *nemesis, const struct experiment_ste
         if (code == 0 || code == -EAGAIN)
             code = complete_steps(nemesis, error);
         if (code == 0)
-            code = nemesis->cluster->wait(nemesis->context, nemesis_now(nemesis) + NEMESIS_TICK_NS,
-                                          error);
-        if (code < 0)
-            break;
-        nemesis_note_exits(nemesis); /* The restart policy still applies. */
-        nemesis_poll_commands(nemesis, false);
+            code = nemesis_supervise(nemesis, NEMESIS_TICK_NS, error);
+        if (code == 0)
+
+            nemesis_poll_commands(nemesis, false);
     }
     return code;
 }

@@ -314,12 +314,27 @@ static void check_probes_reach_nodes(struct load *load, struct report *report)
     report_set_run_error(report, &error);
 }
 
+static bool end_schedules(struct load *load)
+{
+    bool is_idle = !load->clients || threads_end_schedule(load->clients);
+    for (size_t i = 0; i < load->experiment->probe_count; i++)
+        is_idle &= !load->probes[i] || threads_end_schedule(load->probes[i]);
+    return is_idle;
+}
+
+int load_drain(struct load *load, struct nemesis *nemesis, struct error *error)
+{
+    int code = 0;
+    while (code == 0 && !end_schedules(load))
+        code = nemesis_supervise(nemesis, 2 * NS_PER_MS, error);
+    return code;
+}
+
 void load_stop(struct load *load, bool abandon, struct report *report)
 {
     const struct experiment *experiment = load->experiment;
-    for (size_t i = 0; i < experiment->probe_count; i++)
-        if (load->probes[i])
-            threads_end_schedule(load->probes[i]);
+    end_schedules(load);
+
     if (load->clients)
         threads_stop(load->clients, abandon, &load->history);
     load->clients = NULL;

@@ -43,6 +43,8 @@ int load_start(struct load *load, const struct driver_setup *setup, uint64_t *st
 int load_play(struct load *load, struct nemesis *nemesis, struct error *error);
 /* Call this at each tick of the nemesis. It fills in the outcomes so far, one entry per node. */
 void load_tick(struct load *load, struct workload_counts *counts);
+/* Waits for the operations in flight, which can take as long as their timeout. */
+int load_drain(struct load *load, struct nemesis *nemesis, struct error *error);
 /* Stops the clients and the probes, and gives their histories to the report, which borrows them. */
 void load_stop(struct load *load, bool abandon, struct report *report);
 void load_free(struct load *load);

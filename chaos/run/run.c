@@ -539,6 +539,8 @@ static int play(struct run *run, struct error *error)
     }
     events_print_load(&run->printer, start_ns);
     code = load_play(&run->load, run->nemesis, error);
+    if (code == 0)
+        code = load_drain(&run->load, run->nemesis, error);
     load_stop(&run->load, code < 0, report);
     report->observed.end_ns = monotonic_now_ns();
     nemesis_prove_outages(run->nemesis, &run->load.history);

@@ -56,6 +56,24 @@ def test_a_loop_fails_even_if_the_timeline_ends_first():
     assert 'verdict: fail' in output and 'is in a restart loop' in exits[-1]['what']
 
 
+def test_a_loop_is_noticed_while_a_client_waits_for_its_last_operation():
+    """The probe hangs until the node has been started six times, which is after the timeline."""
+    wait = (f'cd "{os.path.abspath("out/n1")}"; '
+            'while test -e broken && test $(wc -l <starts) -lt 6; do sleep .02; done')
+    Path('restart.yaml').write_text(json.dumps({
+        'name': 'a waiting client', 'duration': '1s',
+        'cluster': {'nodes': 1, 'ports': {'client': 6379},
+                    'command': ['sh', '-c', f'echo >>starts; {UNTIL_BROKEN}exit 12'],
+                    'restart': {'when': 12, 'delay': '300ms', 'within': '4s'}},
+        'workload': {'kind': 'register', 'clients': 1},
+        'probes': {'waits': {'shell': wait, 'timeout': '60s'}},
+        'timeline': [{'at': '100ms', 'run': {'node': 'n1', 'command': 'touch broken'}}],
+        'expect': ['no node crashes']}))
+    done = subprocess.run(['sever', 'run', 'restart.yaml', '--out', 'out'], text=True,
+                          capture_output=True, timeout=50)
+    assert done.returncode == 1 and 'is in a restart loop' in done.stdout, done
+
+
 def test_steps_apply_to_a_node_that_awaits_its_restart():
     steps = BREAK + ', {at: 900ms, pause: n1, for: 100ms}, {at: 1200ms, kill: n1, for: 100ms}'
     output, exits = run(UNTIL_BROKEN + 'rm broken; exit 12', '{when: 12, delay: 10s}', steps)

@@ -92,6 +92,10 @@ static void a_known_failure_never_hides_a_graver_one(void **state)
     assert_int_equal(grade(crashed, "a", false), SUITE_FAIL);
     assert_int_equal(grade(lost, "f", false), SUITE_FAIL);
     assert_int_equal(grade(dead, "a", false), SUITE_UNKNOWN);
+    struct run_result broken =
+        with(make("cd"), (struct test_suspect){TEST_CLIENT, .is_broken = true});
+    verdict_discount_broken(&broken);
+    assert_int_equal(grade(broken, "c", false), SUITE_CANNOT_RUN);
 }
 
 static enum verdict_outcome control(struct run_result result, struct run_result other)
