@@ -10,6 +10,7 @@
 #include <fcntl.h>
 #include <limits.h>
 #include <regex.h>
+#include <signal.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
@@ -240,8 +241,12 @@ int commands_poll(struct real_cluster *cluster, const struct experiment_step *st
         code < 0 && node != CLUSTER_HOST &&
         (code == -ECHILD || images_process(&cluster->nodes[node])) &&
         local_node_power_lost_ns(&cluster->nodes[node]) > command->deadline_ns - step->within_ns;
+    bool lost_container = !runs && command->process.status == SIGKILL && node != CLUSTER_HOST &&
+                          images_runs_as_pid_1(&cluster->nodes[node]);
     if (lost_power)
         text_append(evidence, "its node lost power while the command ran: ");
+    else if (lost_container)
+        text_append(evidence, "a command cannot outlive the image's entry point: ");
     if (code == -ENOEXEC)
         text_append(evidence, "the command could not find or execute a program");
     else if (runs)
@@ -257,7 +262,7 @@ int commands_poll(struct real_cluster *cluster, const struct experiment_step *st
                 code == 0 ? strrchr(command->log_path, '/') + 1 : log);
     if (code < 0)
         cluster_append_log_tail(cluster, command->log_path, evidence);
-    return lost_power ? -EINTR : code;
+    return lost_power || lost_container ? -EINTR : code;
 }
 
 void commands_free(struct real_cluster *cluster)

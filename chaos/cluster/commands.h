@@ -21,7 +21,8 @@ int commands_start(struct real_cluster *cluster, const struct experiment_step *s
 /* Returns -EAGAIN while the command runs, 0 if it has succeeded, and -ECHILD if it has failed or
  * was killed at its time limit. Unless it returns -EAGAIN, it appends the result to `evidence`.
  * A check returns -ENOEXEC if one of its programs could not be executed. A command that fails
- * after a power loss has taken away its files and connections returns -EINTR. */
+ * after a power loss has taken away its files and connections returns -EINTR, as does one that
+ * is killed with its container. */
 int commands_poll(struct real_cluster *cluster, const struct experiment_step *step, size_t node,
                   struct text *evidence);
 /* Returns the path of a started command's log, relative to the run's directory. */

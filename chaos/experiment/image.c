@@ -175,7 +175,7 @@ static int read_map(const struct reader *reader, const struct document_node *map
 {
     static const char *const keys[] = {"name",    "pull",      "entrypoint",  "user",
                                        "groups",  "directory", "stop_signal", "read_only",
-                                       "volumes", "build"};
+                                       "volumes", "build",     "init"};
     static const struct {
         const char *key;
         int (*read)(const struct reader *reader, const struct document_node *node,
@@ -198,7 +198,9 @@ static int read_map(const struct reader *reader, const struct document_node *map
              read_path(reader, document_get(map, "directory"), "directory", &image->directory)))
         return result;
     image->name = image->name ?: memory_copy_text(image->build.context);
-    return reader_flag(reader, document_get(map, "read_only"), "read_only", &image->is_read_only);
+    return reader_flag(reader, document_get(map, "init"), "init", &image->has_init)
+               ?: reader_flag(reader, document_get(map, "read_only"), "read_only",
+                              &image->is_read_only);
 }
 
 int experiment_read_image(const struct reader *reader, const struct document_node *node,

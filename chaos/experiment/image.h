@@ -36,6 +36,7 @@ struct experiment_image {
     char *user, *directory;
     int stop_signal;
     bool is_read_only;
+    bool has_init; /* The entry point is not PID 1. */
     struct experiment_volume *volumes;
     size_t volume_count;
 };

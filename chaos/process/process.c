@@ -27,6 +27,9 @@
  * Its descendants therefore count like those of the reaper, and the kernel kills them all when it
  * exits.
  *
+ * An image's entry point is PID 1 of a namespace inside the node's. Only a process in the node can
+ * create that, so a second entrant follows the first.
+ *
  * The tracer that gives a node its clock is not below the reaper. It is not paused with the node,
  * and exits by itself afterwards.
  *
@@ -57,6 +60,7 @@
 #include "chaos/process/log_writer.h"
 #include "chaos/process/proc.h"
 #include "chaos/process/resolver.h"
+#include "chaos/process/stop_signal.h"
 #include "proxy/base/kernel.h"
 #include "proxy/base/monotonic.h"
 #include "proxy/base/text.h"
@@ -173,21 +177,24 @@ static bool has_descendants(pid_t init_pid, int init_fd)
 }
 
 /* Returns when the reaper has no descendants left. */
-static void reaper_watch(struct process_shared *shared, pid_t init_pid, int stop_signal,
+static void reaper_watch(struct process_shared *shared, const struct process_setup *setup,
                          int *output)
 {
-    uint64_t killed_ns = 0; /* when the killing began */
+    pid_t init_pid = setup->shares_node ? 0 : setup->init_pid;
+    int stop_signal = setup->stop_signal ?: SIGTERM;
+    int killed_status = SIGKILL; /* SIGKILL stands in for a stop signal that PID 1 would not get. */
+    uint64_t killed_ns = 0;      /* when the killing began */
     int init_fd = init_pid > 0 ? kernel_open_process(init_pid) : -1;
-    bool ended = false, killing = false;
+    bool is_stopping = false, killing = false;
     for (;;) {
         int status;
         pid_t pid;
         while ((pid = waitpid(-1, &status, WNOHANG)) > 0) {
             if (pid != shared->pid)
                 continue;
-            shared->status = status;
+            shared->status = status == SIGKILL ? killed_status : status;
             shared->left = !killing && has_descendants(init_pid, init_fd);
-            ended = killing = true;
+            killing = true;
         }
         if (pid < 0 && errno == ECHILD && reaper_signal_orphans(init_pid, init_fd, killing) == 0)
             return;
@@ -201,8 +208,13 @@ static void reaper_watch(struct process_shared *shared, pid_t init_pid, int stop
         int number = reaper_wait(output, killing ? KILL_PAUSE_MS : -1);
         while (number == 0 && !killing)
             number = reaper_wait(output, -1);
-        if (number == SIGTERM && !ended)
+        if (number == SIGTERM && !killing) {
+            killing =
+                setup->is_pid_1 && !is_stopping && stop_signal_is_fatal(shared->pid, stop_signal);
+            killed_status = killing ? stop_signal : SIGKILL;
+            is_stopping = true;
             kill(shared->pid, stop_signal);
+        }
         killing |= number == SIGUSR1;
     }
 }
@@ -268,26 +280,43 @@ static void child_main(const struct process_setup *setup, pid_t parent, int log_
     _exit(127);
 }
 
-/* Works like fork, but the new process is a child of our parent. */
-static pid_t fork_for_parent(pid_t wanted)
+/* Works like fork, but the new process is a child of our parent. `flags` may be CLONE_NEWPID. */
+static pid_t fork_for_parent(pid_t wanted, unsigned flags)
 {
+    pid_t pids[] = {flags ? 1 : wanted, wanted};
     struct clone_args exact = {
-        .flags = CLONE_PARENT, .set_tid = (uintptr_t)&wanted, .set_tid_size = 1};
+        .flags = CLONE_PARENT | flags, .set_tid = (uintptr_t)pids, .set_tid_size = flags ? 2 : 1};
     pid_t pid = wanted ? (pid_t)syscall(SYS_clone3, &exact, sizeof(exact)) : -1;
     return pid >= 0 ? pid
-                    : (pid_t)syscall(SYS_clone, CLONE_PARENT | SIGCHLD, NULL, NULL, NULL, NULL);
+                    : (pid_t)syscall(SYS_clone, exact.flags | SIGCHLD, NULL, NULL, NULL, NULL);
+}
+
+/* Replaces the caller by PID 1 of a new container. The reaper's /proc gives its outer PID. */
+static int become_pid_1(const struct process_setup *setup, int proc, struct process_shared *shared)
+{
+    char number[16] = "";
+    pid_t pid = fork_for_parent(setup->pid_in_node, CLONE_NEWPID);
+    if (pid > 0)
+        _exit(0);
+    if (pid < 0 || readlinkat(proc, "self", number, sizeof(number) - 1) < 0)
+        return -errno;
+    shared->pid = (pid_t)strtol(number, NULL, 10);
+    return lab_image_create_container(setup->image);
 }
 
 /* Enters the lab node, starts the process there, and exits. */
 static void __attribute__((noreturn)) entrant_main(const struct process_setup *setup, int log_fd,
                                                    int report_fd, struct process_shared *shared)
 {
-    int code = lab_entry_join(setup->init_pid, NULL);
-    if (code == 0)
-        code = lab_entry_enter(setup->init_pid, NULL);
-    pid_t pid = code < 0 ? -1 : fork_for_parent(setup->pid_in_node);
+    int proc = setup->is_pid_1 ? open("/proc", O_PATH | O_CLOEXEC) : -1;
+    int code = lab_entry_join(setup->init_pid, NULL) ?: lab_entry_enter(setup->init_pid, NULL);
+    if (code == 0 && setup->joins_container && setup->shares_node)
+        code = lab_image_join_container(setup->image);
+    pid_t pid = code < 0 ? -1 : fork_for_parent(setup->is_pid_1 ? 0 : setup->pid_in_node, 0);
+    if (pid == 0 && setup->is_pid_1)
+        code = become_pid_1(setup, proc, shared);
     errno = code < 0 ? -code : errno;
-    if (pid == 0) {
+    if (pid == 0 && code == 0) {
         if (setup->disk.path)
             code = clock_tracer_join_with_disk(shared->tracer);
         else
@@ -299,7 +328,7 @@ static void __attribute__((noreturn)) entrant_main(const struct process_setup *s
     }
     if (pid <= 0)
         report_failure(report_fd);
-    if (pid > 0)
+    else if (!setup->is_pid_1)
         shared->pid = pid;
     _exit(0);
 }
@@ -358,8 +387,7 @@ static void reaper_main(const struct process_setup *setup, pid_t parent, int log
     writer.log_fd = REAPER_LOG;
     writer.matches_fd = REAPER_MATCHES;
     log_writer_set_patterns(&writer, setup->log_patterns, setup->log_pattern_count);
-    reaper_watch(shared, setup->shares_node ? 0 : setup->init_pid, setup->stop_signal ?: SIGTERM,
-                 &output);
+    reaper_watch(shared, setup, &output);
     reaper_finish_log(output, setup->shares_node);
     _exit(0);
 }
@@ -392,6 +420,7 @@ int process_start(const struct process_setup *setup, struct process *process, st
             munmap(shared, sizeof(*shared));
         return error_set(error, code, "can't create a pipe: %s", strerror(-code));
     }
+    shared->status = SIGKILL; /* This remains if the reaper gives up. */
     shared->tracer = clock_tracer_start_with_disk(setup->clock.page, setup->disk.path);
     pid_t parent = getpid();
     pid_t reaper = fork();
@@ -410,6 +439,7 @@ int process_start(const struct process_setup *setup, struct process *process, st
             .init_pid = setup->init_pid,
             .init_fd = setup->init_pid > 0 ? kernel_open_process(setup->init_pid) : -1,
             .running = true,
+            .is_pid_1 = setup->is_pid_1,
             .disk = setup->disk,
             .shared = shared,
         };

@@ -35,6 +35,7 @@ struct process {
     int init_fd;    /* A pidfd that shows whether the node init is still alive, or -1. */
     bool running;   /* The process or one of its descendants is alive. */
     int status;     /* its wait status, once `running` is false */
+    bool is_pid_1;  /* Its descendants then end with it, so `daemonized` stays false. */
     bool daemonized; /* It exited with status 0 and left descendants running. */
     struct process_disk disk;
     struct process_shared *shared; /* This is private, and shared with the reaper. */
@@ -67,8 +68,10 @@ struct process_setup {
     /* The process runs in this image of its node, unless it is NULL. The image's directory and user
      * then apply, and the program is looked up in the PATH of `environment`. */
     const struct lab_image *image;
-    int stop_signal;   /* the signal that it gets instead of SIGTERM, or 0 */
-    pid_t pid_in_node; /* It gets this PID if possible, unless this is 0. */
+    int stop_signal;      /* the signal that it gets instead of SIGTERM, or 0 */
+    pid_t pid_in_node;    /* It gets this PID if possible, unless this is 0. */
+    bool is_pid_1;        /* It creates the image's container (wire/lab_image.h). */
+    bool joins_container; /* It runs in that container, if there is one and `shares_node` is set. */
     struct process_clock clock;
     const char *resolver_directory; /* See resolver.h. This may be NULL. */
     struct process_disk disk;

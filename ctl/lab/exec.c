@@ -108,6 +108,8 @@ static int enter(pid_t node, struct lab_image **image, struct error *error)
     *image = result ? NULL : lab_image_find(node);
     if (!result)
         result = lab_entry_enter(node, error);
+    if (!result && *image && (result = lab_image_join_container(*image)))
+        error_set(error, result, "can't enter the node's container: %s", strerror(-result));
     if (!result && (!directory || chdir(directory)) && chdir("/"))
         result = error_set(error, -errno, "can't change to the directory / in the node: %s",
                            strerror(errno));

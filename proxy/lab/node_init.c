@@ -8,13 +8,13 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/mount.h>
 #include <sys/prctl.h>
 #include <sys/syscall.h>
 #include <unistd.h>
 
 #include "proxy/base/kernel.h"
 #include "proxy/base/monotonic.h"
+#include "proxy/base/procfs.h"
 #include "proxy/base/wait.h"
 #include "proxy/lab/hosts.h"
 #include "proxy/lab/message.h"
@@ -39,13 +39,10 @@ static int set_up_node(const char *name, const struct directories *directories,
 {
     if (sethostname(name, strlen(name)))
         return error_set(error, -errno, "cannot set the host name: %s", strerror(errno));
-    int result = 0;
-    if (mount("proc", "/proc", "proc", MS_NOSUID | MS_NODEV | MS_NOEXEC, NULL) == 0)
-        result = view_limit_proc(error);
-    else if (errno != EPERM)
-        result = error_set(error, -errno, "cannot mount /proc: %s", strerror(errno));
-    if (result == 0)
-        result = view_show_devices(error);
+    int result = procfs_mount();
+    if (result < 0)
+        return error_set(error, result, "cannot mount /proc: %s", strerror(-result));
+    result = view_show_devices(error);
     if (result == 0)
         result = directories_make(directories, error);
     if (result == 0 && name_server->length)

@@ -54,30 +54,6 @@ int view_limit(struct error *error)
     return limit_sys(error);
 }
 
-int view_limit_proc(struct error *error)
-{
-    static const char *const own[] = {
-        "/proc/sys/net",           "/proc/sys/fs/mqueue",     "/proc/sys/kernel/sem",
-        "/proc/sys/kernel/shmall", "/proc/sys/kernel/shmmax", "/proc/sys/kernel/shmmni",
-        "/proc/sys/kernel/msgmax", "/proc/sys/kernel/msgmnb", "/proc/sys/kernel/msgmni"};
-    static const char *const shared[] = {"/proc/sys", "/proc/bus", "/proc/fs", "/proc/irq",
-                                         "/proc/sysrq-trigger"};
-    for (size_t i = 0; i < sizeof(own) / sizeof(own[0]); i++)
-        if (mount(own[i], own[i], NULL, MS_BIND, NULL) && errno != ENOENT)
-            return fail("a mount", own[i], error);
-    for (size_t i = 0; i < sizeof(shared) / sizeof(shared[0]); i++) {
-        if (mount(shared[i], shared[i], NULL, MS_BIND | MS_REC, NULL)) {
-            if (errno == ENOENT)
-                continue;
-            return fail("a mount", shared[i], error);
-        }
-        int result = make_read_only(shared[i], error);
-        if (result)
-            return result;
-    }
-    return 0;
-}
-
 /* A sysfs shows the network of the process that mounted it. Two directories are taken from a new
  * sysfs, which is mounted below the second, so that other mounts below /sys stay. */
 int view_show_devices(struct error *error)

@@ -9,9 +9,6 @@
 /* Call this in the supervisor's mount namespace, which the nodes copy. It makes everything in /sys
  * read-only, and hides the host's nscd. */
 int view_limit(struct error *error);
-/* Call this in a node's mount namespace, after mounting its /proc. It makes the machine-wide parts
- * of /proc read-only. The sysctls of the node's own namespaces stay writable. */
-int view_limit_proc(struct error *error);
 /* Call this in a node's mount namespace. It makes /sys/class/net list the node's devices. The
  * host's remain listed if the kernel refuses a new sysfs, as in a container that hides parts of
  * it. */

@@ -21,6 +21,7 @@
 #include <unistd.h>
 
 #include <linux/capability.h>
+#include <linux/securebits.h>
 
 #include "proxy/base/kernel.h"
 #include "proxy/base/kernel_file.h"
@@ -222,4 +223,15 @@ int lab_entry_limit(bool privileged)
     sets.inheritable = root ? sets.inheritable & kept : sets.permitted;
     result = put_sets(&sets);
     return result || root ? result : make_ambient(sets.permitted);
+}
+
+/* Without the secure bit, setuid would clear the capabilities, and access would disregard them. */
+int lab_entry_keep_file_access(void)
+{
+    struct sets sets = {0};
+    if (prctl(PR_SET_SECUREBITS, SECBIT_NO_SETUID_FIXUP, 0, 0, 0))
+        return -errno;
+    int result = get_sets(&sets);
+    sets.inheritable = BIT(CAP_DAC_OVERRIDE) | BIT(CAP_FOWNER) | BIT(CAP_CHOWN);
+    return result ?: put_sets(&sets) ?: make_ambient(sets.inheritable);
 }

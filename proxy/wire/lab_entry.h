@@ -31,5 +31,8 @@ int lab_entry_enter(pid_t pid, struct error *error);
  * This makes only system calls, so it is safe after a multithreaded process forks. Returns 0 or
  * -errno. */
 int lab_entry_limit(bool privileged);
+/* Lets root keep its access to all files, but no other capability, after it has changed its user
+ * and called exec. This too makes only system calls, and returns 0 or -errno. */
+int lab_entry_keep_file_access(void);
 
 #endif

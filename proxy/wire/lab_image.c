@@ -1,18 +1,26 @@
 #include "proxy/wire/lab_image.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <jansson.h>
 #include <mntent.h>
+#include <sched.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/mount.h>
 #include <sys/stat.h>
 #include <sys/syscall.h>
 #include <unistd.h>
 
+#include "proxy/base/kernel.h"
 #include "proxy/base/memory.h"
+#include "proxy/base/procfs.h"
 #include "proxy/base/text_file.h"
+#include "proxy/wire/lab_entry.h"
 
+/* A link beside the root leads to the entry point's directory in the node's /proc. */
+#define LINK_SUFFIX ".process"
 enum { FILE_MAX_BYTES = 16 << 20 };
 
 char *lab_image_encode(const struct lab_image *image)
@@ -22,9 +30,9 @@ char *lab_image_encode(const struct lab_image *image)
         json_array_append_new(groups, json_integer(image->groups[i]));
     for (char **word = image->environment; *word; word++)
         json_array_append_new(environment, json_string(*word));
-    json_t *all =
-        json_pack("{s:s, s:s, s:I, s:o, s:o}", "root", image->root, "directory", image->directory,
-                  "user", (json_int_t)image->user, "groups", groups, "environment", environment);
+    json_t *all = json_pack("{s:s, s:s, s:I, s:o, s:o, s:b}", "root", image->root, "directory",
+                            image->directory, "user", (json_int_t)image->user, "groups", groups,
+                            "environment", environment, "file_access", image->has_file_access);
     char *text = json_dumps(all, JSON_COMPACT);
     json_decref(all);
     return text ?: memory_copy_text("");
@@ -45,6 +53,7 @@ struct lab_image *lab_image_decode(const char *text)
     snprintf(image->root, sizeof(image->root), "%s", root);
     snprintf(image->directory, sizeof(image->directory), "%s", directory);
     image->user = (uid_t)user;
+    image->has_file_access = json_is_true(json_object_get(all, "file_access"));
     image->group_count = json_array_size(groups);
     for (size_t i = 0; i < image->group_count; i++)
         image->groups[i] = (gid_t)json_integer_value(json_array_get(groups, i));
@@ -87,6 +96,41 @@ void lab_image_free(struct lab_image *image)
     free(image);
 }
 
+/* The root is shared, so that a volume that is mounted again in the node reaches the container. */
+int lab_image_create_container(const struct lab_image *image)
+{
+    char link[PATH_MAX + 16], proc[PATH_MAX + 16], self[32] = "/proc/";
+    snprintf(link, sizeof(link), "%s" LINK_SUFFIX, image->root);
+    snprintf(proc, sizeof(proc), "%s/proc", image->root);
+    unlink(link);
+    if (setsid() < 0 || readlink("/proc/self", self + strlen(self), 16) < 0 ||
+        mount(NULL, image->root, NULL, MS_REC | MS_SHARED, NULL) || unshare(CLONE_NEWNS) ||
+        mount(NULL, image->root, NULL, MS_REC | MS_SLAVE, NULL))
+        return -errno;
+    int result = procfs_mount();
+    if (result <= 0)
+        return result;
+    umount2(proc, MNT_DETACH | UMOUNT_NOFOLLOW);
+    return mount("/proc", proc, NULL, MS_BIND | MS_REC, NULL) || symlink(self, link) ? -errno : 0;
+}
+
+int lab_image_join_container(const struct lab_image *image)
+{
+    char path[PATH_MAX + 16];
+    snprintf(path, sizeof(path), "%s" LINK_SUFFIX "/ns", image->root);
+    int directory = open(path, O_PATH | O_CLOEXEC), code = 0;
+    if (directory < 0)
+        return 0;
+    int pids = openat(directory, "pid", O_RDONLY | O_CLOEXEC);
+    int mounts = openat(directory, "mnt", O_RDONLY | O_CLOEXEC);
+    if (pids >= 0 && mounts >= 0 && (setns(pids, CLONE_NEWPID) || setns(mounts, CLONE_NEWNS)))
+        code = -errno;
+    kernel_close(&mounts);
+    kernel_close(&pids);
+    close(directory);
+    return code;
+}
+
 /* A user namespace without subordinate IDs forbids setgroups. The C library's functions would try
  * to reach threads that do not exist after a raw clone. */
 int lab_image_enter(const struct lab_image *image)
@@ -94,6 +138,9 @@ int lab_image_enter(const struct lab_image *image)
     if (chroot(image->root) || chdir(image->directory))
         return -errno;
     umask(022);
+    int code = image->has_file_access ? lab_entry_keep_file_access() : 0;
+    if (code < 0)
+        return code;
     if ((syscall(SYS_setgroups, image->group_count, image->groups) && errno != EPERM) ||
         syscall(SYS_setgid, image->groups[0]) || syscall(SYS_setuid, image->user))
         return errno == EINVAL ? -EUSERS : -errno;

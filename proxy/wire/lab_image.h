@@ -2,7 +2,11 @@
  *
  * The mount namespace of such a node has the host's files, as in any node, and a tmpfs whose source
  * is LAB_IMAGE_SOURCE. That tmpfs holds the image's root and the encoded struct lab_image. A
- * program changes its root when it starts, so Sever's own helpers can run in the node too. */
+ * program changes its root when it starts, so Sever's own helpers can run in the node too.
+ *
+ * Each start of the entry point creates a container: a PID namespace inside the node's, and a mount
+ * namespace that differs only in /proc. Commands join it, and end with it. Clients, sidecars and
+ * debuggers must outlive the entry point, so they stay in the node, from where they see it too. */
 #ifndef SEVER_WIRE_LAB_IMAGE_H
 #define SEVER_WIRE_LAB_IMAGE_H
 
@@ -20,6 +24,9 @@ struct lab_image {
     uid_t user;
     gid_t groups[LAB_IMAGE_GROUPS_MAX]; /* The first one is the primary group. */
     size_t group_count;
+    /* The host user's files seem to be root's, and changing their owner would copy them all. The
+     * image's user therefore gets root's access to files. */
+    bool has_file_access;
     char **environment; /* This list ends with NULL, and does not select a clock. */
 };
 
@@ -32,6 +39,12 @@ struct lab_image *lab_image_decode(const char *text);
 struct lab_image *lab_image_find(pid_t pid);
 /* Frees the result of the previous two functions. */
 void lab_image_free(struct lab_image *image);
+
+/* Completes the container. Call it as PID 1 of a new namespace. Returns 0 or -errno. */
+int lab_image_create_container(const struct lab_image *image);
+/* Call this after lab_entry_enter. If the container is running, the caller's children start in it.
+ * Returns 0 or -errno. Neither function allocates memory. */
+int lab_image_join_container(const struct lab_image *image);
 
 /* Gives a process in the node the image's root, working directory and user. It makes only system
  * calls. Returns 0 or -errno, which is -EUSERS if the lab lacks the user or a group. */

@@ -9,7 +9,7 @@ from stand_ins import HERE, debian, oci
 
 OBSERVERS = ["plain", "changed", "named", "numbered", "sealed"]
 # chaos/doc/IMAGES.md names each of these.
-DIFFERENCES = {"first process", "added variables", "runs a new program"}
+DIFFERENCES = {"added variables", "runs a new program"}
 
 
 def await_finished(read_log, services):
@@ -75,6 +75,15 @@ def test_programs_see_what_they_see_under_docker(under_docker, user, options):
         print(f"{key}: Docker has {under_docker.get(key)!r}, and Sever has {seen.get(key)!r}.")
     assert {name for _, name in different} == DIFFERENCES
     assert [path.name for path in (project.path / "settings").iterdir()] == ["file"]
+    project.remove()
+
+
+def test_the_images_user_can_change_mounted_files_without_root():
+    project = Project("mounted", USER)
+    private = project.path / "files/private"
+    private.chmod(0o600)
+    assert observe_sever(project, ["app"]) == {("app", "file"): "1000 original changed"}
+    assert private.read_text() == "original\n"
     project.remove()
 
 

@@ -36,3 +36,23 @@ class ImageCacheTest(GuestTest):
         self.assertIn("identical to the recorded run", self.sever(status=UNKNOWN, **replay))
         self.write_image("second\n")
         self.assertIn("the image of n1 has changed", self.sever(status=UNKNOWN, **replay))
+
+    def test_the_images_user_is_pid_1_and_can_use_mounted_files_and_port_80(self):
+        self.write_image("")
+        private = self.project / "private"
+        write(private, "original\n")
+        private.chmod(0o600)
+        script = ("echo changed >>/mine/private; chmod 640 /mine/private; "
+                  "echo $$ $(id -u; stat -c %u /srv; cat /mine/private); exec httpd -f")
+        image = {"name": "oci:layout:app", "user": "1000",
+                 "volumes": [{"path": "/mine", "copy": "."}]}
+        write(self.project / "test.yaml", json.dumps({
+            "name": "test", "duration": "5s", "workload": {"command": ["sleep", "1"]},
+            "cluster": {"nodes": 2, "image": image, "ports": {"client": 80},
+                        "command": ["sh", "-ec", script]},
+            "timeline": [{"at": "100ms", "stop": "n1", "for": "100ms"}],
+            "expect": ["no node crashes"]}))
+        output = self.sever(status=UNKNOWN, env={"SEVER_IMAGE_CACHE": self.top / "cache"})
+        self.assertIn("killed by signal 15", " ".join(output.split()))
+        self.assertIn("1 1000 999 original changed", self.result("n2/log"))
+        self.assertEqual(private.read_text(), "original\n")

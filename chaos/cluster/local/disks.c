@@ -507,6 +507,8 @@ static bool doubt_shared_volumes(const struct real_cluster *cluster, struct text
         struct cluster_disk *disk = &cluster->nodes[i].local->disk;
         if (disk->had_fault)
             images_find_shared_write(&cluster->nodes[i], disk->settled_ns, &disk->shared);
+        if (disk->had_fault || disk->power_lost_ns)
+            images_find_borrowed_write(cluster, i, disk->settled_ns, &disk->shared);
         if (disk->shared.length)
             text_append(doubt, "on %s, %s" SHARED_ADVICE, cluster_node_name(cluster, i),
                         disk->shared.data);

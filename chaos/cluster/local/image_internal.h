@@ -17,17 +17,20 @@ struct volume {
         VOLUME_FROM_HOST,
         VOLUME_FILE,
     } origin;
+    bool is_implied; /* See images.h. */
     size_t node;
     pid_t init_pid;
     const struct volume *owner; /* The following members are valid only in the owner. */
     enum { VOLUME_ON_DISK, VOLUME_SHARED, VOLUME_UNWRITTEN } place;
-    struct text layer; /* What is written to PATH goes to LAYER/files/PATH. */
+    const struct lab_image *recipient; /* The copy belongs to this user, unless it is NULL. */
+    struct text layer;                 /* What is written to PATH goes to LAYER/files/PATH. */
     struct text view;
 };
 
 struct node_image {
     const struct experiment_image *wanted;
     struct image image;
+    const struct node_image *twin; /* an earlier node with the same image, or NULL */
     struct lab_image process;
     char *encoded_process;
     char **entrypoint;
@@ -58,8 +61,10 @@ int image_mounts_create_working_directory(const struct node_image *image, struct
 int image_users_resolve(struct node_image *image, struct text *home, struct error *error);
 
 int image_volumes_list(const struct real_cluster *cluster, size_t node, struct error *error);
-/* Gives the node's volumes their owners and places, after those of all nodes have been listed. */
-int image_volumes_place(const struct real_cluster *cluster, size_t node, struct error *error);
+/* Adds the node's implied volumes, after those of all nodes have been listed. */
+int image_volumes_complete(const struct real_cluster *cluster, size_t node, struct error *error);
+/* Gives the node's volumes their owners and places, after those of all nodes are complete. */
+void image_volumes_place(const struct real_cluster *cluster, size_t node);
 void image_volumes_free(const struct real_cluster *cluster, struct node_image *image);
 
 #endif

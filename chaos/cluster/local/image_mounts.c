@@ -201,11 +201,18 @@ static void mount_overlay(int lower, const char *layer, const char *path, const 
     require(result, "mount an overlay for", path[0] ? path : "/");
 }
 
-/* The base is the image with the right owners. */
+/* The base is the image with the right owners. Restoring them takes time, so nodes share it. */
 static void mount_base(const struct node_image *image, const char *base)
 {
     if (!image->image.owners.length) {
         attach(clone_mount(image->image.root), base);
+        return;
+    }
+    if (image->twin) {
+        enter(image->twin->init_pid);
+        int tree = clone_mount(PATH("%s/base", image->twin->stage.data));
+        enter(image->init_pid);
+        attach(tree, base);
         return;
     }
     create(PATH("%s/files", base), S_IFDIR);
@@ -301,8 +308,8 @@ static void create_layers(const struct node_image *image)
             continue;
         bool is_new = !image->has_root || access(PATH("%s/files", volume->layer.data), F_OK) < 0;
         mount_volume(volume, base, is_own && image->has_disk);
-        if (volume->wanted.copy && image->gets_copies && is_new)
-            (void)!chown(volume->view.data, image->process.user, image->process.groups[0]);
+        if (volume->recipient && is_new)
+            (void)!chown(volume->view.data, volume->recipient->user, volume->recipient->groups[0]);
     }
 }
 
@@ -386,7 +393,7 @@ static void allow_search(const char *path)
     }
 }
 
-/* Images expect their entry point at /proc/1, and log to /proc/1/fd/1. The real directory describes
+/* Programs outside the container log to /proc/1/fd/1 too. For them, the real directory describes
  * the node init, whose links lead to the host's files. Without `stat`, ps does not list it. */
 static void replace_first_process(void)
 {

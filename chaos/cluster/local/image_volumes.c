@@ -8,6 +8,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "chaos/cluster/local/disks.h"
 #include "chaos/cluster/local/image_internal.h"
 #include "chaos/cluster/local/internal.h"
 #include "chaos/experiment/experiment.h"
@@ -28,6 +29,19 @@ static void inspect_image(const struct node_image *image, struct volume *volume)
     closedir(directory);
 }
 
+/* An image may spell a path in any way. The result cannot lead out of a layer. */
+static char *normalize(const char *path)
+{
+    char *clean = memory_allocate_zeroed(strlen(path) + 2, 1);
+    for (size_t length; (length = strcspn(path += strspn(path, "/"), "/")); path += length) {
+        if (strncmp(path, "..", length) != 0)
+            snprintf(clean + strlen(clean), length + 2, "/%.*s", (int)length, path);
+        else if (length == 2 && clean[0])
+            *strrchr(clean, '/') = '\0';
+    }
+    return clean;
+}
+
 static int inspect_host(const struct real_cluster *cluster, struct volume *volume,
                         struct error *error)
 {
@@ -36,8 +50,7 @@ static int inspect_host(const struct real_cluster *cluster, struct volume *volum
     if (volume->wanted.copy[0] != '/')
         text_append(&path, "%s/", cluster->file_directory);
     text_append(&path, "%s", volume->wanted.copy);
-    const char *copy = volume->wanted.copy =
-        realpath(path.data, NULL) ?: memory_copy_text(path.data);
+    const char *copy = volume->wanted.copy = realpath(path.data, NULL) ?: normalize(path.data);
     text_free(&path);
     if (stat(copy, &status) < 0)
         return errno == ENOENT
@@ -50,19 +63,6 @@ static int inspect_host(const struct real_cluster *cluster, struct volume *volum
                          copy, volume->wanted.path);
     volume->origin = S_ISDIR(status.st_mode) ? VOLUME_FROM_HOST : VOLUME_FILE;
     return cluster_check_visible(cluster, copy, error);
-}
-
-/* An image may spell a path in any way. The result cannot lead out of a layer. */
-static char *normalize(const char *path)
-{
-    char *clean = memory_allocate_zeroed(strlen(path) + 2, 1);
-    for (size_t length; (length = strcspn(path += strspn(path, "/"), "/")); path += length) {
-        if (strncmp(path, "..", length) != 0)
-            snprintf(clean + strlen(clean), length + 2, "/%.*s", (int)length, path);
-        else if (length == 2 && clean[0])
-            *strrchr(clean, '/') = '\0';
-    }
-    return clean;
 }
 
 /* The first volume at a path takes precedence. */
@@ -105,11 +105,6 @@ int image_volumes_list(const struct real_cluster *cluster, size_t node, struct e
     for (void *at = json_object_iter(declared); code == 0 && at;
          at = json_object_iter_next(declared, at))
         code = add(cluster, node, json_object_iter_key(at), &(struct experiment_volume){0}, error);
-    if (image->volume_count > EXPERIMENT_VOLUMES_MAX)
-        return error_set(error, -E2BIG, "a node may have at most %d volumes, including its image's",
-                         EXPERIMENT_VOLUMES_MAX);
-    if (image->volume_count)
-        qsort(image->volumes, image->volume_count, sizeof(image->volumes[0]), compare_paths);
     return code;
 }
 
@@ -125,6 +120,65 @@ static bool contains(const char *directory, const char *path)
     return strncmp(path, directory, length) == 0 && (!path[length] || path[length] == '/');
 }
 
+static bool has_writer(const struct real_cluster *cluster, const char *source)
+{
+    for (size_t i = 0; i < experiment_launch_count(&cluster->experiment->cluster); i++) {
+        const struct node_image *image = cluster->nodes[i].local->image;
+        for (size_t k = 0; image && k < image->volume_count; k++) {
+            const struct experiment_volume *other = &image->volumes[k].wanted;
+            if (other->copy && !other->is_read_only && contains(other->copy, source))
+                return true;
+        }
+    }
+    return false;
+}
+
+/* Mounts `inner` at its place in `outer`, unless another volume hides that place. The arguments are
+ * values, because the list that they come from may move. */
+static void imply(const struct real_cluster *cluster, struct volume outer, struct volume inner)
+{
+    struct node_image *image = cluster->nodes[outer.node].local->image;
+    const char *source = inner.wanted.copy;
+    if (!source || !outer.wanted.copy || inner.is_implied || !contains(outer.wanted.copy, source) ||
+        !has_writer(cluster, source))
+        return;
+    struct text path = {0};
+    text_append(&path, "%s%s", outer.wanted.path, source + strlen(outer.wanted.copy));
+    for (size_t i = 0; i < image->volume_count; i++) {
+        const char *other = image->volumes[i].wanted.path;
+        if (strcmp(other, path.data) == 0 ||
+            (contains(other, path.data) && strlen(other) > strlen(outer.wanted.path))) {
+            text_free(&path);
+            return;
+        }
+    }
+    outer.wanted.path = path.data;
+    outer.wanted.copy = memory_copy_text(source);
+    outer.origin = inner.origin;
+    outer.is_implied = true;
+    ARRAY_APPEND(image->volumes, image->volume_count, outer);
+}
+
+int image_volumes_complete(const struct real_cluster *cluster, size_t node, struct error *error)
+{
+    struct node_image *image = cluster->nodes[node].local->image;
+    for (size_t outer = 0; outer < image->volume_count; outer++) {
+        for (size_t i = 0; i < experiment_launch_count(&cluster->experiment->cluster); i++) {
+            const struct node_image *other = cluster->nodes[i].local->image;
+            for (size_t k = 0; other && k < other->volume_count; k++)
+                imply(cluster, image->volumes[outer], other->volumes[k]);
+        }
+    }
+    if (image->volume_count > EXPERIMENT_VOLUMES_MAX)
+        return error_set(error, -E2BIG,
+                         "a node may have at most %d volumes, including its image's "
+                         "and those whose source is inside one of its own",
+                         EXPERIMENT_VOLUMES_MAX);
+    if (image->volume_count)
+        qsort(image->volumes, image->volume_count, sizeof(image->volumes[0]), compare_paths);
+    return 0;
+}
+
 /* Returns whether the volume can be replaced while its node runs. */
 static bool is_renewable(const struct node_image *image, const struct volume *volume)
 {
@@ -136,7 +190,7 @@ static bool is_renewable(const struct node_image *image, const struct volume *vo
 }
 
 /* A volume can stay on its owner's disk if the other users are readers, jobs that end before the
- * faults, or a workload that only borrows the owner's image. */
+ * faults, a workload that only borrows the owner's image, or nodes that only mount a parent. */
 static bool may_borrow(const struct real_cluster *cluster, const struct volume *user,
                        const struct volume *owner)
 {
@@ -149,56 +203,43 @@ static bool may_borrow(const struct real_cluster *cluster, const struct volume *
     bool has_same_image = strcmp(image->wanted->digest,
                                  cluster->nodes[owner->node].local->image->wanted->digest) == 0;
     return !owner->wanted.is_read_only && is_renewable(image, user) &&
-           (user->wanted.is_read_only || (is_job && has_same_image));
+           (user->wanted.is_read_only || (is_job && has_same_image) ||
+            (user->is_implied && !owner->is_implied));
 }
 
 static unsigned rank_as_owner(const struct volume *volume)
 {
-    return 2U * volume->origin + !volume->wanted.is_read_only;
+    return 4U * volume->origin + 2U * !volume->wanted.is_read_only + !volume->is_implied;
 }
 
-/* Returns whether a missing directory is evidently meant to be filled through its parent's copy. */
-static bool awaits_files(const struct volume *inner, const struct volume *outer)
-{
-    return inner->wanted.copy && outer->wanted.copy && inner->origin == VOLUME_EMPTY &&
-           !are_same(&inner->wanted, &outer->wanted) &&
-           contains(outer->wanted.copy, inner->wanted.copy) && !outer->wanted.is_read_only &&
-           (inner->wanted.is_read_only || outer->origin == VOLUME_EMPTY) &&
-           inner->node != outer->node;
-}
-
-static int choose_place(const struct real_cluster *cluster, struct volume *volume,
-                        struct error *error)
+static void choose_place(const struct real_cluster *cluster, struct volume *volume)
 {
     bool is_written = false, is_shared = false;
     for (size_t i = 0; i < experiment_launch_count(&cluster->experiment->cluster); i++) {
         const struct node_image *image = cluster->nodes[i].local->image;
         for (size_t k = 0; image && k < image->volume_count; k++) {
             const struct volume *other = &image->volumes[k];
-            if (awaits_files(volume, other))
-                return error_set(error, -EINVAL,
-                                 "%s does not exist, and what another node writes to its copy of "
-                                 "%s would not appear there: mount the same directory in both",
-                                 volume->wanted.copy, other->wanted.copy);
             if (!are_same(&volume->wanted, &other->wanted))
                 continue;
             if (!volume->owner || rank_as_owner(other) > rank_as_owner(volume->owner))
                 volume->owner = other;
+            if (other->wanted.copy && image->gets_copies &&
+                (!volume->recipient ||
+                 (!other->is_implied && (other == volume || volume->is_implied))))
+                volume->recipient = &image->process;
             is_written |= !other->wanted.is_read_only;
             is_shared |= !may_borrow(cluster, other, volume);
         }
     }
     volume->place = !is_written ? VOLUME_UNWRITTEN : is_shared ? VOLUME_SHARED : VOLUME_ON_DISK;
-    return 0;
 }
 
-int image_volumes_place(const struct real_cluster *cluster, size_t node, struct error *error)
+void image_volumes_place(const struct real_cluster *cluster, size_t node)
 {
     struct node_image *image = cluster->nodes[node].local->image;
     for (size_t i = 0; i < image->volume_count; i++) {
         struct volume *volume = &image->volumes[i];
-        if (choose_place(cluster, volume, error) < 0)
-            return -EINVAL;
+        choose_place(cluster, volume);
         text_append(&volume->view, "%s/%zu", image->stage.data, i + 1);
         if (volume->place == VOLUME_SHARED)
             text_append(&volume->layer, "%s/_volumes/data/%s-%zu", cluster->directory,
@@ -207,7 +248,6 @@ int image_volumes_place(const struct real_cluster *cluster, size_t node, struct 
             text_append(&volume->layer, "%s/volume-%zu",
                         volume->place == VOLUME_ON_DISK ? image->data : image->stage.data, i + 1);
     }
-    return 0;
 }
 
 /* Servers share sockets with their locks, and Python writes its cache beside the sources. */
@@ -230,7 +270,9 @@ static void find_change(const struct volume *volume, int64_t since_ns, struct te
     for (const FTSENT *entry; !path->length && (entry = fts_read(tree));) {
         if (!may_be_data(entry))
             continue;
-        struct timespec changed = entry->fts_statp->st_ctim;
+        /* A disk preserves only the modification time across a power loss. */
+        struct timespec changed =
+            owner->place == VOLUME_ON_DISK ? entry->fts_statp->st_mtim : entry->fts_statp->st_ctim;
         if (changed.tv_sec * (int64_t)NS_PER_S + changed.tv_nsec > since_ns)
             text_append(path, "%s%s", volume->wanted.path, entry->fts_path + top.length);
     }
@@ -245,6 +287,21 @@ void images_find_shared_write(const struct cluster_node *node, int64_t since_ns,
         const struct volume *volume = &image->volumes[i];
         if (volume->owner->place == VOLUME_SHARED && !volume->wanted.is_read_only)
             find_change(volume, since_ns, path);
+    }
+}
+
+void images_find_borrowed_write(const struct real_cluster *cluster, size_t node, int64_t since_ns,
+                                struct text *path)
+{
+    const struct node_image *image = cluster->nodes[node].local->image;
+    for (size_t i = 0; image && i < image->volume_count; i++) {
+        const struct volume *volume = &image->volumes[i], *owner = volume->owner;
+        if (owner->place != VOLUME_ON_DISK || owner->node == node || volume->wanted.is_read_only)
+            continue;
+        struct cluster_disk *disk = &cluster->nodes[owner->node].local->disk;
+        if (disk->path.length)
+            cluster_hurry_disk(disk);
+        find_change(volume, since_ns, path);
     }
 }
 

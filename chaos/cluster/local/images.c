@@ -104,7 +104,6 @@ static int describe_process(const struct real_cluster *cluster, size_t i, struct
                          *host_name ? host_name : cluster_node_name(cluster, i), text_get(&home));
     text_free(&home);
     image->gets_copies = image->process.user != 0 && !sees_real_owners();
-    image->encoded_process = lab_image_encode(&image->process);
     return code < 0 ? code : complete_command(cluster, i, error);
 }
 
@@ -132,9 +131,18 @@ int images_prepare(struct real_cluster *cluster, size_t i, struct error *error)
     image->data = node->directory;
     image->shows_directory = section->mentions_directory || section->launches[i].files.count;
     text_append(&image->stage, "%s/%s/image", cluster->directory, section->nodes[i]);
+    for (size_t k = 0; k < i && !image->twin; k++) {
+        const struct node_image *other = cluster->nodes[k].local->image;
+        if (other && strcmp(other->wanted->digest, image->wanted->digest) == 0)
+            image->twin = other;
+    }
     int code = image_open(image->wanted->digest, &image->image, error);
     code = code < 0 ? code : describe_process(cluster, i, error);
     code = code < 0 ? code : image_volumes_list(cluster, i, error);
+    for (size_t k = 0; image->gets_copies && k < image->volume_count; k++)
+        image->process.has_file_access |= image->volumes[k].origin == VOLUME_FROM_HOST;
+    if (code == 0)
+        image->encoded_process = lab_image_encode(&image->process);
     return name_node(cluster, i, code, error);
 }
 
@@ -190,13 +198,15 @@ int images_mount_all(struct real_cluster *cluster, const char *library, struct e
 {
     size_t count = experiment_launch_count(&cluster->experiment->cluster);
     int code = 0;
+    for (size_t i = 0; code == 0 && i < count; i++)
+        if (cluster->nodes[i].local->image)
+            code = name_node(cluster, i, image_volumes_complete(cluster, i, error), error);
     for (size_t i = 0; code == 0 && i < count; i++) {
         if (!cluster->nodes[i].local->image)
             continue;
-        code = name_node(cluster, i, image_volumes_place(cluster, i, error), error);
-        if (code == 0)
-            code = i < cluster->node_count ? cluster_mount_disk(cluster, i, error)
-                                           : images_mount(cluster, i, error);
+        image_volumes_place(cluster, i);
+        code = i < cluster->node_count ? cluster_mount_disk(cluster, i, error)
+                                       : images_mount(cluster, i, error);
     }
     for (size_t i = 0; code == 0 && i < count; i++) {
         struct local_node *node = cluster->nodes[i].local;
@@ -270,4 +280,9 @@ const json_t *images_configuration(const struct cluster_node *node)
 int images_stop_signal(const struct cluster_node *node)
 {
     return node->local->image ? node->local->image->stop_signal : 0;
+}
+
+bool images_runs_as_pid_1(const struct cluster_node *node)
+{
+    return node->local->image && !node->local->image->wanted->has_init;
 }

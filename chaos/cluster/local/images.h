@@ -10,14 +10,17 @@
  * before it is changed, and the original never changes.
  *
  * A volume that several nodes write cannot be on the disk of one of them. It is in _volumes/data,
- * and a run cannot pass if such a volume is written and one of its nodes gets a disk fault. */
+ * and a run cannot pass if such a volume is written and one of its nodes gets a disk fault.
+ *
+ * If one copied path lies inside another, the users of the outer one get an implied mount of the
+ * inner one. A database's directory thus stays on its disk when another node mounts the project. */
 #ifndef SEVER_CHAOS_CLUSTER_LOCAL_IMAGES_H
 #define SEVER_CHAOS_CLUSTER_LOCAL_IMAGES_H
 
 #include "chaos/cluster/internal.h"
 #include "proxy/wire/lab_image.h"
 
-/* A restarted container has the same PID, so a stale PID file seems to name a live process. */
+/* The entry point has this PID in the node's own namespace, after every restart. */
 enum { IMAGES_MAIN_PID = 32000 };
 
 /* Opens the node's image, and completes the node's expanded command and environment from it. */
@@ -35,10 +38,14 @@ void images_free(struct real_cluster *cluster);
 const struct lab_image *images_process(const struct cluster_node *node);
 const json_t *images_configuration(const struct cluster_node *node);
 int images_stop_signal(const struct cluster_node *node);
+bool images_runs_as_pid_1(const struct cluster_node *node);
 /* Puts the entry point before a command. */
 void images_add_entrypoint(const struct cluster_node *node, char ***arguments);
 /* Unless *path is set, sets it to a file in a volume that the node shares and may write, if one has
  * changed after the wall-clock time `since_ns`. */
 void images_find_shared_write(const struct cluster_node *node, int64_t since_ns, struct text *path);
+/* Does the same for its implied mounts of other nodes' disks. Call it after the last fault. */
+void images_find_borrowed_write(const struct real_cluster *cluster, size_t node, int64_t since_ns,
+                                struct text *path);
 
 #endif

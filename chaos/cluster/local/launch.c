@@ -215,6 +215,8 @@ struct process_setup cluster_setup_in_node(const struct real_cluster *cluster,
         .image = images_process(node),
         .stop_signal = is_entry_point ? images_stop_signal(node) : 0,
         .pid_in_node = is_entry_point ? IMAGES_MAIN_PID : 0,
+        .is_pid_1 = is_entry_point && images_runs_as_pid_1(node),
+        .joins_container = images_runs_as_pid_1(node),
         .clock = node->local->clock,
         .disk = {node->local->disk.path.data, cluster_hurry_disk, &node->local->disk},
         .privileged = cluster->experiment->cluster.privileged};

@@ -223,12 +223,16 @@ static void describe_exit(const struct real_cluster *cluster, const struct proce
 {
     char status[64];
     struct text tail = {0};
+    if (process->is_pid_1 && WIFSIGNALED(process->status) && WTERMSIG(process->status) == SIGSEGV)
+        text_append(&tail, " (in PID 1, abort() also ends with this signal)");
     cluster_append_log_tail(cluster, log_path, &tail);
     snprintf(what, size, "%s%sended by itself, %s%s%s", name, *name ? " " : "",
              process_describe_status(process->status, status, sizeof(status)),
              process->daemonized
                  ? " (it went to the background, which ends a node; keep it in the foreground with "
                    "an option such as -f, --foreground or --daemonize no)"
+             : process->status == 0 && process->is_pid_1 && !cluster->experiment->cluster.is_stack
+                 ? " (a server must stay in the foreground)"
              : process->status == 0 && cluster->experiment->cluster.is_stack && !*name
                  ? " (if it is meant to finish, list it in 'jobs')"
                  : "",

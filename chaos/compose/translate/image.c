@@ -166,6 +166,8 @@ json_t *compose_make_image(const struct service *service)
         compose_set(image, "pull", json_string(pull));
     if (json_is_true(json_object_get(keys, "read_only")))
         json_object_set_new(image, "read_only", json_true());
+    if (json_is_true(json_object_get(keys, "init")))
+        json_object_set_new(image, "init", json_true());
     json_object_set_new(image, "entrypoint",
                         compose_pass_command(service->all, json_object_get(keys, "entrypoint")));
     compose_set(image, "build", make_build(service, find_build(service)));

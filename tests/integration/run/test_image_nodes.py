@@ -1,5 +1,5 @@
 """Tests nodes that run in container images: their processes, files, volumes and disks."""
-# requires: namespaces fuse skopeo umoci busybox
+# requires: namespaces fuse skopeo umoci busybox tini
 import json
 import os
 import shutil
@@ -99,6 +99,60 @@ def test_a_kill_keeps_the_pid_and_all_files_outside_a_tmpfs():
     assert log() == ['init', 'a', '1']
 
 
+@also_as_nobody
+def test_the_entry_point_is_pid_1_for_itself_and_for_commands():
+    name = build()
+    script = 'echo $$; trap "echo signalled" HUP; httpd -p 80; while :; do sleep .02; done'
+    other = {'image': {'name': name, 'init': True}, 'ports': {'http': 80}}
+    run({'nodes': ['a', 'b'], 'image': name, 'command': shell(script), 'overrides': {'b': other}},
+        [on('a', 'cut -d" " -f1,2 /proc/1/stat; grep -c " /proc/sys ro" /proc/$$/mountinfo; '
+                 'kill -HUP 1'),
+         {'at': '60ms', 'when': {'logs': '^signalled', 'early': '60ms'}, 'pause': 'a'}])
+    assert log() == ['1', 'signalled'] and log('b/log') != ['1']
+    assert log('a/run-1.log') == ['1', '(sh)', '1']
+
+
+def test_a_stop_ends_pid_1_without_a_handler_and_reaches_one_in_sigwait():
+    script = shell('trap "exit 7" TERM; httpd -f -p 80 & wait')
+    other = {'command': ['/bin/tini', '--', *script], 'ports': {'http': 80}}
+    output = run({'nodes': ['a', 'b'], 'image': build(oci.Layer().programs('tini', into='/bin')),
+                  'overrides': {'b': other}},
+                 [{'at': '50ms', 'stop': 'a'}, {'at': '50ms', 'stop': 'b'}])
+    assert 'killed by signal 15' in output and 'exit status 7' in output and not log('b/log')
+
+
+def test_a_command_ends_with_the_entry_point():
+    output = run({'image': build(), 'command': shell('trap "exit 7" TERM; httpd -f -p 80 & wait')},
+                 [on('a', 'kill 1; sleep 600')])
+    assert 'ended by itself, exit status 7' in output and 'verdict: fail' in output
+    output = run({'image': build()}, [
+        {'at': '50ms', 'check': on('a', 'echo done >/proc/1/fd/1; sleep 600')['run']},
+        {'at': '50ms', 'when': {'logs': '^done', 'early': '50ms'}, 'kill': 'a'}, RESTART])
+    assert 'a command cannot outlive' in output and 'verdict: fail' not in output
+
+
+def test_nested_copies_see_each_others_writes():
+    Path('data/sub').mkdir(parents=True)
+    name = build()
+
+    def node(script, **copies):
+        volumes = [{'path': f'/{path}', 'copy': source} for path, source in copies.items()]
+        return {'image': {'name': name, 'volumes': volumes}, 'ports': {'http': 80},
+                'command': starts(script, 'true')}
+
+    cluster = {'nodes': ['b', 'a'], 'overrides': {
+        'a': node('true', sub='data/sub', new='./data/new'),
+        'b': node('echo b >/data/new/f; echo own >/own/f', data='data', own='data/own')}}
+    check = {'at': 'end', 'check': {'node': 'b', 'command': 'cat /data/sub/f /data/own/f'}}
+    steps = power_loss_after('cp /new/f /sub; sync; echo lost >>/sub/f')
+    output = run(cluster, [*steps, check])
+    assert log('b/check-1.log') == ['b', 'own'] and 'shared volume' not in output
+    output = run(cluster, [steps[0], {**steps[1], 'power-off': ['a', 'b']},
+                           {**RESTART, 'restart': ['a', 'b']}, check])
+    assert log('b/check-1.log') == ['b', 'own'] and '/data/sub/f is in a shared volume' in output
+    assert list(Path('data').rglob('*')) == [Path('data/sub')]
+
+
 def test_a_power_loss_reaches_every_path():
     Path('host').mkdir()
     Path('file').write_text('')
@@ -189,7 +243,7 @@ def test_no_link_or_mount_changes_or_discloses_the_users_files():
     run({'image': {'name': name, 'volumes': volumes, 'read_only': True}, 'command': shell(
         f'rm /copy/deleted; for f in {paths}; do (echo >>$f) 2>/dev/null || echo $f; done; '
         f'cat /one /copy/changed | wc -c; mount -o remount,rw / 2>/dev/null && exit 1; {SERVE}')})
-    assert log() == ['/fixed/file', '/etc/passwd', '14'] and snapshot() == before
+    assert log() == ['/fixed/file', '/etc/passwd', '15'] and snapshot() == before
     assert subprocess.run(['grep', '-r', 'canary', 'out']).returncode == 1
 
 
@@ -215,12 +269,12 @@ def test_a_lab_shell_has_the_image_and_its_clock():
             assert wrap.stdout.readline()
             os.environ['SEVER_URL'] = 'unix:' + os.path.abspath('out/severd.sock')
             subprocess.check_call(['severctl', 'clock', 'a', '+1000h'])
-            script = shell('echo * $A $SEVER_URL; date +%s')
+            script = shell('echo * $A $SEVER_URL; pidof httpd; date +%s')
             seen = subprocess.check_output(['severctl', 'lab', 'exec', 'a', '--', *script],
                                            text=True).split()
         finally:
             wrap.send_signal(signal.SIGINT)
-    assert seen[:-1] == ['new', 'image']
+    assert seen[:-1] == ['new', 'image', '1']
     assert int(seen[-1]) > Path('e.yaml').stat().st_mtime + 999 * 3600
 
 
@@ -238,9 +292,6 @@ def test_what_cannot_work_is_refused_with_its_reason():
             ({'volumes': [{'path': '/opt', 'content': 'x'}]}, "can't mount a file at /opt"),
             ({'volumes': [{'path': '/s', 'copy': 'my.sock'}]}, 'my.sock is a socket')]:
         assert message in run({'image': {'name': name, **keys}})
-    a, b = ({'image': {'name': name, 'volumes': [{'path': '/c', 'copy': path}]}, 'ports': {}}
-            for path in ('certs', 'certs/b'))
-    assert 'would not appear there' in run({'nodes': ['a', 'b'], 'overrides': {'a': a, 'b': b}})
     assert 'only in a lab' in run({'image': name, 'network': 'routes'})
     assert '{history} is not in' in run({'image': name}, [
         {'at': 'end', 'check': {'node': 'a', 'command': shell('! grep fail {history}')}}])

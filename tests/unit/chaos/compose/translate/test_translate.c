@@ -84,10 +84,11 @@ static void a_service_becomes_a_node_with_an_image(void **state)
     (void)state;
     translate(SERVICE("'command': ['run', ''], 'entrypoint': [], 'user': '1:2', 'group_add': "
                       "['5'], 'working_dir': '/w', 'stop_signal': 'SIGINT', 'read_only': true, "
+                      "'init': true, "
                       "'pull_policy': 'never', 'environment': {'EMPTY': '', 'UNSET': null}"));
     expect(NODE "image",
            "{'name': 'i', 'entrypoint': [], 'user': '1:2', 'groups': ['5'], 'directory': '/w', "
-           "'stop_signal': 'SIGINT', 'read_only': true, 'pull': 'never'}");
+           "'stop_signal': 'SIGINT', 'read_only': true, 'init': true, 'pull': 'never'}");
     expect(NODE "command", "['run', '']");
     expect(NODE "environment", "{'EMPTY': ''}");
     translate(SERVICE("'command': null, 'entrypoint': null, 'privileged': false, 'x-own': 1"));
