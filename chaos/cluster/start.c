@@ -67,7 +67,7 @@ static int run_init(struct real_cluster *cluster, size_t i, uint64_t deadline_ns
     } else if (code == -ETIMEDOUT) {
         error_set(error, code,
                   "init of %s did not finish in time: allow more time, for example with ready: "
-                  "{within: 60s}",
+                  "{within: 5m}",
                   cluster_node_name(cluster, i));
         error_append_details(error, " (its log: %s)", log);
     }
@@ -240,7 +240,7 @@ static int report_unfinished_job(const struct real_cluster *cluster, size_t i, s
     error_set(error, -ETIMEDOUT, "the job %s %s", cluster_node_name(cluster, i),
               job->early_restarts ? "kept failing"
                                   : "did not finish in time: allow more, as in ready: {within: "
-                                    "60s}, or leave it out of 'jobs' if it is a server");
+                                    "5m}, or leave it out of 'jobs' if it is a server");
     error_append_details(error, " (its log: %s)%s", job->log_path, text_get(&tail));
     text_free(&tail);
     return -ETIMEDOUT;

@@ -29,7 +29,10 @@ int experiment_read_audit(const struct reader *reader, const struct document_nod
         result = reader_flag(reader, node, "replicated", &audit->is_replicated);
     if (!result && (node = document_get(map, "read_back")))
         result = reader_flag(reader, node, "read_back", &audit->reads_back);
+    audit->has_default_limits =
+        !result && !document_get(map, "within") && !document_get(map, "catch_up");
     audit->catch_up_ns =
+
         audit->is_replicated || audit->within_ns < WARNING_NS ? audit->within_ns : WARNING_NS;
     if (!result && (node = document_get(map, "catch_up")))
         result = reader_duration(reader, node, "catch_up", 0, LONGEST_NS, &audit->catch_up_ns);

@@ -51,6 +51,7 @@ static int read_ready(const struct reader *reader, const struct document_node *n
 {
     static const char *const keys[] = {"within"};
     int result = reader_check_map(reader, node, "ready", keys, 1, 1);
+    reader->experiment->cluster.states_ready_limit = true;
     return result ? result
                   : reader_duration(reader, document_get(node, "within"), "within", NS_PER_MS,
                                     3600 * NS_PER_S, &reader->experiment->cluster.ready_within_ns);

@@ -125,6 +125,7 @@ struct experiment_cluster {
     bool minority_exits[EXPERIMENT_STATUSES]; /* the exit statuses that the file lists */
     struct restart_policy restart;
     uint64_t ready_within_ns;
+    bool states_ready_limit;
     bool simulates_startup; /* A simulated run does not wait until the cluster is ready. */
     /* The file has a disk step, lists a disk fault for the nemesis, or has the key `disk`. */
     bool has_disks;

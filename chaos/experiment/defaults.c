@@ -2,6 +2,7 @@
 
 #include <stdlib.h>
 
+#include "chaos/experiment/cluster_type.h"
 #include "chaos/experiment/expect/type.h"
 #include "chaos/experiment/experiment.h"
 #include "chaos/experiment/type.h"
@@ -10,6 +11,7 @@
 
 /* Elections and the backoff of TCP can take this long after the faults of a default nemesis. */
 #define SLOW_RECOVERY_NS (8 * NS_PER_S)
+#define FIRST_START_NS (60 * NS_PER_S)
 #define SPARE_QUIET_NS (2 * NS_PER_S)
 
 static bool is_default(const struct experiment *experiment, enum expectation_input input)
@@ -44,6 +46,29 @@ void defaults_note_expectations(struct experiment *experiment)
                                              : NS_PER_S / 2);
     if (!nemesis->kinds_are_listed) /* No leader can step down in time if its clock is slow. */
         nemesis->kinds &= ~experiment_nemesis_kinds_needing(NEMESIS_NEEDS_CLOCKS);
+}
+
+uint64_t defaults_begin_first_start(struct experiment *experiment)
+{
+    struct experiment_cluster *cluster = &experiment->cluster;
+    uint64_t usual_ns = cluster->ready_within_ns;
+    if (!cluster->states_ready_limit && !cluster_type_of(cluster->network)->adopts_nodes)
+        cluster->ready_within_ns = FIRST_START_NS;
+    return usual_ns;
+}
+
+void defaults_end_first_start(struct experiment *experiment, uint64_t usual_ns, uint64_t took_ns)
+{
+    struct experiment_audit *audit = &experiment->audit;
+    uint64_t needed_ns = 3 * took_ns / NS_PER_S * NS_PER_S;
+    uint64_t added_ns = needed_ns > usual_ns ? needed_ns - usual_ns : 0;
+    if (experiment->cluster.ready_within_ns == usual_ns)
+        return;
+    experiment->cluster.ready_within_ns = usual_ns + added_ns;
+    if (audit->has_default_limits) {
+        audit->within_ns += added_ns;
+        audit->catch_up_ns += audit->is_replicated ? added_ns : 0;
+    }
 }
 
 void defaults_follow_start(struct experiment *experiment, uint64_t start_ns, bool may_be_slow)

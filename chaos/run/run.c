@@ -414,7 +414,9 @@ static int bring_up(struct run *run, struct error *error)
     int code = cluster_create(&setup, &run->cluster, error);
     if (code < 0)
         return code;
-    uint64_t deadline_ns = monotonic_now_ns() + experiment->cluster.ready_within_ns;
+    uint64_t usual_ns = defaults_begin_first_start(&run->context->experiment);
+    uint64_t created_ns = monotonic_now_ns();
+    uint64_t deadline_ns = created_ns + experiment->cluster.ready_within_ns;
     struct text network = {0};
     cluster_describe_network(run->cluster, &network);
     run->context->report.severd_status = json_incref(cluster_severd_status(run->cluster));
@@ -429,8 +431,11 @@ static int bring_up(struct run *run, struct error *error)
     if (code == 0)
         code = experiment->startup_ns ? start_under_faults(run, error)
                                       : start_cluster(run, deadline_ns, error);
-    if (code == 0)
+    if (code == 0) {
+        defaults_end_first_start(&run->context->experiment, usual_ns,
+                                 monotonic_now_ns() - created_ns);
         code = choose_kinds(run, error);
+    }
     cluster_warn_of_shared_files(run->cluster, &run->context->report.verdicts.warnings);
     if (code == 0)
         health_warn_of_missing_checks(run->cluster, &run->context->report.verdicts.warnings);

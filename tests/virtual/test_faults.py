@@ -12,6 +12,16 @@ func main() { for { fmt.Println("year", time.Now().Year()); time.Sleep(time.Seco
 
 
 class Faults(GuestTest):
+    def test_a_server_that_starts_slowly_passes_with_the_default_limits(self):
+        write(self.project / "test.yaml", """cluster:
+  nodes: 1
+  command: [sh, -c, "sleep 30; exec raftkv --id n1 --bind {address} --data {dir}/db"]
+  ports: {client: 6379}
+workload: {kind: set, clients: 1, rate: 10}
+nemesis: {faults: [kill]}
+""")
+        self.assertIn("restart n1", self.sever())
+
     def test_link_and_process_faults_take_effect_on_both_networks(self):
         self.experiment({"at": "0s", "delay": {"link": "all<->all", "by": "2ms"}, "for": "200ms"},
                         PARTITION,
