@@ -178,8 +178,8 @@ int cluster_poll_exit(struct real_cluster *cluster, char *what, size_t size);
 /* Plans the restart of a node that has just exited, and returns true, if the restart policy asks
  * for one. The node counts as running, and a later cluster_poll_exit starts its processes. */
 bool cluster_apply_restart_policy(struct real_cluster *cluster, size_t node);
-/* Appends a line for each node that the policy restarted before the cluster was ready. */
-void cluster_warn_of_early_restarts(const struct real_cluster *cluster, struct text *warnings);
+/* Appends a line for each node that was restarted or skipped before the cluster was ready. */
+void cluster_warn_of_startup(const struct real_cluster *cluster, struct text *warnings);
 /* Kills all nodes at the end of the run, unless they are adopted. cluster_poll_exit still reports
  * those that had already exited by themselves. */
 void cluster_end_nodes(struct real_cluster *cluster);

@@ -50,6 +50,8 @@ struct cluster_node {
     _Atomic int state;     /* an enum cluster_node_state, which other threads read */
     int status;            /* the wait status of the first process that exited */
     size_t early_restarts; /* how often that happened before the cluster was ready */
+    bool was_skipped;      /* It is optional, and the start order stopped waiting for it. */
+    struct restart_count restarts;
     struct address private_address;
     /* the inodes of its listening sockets at the last cluster_has_closed_port */
     uint32_t *listeners;

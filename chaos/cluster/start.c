@@ -136,8 +136,9 @@ int cluster_check_alive(struct real_cluster *cluster, struct error *error)
     int status = cluster_node_status(cluster, (size_t)node);
     if (WIFEXITED(status) &&
         restart_policy_expects(experiment_restart_of(&cluster->experiment->cluster, (size_t)node),
-                               WEXITSTATUS(status))) {
-        cluster->nodes[node].early_restarts += cluster_apply_restart_policy(cluster, (size_t)node);
+                               WEXITSTATUS(status)) &&
+        cluster_apply_restart_policy(cluster, (size_t)node)) {
+        cluster->nodes[node].early_restarts++;
         return 0;
     }
     /* `sever wrap`, which has no duration, gives no verdict. A job need not be declared there. */
@@ -150,13 +151,18 @@ int cluster_check_alive(struct real_cluster *cluster, struct error *error)
     return -ECHILD;
 }
 
-void cluster_warn_of_early_restarts(const struct real_cluster *cluster, struct text *warnings)
+void cluster_warn_of_startup(const struct real_cluster *cluster, struct text *warnings)
 {
     for (size_t i = 0; i < cluster->node_count + cluster->job_count; i++) {
         size_t count = cluster->nodes[i].early_restarts;
         if (count)
             text_append(warnings, "%s exited and was restarted %zu time%s during the startup\n",
                         cluster_node_name(cluster, i), count, count == 1 ? "" : "s");
+        if (cluster->nodes[i].was_skipped)
+            text_append(warnings,
+                        "the startup went on without %s, which is optional, and failed or was not "
+                        "healthy in time\n",
+                        cluster_node_name(cluster, i));
     }
 }
 
@@ -183,6 +189,12 @@ static node_set find_unmet(const node_set wanted[AFTER_CONDITIONS], const start_
     return unmet;
 }
 
+static uint64_t optional_ns(const struct real_cluster *cluster, size_t i)
+{
+    const struct experiment_launch *launches = cluster->experiment->cluster.launches;
+    return launches ? launches[i].settings.optional_ns : 0;
+}
+
 /* A job that has completed also counts as healthy. One that fails may be restarted. */
 static int poll_job(struct real_cluster *cluster, size_t i, start_progress met, struct error *error)
 {
@@ -192,11 +204,12 @@ static int poll_job(struct real_cluster *cluster, size_t i, start_progress met, 
         return 0;
     cluster_set_state(job, CLUSTER_DOWN);
     process_kill(&job->health.attempt.process);
-    if (job->status == 0) {
+    if (job->status != 0 && cluster_apply_restart_policy(cluster, i)) {
+        job->early_restarts++;
+    } else if (job->status == 0 || optional_ns(cluster, i)) {
+        job->was_skipped |= job->status != 0;
         met[AFTER_HEALTHY] |= node_set_of(i);
         met[AFTER_COMPLETED] |= node_set_of(i);
-    } else if (cluster_apply_restart_policy(cluster, i)) {
-        job->early_restarts++;
     } else {
         error_set(error, -ECHILD, "the job %s failed: it %s", cluster_node_name(cluster, i), what);
         error_append_details(error, " (its log: %s)", job->log_path);
@@ -219,6 +232,13 @@ static int advance(struct real_cluster *cluster, size_t i, start_progress met, u
     if (node_set_has(order->awaited & ~met[AFTER_HEALTHY], i) &&
         (!is_job || cluster->nodes[i].health.arguments))
         node_set_put(&met[AFTER_HEALTHY], i, cluster_has_started(cluster, i));
+    if (node_set_has(order->awaited & ~met[AFTER_HEALTHY], i) && optional_ns(cluster, i) &&
+        (cluster->nodes[i].early_restarts ||
+         monotonic_now_ns() >=
+             atomic_load(&cluster->nodes[i].since_ns) + optional_ns(cluster, i))) {
+        cluster->nodes[i].was_skipped = true;
+        met[AFTER_HEALTHY] |= node_set_of(i);
+    }
     return is_job ? poll_job(cluster, i, met, error) : 0;
 }
 

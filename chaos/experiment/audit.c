@@ -32,7 +32,6 @@ int experiment_read_audit(const struct reader *reader, const struct document_nod
     audit->has_default_limits =
         !result && !document_get(map, "within") && !document_get(map, "catch_up");
     audit->catch_up_ns =
-
         audit->is_replicated || audit->within_ns < WARNING_NS ? audit->within_ns : WARNING_NS;
     if (!result && (node = document_get(map, "catch_up")))
         result = reader_duration(reader, node, "catch_up", 0, LONGEST_NS, &audit->catch_up_ns);

@@ -23,9 +23,10 @@ struct experiment_process {
 };
 
 struct experiment_health {
-    bool is_given, is_off;           /* If neither is set, an image may still have a check. */
+    bool is_given, is_off;           /* The check of a fetched image counts as given. */
     struct experiment_words command; /* If this is empty, the image's command applies. */
     uint64_t interval_ns, timeout_ns;
+    bool has_timeout;
 };
 
 /* What distinguishes a node from the others, apart from its programs. */
@@ -36,6 +37,7 @@ struct experiment_settings {
     uint64_t ports;              /* one bit for each entry of the cluster's `ports` */
     struct restart_policy restart;
     struct experiment_health health;
+    uint64_t optional_ns; /* Unless this is 0, others wait only this long for it to be healthy. */
     struct experiment_words aliases;
     char hostname[RULESET_NAME_MAX], address[16]; /* Each may be "". */
 };

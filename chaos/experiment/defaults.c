@@ -52,7 +52,8 @@ uint64_t defaults_begin_first_start(struct experiment *experiment)
 {
     struct experiment_cluster *cluster = &experiment->cluster;
     uint64_t usual_ns = cluster->ready_within_ns;
-    if (!cluster->states_ready_limit && !cluster_type_of(cluster->network)->adopts_nodes)
+    if (!cluster->states_ready_limit && usual_ns < FIRST_START_NS &&
+        !cluster_type_of(cluster->network)->adopts_nodes)
         cluster->ready_within_ns = FIRST_START_NS;
     return usual_ns;
 }

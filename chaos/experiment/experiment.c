@@ -162,7 +162,7 @@ static int read_sections(const struct reader *reader, const struct document_node
     if (!result && (node = document_get(root, "probes")))
         result = experiment_read_probes(reader, node);
     if (!result && !experiment->probe_count && experiment_lacks_clients(root))
-        experiment_add_health_probe(reader->experiment);
+        experiment_set_health_probe(reader->experiment);
     if (!result && (node = document_get(root, "timeline")))
         result = experiment_read_timeline(reader, node);
     if (!result)

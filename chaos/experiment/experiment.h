@@ -54,6 +54,7 @@ struct experiment {
     struct experiment_workload workload;
     struct experiment_probe *probes;
     size_t probe_count;
+    bool probes_health; /* The health checks, if there are any, are the only probe. */
     struct experiment_nemesis nemesis;
     struct experiment_audit audit;
     struct experiment_virtual virtual;

@@ -5,9 +5,10 @@
 #include <strings.h>
 
 #include "chaos/experiment/reader.h"
+#include "proxy/base/address.h"
 #include "proxy/base/array.h"
 
-enum { TEXT_MAX = 1024, FIRST_REAL_TIME_SIGNAL = 34, LAST_SIGNAL = 64 };
+enum { TEXT_MAX = 1024, UNSET_MAX = 1024, FIRST_REAL_TIME_SIGNAL = 34, LAST_SIGNAL = 64 };
 
 /* The browser's C library has no names for the signals of Linux. */
 int experiment_parse_signal(const char *text)
@@ -99,6 +100,36 @@ static int read_groups(const struct reader *reader, const struct document_node *
     return result;
 }
 
+static int read_unset(const struct reader *reader, const struct document_node *list,
+                      struct experiment_image *image)
+{
+    int result = reader_check_list(reader, list, "unset", 0, UNSET_MAX);
+    for (size_t i = 0; !result && i < list->count; i++) {
+        struct text word = {0};
+        const char *name = "";
+        result = reader_line(reader, list->items[i], "a variable", TEXT_MAX, &name);
+        text_append(&word, "%s=", result ? "" : name);
+        ARRAY_APPEND(image->unset.items, image->unset.count, word.data);
+    }
+    return result;
+}
+
+static int read_hosts(const struct reader *reader, const struct document_node *map,
+                      struct experiment_image *image)
+{
+    if (map->kind != DOCUMENT_MAP)
+        return reader_refuse(reader, map, "hosts must be a map such as {db: 10.77.0.20}");
+    for (size_t i = 0; i < map->count; i += 2) {
+        const char *name = map->items[i]->text, *address = map->items[i + 1]->text ?: "";
+        if (!*name || strpbrk(name, " #\t\n") || strchr(address, ':') ||
+            address_parse_host(address, &(struct address){0}, NULL) < 0)
+            return reader_refuse(reader, map->items[i],
+                                 "write a host name and an IPv4 address, as in {db: 10.77.0.20}");
+        text_append(&image->hosts, "%s\t%s\n", address, name);
+    }
+    return 0;
+}
+
 static bool is_empty(const struct document_node *node)
 {
     return !node || (node->kind == DOCUMENT_SCALAR && (node->empty || !node->text[0]));
@@ -173,9 +204,9 @@ static int read_build(const struct reader *reader, const struct document_node *n
 static int read_map(const struct reader *reader, const struct document_node *map,
                     struct experiment_image *image)
 {
-    static const char *const keys[] = {"name",    "pull",      "entrypoint",  "user",
-                                       "groups",  "directory", "stop_signal", "read_only",
-                                       "volumes", "build",     "init"};
+    static const char *const keys[] = {
+        "name",      "pull",    "entrypoint", "user",  "groups", "directory", "stop_signal",
+        "read_only", "volumes", "unset",      "hosts", "build",  "init"};
     static const struct {
         const char *key;
         int (*read)(const struct reader *reader, const struct document_node *node,
@@ -184,6 +215,8 @@ static int read_map(const struct reader *reader, const struct document_node *map
                  {"build", read_build},
                  {"entrypoint", read_entrypoint},
                  {"groups", read_groups},
+                 {"unset", read_unset},
+                 {"hosts", read_hosts},
                  {"stop_signal", read_stop_signal},
                  {"volumes", read_volumes}};
     int result = reader_check_map(reader, map, "the image", keys, sizeof(keys) / sizeof(keys[0]),
@@ -227,6 +260,8 @@ void experiment_free_image(struct experiment_image *image)
     }
     experiment_free_words(&image->entrypoint);
     experiment_free_words(&image->groups);
+    experiment_free_words(&image->unset);
+    text_free(&image->hosts);
     experiment_free_words(&image->build.arguments);
     free(image->build.context);
     free(image->build.dockerfile);

@@ -33,6 +33,8 @@ struct experiment_image {
     enum experiment_pull pull;
     bool has_entrypoint; /* `entrypoint` replaces the image's, even if it is empty. */
     struct experiment_words entrypoint, groups;
+    struct experiment_words unset; /* Each is NAME=, for a variable that is not inherited. */
+    struct text hosts;             /* These lines of /etc/hosts have a tab after the address. */
     char *user, *directory;
     int stop_signal;
     bool is_read_only;

@@ -11,9 +11,9 @@
 
 enum { COMMAND_MAX = 256, FILE_MAX = 1024 };
 
-static const char *const parts[] = {"command",     "init",     "files",   "also",   "image",
-                                    "environment", "ports",    "restart", "health", "after",
-                                    "aliases",     "hostname", "address"};
+static const char *const parts[] = {"command",     "init",     "files",   "also",    "image",
+                                    "environment", "ports",    "restart", "health",  "after",
+                                    "aliases",     "hostname", "address", "optional"};
 enum { PARTS = sizeof(parts) / sizeof(parts[0]) };
 
 const struct document_node *experiment_find_override(const struct document_node *cluster,

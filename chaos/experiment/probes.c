@@ -1,5 +1,6 @@
 /* Reads the `probes` section, which maps names to HTTP requests or shell commands. */
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "chaos/experiment/reader.h"
@@ -127,11 +128,12 @@ int experiment_read_probes(const struct reader *reader, const struct document_no
     return result;
 }
 
-void experiment_add_health_probe(struct experiment *experiment)
+void experiment_set_health_probe(struct experiment *experiment)
 {
     const struct experiment_cluster *cluster = &experiment->cluster;
     struct experiment_probe probe = {.client.on_node = true, .is_health = true};
     struct experiment_workload *workload = &probe.workload;
+    experiment->probes_health = true;
     init_workload(experiment, "health", workload);
     workload->side = EXPERIMENT_WITH_NODE;
     workload->interval_ns = workload->timeout_ns = 0;
@@ -146,6 +148,7 @@ void experiment_add_health_probe(struct experiment *experiment)
     if (!workload->interval_ns)
         return;
     workload->probes_in_flight = 1; /* A check may be as heavy as the start of a JVM. */
+    free(experiment->probes);
     experiment->probes = memory_copy(&probe, 1, sizeof(probe));
     experiment->probe_count = 1;
     experiment->workload.is_absent = false;

@@ -108,7 +108,7 @@ int experiment_read_order(const struct reader *reader, const struct document_nod
  * stack of services needs no system, no common port and no workload. */
 bool experiment_is_stack(const struct document_node *cluster);
 /* Makes a probe of the nodes' health checks, if there are any. */
-void experiment_add_health_probe(struct experiment *experiment);
+void experiment_set_health_probe(struct experiment *experiment);
 /* Reads the `client` section, after the rest of the cluster. Once the workload is read,
  * experiment_check_client checks that the client supports it. */
 int experiment_read_client(const struct reader *reader, const struct document_node *cluster);

@@ -5,6 +5,8 @@
 #include "chaos/experiment/reader.h"
 #include "proxy/base/monotonic.h"
 
+#define BACKOFF_RESET_NS (10 * NS_PER_S)
+#define BACKOFF_MAX_NS (60 * NS_PER_S)
 #define DELAY_NS (100 * NS_PER_MS) /* This is systemd's default. */
 #define LONGEST_NS (3600 * NS_PER_S)
 
@@ -22,6 +24,18 @@ bool restart_policy_expects(const struct restart_policy *policy, int status)
 bool restart_policy_applies(const struct restart_policy *policy, int status)
 {
     return restart_policy_expects(policy, status) || (policy->follows_crashes && is_signal(status));
+}
+
+/* Limited attempts back off as under Docker, because that decides which outage they survive. */
+bool restart_policy_attempt(const struct restart_policy *policy, uint64_t uptime_ns,
+                            struct restart_count *count)
+{
+    if (!policy->attempts || !count->attempts || uptime_ns >= BACKOFF_RESET_NS)
+        count->delay_ns = policy->delay_ns;
+    else if (count->delay_ns < BACKOFF_MAX_NS)
+        count->delay_ns =
+            count->delay_ns < BACKOFF_MAX_NS / 2 ? 2 * count->delay_ns : BACKOFF_MAX_NS;
+    return !policy->attempts || count->attempts++ < policy->attempts;
 }
 
 int experiment_read_statuses(const struct reader *reader, const struct document_node *node,
@@ -61,13 +75,16 @@ static int read_condition(const struct reader *reader, const struct document_nod
 int experiment_read_restart(const struct reader *reader, const struct document_node *node,
                             struct restart_policy *policy)
 {
-    static const char *const keys[] = {"when", "delay", "within"};
+    static const char *const keys[] = {"when", "delay", "within", "attempts"};
     const struct document_node *value;
     policy->delay_ns = DELAY_NS;
     policy->within_ns = reader->experiment->cluster.ready_within_ns;
     if (node->kind != DOCUMENT_MAP)
         return read_condition(reader, node, policy);
-    int result = reader_check_map(reader, node, "restart", keys, 3, 1);
+    int result = reader_check_map(reader, node, "restart", keys, 4, 1);
+    if (!result && (value = document_get(node, "attempts")))
+        result =
+            reader_integer(reader, value, "number of attempts", 1, INT32_MAX, &policy->attempts);
     if (!result && (value = document_get(node, "delay")))
         result = reader_duration(reader, value, "delay", NS_PER_MS, LONGEST_NS, &policy->delay_ns);
     if (!result && (value = document_get(node, "within")))

@@ -15,7 +15,17 @@ struct restart_policy {
     bool follows_crashes;               /* A signal causes a restart too, but remains a crash. */
     uint64_t delay_ns;                  /* This is 0 if the cluster has no policy. */
     uint64_t within_ns;                 /* Without faults, a node may keep exiting for this long. */
+    int64_t attempts;                   /* Unless this is 0, it limits the number of restarts. */
 };
+
+struct restart_count {
+    int64_t attempts;
+    uint64_t delay_ns; /* This is the delay before the latest attempt. */
+};
+
+/* Counts a restart and chooses its delay. Returns false if the attempts are used up. */
+bool restart_policy_attempt(const struct restart_policy *policy, uint64_t uptime_ns,
+                            struct restart_count *count);
 
 /* Reads the key `restart`. The cluster's `ready` must have been read. */
 int experiment_read_restart(const struct reader *reader, const struct document_node *node,

@@ -120,6 +120,7 @@ static int read_health(const struct reader *reader, const struct document_node *
     int result = 0;
     health->is_off = node->kind == DOCUMENT_LIST && node->count == 0;
     health->is_given = !health->is_off;
+    health->has_timeout = document_get(node, "timeout") != NULL;
     if (node->kind == DOCUMENT_MAP) {
         command = document_get(node, "command");
         result = reader_check_map(reader, node, "a health check", keys, 3, 0);
@@ -197,6 +198,9 @@ static int read_settings_of(const struct reader *reader, const struct document_n
         settings->has_restart = true;
         result = experiment_read_restart(reader, node, &settings->restart);
     }
+    if (!result && (node = experiment_find_override(map, name, "optional")))
+        result =
+            reader_duration(reader, node, "optional", NS_PER_MS, HOUR_NS, &settings->optional_ns);
     settings->health.interval_ns = HEALTH_INTERVAL_NS;
     settings->health.timeout_ns = HEALTH_TIMEOUT_NS;
     node = experiment_find_override(map, name, "health");

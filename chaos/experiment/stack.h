@@ -25,6 +25,7 @@ struct experiment_stack {
     struct experiment_words files, profiles; /* Without the key `compose`, there are no files. */
     char *text;                              /* This is NULL after the first pass. */
     struct experiment_words masked;
+    bool chooses_ready; /* The key `ready` is not the user's. */
 };
 
 static inline bool stack_is_awaited(const struct experiment_stack *stack)

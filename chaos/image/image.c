@@ -67,11 +67,17 @@ static int add_owned_layer(const char *digest, struct image *image, struct text 
     return image_cache_make(layer.text, fill_layer, image, NULL, error);
 }
 
+json_t *image_load_configuration(const char *digest)
+{
+    struct image_path entry = image_cache_unpacked(digest);
+    return json_load_file(image_path_join(entry.text, "config.json").text, 0, NULL);
+}
+
 int image_open(const char *digest, struct image *image, struct error *error)
 {
     struct image_path entry = image_cache_unpacked(digest);
     struct text layers = {0};
-    json_t *config = json_load_file(image_path_join(entry.text, "config.json").text, 0, NULL);
+    json_t *config = image_load_configuration(digest);
     *image = (struct image){.root = memory_copy_text(image_path_join(entry.text, "root").text),
                             .config = config};
     int code = text_file_read(image_path_join(entry.text, "owners").text, OWNERS_BYTES_MAX,

@@ -15,6 +15,8 @@ struct image {
     struct text owners; /* This lists the owners and modes that `root` lacks (owners.h). */
 };
 
+/* Returns a new reference to the image's `config`, or NULL if the cache is damaged. */
+json_t *image_load_configuration(const char *digest);
 /* Call this in the user namespace of the lab. It needs neither a tool nor the network. */
 int image_open(const char *digest, struct image *image, struct error *error);
 /* Frees an image that is open or zeroed. */

@@ -43,7 +43,9 @@ enum nemesis_restart nemesis_apply_policy(struct nemesis *nemesis, const struct 
         return RESTART_NONE;
     uint64_t up_ns = uptime_ns(nemesis, node, exit->at_ns);
     bool was_stable = up_ns > policy->within_ns;
-    node->restart_ns = exit->at_ns + policy->delay_ns;
+    if (!restart_policy_attempt(policy, up_ns, &node->restarts))
+        return RESTART_GIVEN_UP;
+    node->restart_ns = exit->at_ns + node->restarts.delay_ns;
     if (was_stable || !node->loop_ns || lacks_majority(&nemesis->state))
         node->loop_ns = node->restart_ns;
     if (exit->at_ns > node->loop_ns + policy->within_ns)

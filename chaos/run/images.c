@@ -3,8 +3,10 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "chaos/experiment/health.h"
 #include "chaos/experiment/image.h"
 #include "chaos/image/fetch.h"
+#include "chaos/image/image.h"
 #include "chaos/run/directory.h"
 #include "chaos/terminal/signals.h"
 #include "proxy/base/json_text.h"
@@ -32,9 +34,34 @@ static int fetch(struct experiment_image *image, const char *directory, struct e
     return code;
 }
 
+static uint64_t number_at(const json_t *map, const char *key)
+{
+    json_int_t number = json_integer_value(json_object_get(map, key));
+    return number > 0 ? (uint64_t)number : 0;
+}
+
+static void inherit_health(struct experiment *experiment)
+{
+    struct health_timing timings[EXPERIMENT_NODES_MAX] = {0};
+    for (size_t i = 0; i < count_launches(experiment); i++) {
+        const struct experiment_image *image = experiment->cluster.launches[i].image;
+        json_t *configuration = image ? image_load_configuration(image->digest) : NULL;
+        const json_t *check = json_object_get(configuration, "Healthcheck");
+        timings[i] = (struct health_timing){.has_command =
+                                                json_array_size(json_object_get(check, "Test")) > 1,
+                                            .start_period_ns = number_at(check, "StartPeriod"),
+                                            .interval_ns = number_at(check, "Interval"),
+                                            .timeout_ns = number_at(check, "Timeout"),
+                                            .retries = number_at(check, "Retries")};
+        json_decref(configuration);
+    }
+    experiment_inherit_health(experiment, timings);
+}
+
 int run_images_fetch(struct experiment *experiment, const char *file, struct error *error)
 {
     char *directory = NULL;
+    bool has_fetched = false;
     int code = 0;
     for (size_t i = 0; code == 0 && i < count_launches(experiment); i++) {
         struct experiment_image *image = experiment->cluster.launches[i].image;
@@ -43,7 +70,10 @@ int run_images_fetch(struct experiment *experiment, const char *file, struct err
         if (!directory && !experiment->file_directory)
             code = directory_of_file(file, &directory, error);
         code = code ?: fetch(image, experiment->file_directory ?: directory, error);
+        has_fetched = code == 0;
     }
+    if (has_fetched)
+        inherit_health(experiment);
     free(directory);
     return code;
 }
@@ -86,4 +116,6 @@ void run_images_decode(const json_t *digests, struct experiment *experiment)
             snprintf(image->digest, sizeof(image->digest), "%s",
                      json_text_at(digests, experiment->cluster.nodes[i]));
     }
+    if (experiment_has_images(&experiment->cluster))
+        inherit_health(experiment);
 }

@@ -6,8 +6,9 @@
 
 #include "chaos/experiment/experiment.h"
 
-/* Sets the digest of each image that has none. `file` is the experiment's path. The caller should
- * catch signals (signals.h), so that an interrupted fetch cleans up. */
+/* Sets the digest of each image that has none, and applies the images' health checks. `file` is the
+ * experiment's path. The caller should catch signals (signals.h), so that an interrupted fetch
+ * cleans up. */
 int run_images_fetch(struct experiment *experiment, const char *file, struct error *error);
 /* Appends a line for each image whose digest is not the one that the file records. */
 void run_images_append_changes(const struct experiment *experiment, struct text *warnings);

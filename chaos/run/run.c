@@ -439,7 +439,7 @@ static int bring_up(struct run *run, struct error *error)
     cluster_warn_of_shared_files(run->cluster, &run->context->report.verdicts.warnings);
     if (code == 0)
         health_warn_of_missing_checks(run->cluster, &run->context->report.verdicts.warnings);
-    cluster_warn_of_early_restarts(run->cluster, &run->context->report.verdicts.warnings);
+    cluster_warn_of_startup(run->cluster, &run->context->report.verdicts.warnings);
     if (code == 0)
         event_log_print(&run->context->event_log, monotonic_now_ns(), EVENT_LOG_PLAIN,
                         "ready after %.2f s: every node responds%s%s",

@@ -163,6 +163,13 @@ static void write_file(const char *path, const char *text)
     require(-errno, "write", path);
 }
 
+static void append_to_file(const char *path, const struct text *text)
+{
+    int fd = open_path(path, O_WRONLY | O_APPEND);
+    require(write(fd, text_get(text), text->length), "write", path);
+    close(fd);
+}
+
 static void copy_file(const char *source, const char *path)
 {
     create(path, S_IFREG);
@@ -236,6 +243,7 @@ static void create_stage(const struct node_image *image, const char *base)
     gethostname(name, sizeof(name));
     write_file(PATH("%s/etc/hostname", stage), PATH("%s\n", name));
     copy_file("/etc/hosts", PATH("%s/etc/hosts", stage));
+    append_to_file(PATH("%s/etc/hosts", stage), &image->wanted->hosts);
     create(PATH("%s/etc/resolv.conf", stage), S_IFREG);
     if (image->has_name_server)
         write_file(PATH("%s/etc/resolv.conf", stage), "nameserver " NAME_SERVER_ADDRESS "\n");

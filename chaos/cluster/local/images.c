@@ -65,14 +65,24 @@ static int complete_command(const struct real_cluster *cluster, size_t i, struct
     return *arguments ? 0 : error_set(error, -EINVAL, "there is nothing to run: add 'command'");
 }
 
+static bool is_unset(const struct experiment_image *wanted, const char *variable)
+{
+    for (size_t i = 0; i < wanted->unset.count; i++)
+        if (strncmp(variable, wanted->unset.items[i], strlen(wanted->unset.items[i])) == 0)
+            return true;
+    return false;
+}
+
 static void complete_environment(struct local_node *node, const char *host_name, const char *home)
 {
     char **configured = NULL;
     append_configured(&configured, node->image, "Env");
-    environment_add_all(configured, &node->environment);
+    environment_add_value(&configured, "HOSTNAME", host_name);
+    for (char **at = configured; *at; at++)
+        if (!is_unset(node->image->wanted, *at))
+            environment_add_all((char *[]){*at, NULL}, &node->environment);
     placeholders_free_words(configured);
     environment_add_value(&node->environment, "PATH", DEFAULT_PATH);
-    environment_add_value(&node->environment, "HOSTNAME", host_name);
     environment_add_value(&node->environment, "HOME", home);
     append_words(&node->image->process.environment, node->environment);
 }

@@ -137,7 +137,8 @@ static size_t find_address(const struct real_cluster *cluster, const char *text,
 }
 
 /* A '#' in place of the space after an address hides its names. Only single bytes change, so a
- * reader never sees a broken file. A node's IPv6 line follows its IPv4 line. */
+ * reader never sees a broken file. A node's IPv6 line follows its IPv4 line. The lines of the
+ * key `hosts` have no space, and are never hidden. */
 static void edit_hosts(const struct real_cluster *cluster, const struct node_image *image,
                        node_set hidden)
 {

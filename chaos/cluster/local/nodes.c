@@ -188,9 +188,11 @@ void cluster_plan_restart(struct real_cluster *cluster, size_t i, uint64_t at_ns
 bool cluster_apply_restart_policy(struct real_cluster *cluster, size_t i)
 {
     const struct restart_policy *policy = experiment_restart_of(&cluster->experiment->cluster, i);
-    bool applies = restart_policy_applies(policy, exit_status_of(cluster->nodes[i].status));
+    struct cluster_node *node = &cluster->nodes[i];
+    bool applies = restart_policy_applies(policy, exit_status_of(node->status)) &&
+                   restart_policy_attempt(policy, 0, &node->restarts);
     if (applies)
-        cluster_plan_restart(cluster, i, monotonic_now_ns() + policy->delay_ns);
+        cluster_plan_restart(cluster, i, monotonic_now_ns() + node->restarts.delay_ns);
     return applies;
 }
 

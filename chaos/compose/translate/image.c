@@ -151,6 +151,18 @@ static const json_t *find_build(const struct service *service)
     return build;
 }
 
+static json_t *find_unset_variables(const struct service *service)
+{
+    json_t *names = json_array(), *value;
+    const char *name;
+    json_object_foreach(json_object_get(service->keys, "environment"), name, value)
+    {
+        if (json_is_null(value))
+            json_array_append_new(names, json_string(name));
+    }
+    return names;
+}
+
 json_t *compose_make_image(const struct service *service)
 {
     static const char *const texts[][2] = {{"name", "image"},
@@ -173,5 +185,7 @@ json_t *compose_make_image(const struct service *service)
     compose_set(image, "build", make_build(service, find_build(service)));
     compose_set(image, "groups", json_incref(json_object_get(keys, "group_add")));
     compose_set(image, "volumes", make_volumes(service));
+    compose_set(image, "unset", find_unset_variables(service));
+    compose_set(image, "hosts", compose_make_hosts(service));
     return image;
 }

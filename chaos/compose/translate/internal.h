@@ -6,6 +6,7 @@
 #include <stdbool.h>
 
 #include "chaos/compose/translate/translate.h"
+#include "chaos/experiment/health.h"
 
 struct translation {
     const struct compose_input *input;
@@ -14,7 +15,7 @@ struct translation {
     json_t *cluster, *jobs, *published; /* These become parts of the stack. */
     json_t *ignored;                    /* Its keys are listed in the warning. */
     struct text passed; /* This has every text that reaches a program, one on each line. */
-    uint64_t start_periods_ns, retries_ns; /* Their sum limits the startup. */
+    struct startup_limit startup;
     struct error error;
 };
 
@@ -47,6 +48,8 @@ void compose_add_unique(json_t *list, json_t *value);
 
 void compose_check_keys(struct translation *all);
 json_t *compose_make_image(const struct service *service);
+/* Returns the map of the service's extra_hosts, which resolve even while their owner is down. */
+json_t *compose_make_hosts(const struct service *service);
 /* Returns the list of the service's node names. */
 json_t *compose_name_nodes(const char *name, const json_t *keys);
 /* Adds the names, address and ports of one replica to its node. The first replica is 0. */

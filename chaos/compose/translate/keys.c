@@ -32,7 +32,7 @@ static const struct rule {
              "links networks ports profiles read_only restart scale secrets stop_signal tmpfs user "
              "volumes working_dir"},
     {SERVICE, USED, "pull_policy", .values = "always never missing if_not_present build"},
-    {SERVICE, USED, "network_mode", .values = "bridge default"},
+    {SERVICE, IGNORED, "network_mode", .values = "bridge default"},
     {SERVICE, USED, "ipc cgroup", .values = "private shareable"},
     {SERVICE, IGNORED,
      .keys = "annotations attach blkio_config cap_drop cgroup_parent cpu_count cpu_percent "
@@ -80,8 +80,8 @@ static const struct rule {
     {SERVICE ".deploy.resources", USED, .keys = "reservations"},
     {SERVICE ".deploy.resources.reservations", IGNORED, .keys = "cpus generic_resources memory"},
     {SERVICE ".deploy.resources.reservations", REFUSED, "devices", .reason = PRIVILEGES},
-    {SERVICE ".deploy.restart_policy", USED, .keys = "condition delay"},
-    {SERVICE ".deploy.restart_policy", IGNORED, .keys = "max_attempts window"},
+    {SERVICE ".deploy.restart_policy", USED, .keys = "condition max_attempts"},
+    {SERVICE ".deploy.restart_policy", IGNORED, .keys = "delay window"},
 
     {SERVICE ".networks.*", USED, .keys = "aliases ipv4_address"},
     {SERVICE ".networks.*", IGNORED, .keys = "driver_opts gw_priority mac_address priority"},
@@ -101,6 +101,11 @@ static const struct rule {
     {SERVICE ".secrets " SERVICE ".configs", IGNORED, .keys = "gid mode uid"},
 
     {"networks.*", USED, .keys = "enable_ipv4 enable_ipv6 internal ipam name"},
+    {"networks.*.ipam", USED, .keys = "config"},
+    {"networks.*.ipam", USED, "driver", .values = "default"},
+    {"networks.*.ipam", IGNORED, .keys = "driver options"},
+    {"networks.*.ipam.config", USED, .keys = "subnet"},
+    {"networks.*.ipam.config", IGNORED, .keys = "aux_addresses gateway ip_range"},
     {"networks.*", USED, "driver", .values = "bridge"},
     {"networks.*", REFUSED, "driver", "host none null", SHARING},
     {"networks.*", IGNORED, .keys = "attachable driver driver_opts external labels"},

@@ -49,25 +49,42 @@ static const char *address_of(const char *entry)
     return (strpbrk(entry, "=:") ?: "=") + 1;
 }
 
-static void check_extra_hosts(const struct service *service)
+static bool is_in_lab(const struct translation *all, const char *address)
 {
-    const json_t *hosts = json_object_get(service->keys, "extra_hosts");
-    if (json_object_size(hosts))
+    const char *name;
+    json_t *keys;
+    json_object_foreach(all->services, name, keys)
+    {
+        if (has_address(keys, address))
+            return true;
+    }
+    return strncmp(address, "127.", 4) == 0;
+}
+
+json_t *compose_make_hosts(const struct service *service)
+{
+    const json_t *entries = json_object_get(service->keys, "extra_hosts");
+    json_t *hosts = json_object();
+    if (json_object_size(entries))
         compose_refuse(service, "extra_hosts", "this needs a newer version of Compose");
-    for (size_t i = 0; i < json_array_size(hosts); i++) {
-        const char *address = address_of(json_text(json_array_get(hosts, i))), *name;
-        bool is_known = strcmp(address, "host-gateway") == 0;
-        json_t *other;
-        if (is_known)
+    for (size_t i = 0; i < json_array_size(entries); i++) {
+        const char *entry = json_text(json_array_get(entries, i)), *address = address_of(entry);
+        size_t length = strcspn(entry, "=:");
+        const json_t *namesake = json_object_getn(service->all->services, entry, length);
+        if (strcmp(address, "host-gateway") == 0)
             compose_ignore(service->all, "host-gateway");
-        json_object_foreach(service->all->services, name, other) is_known |=
-            has_address(other, address);
-        if (!is_known)
+        else if (!is_in_lab(service->all, address))
             compose_refuse(service, "extra_hosts",
                            "%s is not the address of a service, and a lab has no other hosts: "
                            "remove this entry, or use a network alias",
                            address);
+        else if (namesake && !has_address(namesake, address))
+            compose_refuse(service, "extra_hosts",
+                           "%s redirects the name of a service: use another name", entry);
+        else
+            json_object_setn_new(hosts, entry, length, json_string(address));
     }
+    return hosts;
 }
 
 /* Adds the names that another service has for this one. */
@@ -147,6 +164,8 @@ static void add_address(const struct service *service, json_t *node)
         const char *subnet = find_subnet(json_object_get(networks, name));
         const char *address = json_text_at(use, "ipv4_address");
         const char *chosen = json_text_at(cluster, "subnet");
+        if (json_is_false(json_object_get(json_object_get(networks, name), "enable_ipv4")))
+            compose_refuse(service, "networks", "a lab always has IPv4: remove 'enable_ipv4'");
         if (*address && *chosen && strcmp(chosen, subnet) != 0)
             compose_refuse(service, "networks",
                            "a lab has only one subnet: put all fixed addresses into one network");
@@ -215,7 +234,6 @@ static json_t *make_ports(const struct service *service, size_t replica, const c
 
 void compose_connect(const struct service *service, size_t replica, const char *name, json_t *node)
 {
-    check_extra_hosts(service);
     compose_set(node, "hostname", compose_unescape(json_object_get(service->keys, "hostname")));
     compose_set(node, "aliases", make_aliases(service, replica, name));
     json_object_set_new(node, "ports", make_ports(service, replica, name));

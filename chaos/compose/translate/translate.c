@@ -8,32 +8,16 @@
 #include "chaos/compose/translate/internal.h"
 #include "chaos/experiment/limits.h"
 #include "proxy/base/json_text.h"
-#include "proxy/base/monotonic.h"
 #include "proxy/base/secret.h"
 #include "proxy/base/units.h"
 
-enum { RETRIES = 3 }; /* This and the interval are Docker's defaults for a health check. */
-#define INTERVAL_NS (30 * NS_PER_S)
-#define READY_WITHIN_MAX_NS (3600 * NS_PER_S)
-
-static uint64_t at_most(uint64_t value, uint64_t limit)
+static void extend_startup(struct startup_limit *limit, const json_t *check)
 {
-    return value < limit ? value : limit;
-}
-
-/* Docker gives up after the start period and all retries. Services may start one after another, so
- * their start periods add up. Retries are usually generous, and only the longest series counts. */
-static void extend_startup(struct translation *all, const json_t *check)
-{
-    uint64_t start_ns = 0, interval_ns = INTERVAL_NS;
-    uint64_t retries = (uint64_t)json_integer_value(json_object_get(check, "retries")) ?: RETRIES;
-    if (json_object_get(check, "interval"))
-        units_parse_duration(json_text_at(check, "interval"), &interval_ns, NULL);
-    units_parse_duration(json_text_at(check, "start_period"), &start_ns, NULL);
-    all->start_periods_ns += at_most(start_ns, READY_WITHIN_MAX_NS);
-    interval_ns = at_most(interval_ns, READY_WITHIN_MAX_NS / retries);
-    if (retries * interval_ns > all->retries_ns)
-        all->retries_ns = retries * interval_ns;
+    struct health_timing timing = {
+        .retries = (uint64_t)json_integer_value(json_object_get(check, "retries"))};
+    units_parse_duration(json_text_at(check, "interval"), &timing.interval_ns, NULL);
+    units_parse_duration(json_text_at(check, "start_period"), &timing.start_period_ns, NULL);
+    startup_limit_add(limit, &timing);
 }
 
 static json_t *make_health(const struct service *service)
@@ -55,29 +39,31 @@ static json_t *make_health(const struct service *service)
     compose_set(health, "command", command);
     if (strcmp(json_text_at(keys, "timeout"), "0s") != 0)
         compose_set(health, "timeout", compose_unescape(json_object_get(keys, "timeout")));
-    extend_startup(all, keys);
+    extend_startup(&all->startup, keys);
     return health;
 }
 
-/* The policy under `deploy` takes precedence. */
+/* The policy under `deploy` takes precedence. Its condition has a default only in a swarm. */
 static json_t *make_restart(const struct service *service)
 {
     const json_t *policy =
         json_object_get(json_object_get(service->keys, "deploy"), "restart_policy");
-    const char *when = policy ? json_string_value(json_object_get(policy, "condition")) ?: "any"
-                              : json_text_at(service->keys, "restart");
+    const char *when =
+        policy ? json_text_at(policy, "condition") : json_text_at(service->keys, "restart");
     bool is_limited = strncmp(when, "on-failure:", strlen("on-failure:")) == 0;
     bool is_always = compose_is_among(when, "always any unless-stopped");
+    if (policy && !*when)
+        compose_ignore(service->all, "deploy.restart_policy without a condition");
     if (!*when || compose_is_among(when, "no none false"))
         return NULL;
-    if (is_limited)
-        compose_ignore(service->all, "the number of restarts");
-    else if (!is_always && strcmp(when, "on-failure") != 0)
+    if (!is_limited && !is_always && strcmp(when, "on-failure") != 0)
         compose_refuse(service, "restart",
                        "unknown policy '%s': write no, always, on-failure or unless-stopped", when);
     json_t *restart = json_pack("{s:s}", "when", is_always ? "always" : "on-failure");
-    if (strcmp(json_text_at(policy, "delay"), "0s") != 0)
-        compose_set(restart, "delay", compose_unescape(json_object_get(policy, "delay")));
+    json_int_t attempts = is_limited ? strtoll(strchr(when, ':') + 1, NULL, 10)
+                                     : json_integer_value(json_object_get(policy, "max_attempts"));
+    if (attempts)
+        json_object_set_new(restart, "attempts", json_integer(attempts));
     return restart;
 }
 
@@ -96,8 +82,36 @@ static json_t *make_order(const struct service *service)
         for (size_t i = 0; i < json_array_size(nodes); i++)
             compose_set(after, json_text(json_array_get(nodes, i)), json_string(state));
         json_decref(nodes);
+        /* Compose itself sets this key for a link. */
+        if (json_is_true(json_object_get(dependency, "restart")) &&
+            !json_object_get(service->keys, "links"))
+            compose_ignore(service->all, "depends_on.*.restart");
     }
     return after;
+}
+
+/* Compose stops waiting for a service that fails or becomes unhealthy, if no other requires it. */
+static json_t *make_optional(const struct service *service)
+{
+    struct startup_limit limit = {0};
+    char text[UNITS_TEXT_MAX];
+    bool is_optional = false, is_health_awaited = false;
+    const char *name;
+    json_t *other;
+    json_object_foreach(service->all->services, name, other)
+    {
+        const json_t *use = json_object_get(json_object_get(other, "depends_on"), service->name);
+        if (!use || strcmp(json_text_at(use, "condition"), "service_started") == 0)
+            continue;
+        if (!json_is_false(json_object_get(use, "required")))
+            return NULL;
+        is_optional = true;
+        is_health_awaited |= strcmp(json_text_at(use, "condition"), "service_healthy") == 0;
+    }
+    extend_startup(&limit, json_object_get(service->keys, "healthcheck"));
+    if (is_health_awaited)
+        service->all->startup.start_periods_ns += limit.retries_ns;
+    return is_optional ? json_string(units_format_duration(startup_limit_ns(&limit), text)) : NULL;
 }
 
 /* Returns the keys that all replicas have in common. */
@@ -112,6 +126,7 @@ static json_t *make_node(const struct service *service)
         compose_pass_map(service->all, json_object_get(service->keys, "environment"), true));
     compose_set(node, "restart", make_restart(service));
     compose_set(node, "after", make_order(service));
+    compose_set(node, "optional", make_optional(service));
     json_object_set_new(node, "health", make_health(service));
     return node;
 }
@@ -181,15 +196,15 @@ int compose_translate(const struct compose_input *input, char **stack, struct te
         .cluster = json_pack("{s:s, s:[], s:{}}", "network", "lab", "nodes", "overrides"),
         .jobs = json_array(),
         .published = json_array(),
-        .ignored = json_object(),
-        .retries_ns = RETRIES * INTERVAL_NS};
+        .ignored = json_object()};
     struct service service = {.all = &all};
     char within[UNITS_TEXT_MAX];
+    extend_startup(&all.startup, NULL);
     compose_check_keys(&all);
     json_object_foreach(all.services, service.name, service.keys) add_service(&service);
     compose_choose_families(&all);
     compose_set(all.cluster, "jobs", all.jobs);
-    uint64_t within_ns = at_most(all.start_periods_ns + all.retries_ns, READY_WITHIN_MAX_NS);
+    uint64_t within_ns = startup_limit_ns(&all.startup);
     compose_set(all.cluster, "ready",
                 json_pack("{s:s}", "within", units_format_duration(within_ns, within)));
     json_t *masked = compose_find_secrets(&all);

@@ -80,8 +80,10 @@ int nemesis_send_signal(struct play *play, struct error *error)
             interrupt_restart(nemesis, i, play->step);
         node->process_record = play->index;
         node->unconfirmed = true;
-        if (step_starts_nodes(action))
+        if (step_starts_nodes(action)) {
             node->restart_ns = node->stable_ns = 0;
+            node->restarts.attempts = 0;
+        }
         node->had_disk_error &= !step_starts_nodes(action);
         node->signalled_ns = nemesis_now(nemesis);
     }

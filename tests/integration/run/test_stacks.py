@@ -106,6 +106,47 @@ def test_nothing_starts_after_an_unhealthy_node():
     assert 'db is not healthy' in output and not Path('out/app/log').exists()
 
 
+def test_the_startup_goes_on_without_optional_dependencies():
+    output = run({'db': database(health=shell('redis-cli get k | grep v'), optional='100ms'),
+                  'broken': {'command': 'false', 'optional': '1m'},
+                  'job': {'command': 'redis-cli -h db set k v', 'restart': 'on-failure',
+                          'after': ['db', 'broken']}},
+                 {'jobs': ['broken', 'job']}, duration='100ms')
+    assert all(each in output for each in ['ready after', 'without db', 'without broken'])
+
+
+def test_restarts_end_after_the_last_attempt():
+    policy = {'when': 'on-failure', 'attempts': 2, 'delay': '10ms'}
+    app = {'command': shell('echo began; until test -e go; do sleep .05; done; false'),
+           'health': 'true', 'restart': policy}
+    output = run({'db': database(), 'app': app}, expect=['no node crashes'], audit={'within': '1s'},
+                 timeline=[{'at': '0s', 'check': {'node': 'app', 'command': 'touch go'}}])
+    assert 'FAIL no node crashes' in output and Path('out/app/log').read_text().count('began') == 3
+    app.update(command='false', health='false')
+    assert 'before it was ready, app' in run({'app': app})
+
+
+def test_the_health_check_of_an_image_is_a_probe_with_its_own_timeout():
+    os.environ.update(SEVER_IMAGE_CACHE=os.path.abspath('cache'), SEVER_IMAGE_TOOL='skopeo')
+    check = {'Test': ['CMD-SHELL', 'test ! -e /slow || sleep 3'], 'Timeout': 500 * 10**6}
+    image = oci.write('images', 'idle', oci.small(), Cmd=IDLE.split(), Healthcheck=check)
+    output = run({'a': {'image': image}}, audit={'within': '1s'},
+                 timeline=[{'at': '500ms', 'run': {'node': 'a', 'command': 'touch /slow'}}])
+    assert 'probe health' in output and 'timed out' in output and 'verdict: pass' not in output
+
+
+def test_an_image_loses_unset_variables_and_keeps_its_own_hosts():
+    os.environ.update(SEVER_IMAGE_CACHE=os.path.abspath('cache'), SEVER_IMAGE_TOOL='skopeo')
+    name = oci.write('images', 'idle', oci.small(), Cmd=IDLE.split(), Env=['A=1', 'AB=2'])
+    image = {'name': name, 'unset': ['A'], 'hosts': {'fixed': '10.77.0.1'}}
+    script = 'until grep "1#" /etc/hosts; do sleep .05; done; echo "<$A,$AB>"; cat /etc/hosts'
+    run({'a': {}, 'b': {}}, {'image': image, 'health': 'true'}, duration='60s',
+        workload={'service': 'b', 'command': shell(script)}, expect=['command succeeds'],
+        timeline=[{'at': '0s', 'kill': 'a'}])
+    log = Path('out/command.log').read_text()
+    assert '<,2>' in log and '10.77.0.1\tfixed' in log, log
+
+
 def test_a_health_check_counts_only_once_a_port_is_open():
     db = {'command': shell('sleep .5; exec ' + REDIS), 'health': 'true', 'ports': {'redis': 6379}}
     job = {'command': 'redis-cli -h db ping', 'after': 'db'}

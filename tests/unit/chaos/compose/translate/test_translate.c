@@ -11,6 +11,7 @@
 
 #include "chaos/compose/translate/translate.h"
 #include "chaos/experiment/experiment.h"
+#include "chaos/experiment/health.h"
 #include "chaos/experiment/write.h"
 
 #define SERVICE(keys) "'services': {'a': {'image': 'i', " keys "}}"
@@ -88,7 +89,8 @@ static void a_service_becomes_a_node_with_an_image(void **state)
                       "'pull_policy': 'never', 'environment': {'EMPTY': '', 'UNSET': null}"));
     expect(NODE "image",
            "{'name': 'i', 'entrypoint': [], 'user': '1:2', 'groups': ['5'], 'directory': '/w', "
-           "'stop_signal': 'SIGINT', 'read_only': true, 'init': true, 'pull': 'never'}");
+           "'stop_signal': 'SIGINT', 'read_only': true, 'init': true, 'unset': ['UNSET'], 'pull': "
+           "'never'}");
     expect(NODE "command", "['run', '']");
     expect(NODE "environment", "{'EMPTY': ''}");
     translate(SERVICE("'command': null, 'entrypoint': null, 'privileged': false, 'x-own': 1"));
@@ -136,6 +138,7 @@ static void a_node_has_the_names_of_its_container(void **state)
         "'h', 'networks': {'n': {'aliases': ['x'], 'ipv4_address': '10.9.0.5'}}}, 'b': {'image': "
         "'i', 'links': ['a:l'], 'extra_hosts': ['e=10.9.0.5'], 'command': ['p-a-1', 'c.p_n']}}");
     expect(NODE "aliases", "['c', 'h', 'p-a-1', 'x', 'c.p_n', 'l', 'e']");
+    expect("cluster/overrides/b/image/hosts", "{'e': '10.9.0.5'}");
     expect(NODE "address", "'10.9.0.5'");
     expect("cluster/subnet", "'10.9.0.0/24,none'");
 }
@@ -170,10 +173,43 @@ static void health_checks_and_restart_policies_apply(void **state)
     assert_int_equal(experiment.cluster.ready_within_ns, 180000000000);
     translate(SERVICE("'healthcheck': {'interval': '10s', 'retries': 20}"));
     assert_int_equal(experiment.cluster.ready_within_ns, 200000000000);
-    translate(SERVICE("'healthcheck': {'test': ['NONE']}, 'restart': 'always', 'deploy': "
-                      "{'restart_policy': {'condition': 'on-failure', 'delay': '2s'}}"));
+    translate(SERVICE(
+        "'healthcheck': {'test': ['NONE']}, 'restart': 'always', 'deploy': "
+        "{'restart_policy': {'condition': 'on-failure', 'delay': '2s', 'max_attempts': 2}}"));
     expect(NODE "health", "[]");
-    expect(NODE "restart", "{'when': 'on-failure', 'delay': '2s'}");
+    expect(NODE "restart", "{'when': 'on-failure', 'attempts': 2}");
+    translate(SERVICE("'restart': 'on-failure:3'"));
+    expect(NODE "restart", "{'when': 'on-failure', 'attempts': 3}");
+    translate(SERVICE("'deploy': {'restart_policy': {'max_attempts': 2}}"));
+    expect(NODE "restart", "null");
+}
+
+static void the_check_of_an_image_replaces_only_defaults(void **state)
+{
+    (void)state;
+    const struct health_timing timing = {
+        .has_command = true, .start_period_ns = 200000000000, .timeout_ns = 2000000000};
+    translate(SERVICE("'user': '1'"));
+    experiment_inherit_health(&experiment, &timing);
+    assert_int_equal(experiment.cluster.ready_within_ns, 290000000000);
+    assert_int_equal(experiment.audit.within_ns, 300000000000);
+    assert_int_equal(experiment.probes[0].workload.timeout_ns, 2000000000);
+    assert_int_equal(parse("ready: {within: 5s}, health: {timeout: 1s}"), 0);
+    experiment_inherit_health(&experiment, &timing);
+    assert_int_equal(experiment.cluster.ready_within_ns, 5000000000);
+    assert_int_equal(experiment.probes[0].workload.timeout_ns, 1000000000);
+}
+
+static void a_service_is_optional_unless_another_requires_it(void **state)
+{
+    (void)state;
+    translate(
+        "'services': {'a': {'image': 'i', 'healthcheck': {'interval': '2s', 'start_period': "
+        "'1s'}}, 'b': {'image': 'i'}, 'c': {'image': 'i', 'depends_on': {'a': {'condition': "
+        "'service_healthy', 'required': false}, 'b': {'condition': 'service_healthy', 'required': "
+        "false}}}, 'd': {'image': 'i', 'depends_on': {'b': {'condition': 'service_healthy'}}}}");
+    expect(NODE "optional", "'7s'");
+    expect("cluster/overrides/b/optional", "null");
 }
 
 static void the_user_can_correct_the_guessed_jobs(void **state)
@@ -242,6 +278,9 @@ static void other_keys_are_refused_by_name(void **state)
         {SERVICE("'volumes': [{'type': 'image'}]"), "services.a.volumes.type"},
         {SERVICE("'volumes': [{'type': 'bind', 'source': '/p/a.sock'}]"), "services.a.volumes"},
         {SERVICE("'extra_hosts': ['h=192.0.2.1']"), "services.a.extra_hosts"},
+        {SERVICE("'extra_hosts': ['a=127.0.0.1']"), "services.a.extra_hosts"},
+        {"'networks': {'n': {'enable_ipv4': false}}, " SERVICE("'networks': {'n': null}"),
+         "services.a.networks"},
         {SERVICE("'restart': 'often'"), "services.a.restart"},
         {SERVICE("'scale': 9999999999"), "services.a.scale"},
         {"'services': {'a': {'scale': 2}, 'a-1': {}}", "services.a-1.scale"},
@@ -264,6 +303,8 @@ int main(void)
         cmocka_unit_test(a_node_has_the_names_of_its_container),
         cmocka_unit_test(paths_do_not_depend_on_the_checkout),
         cmocka_unit_test(health_checks_and_restart_policies_apply),
+        cmocka_unit_test(the_check_of_an_image_replaces_only_defaults),
+        cmocka_unit_test(a_service_is_optional_unless_another_requires_it),
         cmocka_unit_test(the_user_can_correct_the_guessed_jobs),
         cmocka_unit_test(overrides_are_laid_over_the_service),
         cmocka_unit_test(values_from_outside_are_masked_and_never_written),
