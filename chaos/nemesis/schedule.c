@@ -454,7 +454,6 @@ static int play_final_check(struct nemesis *nemesis, const struct experiment_ste
         if (code == 0)
             code = nemesis_supervise(nemesis, NEMESIS_TICK_NS, error);
         if (code == 0)
-
             nemesis_poll_commands(nemesis, false);
     }
     return code;
