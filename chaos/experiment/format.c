@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "chaos/experiment/experiment.h"
+#include "chaos/experiment/image.h"
 #include "chaos/experiment/reader.h"
 
 /* The user may have added comments or keys above the header. */
@@ -68,7 +69,9 @@ void format_describe(const struct experiment *experiment, struct text *out)
                                                                 : NULL,
         may_be_aimed && !experiment->cluster.draws_aims ? "the seed aims no power loss" : NULL,
         loses_data && !experiment->audit.reads_back ? "read_back is false" : NULL,
-        experiment->nemesis.is_random && !experiment->nemesis.kinds_are_listed
+        experiment_has_images(&experiment->cluster) ? "images have 'init: true'" : NULL,
+        experiment->format < 3 && experiment->nemesis.is_random &&
+                !experiment->nemesis.kinds_are_listed
             ? "random faults break no connections"
             : NULL};
     size_t count = 0;

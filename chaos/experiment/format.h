@@ -5,7 +5,8 @@
  * and clients do not read keys back. The releases that wrote it did not state a version. Their
  * files are recognized by `replay: true` or by the comment with which they begin.
  *
- * Before format 3, the default kinds of the random nemesis break no connections. */
+ * Before format 3, the default kinds of the random nemesis break no connections. Before format 4,
+ * an image's entry point is not PID 1, so that a step can send it any signal. */
 #ifndef SEVER_CHAOS_EXPERIMENT_FORMAT_H
 #define SEVER_CHAOS_EXPERIMENT_FORMAT_H
 
@@ -13,7 +14,7 @@
 
 #include "proxy/base/text.h"
 
-enum { EXPERIMENT_FORMAT = 3 };
+enum { EXPERIMENT_FORMAT = 4 };
 
 #define FORMAT_REPLAY_HEADER "# These are the steps of one run, as they happened."
 #define FORMAT_VIRTUAL_HEADER "# This experiment repeats one run in virtual time."

@@ -244,8 +244,10 @@ int experiment_read_image(const struct reader *reader, const struct document_nod
     if (!cluster_type_of(reader->experiment->cluster.network)->creates_namespaces)
         return reader_refuse(reader, node, "an image runs only in a lab: write 'network: lab'");
     *out = memory_allocate_zeroed(1, sizeof(**out));
-    return node->kind == DOCUMENT_MAP ? read_map(reader, node, *out)
-                                      : read_text(reader, node, "image", &(*out)->name);
+    int result = node->kind == DOCUMENT_MAP ? read_map(reader, node, *out)
+                                            : read_text(reader, node, "image", &(*out)->name);
+    (*out)->has_init |= reader->experiment->format && reader->experiment->format < 4;
+    return result;
 }
 
 void experiment_free_image(struct experiment_image *image)

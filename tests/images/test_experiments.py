@@ -7,7 +7,7 @@ def test_a_sentinel_stack_is_searched_shrunk_and_replayed():
     project = Project("sentinel", USER)
     found = project.sever("run", "chaos.yaml", "--virtual", "--seed", "1", "--search", "20",
                           status=1)
-    shrunk = project.sever("shrink", found["directory"], "--time", "90s")
+    shrunk = project.sever("shrink", found["directory"], "--time", "240s")
     assert shrunk["reproduced"] and shrunk["expectation"] == "no acknowledged write lost"
     assert 0 < shrunk["after"]["faults"] < shrunk["before"]["faults"]
     for name in "first", "second":

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "chaos/experiment/experiment.h"
+#include "chaos/experiment/image.h"
 #include "chaos/experiment/write.h"
 
 #define BODY                                                                                       \
@@ -60,7 +61,7 @@ static void a_file_and_its_replays_have_the_rules_of_its_version(void **state)
 static void a_newer_version_is_refused_before_its_unknown_keys(void **state)
 {
     (void)state;
-    static const char text[] = "novelty: 1\nformat: 4\n" BODY;
+    static const char text[] = "novelty: 1\nformat: 5\n" BODY;
     struct experiment experiment;
     struct error error = {0};
     assert_compare(experiment_parse(text, strlen(text), "test", &experiment, &error), <, 0);
@@ -68,11 +69,28 @@ static void a_newer_version_is_refused_before_its_unknown_keys(void **state)
     assert_non_null(strstr(error.message, "upgrade Sever"));
 }
 
+static void an_entry_point_is_pid_1_only_from_format_4_on(void **state)
+{
+    (void)state;
+    for (int format = 3; format <= 4; format++) {
+        struct experiment experiment;
+        struct text text = {0};
+        text_append(
+            &text, "format: %d\ncluster: {network: lab, nodes: 1, image: redis}\nnemesis: random\n",
+            format);
+        assert_int_equal(experiment_parse(text.data, text.length, "test", &experiment, NULL), 0);
+        assert_int_equal(experiment.cluster.launches[0].image->has_init, format == 3);
+        experiment_free(&experiment);
+        text_free(&text);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_file_and_its_replays_have_the_rules_of_its_version),
         cmocka_unit_test(a_newer_version_is_refused_before_its_unknown_keys),
+        cmocka_unit_test(an_entry_point_is_pid_1_only_from_format_4_on),
     };
     return cmocka_run_group_tests_name("format version", tests, NULL, NULL);
 }
