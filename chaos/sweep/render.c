@@ -144,6 +144,16 @@ static void append_table(const struct sweep_result *result, struct text *out)
             first = next;
         }
     table_end(&table, false, out);
+    size_t moved = 0;
+    for (size_t i = 0; i < result->listing.count * SWEEP_FAULTS; i++)
+        if (result->cells[i / SWEEP_FAULTS][i % SWEEP_FAULTS].outcome == SWEEP_NOT_REACHED &&
+            result->has_stand_in[i % SWEEP_FAULTS][i / SWEEP_FAULTS])
+            moved++;
+    if (moved)
+        text_append(out,
+                    "For %zu of the points that were not reached, the request got its fault "
+                    "elsewhere in the pool.\n",
+                    moved);
     if (sweep_count(result).inexact)
         text_append(out,
                     "* The fault fired there, but the request differed from the listed one.\n");
