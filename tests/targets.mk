@@ -123,8 +123,9 @@ run_tests = $(if $(strip $(4)),$(RUN_ENV) tests/run.sh -n $(or $(TIMES),1) -j $(
     -l '$(3) ($(CONFIG))' $(call slow_first,$(4)),:)
 
 # Most tests spend their time waiting, so more of them run at once than there are cores.
+# glibc fills new memory with garbage, because AddressSanitizer does so only for its first 4 KiB.
 check-unit: $(sim_ALL) $(platform_ALL) $(unit_ALL)
-	@$(call run_tests,$$((3 * $(UNIT_JOBS))),300,unit,$^)
+	@export MALLOC_PERTURB_=85; $(call run_tests,$$((3 * $(UNIT_JOBS))),300,unit,$^)
 INTEGRATION_JOBS ?= $(if $(filter asan tsan,$(CONFIG)),4,6)
 check-integration: $(if $(conformance_ALL)$(integration_ALL)$(browser_ALL),$(PROGRAMS) $(EXTRA_OUTPUTS)) \
     $(conformance_ALL) $(integration_ALL) $(browser_ALL)

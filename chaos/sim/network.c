@@ -262,6 +262,9 @@ void sim_network_create(struct sim_network *network, struct sim_events *events,
         .redials.key = random_key_fold_text(seed, "redial"),
         .ruleset.seed = seed,
     };
+    /* The tables of the states are large, so zero_new_states clears their slots on first use. */
+    network->states->requests = NULL;
+    network->states->is_recording = false;
     for (size_t i = 0; i < node_count && nodes[i][0]; i++) {
         struct ruleset_node node = {.kind = RULESET_NODE_MEMBER};
         snprintf(node.name, sizeof(node.name), "%s", nodes[i]);
