@@ -3,7 +3,13 @@
  *
  * A sweep lists the changes by kind, then from large to small, and then from the end of the run to
  * its beginning. Late changes come first because they leave the earlier part of a simulated run
- * exactly as it was. Every change makes the experiment strictly simpler, so repeated sweeps end. */
+ * exactly as it was. Every change makes the experiment strictly simpler, so repeated sweeps end.
+ *
+ * Shrinking must not invent a failure. If the original met the coverage conditions, a candidate
+ * must meet them too, so that a corrected system can pass it. The duration and the load stay as
+ * they are if the workload is a command, or if the expectation is a percentage. Availability and
+ * latency must also be measured over at least 90% as many operations. A larger result is preferred
+ * if it fails much more often. */
 #include "chaos/nemesis/shrinker.h"
 
 #include <stdlib.h>

@@ -1,3 +1,10 @@
+/* The stall detector reports the running program if 20 seconds of processor time advance virtual
+ * time by less than 20 ms. A run's event log may be silent for the duration, plus four times the
+ * experiment's timeouts, plus five minutes. The whole run may take 20 times as long.
+ *
+ * Sever aborts a run that does not respond to a signal after 5 seconds, or after 15 if it is
+ * already saving its results, or at a second signal. It kills the guest at most 10 seconds
+ * later. */
 #include "chaos/virtual/watchdog.h"
 
 #include <errno.h>

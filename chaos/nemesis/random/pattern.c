@@ -1,7 +1,21 @@
 /* The faults of the random nemesis. Each pattern is a function and a row of the table at the end.
  *
  * All times are multiples of the experiment's `interval`, so that the same patterns suit a system
- * that fails over in half a second and one that needs half a minute. */
+ * that fails over in half a second and one that needs half a minute.
+ *
+ * Some patterns combine kinds into sequences that chance would rarely produce:
+ *
+ * - A candidate is cut off until a rival has won, and then reaches voters that lag or have
+ *   restarted (partition, kill).
+ * - Votes arrive after their election is over (partition, delay).
+ * - A candidate is cut off before any other node sees its term (partition).
+ * - A snapshot transfer is interrupted, and then left alone so that `recovers` can notice a stall
+ *   (snapshot, kill, delay).
+ *
+ * A new pattern draws its nodes with generator_victims, which respects `spare`. For one with
+ * several stages, follow pattern_election.c. A new kind of fault also needs a name in
+ * chaos/experiment/nemesis.h, a row in nemesis.c beside it, and its word in
+ * chaos/doc/RANDOM-FAULTS.md and the schema. */
 #include "chaos/experiment/experiment.h"
 #include "chaos/nemesis/random/generator.h"
 #include "proxy/base/monotonic.h"
