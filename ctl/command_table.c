@@ -1,4 +1,15 @@
-/* Lists each command with its name, its arguments, its --help text and its function. */
+/* Lists each command with its name, its arguments, its --help text and its function.
+ *
+ * Follow these steps to add a severctl command.
+ *
+ * 1. Add an entry to ctl/command_table.c, declare the function in ctl/command.h, and define it
+ *    beside related commands. `ctl_run_status` in status.c is the shortest example, and includes
+ *    `--json`.
+ * 2. Add the name to `ctl/man/severctl.1`, and a section to ctl/doc/SEVERCTL.md. The completion
+ *    script finds the command and its options by itself.
+ * 3. Record what a user types and sees in a transcript in `tests/integration/severctl/transcripts`.
+ *    completion.txt lists the commands. If you create a new transcript, name it in test_severctl.c.
+ * 4. Run `make check ONLY='ctl/test_help test_severctl'`. */
 #include "ctl/command.h"
 #include "ctl/lib/fault_words.h"
 

@@ -1,3 +1,33 @@
+/* Follow these steps to add a lesson.
+ *
+ * A lesson is one file, `chaos/lessons/NUMBER-NAME.yaml`, which both `sever lesson` and the
+ * simulator page read. The three-digit number sets the order, and the name consists of lowercase
+ * letters. `040-half.yaml` is a good one to copy.
+ *
+ * 1. Put the experiment in `examples/`. `sever lesson` prints its opening comment, which needs a
+ *    title, a scenario, and a paragraph that begins with "The lesson". That paragraph appears only
+ *    after the run.
+ * 2. Write the lesson with the keys below. It needs a `terminal` section, a `browser` section, or
+ *    both.
+ * 3. Run `make check ONLY='cli/test_lessons test_links test_scene'`. A malformed lesson fails with
+ *    its place and the reason.
+ *
+ * - `experiment`: The experiment's path below `examples/`.
+ * - `arguments` (optional): Up to 8 words that are appended to every node's command.
+ * - `terminal`: `summary`, `question`, `answer`: The line in the list of lessons, and the texts
+ *   before and after the run.
+ * - `terminal`: `verdict`: The expected verdict, `pass` or `fail`.
+ * - `terminal`: `files` (optional): Up to 5 other files below `examples/` that the experiment
+ *   needs. Those that begin with `#!` are made executable.
+ * - `browser`: `title`, `scenario`, `question`, `choices`: The texts before the run.
+ * - `browser`: `outcome`: How the run selects the correct choice. `first-expectation` has two
+ *   choices: it holds, or it fails. `side-that-serves`, `side-that-exits` and `store-that-passes`
+ *   have four: both, the larger side or first store, the other one, and neither.
+ * - `browser`: `reasons`: A map from a choice to the explanation that is shown if it turns out to
+ *   be correct.
+ * - `browser`: `seed`, `seconds`, `workload` (optional): Overrides for the experiment. Without
+ *   `workload`, each server gets one slow client.
+ * - `browser`: `beside` (optional): A second experiment that runs beside the first. */
 #include "chaos/cli/lessons.h"
 
 #include <errno.h>

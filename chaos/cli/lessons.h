@@ -1,5 +1,5 @@
 /* Reads the lessons of `sever lesson` from the files of chaos/lessons, which the build embeds in
- * the program. CONTRIBUTING.md describes their format. */
+ * the program. lessons.c describes their format. */
 #ifndef SEVER_CHAOS_CLI_LESSONS_H
 #define SEVER_CHAOS_CLI_LESSONS_H
 

@@ -1,3 +1,20 @@
+/* Follow these steps to add a kind of cluster.
+ *
+ * General code reads a kind's capabilities from its `struct cluster_type`, and acts through its
+ * `struct cluster_backend`. `make lint` rejects a comparison with a kind. If general code needs to
+ * know more, add a property or an operation. The differences between real and simulated clusters
+ * are properties too, in chaos/experiment/cluster_mode.h.
+ *
+ * 1. Append the name to the list in chaos/experiment/cluster_type.h, and describe the kind in
+ *    cluster_type.c. The build then fails until step 2 is done.
+ * 2. Define `backend_NAME` below `chaos/cluster`. backend.h explains each operation, and
+ *    local/lab.c is a complete example. Keep the kind's own data in `cluster->state`. Use
+ *    `nodes_local` if Sever starts the processes, and otherwise implement nodes.h.
+ * 3. In chaos/experiment/cluster.c, add the name to the message about an unknown network, and read
+ *    any new keys.
+ * 4. Describe the kind in chaos/doc/NETWORKS.md and in chaos/experiment/experiment.schema.json. Add
+ *    a row to tests/unit/chaos/cluster/test_kinds.c, and run `make check ONLY='cluster/test_kinds
+ *    unit/chaos/experiment'`. */
 #include "chaos/experiment/cluster_type.h"
 
 static const struct cluster_type routes = {

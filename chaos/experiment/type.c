@@ -1,4 +1,38 @@
-/* These tables describe every system and workload that an experiment can name. */
+/* These tables describe every system and workload that an experiment can name.
+ *
+ * Follow these steps to add a system to `sever run`.
+ *
+ * You do not need this just to test your own cluster. Use `system: client` instead, as CLIENTS.md
+ * describes.
+ *
+ * 1. Add the name to `EXPERIMENT_SYSTEM_LIST` in chaos/experiment/system.h, before `client`, and
+ *    add an entry to chaos/experiment/type.c. General code reads that entry, and lint rejects a
+ *    comparison with the system's name.
+ * 2. Write the driver chaos/driver/NAME.c. driver.h specifies each function, and apkv.c is the
+ *    shortest example. A server that speaks the Redis protocol needs only resp_client.h, with its
+ *    commands in chaos/workload/exchange.c.
+ * 3. Add the name to chaos/doc/CLUSTER.md, to chaos/experiment/experiment.schema.json, and to the
+ *    message that `make check ONLY=experiment/test_system` expects.
+ * 4. Add an experiment in `examples/NAME`, with a `mix` of the operations that the system supports.
+ *
+ * To run in `sever sim`, the system's node must be an object without clocks, sockets or files.
+ * chaos/sim/system.h defines the interface, and chaos/sim/apkv.c is the shortest example. Register
+ * it in chaos/sim/check.c.
+ *
+ * Follow these steps to add a workload.
+ *
+ * 1. Add the name to chaos/experiment/workload.h and an entry to chaos/experiment/type.c. The parts
+ *    of its mix are the operations that a client is asked to perform, and its `data` tells the
+ *    drivers what to prepare.
+ * 2. Write the generator chaos/workload/NAME.c. Follow queue.c, or list_append.c for transactions.
+ * 3. Set the workload to `true` in the entries of the systems whose drivers support it.
+ * 4. If it needs a new operation, add the name to chaos/history/operation.h and a descriptor to
+ *    chaos/history/operation.c. History files, reports and the protocol of client programs follow
+ *    the descriptor. Add its request to chaos/experiment/client.h, chaos/experiment/request.c and
+ *    CLIENTS.md, and its name to tests/lint/kinds.txt. `make check ONLY=driver/test_types` finds a
+ *    missing property.
+ * 5. Add it to chaos/doc/WORKLOADS.md and chaos/experiment/experiment.schema.json. `make check
+ *    ONLY=experiment/test_reference` compares both with the parser. */
 #include "chaos/experiment/type.h"
 
 #include <assert.h>

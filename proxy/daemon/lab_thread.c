@@ -1,5 +1,9 @@
 /* lab_thread.h explains the design. One lock protects all state, and `call` is a one-slot
- * mailbox. */
+ * mailbox.
+ *
+ * To add a node, the supervisor creates it, the daemon adds it to the ruleset, and the published
+ * plan gives every worker its port. If a step fails, the earlier ones are undone. Other requests
+ * that change the lab are queued meanwhile, but workers and all other requests never wait. */
 #include "proxy/daemon/lab_thread.h"
 
 #include <assert.h>

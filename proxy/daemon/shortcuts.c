@@ -1,7 +1,12 @@
 /* Theory of operation. An nftables rule on the outer end of the sender's device forwards a segment
  * to the receiver's device. A port sees each frame before that rule does, so its filter must ignore
  * the same segments. During a change, both paths carry them for a moment, because a duplicate costs
- * TCP nothing, whereas a loss would cost it a timeout. */
+ * TCP nothing, whereas a loss would cost it a timeout.
+ *
+ * severd removes the rule before the workers get a new ruleset, and adds it only after they all use
+ * one that allows it, so no byte crosses a cut link. During such a change, TCP may receive a
+ * segment out of order. The switch does not count the segments that the kernel forwards, and it
+ * carries them all if the kernel lacks nft_fwd_netdev. */
 #include "proxy/daemon/shortcuts.h"
 
 #include <errno.h>

@@ -5,7 +5,9 @@
  * during one callback is sent as a batch before the callback returns.
  *
  * Each arriving datagram, and each duplicate that a fault makes, is counted once, as delivered or
- * as dropped with a cause. */
+ * as dropped with a cause.
+ *
+ * A pool block has room for IP and UDP headers in front, which filter expressions need. */
 #include <assert.h>
 #include <string.h>
 

@@ -4,7 +4,10 @@
  * never will (under a rate of 0).
  *
  * A route may hold at most one session more than remain free. n crowded routes therefore get
- * 1/(n+1) of the table each, and a flood of senders on one route leaves room for the others. */
+ * 1/(n+1) of the table each, and a flood of senders on one route leaves room for the others.
+ *
+ * A session sends from its own socket, so that replies can be matched to it. Replies leave from the
+ * address to which the client sent. */
 #include <assert.h>
 #include <errno.h>
 #include <netinet/in.h>

@@ -1,4 +1,19 @@
-"""The dimensions of the truth table, and the choice of cells that covers all pairs of values."""
+"""The dimensions of the truth table, and the choice of cells that covers all pairs of values.
+
+A cell is a short experiment with real processes. Its name consists of the server's behaviour, the
+workload, the expectation, the faults, the way of running, the cluster and the client. table.py
+lists these dimensions, and chooses cells until every possible pair of values occurs in one. A
+workload or an expectation without cells fails `make test`, so add it to table.py, with its
+operations in store.py or its rule in oracle.py.
+
+The server records what it did, and oracle.py derives the right verdict from that record, never from
+Sever's output. Where the record leaves doubt, as when a busy machine restarts a node late, several
+verdicts are right. The summary counts those cells. A cell that a stall leaves without a verdict is
+repeated, and cells in virtual time need `make virtual`.
+
+A wrong cell keeps its files. Fix Sever, and add the cell to `SAMPLE`. Do not copy an exemption from
+Sever into the oracle. For a new coverage condition, add an experiment that misses it to `GAPS`.
+"""
 import functools
 import itertools
 import random

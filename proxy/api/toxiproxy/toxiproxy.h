@@ -6,7 +6,9 @@
  * shown under their full name, with the attributes of the native API.
  *
  * Only this API is as lenient as Toxiproxy. Keys are case-insensitive, unknown keys are ignored,
- * null means an absent key, and anything after the first JSON value is ignored. */
+ * null means an absent key, and anything after the first JSON value is ignored.
+ *
+ * A fault's name includes the proxy because the names of toxics are unique only within one. */
 #ifndef SEVER_PROXY_API_TOXIPROXY_TOXIPROXY_H
 #define SEVER_PROXY_API_TOXIPROXY_TOXIPROXY_H
 
