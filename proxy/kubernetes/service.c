@@ -1,3 +1,13 @@
+/* Where the evidence is incomplete, the checks assume that traffic has escaped:
+ *
+ * - A run reads the history of the EndpointSlices, so it also notices an endpoint that has come and
+ *   gone. If the user may not watch them or the API server has discarded that history, any change
+ *   counts as a new endpoint that a pod may have used.
+ * - To find the Services of an address or a CIDR, the user must be allowed to list the
+ *   EndpointSlices of all namespaces. Otherwise, Sever checks only the Ruleset's namespace, and
+ *   reports a group that no packet has matched if the hosts do not track all flows.
+ * - A host lists 128 addresses for each check, and after that, every address counts as used. The
+ *   same holds if its severd is too old to list contacts, and Sever then asks for an upgrade. */
 #include "proxy/kubernetes/service.h"
 
 #include <errno.h>

@@ -1,3 +1,19 @@
+/* If a pod has a cut or fault, severd reports a bypass in these cases:
+ *
+ * - The pod connects to a port of its own host other than 53 and those in `host_ports`.
+ * - A packet without a stamp comes through masquerading between hosts, a hostPort, or a NodePort
+ *   that the pod has connected to. A port from 30000 to 32767 counts as a NodePort only if the host
+ *   masquerades the connection.
+ * - The pod sends UDP on such a path, and 2 s later it has still never received a stamp from
+ *   another host.
+ * - The link to another pod has a packet fault, and that pod's packets arrive without its stamp, or
+ *   their stamps say that it cannot recognize the replies. severd waits 2 s if stamps have arrived
+ *   before, or if the fault is as old as the adoption.
+ * - A stamp fits several senders. IPv4 fragments and GSO packets have only 8 bits of the hash,
+ *   which matters if severd does not remember a smaller packet of their flow.
+ * - A packet misses a rule on one address of a Service.
+ * - The network plugin delivers packets without passing severd's nftables hook.
+ * - A client uses `kubectl port-forward`, which severd looks for twice a second. */
 #include "proxy/packet/bypass.h"
 
 #include <stdio.h>

@@ -3,7 +3,15 @@
  * Theory of operation. Connection attempts and data are significant, unless their port is closed.
  * A fault may hide the refusal, so the worker looks the port up in the receiver's namespace. That
  * takes two system calls, which do not block. Datagrams are too frequent for a lookup each, so they
- * need one only on a link with a fault, and its result is reused for a millisecond. */
+ * need one only on a link with a fault, and its result is reused for a millisecond.
+ *
+ * `significant` leaves out bare ACKs, FINs, RSTs and keep-alives. For a link, it counts connection
+ * attempts and packets with data. For a fault, it counts those that were affected, ended
+ * connections, delayed closes, and connections that outlived an idle timeout. It also leaves out a
+ * timeout that expires after the client has closed a route's connection, and traffic for a closed
+ * port. severd recognizes a closed port on a lab node, and on a TCP upstream in 127.0.0.0/8 other
+ * than 127.0.0.1. That needs the kernel's `tcp_diag` and `udp_diag`. A port that a lab node
+ * translates with NAT looks closed. */
 #include <errno.h>
 #include <netinet/in.h>
 

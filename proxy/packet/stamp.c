@@ -1,3 +1,15 @@
+/* A stamp, which the manual calls a sender tag, has these limits:
+ *
+ * - It sets the TTL to a value from 144 to 216. Multicasts and packets with a TTL of 1 stay
+ *   unchanged.
+ * - Fragmented IPv4 datagrams to one address reuse an identification after 256 datagrams. Linux has
+ *   discarded an incomplete one by then, but another system may lose the new one too.
+ * - Pods may be 15 routers apart. The first packets to a named Service allow 7, and can meet a
+ *   fault twice beyond that.
+ *
+ * A foreign packet looks stamped if it arrives with a TTL from 129 to 216, which no common system's
+ * default produces, or comes from another Ruleset's pod through translation. It is mistaken for a
+ * given pod's with a probability of 1 in 65,536, or 1 in 256 with an 8-bit hash. */
 #include "proxy/packet/stamp.h"
 
 #include "proxy/base/crc32c.h"

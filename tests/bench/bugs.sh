@@ -9,6 +9,18 @@
 #   BENCH_FIRST_SEED=1          the seed with which each search begins
 #   BENCH_CORRECT_SEEDS=20000   the number of seeds for the correct server
 #   BENCH_EXPERIMENT=FILE       another experiment
+#
+# The section `outside` triggers three bugs without noticing them. Could a client see them? These
+# answers come from reading raftkv's code:
+#
+# - commit-old-term: Yes, but rarely. A follower must acknowledge old entries without the new
+#   leader's first entry, which takes a backlog of over 4 KiB. The leader must then respond and
+#   fail within one round trip, and a rival with a later entry must win.
+# - snapshot-discards-suffix: Probably not over TCP. The leader sends a snapshot only while it
+#   lacks the acknowledgements of the later entries, so it has not counted the copies that are
+#   discarded.
+# - old-snapshot: Probably only as latency. The follower's state goes back, but its reads wait
+#   until it has applied the log again.
 set -u
 sever=$1/bin/sever experiment=${BENCH_EXPERIMENT:-examples/raftkv/chaos.yaml}
 budget=${BENCH_CPU:-60} first_seed=${BENCH_FIRST_SEED:-1} status=0

@@ -1,3 +1,12 @@
+/* If the installed manifest lacks HostReports and the brief version, every host receives every
+ * report, and there is no status.warning. If it does not let severd get Nodes, only rules on zones
+ * are refused. The hosts learn each other's zones from their reports, and report a problem if a
+ * group needs one that is still unknown after 4 s.
+ *
+ * If the collector stops or hangs, a host whose report is waiting takes over after 1.5 to 5 s. A
+ * host that loses its last selected pod reports once more, and a run waits for that report.
+ * Counters are reported once a second, and on every change or refresh. If more than five hosts have
+ * selected pods, each adds 0.2 s to that interval. */
 #include "proxy/kubernetes/agent/exchange.h"
 
 #include <errno.h>
