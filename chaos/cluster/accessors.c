@@ -112,11 +112,11 @@ const char *cluster_node_address(const struct real_cluster *cluster, size_t node
     return cluster->places[node].own;
 }
 
-int64_t cluster_node_log_size(const struct real_cluster *cluster, size_t node)
+int64_t cluster_node_log_size(const struct real_cluster *cluster, size_t node, size_t process)
 {
     char own[PATH_MAX];
     struct stat log;
-    const char *path = cluster->nodes[node].log_path;
+    const char *path = local_node_log_path(&cluster->nodes[node], process);
     return path && lstat(cluster_own_path(cluster, path, own), &log) == 0 ? log.st_size : -1;
 }
 

@@ -129,8 +129,8 @@ int cluster_go_to_client(const struct real_cluster *cluster, unsigned client, st
 void cluster_append_side(const struct real_cluster *cluster, size_t node, json_t *group);
 /* Returns the IP address to which the node's processes bind. The cluster owns the string. */
 const char *cluster_node_address(const struct real_cluster *cluster, size_t node);
-int64_t cluster_node_log_size(const struct real_cluster *cluster,
-                              size_t node); /* Returns bytes, or -1 if there is no log. */
+/* Returns bytes, or -1 if there is no log. Process 0 is the command, and the sidecars follow it. */
+int64_t cluster_node_log_size(const struct real_cluster *cluster, size_t node, size_t process);
 /* the PID of its command */
 pid_t cluster_node_pid(const struct real_cluster *cluster, size_t node);
 /* Returns the wait status of a node that is CLUSTER_DOWN. It is that of the node's command, or of

@@ -11,12 +11,14 @@
 #include "chaos/cluster/commands.h"
 #include "chaos/cluster/internal.h"
 #include "chaos/cluster/local/disks.h"
+#include "chaos/cluster/local/node.h"
 #include "chaos/cluster/local/one_process.h"
 #include "chaos/cluster/log_reader.h"
 #include "chaos/cluster/membership.h"
 #include "chaos/cluster/nodes.h"
 #include "chaos/cluster/rules.h"
 #include "chaos/experiment/experiment.h"
+#include "chaos/process/log_file.h"
 #include "proxy/base/array.h"
 #include "proxy/wire/codec.h"
 
@@ -113,17 +115,25 @@ static void plan_restart(void *context, size_t node, uint64_t at_ns)
     cluster_plan_restart(cluster_of(context), node, at_ns);
 }
 
+static void note_length(struct nemesis_log *log, int64_t size)
+{
+    if (size >= 0 && (!log->count || log->marks[log->count - 1].length != (uint64_t)size))
+        ARRAY_APPEND(log->marks, log->count,
+                     (struct nemesis_log_mark){monotonic_now_ns(), (uint64_t)size});
+}
+
 /* A line of a log may have no time, or that of a shifted clock. The length of the log at each
  * moment tells when the line was written. */
 static void note_logs(struct cluster_control *control)
 {
     for (size_t i = 0; i < control->cluster->node_count; i++) {
-        struct nemesis_log *log = &control->logs[i];
-        int64_t size = cluster_node_log_size(control->cluster, i);
-        if (size < 0 || (log->count && log->marks[log->count - 1].length == (uint64_t)size))
-            continue;
-        ARRAY_APPEND(log->marks, log->count,
-                     (struct nemesis_log_mark){monotonic_now_ns(), (uint64_t)size});
+        note_length(&control->logs[i], cluster_node_log_size(control->cluster, i, 0));
+        for (size_t k = 0; k < local_node_sidecar_count(&control->cluster->nodes[i]); k++) {
+            struct nemesis_log *log = &control->sidecar_logs[i][k];
+            int64_t size = cluster_node_log_size(control->cluster, i, k + 1);
+            /* Later offsets change if the log loses its middle. */
+            note_length(log, size < LOG_FILE_KEPT_BYTES ? size : LOG_FILE_KEPT_BYTES);
+        }
     }
 }
 
@@ -362,6 +372,8 @@ void cluster_control_free(struct cluster_control *control)
 {
     for (size_t i = 0; i < EXPERIMENT_NODES_MAX; i++) {
         free(control->logs[i].marks);
+        for (size_t k = 0; k < EXPERIMENT_FILES_MAX; k++)
+            free(control->sidecar_logs[i][k].marks);
         log_reader_destroy(control->readers[i]);
         status_client_close(&control->status_clients[i]);
     }

@@ -12,6 +12,7 @@
 struct cluster_control {
     struct real_cluster *cluster;
     struct nemesis_log logs[EXPERIMENT_NODES_MAX]; /* They outlive the cluster, for the report. */
+    struct nemesis_log sidecar_logs[EXPERIMENT_NODES_MAX][EXPERIMENT_FILES_MAX];
     struct log_reader *readers[EXPERIMENT_NODES_MAX]; /* They exist only for triggers. */
     size_t partition_count, fault_count;              /* the numbers of active rules */
     bool was_faulty; /* A rule was active at some time since cluster_check_interception. */

@@ -33,6 +33,8 @@ struct observations {
 
     const struct nemesis_log *logs; /* If set, it has the length of each node's log over time. */
     const struct text *log_texts;   /* A simulated run has each node's log here, not in a file. */
+    /* If set, it has the lengths of the logs of each node's `also` processes. */
+    struct nemesis_log (*sidecar_logs)[EXPERIMENT_FILES_MAX];
     /* If a node's log has lost its middle, this many bytes kept their offsets. Else it is 0. */
     uint64_t intact_log_bytes[EXPERIMENT_NODES_MAX];
 

@@ -13,9 +13,8 @@ bool spans_is_fault(const struct nemesis_record *record)
            (!step_ends_fault(step) || step_starts_nodes(step->action));
 }
 
-/* Returns when a later step ended or replaced the fault. `node` matters only for a node's fault. */
-static uint64_t find_end(const struct nemesis_record *records, size_t count, size_t index,
-                         size_t node)
+uint64_t spans_find_end(const struct nemesis_record *records, size_t count, size_t index,
+                        size_t node)
 {
     const struct experiment_step *fault = records[index].step;
     for (size_t i = index + 1; i < count && records[i].done_ns; i++) {
@@ -56,14 +55,14 @@ static struct check_fault find_span(const struct nemesis_record *records, size_t
     if (step_replaces_pods(step->action))
         fault.begin_ns = record->played_ns;
     if (!step_lasts(step) || step_changes_network(step->action)) {
-        fault.end_ns = step_lasts(step) ? find_end(records, count, index, 0) : HISTORY_NEVER;
+        fault.end_ns = step_lasts(step) ? spans_find_end(records, count, index, 0) : HISTORY_NEVER;
         return fault;
     }
     fault.stops_nodes = !step_is_setting(step->action);
     for (size_t node = 0; node < RULESET_NODES_MAX; node++) {
         if (!node_set_has(record->nodes, node))
             continue;
-        uint64_t end_ns = find_end(records, count, index, node);
+        uint64_t end_ns = spans_find_end(records, count, index, node);
         if (fault.stops_nodes)
             end_ns = find_return(periods, node, end_ns);
         fault.end_ns = end_ns > fault.end_ns ? end_ns : fault.end_ns;

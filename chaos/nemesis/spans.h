@@ -8,6 +8,10 @@
 
 /* A restart is a fault, too, because the node may have been running. */
 bool spans_is_fault(const struct nemesis_record *record);
+/* Returns when a later step ended or replaced the fault at this index, or HISTORY_NEVER. `node`
+ * matters only for a node's fault. */
+uint64_t spans_find_end(const struct nemesis_record *records, size_t count, size_t index,
+                        size_t node);
 /* Sets periods->faults. Call it once, after the last period has ended. */
 void spans_find(const struct nemesis_record *records, size_t count, struct periods *periods);
 

@@ -159,13 +159,13 @@ static void read_part(int fd, struct html_part *part)
     part->end = part->begin + (n > 0 ? (uint64_t)n : 0);
 }
 
-/* Reads what the HTML report shows of a node's log. A missing log is not an error. */
+/* Reads what the HTML report shows of the log of "n1" or "n1/sentinel". It may be missing. */
 static int read_log(int directory_fd, const char *directory, const char *node, const json_t *marks,
                     struct html_log *log, struct error *error)
 {
     struct text path = {0};
     struct html_part parts[HTML_PARTS_MAX];
-    text_append(&path, "%s/log", node);
+    text_append(&path, "%s%clog", node, strchr(node, '/') ? '.' : '/');
     int fd = safe_path_open_beneath(directory_fd, directory, text_get(&path), error);
     text_free(&path);
     if (fd < 0)
@@ -212,7 +212,9 @@ static int make_html(int directory_fd, const char *directory, const json_t *jour
                      const struct history *history, struct error *error)
 {
     const json_t *nodes = json_object_get(json_object_get(journal, "experiment"), "nodes");
-    size_t count = json_array_size(nodes), there = 0;
+    const json_t *also = json_object_get(json_object_get(journal, "experiment"), "also");
+    size_t node_count = json_array_size(nodes), count = node_count + json_array_size(also),
+           there = 0;
     struct html_log *logs = memory_allocate_zeroed(count + 1, sizeof(*logs));
     struct text html = {0};
     json_t *marks, *lesson = NULL, *extended = json_deep_copy(journal);
@@ -222,8 +224,9 @@ static int make_html(int directory_fd, const char *directory, const json_t *jour
     if (lesson)
         json_object_set_new(extended, "lesson", lesson);
     for (size_t i = 0; i < count && code == 0; i++) {
-        const char *node = json_string_value(json_array_get(nodes, i));
-        if (!node || strchr(node, '/'))
+        const char *node = json_string_value(i < node_count ? json_array_get(nodes, i)
+                                                            : json_array_get(also, i - node_count));
+        if (!node || (i < node_count && strchr(node, '/')))
             continue;
         code = read_log(directory_fd, directory, node, json_object_get(marks, node), &logs[there],
                         error);

@@ -6,6 +6,7 @@
 #include "chaos/experiment/experiment.h"
 #include "chaos/experiment/type.h"
 #include "chaos/nemesis/suspects.h"
+#include "chaos/report/faults.h"
 #include "chaos/report/report.h"
 #include "chaos/verdict/input.h"
 #include "proxy/base/plain.h"
@@ -183,20 +184,39 @@ static json_t *encode_cuts(const struct report *report)
     return list;
 }
 
+static json_t *encode_marks(const struct report *report, const struct nemesis_log *log,
+                            uint64_t intact_bytes)
+{
+    json_t *marks = json_array();
+    for (size_t i = 0; i < log->count && (!intact_bytes || log->marks[i].length <= intact_bytes);
+         i++)
+        json_array_append_new(marks, json_pack("[o, I]", since_start(report, log->marks[i].at_ns),
+                                               (json_int_t)log->marks[i].length));
+    return marks;
+}
+
+/* Appends the names of a node's `also` processes, such as "n1/sentinel". */
+static void list_sidecars(const struct experiment_cluster *cluster, size_t node, json_t *names)
+{
+    for (size_t i = 0; cluster->launches && i < cluster->launches[node].also_count; i++)
+        json_array_append_new(names, json_sprintf("%s/%s", cluster->nodes[node],
+                                                  cluster->launches[node].also[i].name));
+}
+
 json_t *report_logs_json(const struct report *report)
 {
+    const struct observations *observed = &report->observed;
     json_t *logs = json_object();
     for (size_t i = 0; i < report->experiment->cluster.node_count; i++) {
-        json_t *marks = json_array();
-        for (size_t k = 0; k < report->observed.logs[i].count; k++) {
-            const struct nemesis_log_mark *mark = &report->observed.logs[i].marks[k];
-            if (report->observed.intact_log_bytes[i] &&
-                mark->length > report->observed.intact_log_bytes[i])
-                break;
-            json_array_append_new(marks, json_pack("[o, I]", since_start(report, mark->at_ns),
-                                                   (json_int_t)mark->length));
-        }
-        json_object_set_new(logs, report->experiment->cluster.nodes[i], marks);
+        json_t *names = json_array();
+        json_object_set_new(
+            logs, report->experiment->cluster.nodes[i],
+            encode_marks(report, &observed->logs[i], observed->intact_log_bytes[i]));
+        list_sidecars(&report->experiment->cluster, i, names);
+        for (size_t k = 0; observed->sidecar_logs && k < json_array_size(names); k++)
+            json_object_set_new(logs, json_string_value(json_array_get(names, k)),
+                                encode_marks(report, &observed->sidecar_logs[i][k], 0));
+        json_decref(names);
     }
     return logs;
 }
@@ -209,12 +229,15 @@ json_t *report_journal_json(const struct report *report)
     json_object_set_new(versions, "severd", severd ? json_incref(severd) : json_null());
     json_object_set_new(experiment, "name", clean_string(report->experiment->name));
     json_object_set_new(experiment, "file", clean_string(report->options.file));
-    json_t *nodes = json_array(), *arguments = json_array();
+    json_t *nodes = json_array(), *arguments = json_array(), *sidecars = json_array();
     for (size_t i = 0; i < report->options.extra_count; i++)
         json_array_append_new(arguments, clean_string(report->options.extra_arguments[i]));
     json_object_set_new(experiment, "arguments", arguments);
-    for (size_t i = 0; i < report->experiment->cluster.node_count; i++)
+    for (size_t i = 0; i < report->experiment->cluster.node_count; i++) {
         json_array_append_new(nodes, node_name(report, i));
+        list_sidecars(&report->experiment->cluster, i, sidecars);
+    }
+    json_object_set_new(experiment, "also", sidecars);
     json_object_set_new(experiment, "nodes", nodes);
     json_object_set_new(experiment, "workload",
                         json_string(workload_type_of(report->experiment->workload.kind)->name));
@@ -237,6 +260,7 @@ json_t *report_journal_json(const struct report *report)
                                         ? json_object_get(report->severd_status, "mechanisms")
                                         : json_null()));
     json_object_set_new(journal, "timeline", encode_steps(report));
+    json_object_set_new(journal, "faults", report_faults_json(report));
     json_object_set_new(journal, "roles", encode_roles(report));
     if (report->experiment->cluster.leader_line) {
         json_object_set_new(journal, "role_spans", encode_role_spans(report));

@@ -35,7 +35,7 @@ static void append_nodes(const struct run_context *context, const struct real_cl
         const char *name = cluster_node_name(cluster, i);
         text_append(out, "  %-10s %-8s %-21s ", name, states[cluster_node_state(cluster, i)],
                     address_format(&cluster_public_addresses(cluster)[i], address));
-        if (cluster_node_log_size(cluster, i) >= 0)
+        if (cluster_node_log_size(cluster, i, 0) >= 0)
             text_append(out, "%s/%s/log", context->directory, name);
         text_append(out, "\n");
     }

@@ -377,6 +377,7 @@ static int start_under_faults(struct run *run, struct error *error)
     observed->history = &run->load.history;
     observed->probes = run->context->experiment.probe_count ? &run->load.probe_history : NULL;
     observed->logs = run->control.logs;
+    observed->sidecar_logs = run->control.sidecar_logs;
     observed->records = nemesis_records(run->nemesis, &observed->record_count);
     observed->exits = nemesis_exits(run->nemesis, &observed->exit_count);
     observed->startup_failed = (code == -ECHILD || code == -EHOSTUNREACH || code == -ETIMEDOUT) &&
@@ -570,6 +571,7 @@ static int play(struct run *run, struct error *error)
                     (double)nemesis_periods(run->nemesis)->stalled_ns / (double)NS_PER_S);
     report->observed.records = nemesis_records(run->nemesis, &report->observed.record_count);
     report->observed.logs = run->control.logs;
+    report->observed.sidecar_logs = run->control.sidecar_logs;
     stop_observing(run); /* The observer would record role changes caused by the shutdown. */
     if (run->context->options.hold && !signals_count()) {
         if (code == 0)

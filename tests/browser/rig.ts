@@ -13,6 +13,7 @@ export type {Page};
 export interface View {
   dark?: boolean;
   phone?: boolean;
+  laptop?: boolean;
   scripts?: boolean;
   reducedMotion?: boolean;
 }
@@ -56,7 +57,8 @@ function launch(): Promise<Browser> {
 export async function open(address: string, view: View = {}): Promise<Page> {
   browser ??= await launch();
   const page = await browser.newPage({
-    viewport: view.phone ? {width: 390, height: 844} : {width: 1200, height: 900},
+    viewport: view.phone ? {width: 390, height: 844} :
+      view.laptop ? {width: 1366, height: 768} : {width: 1200, height: 900},
     hasTouch: view.phone,
     colorScheme: view.dark ? 'dark' : 'light',
     javaScriptEnabled: view.scripts ?? true,

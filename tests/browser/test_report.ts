@@ -24,7 +24,7 @@ async function point(page: Page, share: number): Promise<[number, number]> {
   return [x + width * (LEFT + WIDE * share) / 100, y + 50];
 }
 
-/** Asserts that the three charts, the roles and the client timeline have these axis labels. */
+/** Asserts that the three charts, the nodes' lanes and the clients' lanes have these labels. */
 async function expectAxes(page: Page, seconds: number[]): Promise<void> {
   const axis = seconds.map((at) => `${at} s`);
   assert.deepEqual(await page.locator('.dygraph-axis-label-x, .time .axis text').allTextContents(),
@@ -47,13 +47,13 @@ test('topology, logs and charts follow the slider and the pointer', async () => 
   assert.match(await output.innerText(), /partitioned/); // it opens at the failure
   await page.getByRole('slider').press('Home');
   assert.equal(await links.count(), 3);
-  assert.doesNotMatch(await page.locator('.said').innerText(), /\d\.\d\d s /);
+  assert.equal(await page.locator('.selected').innerText(), 'Selected time: 0.00 s');
   assert.equal(await paint(page, 0.5), BAND);
 
   await page.mouse.click(...await point(page, 0.5));
   assert.match(await output.innerText(), /^(5\.99|6\.0\d) s: partitioned/);
   assert.equal(await links.count(), 1);
-  assert.match(await page.locator('.said').innerText(), /3\.\d\d s /);
+  assert.match(await page.locator('.entry:has(+ .selected)').innerText(), /^[345]\.\d\d s/);
   assert.notEqual(await paint(page, 0.5), BAND); // the cursor
   assert.match(await values.first().innerText(), /majority 1\d\d; minority [5-8]\d/);
 

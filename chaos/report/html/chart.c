@@ -177,7 +177,6 @@ void html_append_charts(const struct html_report *html)
         return;
     text_append(html->out, "<section><h2>Throughput and latency</h2>\n");
     append_legend(html);
-    html_append_strip(html);
     const json_t *experiment = json_object_get(html->journal, "experiment");
     for (size_t i = 0; i < series_kind_count; i++) {
         if (series_kinds[i].counts_starts && !json_is_true(json_object_get(experiment, "retries")))

@@ -63,12 +63,17 @@ void html_append_bytes(struct text *out, const char *bytes, size_t length)
 
 static bool is_in_minority(const struct html_report *html, const char *node, double at)
 {
-    for (const struct html_span *span = html->spans; span < html->spans + html->span_count; span++)
-        if (at >= span->begin && at < span->end)
-            return span->has_minority &&
-                   strcmp(json_text_at(json_object_get(span->nodes, node), "side"), "minority") ==
-                       0;
-    return false;
+    size_t low = 0, high = html->span_count;
+    while (low < high) {
+        size_t middle = (low + high) / 2;
+        if (html->spans[middle].end <= at)
+            low = middle + 1;
+        else
+            high = middle;
+    }
+    const struct html_span *span = &html->spans[low];
+    return low < html->span_count && at >= span->begin && span->has_minority &&
+           strcmp(json_text_at(json_object_get(span->nodes, node), "side"), "minority") == 0;
 }
 
 /* Returns what the reads of the workload find. A journal of an earlier version does not name the
@@ -189,9 +194,9 @@ static bool is_explained(const json_t *expectation)
     return json_is_true(json_object_get(expectation, "explained"));
 }
 
-static bool has_failed(const json_t *expectation)
+bool html_has_failed(const json_t *object)
 {
-    return strcmp(json_text_at(expectation, "verdict"), "fail") == 0;
+    return strcmp(json_text_at(object, "verdict"), "fail") == 0;
 }
 
 /* The counterexample is that of the explained expectation, or else of the first that failed. */
@@ -202,7 +207,7 @@ static void mark_evidence(struct html_report *html)
     size_t i, k;
     json_array_foreach(expectations, i, expectation)
     {
-        if (has_failed(expectation) && json_object_get(expectation, "evidence") &&
+        if (html_has_failed(expectation) && json_object_get(expectation, "evidence") &&
             (!html->proof || (is_explained(expectation) && !is_explained(html->proof))))
             html->proof = expectation;
     }
@@ -211,7 +216,7 @@ static void mark_evidence(struct html_report *html)
         json_array_foreach(json_object_get(expectation, "evidence"), k, number)
         {
             size_t operation = (size_t)json_integer_value(number);
-            if (operation >= html->count || !has_failed(expectation))
+            if (operation >= html->count || !html_has_failed(expectation))
                 continue;
             html->operations[operation].evidence = true;
             html->operations[operation].proof |= expectation == html->proof;

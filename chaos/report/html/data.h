@@ -54,6 +54,15 @@ void html_append_bytes(struct text *out, const char *bytes, size_t length);
 /* Returns the length of the text without a trailing incomplete UTF-8 character. */
 size_t html_whole_characters(const char *text, size_t length);
 
+/* Tests the verdict of a run or of an expectation. */
+bool html_has_failed(const json_t *object);
+struct html_failure {
+    double at;
+    const char *label; /* It is NULL if the run has no failure with a known time. */
+    const char *node;  /* If this is set, it completes the label. */
+};
+struct html_failure html_find_failure(const struct html_report *html);
+
 /* All pictures share one time axis and fill the available width. Horizontal positions are
  * percentages, so that letters and strokes keep their size on a phone. */
 
@@ -65,28 +74,33 @@ double html_x(const struct html_report *html, double at);
 void html_begin_picture(const struct html_report *html, const char *kind, const char *title,
                         double height, double bottom);
 void html_end_picture(const struct html_report *html);
+/* Completes an open tag with the position and size of a box that covers these times. */
+void html_append_box(const struct html_report *html, double begin, double end, size_t y,
+                     size_t height);
 /* Draws the time axis, in seconds. */
 void html_append_axis(const struct html_report *html, double bottom);
 
-void html_append_strip(const struct html_report *html); /* draws the step labels above the charts */
 void html_append_charts(const struct html_report *html);
-void html_append_reasons(const struct html_report *html); /* lists why requests failed */
-void html_append_roles(const struct html_report *html);   /* draws each node's role */
-void html_append_lanes(const struct html_report *html);   /* draws each client's operations */
-void html_append_proof(const struct html_report *html);   /* draws the counterexample */
-void html_append_stages(const struct html_report *html);  /* draws connectivity and leaders */
+void html_append_reasons(const struct html_report *html);  /* lists why requests failed */
+void html_append_timeline(const struct html_report *html); /* draws each node's lane */
+void html_append_lanes(const struct html_report *html);    /* draws each client's operations */
+void html_append_proof(const struct html_report *html);    /* draws the counterexample */
+void html_append_stages(const struct html_report *html);   /* draws connectivity and leaders */
 /* Returns whether a step of the journal is a `run` or a `stop`, which fail if they are unproved. */
 bool html_step_can_fail(const json_t *step);
 void html_append_events(const struct html_report *html);
 void html_append_logs(const struct html_report *html, const struct html_log *logs, size_t count);
 
 /* Shared by charts, lanes and proof. */
+/* A bar has its true length, so that it can be zoomed; its outline lets the shortest be seen. */
+#define HTML_BAR_MIN 1e-4 /* in percent; a bar of zero width would have no outline */
 #define HTML_EVIDENCE "#a50026"
 #define HTML_BAND "#f3dfb8"
 /* Appends a legend entry. `kind` is a CSS class, which may override the colour. */
 void html_append_key(const struct html_report *html, const char *colour, const char *kind,
                      const char *name);
 extern const char *const html_outcome_names[HTML_OUTCOMES];
+extern const char *const html_outcome_colours[HTML_OUTCOMES];
 /* Appends a label such as "c3 read k1: 5 (refused: NOQUORUM) on n2". */
 void html_append_label(const struct html_report *html, const struct html_operation *operation,
                        struct text *out);

@@ -88,6 +88,7 @@ static void append_verdict(const struct html_report *html)
     if (fail && run_error.length)
         text_append(html->out, " The run also had an error: ");
     html_append_text(html->out, text_get(&run_error));
+    text_append(html->out, "%s", fail && run_error.length ? "." : "");
     if (json_is_true(json_object_get(html->verdict, "simulated")))
         text_append(html->out, " This run was simulated.");
     if (json_object_get(html->verdict, "virtual"))
@@ -111,10 +112,6 @@ static void append_remarks(const struct html_report *html)
 {
     const json_t *warnings = json_object_get(html->verdict, "warnings");
     const char *history = describe_history(html->verdict);
-    const char *varied = json_text_at(json_object_get(html->verdict, "variations"), "summary");
-    if (*varied)
-        html_append_between(html->out, "<p>This page shows the first run. Among its variations, ",
-                            varied, ".</p>\n");
     if (history)
         html_append_between(html->out, "<p>The history is ", history, ".</p>\n");
     for (size_t i = 0; i < json_array_size(warnings); i++)
@@ -136,27 +133,62 @@ static void append_command(const struct html_report *html, const char *command)
     text_append(html->out, "</code></p>\n");
 }
 
-static void append_expectations(const struct html_report *html)
+/* The verdict has already named the first failure. */
+static void append_other_failures(const struct html_report *html)
 {
-    static const char *const marks[][2] = {{"pass", "&#10003;&#160;passed"},
-                                           {"fail", "&#10007;&#160;failed"},
-                                           {"unknown", "? unknown"}};
     const json_t *expectation;
-    size_t i;
-    text_append(html->out, "<table>\n");
+    size_t i, count = 0;
     json_array_foreach(json_object_get(html->verdict, "expectations"), i, expectation)
     {
-        const char *verdict = json_text_at(expectation, "verdict"), *mark = "not checked";
-        for (size_t k = 0; k < sizeof(marks) / sizeof(marks[0]); k++)
-            mark = strcmp(marks[k][0], verdict) == 0 ? marks[k][1] : mark;
+        if (!html_has_failed(expectation) || count++ == 0)
+            continue;
+        html_append_between(html->out, "<p class=\"further fail\"><b>",
+                            json_text_at(expectation, "expectation"), "</b>: ");
+        html_append_between(html->out, "", json_text_at(expectation, "summary"), "</p>\n");
+    }
+}
+
+static void append_variations(const struct html_report *html)
+{
+    const json_t *variations = json_object_get(html->verdict, "variations");
+    const char *name = strrchr(json_text_at(variations, "directory"), '/');
+    if (!*json_text_at(variations, "summary"))
+        return;
+    html_append_between(html->out, "<p>This page shows the first run. Among its variations, ",
+                        json_text_at(variations, "summary"), ".");
+    if (name)
+        html_append_between(html->out, " <a href=\".", name,
+                            "/report.html\">Open that variation.</a>");
+    text_append(html->out, "</p>\n");
+}
+
+static void append_rows(const struct html_report *html, const char *verdict, const char *mark)
+{
+    const json_t *expectation;
+    size_t i;
+    json_array_foreach(json_object_get(html->verdict, "expectations"), i, expectation)
+    {
+        if (strcmp(json_text_at(expectation, "verdict"), verdict) != 0)
+            continue;
         text_append(html->out, "<tr><td>%s</td><td><b>", mark);
         html_append_text(html->out, json_text_at(expectation, "expectation"));
         html_append_between(html->out, "</b><br>", json_text_at(expectation, "summary"), "");
         if (json_text_at(expectation, "log")[0])
-            html_append_between(html->out, "<pre>", json_text_at(expectation, "log"), "</pre>");
+            html_append_between(html->out, "<pre class=\"text\">", json_text_at(expectation, "log"),
+                                "</pre>");
         text_append(html->out, "</td></tr>\n");
     }
+}
+
+static void append_expectations(const struct html_report *html)
+{
+    text_append(html->out, "<h2>Expectations</h2>\n<table class=\"expectations\">\n");
+    append_rows(html, "fail", "&#10007;&#160;failed");
+    append_rows(html, "unknown", "? unknown");
+    append_rows(html, "", "not checked");
+    append_rows(html, "pass", "&#10003;&#160;passed");
     text_append(html->out, "</table>\n");
+    append_remarks(html);
     append_command(html, json_text_at(html->verdict, "again"));
 }
 
@@ -192,12 +224,13 @@ int html_write(const struct html_run *run, const struct html_log *logs, size_t l
     if (code == 0) {
         append_head(&html, json_text_at(json_object_get(run->journal, "experiment"), "name"));
         append_verdict(&html);
-        append_remarks(&html);
+        append_other_failures(&html);
+        append_variations(&html);
         append_lesson(&html);
-        append_expectations(&html);
+        html_append_timeline(&html);
         html_append_proof(&html);
+        append_expectations(&html);
         html_append_charts(&html);
-        html_append_roles(&html);
         html_append_lanes(&html);
         append_event_log(&html);
         html_append_logs(&html, logs, log_count);

@@ -14,10 +14,8 @@
 enum { BARS_MAX = 4000, STRETCH = 100000, ROW_MAX = 14, LABEL_MAX = 160 /* bytes */ };
 enum { HEIGHT_MAX = 500, NAME_HEIGHT = 12, LISTED_CLIENTS_MAX = 20, STROKES_MAX = 50000 };
 enum { ELEMENTS_MAX = 6 }; /* A label shows only the newest elements of a set. */
-/* A bar has its true length, so that it can be zoomed; its outline lets the shortest be seen. */
-#define BAR_MIN 1e-4 /* in percent; a bar of zero width would have no outline */
 
-static const char *const colours[HTML_OUTCOMES] = {"#7fb2d6", "#858585", "#e69f00"};
+const char *const html_outcome_colours[HTML_OUTCOMES] = {"#7fb2d6", "#858585", "#e69f00"};
 const char *const html_outcome_names[HTML_OUTCOMES] = {"completed", "refused", "unknown outcome"};
 
 /* Appends a text such as " reads k1 [3,7], k2 [], appends 9 to k2". */
@@ -113,13 +111,13 @@ void html_append_label(const struct html_report *html, const struct html_operati
 void html_append_bar(const struct html_report *html, const struct html_operation *operation,
                      double y, double height, bool evidence)
 {
-    const char *colour = evidence ? HTML_EVIDENCE : colours[operation->outcome];
+    const char *colour = evidence ? HTML_EVIDENCE : html_outcome_colours[operation->outcome];
     double x = html_x(html, operation->begin), width = html_x(html, operation->end) - x;
     text_append(html->out,
                 "<rect%s x=\"%.4f%%\" y=\"%.1f\" width=\"%.4f%%\" height=\"%.1f\" fill=\"%s\" "
                 "stroke=\"%s\"><title>",
                 evidence ? " class=\"bad\" stroke-width=\"4\"" : "", x, y,
-                width < BAR_MIN ? BAR_MIN : width, height, colour, colour);
+                width < HTML_BAR_MIN ? HTML_BAR_MIN : width, height, colour, colour);
     html_append_label(html, operation, html->out);
     text_append(html->out, ", %.3f to %.3f s</title></rect>\n", operation->begin, operation->end);
 }
@@ -138,7 +136,7 @@ static void append_legend(const struct html_report *html, bool evidence)
 {
     text_append(html->out, "<p class=\"legend\">");
     for (int i = 0; i < HTML_OUTCOMES; i++)
-        html_append_key(html, colours[i], "",
+        html_append_key(html, html_outcome_colours[i], "",
                         i == HTML_REFUSED ? "refused or failed" : html_outcome_names[i]);
     if (evidence)
         html_append_key(html, HTML_EVIDENCE, "bad", "part of a counterexample");
@@ -208,7 +206,7 @@ static void append_strokes(const struct html_report *html, enum html_outcome out
     text_append(html->out,
                 "<path fill=\"%s\" stroke=\"%s\" stroke-linejoin=\"round\" "
                 "vector-effect=\"non-scaling-stroke\" d=\"",
-                colours[outcome], colours[outcome]);
+                html_outcome_colours[outcome], html_outcome_colours[outcome]);
     for (size_t i = 0; i < html->count; i++) {
         const struct html_operation *operation = &html->operations[i];
         if (operation->outcome != outcome)

@@ -11,6 +11,14 @@ double html_x(const struct html_report *html, double at)
     return HTML_LEFT + HTML_WIDE * (share < 0 ? 0 : share > 1 ? 1 : share);
 }
 
+void html_append_box(const struct html_report *html, double begin, double end, size_t y,
+                     size_t height)
+{
+    double left = html_x(html, begin);
+    text_append(html->out, " x=\"%.4f%%\" width=\"%.4f%%\" y=\"%zu\" height=\"%zu\">", left,
+                fmax(html_x(html, end) - left, HTML_BAR_MIN), y, height);
+}
+
 static void append_bands(const struct html_report *html, double bottom)
 {
     for (size_t i = 0; i < html->span_count; i++) {

@@ -40,7 +40,7 @@ static void append_operations(const struct html_report *html,
     struct html_report zoomed = zoom(html, shown, count);
     for (size_t i = 0; i < count; i++) {
         bool last = i + 1 == count;
-        text_append(html->out, "<div class=\"operation\" data-at=\"%.3f\">", shown[i]->begin);
+        text_append(html->out, "<div class=\"operation\" data-end=\"%.3f\">", shown[i]->end);
         html_append_label(html, shown[i], html->out);
         text_append(html->out, " <small>at %.3f s%s</small><br>", shown[i]->begin,
                     shown[i]->began_in_minority ? ", on the minority side" : "");
@@ -104,7 +104,7 @@ void html_append_proof(const struct html_report *html)
     }
     if (count == 0 && !explanation[0])
         return;
-    text_append(html->out, "<section><h2>Counterexample</h2>\n");
+    text_append(html->out, "<section class=\"proof\"><h2>Counterexample</h2>\n");
     if (count > 0 && !explained) {
         html_append_between(html->out, "<p>These operations violate <b>",
                             json_text_at(html->proof, "expectation"), "</b>:</p>\n");

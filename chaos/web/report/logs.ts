@@ -1,32 +1,90 @@
-// Shows the last lines that each node had logged at the selected time.
+// Shows the merged log, which follows the selected time. Only the rows near that time are in the
+// document, so that long logs stay fast.
+import {type Entry, readEntries} from 'chaos/web/report/entries';
 import type {View} from 'chaos/web/report/view';
-import {all, html} from 'chaos/web/shared/dom';
+import {html} from 'chaos/web/shared/dom';
 
-const LINES = 4;
+const ROWS = 100; // on each side of the selected time
+const ROUNDING = 0.0005; // The times of entries are rounded to milliseconds.
 
-function linesAt(pieces: HTMLElement[], at: number): string {
-  const past = pieces.filter((piece) => Number(piece.dataset.at) <= at);
-  const text = past.slice(-LINES).map((piece) => piece.textContent).join('');
-  return text.split('\n').slice(-LINES - 1).join('\n');
+function button(name: string, act: () => void): HTMLElement {
+  const element = html('button', {type: 'button'}, name);
+  element.addEventListener('click', act);
+  return element;
+}
+
+function formatTime({at, kind}: Entry): string {
+  return at === Infinity ? '' : at > 0 || kind === 'event' ? `${at.toFixed(2)} s` : 'before';
+}
+
+/** A row shows only the start of a long line, so the message of a JSON line is repeated there. */
+function findMessage(text: string): string {
+  return /^\{.*?"(?:msg|message)": ?"((?:[^"\\]|\\.)*)"/.exec(text)?.[1].concat(' ') ?? '';
 }
 
 export class Logs {
-  readonly element = html('div', {class: 'said'},
-    html('p', {class: 'legend'}, 'Node logs at the selected time'));
-  private readonly nodes = all('.log')
-    .map((log) => ({name: log.dataset.node, pieces: all('span[data-at]', log), lines: html('pre')}))
-    .filter((node) => node.pieces.length > 0);
+  private readonly entries = readEntries();
+  private readonly filter = html('input', {
+    type: 'search', placeholder: 'Filter the log', 'aria-label': 'Filter the log',
+  });
+  private readonly source = html('select', {'aria-label': 'Source'},
+    html('option', {value: ''}, 'All sources'),
+    ...[...new Set(this.entries.map(({source}) => source))].sort()
+      .map((name) => html('option', {}, name)));
+  private readonly nearest = html('div', {class: 'nearest'});
+  private readonly rows = html('div', {class: 'rows', tabindex: 0});
+  readonly element = html('aside', {class: 'merged', 'aria-label': 'Merged log'},
+    html('header', {}, this.filter, this.source), this.nearest, this.rows);
+  private matches = this.entries;
 
-  constructor(view: View) {
-    for (const {name, lines} of this.nodes)
-      this.element.append(html('figure', {}, html('figcaption', {}, name ?? ''), lines));
-    view.watch(() => this.show(view.at));
+  constructor(private readonly view: View) {
+    this.element.addEventListener('input', () => {
+      const words = this.filter.value.toLowerCase(), chosen = this.source.value;
+      this.matches = this.entries.filter(({source, text}) =>
+        (!chosen || source === chosen) && text.toLowerCase().includes(words));
+      this.follow();
+    });
+    view.watch(() => this.follow());
   }
 
-  private show(at: number): void {
-    for (const {pieces, lines} of this.nodes) {
-      lines.textContent = linesAt(pieces, at);
-      lines.scrollTop = lines.scrollHeight;
+  /** Returns the index of the first match after the selected time. */
+  private get next(): number {
+    const index = this.matches.findIndex(({at}) => at > this.view.at + ROUNDING);
+    return index < 0 ? this.matches.length : index;
+  }
+
+  private follow(): void {
+    const distance = ({at}: Entry) => Math.abs(at - this.view.at);
+    let error: Entry | undefined;
+    for (const entry of this.matches)
+      if (entry.kind === 'error' && entry.at > 0 && (!error || distance(entry) < distance(error)))
+        error = entry;
+    this.nearest.replaceChildren(...error ? ['Nearest severe error', this.row(error)] : []);
+    this.show(this.next);
+  }
+
+  private row(entry: Entry): HTMLElement {
+    const time = button(formatTime(entry), () => {
+      this.view.reveal(entry.at);
+      this.show(this.matches.indexOf(entry));
+      this.rows.focus({preventScroll: true});
+    });
+    const text = html('span', {}, html('b', {}, findMessage(entry.text)), entry.text);
+    text.addEventListener('click', () => text.classList.add('whole'));
+    return html('div', {class: `entry ${entry.kind}`}, time, html('b', {}, entry.source), text);
+  }
+
+  /** Shows the matches around an index, and scrolls to it. */
+  private show(index: number): void {
+    const {matches, next} = this;
+    const begin = Math.max(index - ROWS, 0), end = Math.min(index + ROWS, matches.length);
+    const rows = matches.slice(begin, end).map((entry) => this.row(entry));
+    if (next >= begin && next <= end) {
+      rows.splice(next - begin, 0, html('div', {class: 'selected'},
+        matches.length ? `Selected time: ${this.view.at.toFixed(2)} s` : 'No line matches.'));
     }
+    this.rows.replaceChildren(begin > 0 ? button('Earlier lines', () => this.show(begin)) : '',
+      ...rows, end < matches.length ? button('Later lines', () => this.show(end)) : '');
+    this.rows.scrollTop = rows[index - begin].offsetTop - 0.6 * this.rows.clientHeight;
   }
 }

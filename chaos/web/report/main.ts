@@ -7,6 +7,8 @@ import {followView} from 'chaos/web/report/pictures';
 import {View} from 'chaos/web/report/view';
 import {all, html, one} from 'chaos/web/shared/dom';
 
+const READABLE_BARS = 25; // in one lane
+
 /** Creates zoom buttons for keyboard and touch users, who cannot drag across a chart. */
 function zoomButtons(view: View): HTMLElement {
   const button = (name: string, factor: number) => {
@@ -16,27 +18,30 @@ function zoomButtons(view: View): HTMLElement {
   };
   return html('p', {class: 'zoom legend'},
     button('Zoom in', 1 / 2), button('Zoom out', 2), button('Whole run', Infinity),
-    'Drag across a chart to zoom. Click a chart or move the slider to select a time.');
+    'Click to select a time. Drag across a chart to zoom.');
 }
 
-/** Returns the time of a failure's last operation, or else the middle of the first fault. */
-function firstMoment(view: View): number {
-  const shown = all('.operation').pop();
-  if (shown) return Number(shown.dataset.at);
+/** Selects the failure, or else the middle of the first fault. A crowded run is zoomed in on it. */
+function showFailure(view: View): void {
+  const failure = all('.failure').pop();
   const [begin, end] = view.faults[0] ?? [0, 0];
-  return (begin + end) / 2;
+  const bars = Math.max(...all('.lane').map((lane) => all('.fault', lane).length), 1);
+  view.at = failure ? Number(failure.dataset.at) : (begin + end) / 2;
+  const reach = all('.operation').map(({dataset}) => Math.abs(view.at - Number(dataset.end)));
+  const seconds = Math.max(view.duration * READABLE_BARS / bars, 2.2 * Math.max(...reach));
+  view.zoom(view.at, failure ? seconds : view.duration);
 }
 
 function main(): void {
-  const pictures = all<SVGSVGElement>('svg.time');
-  if (pictures.length === 0) return;
-  const view = new View(pictures[0]);
-  const section = pictures[0].closest('section');
-  section?.before(one('h2', section), new Moment(view).element, zoomButtons(view));
-  pictures[pictures.length - 1].after(new Logs(view).element);
+  const timeline = document.querySelector('.timeline');
+  if (!timeline) return;
+  const view = new View(one<SVGSVGElement>('svg', timeline));
+  document.body.classList.add('with-log');
+  timeline.before(new Moment(view, zoomButtons(view)).element);
+  (document.querySelector('.proof') ?? timeline).after(new Logs(view).element);
+  for (const picture of all<SVGSVGElement>('section > svg.time')) followView(picture, view);
   plotCharts(view);
-  for (const picture of all<SVGSVGElement>('svg.time')) followView(picture, view);
-  view.move(firstMoment(view));
+  showFailure(view);
 }
 
 main();

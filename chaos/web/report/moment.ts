@@ -1,4 +1,4 @@
-// Shows the time slider, with the connectivity and the latest event at the selected time.
+// Shows the time slider, with the connectivity and the faults at the selected time.
 import type {View} from 'chaos/web/report/view';
 import {all, html, one, setAttributes} from 'chaos/web/shared/dom';
 
@@ -14,10 +14,14 @@ export class Moment {
   private readonly slider = html('input', {
     type: 'range', 'aria-label': 'Time in the run, in seconds',
   });
-  readonly element = html('div', {class: 'moment'}, this.topology,
-    html('label', {}, this.slider, this.output));
+  private readonly faults = all('.fault').map((bar) => ({
+    begin: Number(bar.dataset.begin), end: Number(bar.dataset.end),
+    name: one('text', bar).textContent,
+  })).sort((a, b) => a.end - b.end);
+  readonly element = html('div', {class: 'moment'}, this.topology);
 
-  constructor(view: View) {
+  constructor(view: View, buttons: HTMLElement) {
+    this.element.append(html('div', {}, this.output, this.slider, buttons));
     this.slider.addEventListener('input', () => view.move(this.slider.valueAsNumber));
     view.watch(() => this.show(view));
   }
@@ -25,13 +29,22 @@ export class Moment {
   private show({at, range: [begin, end]}: View): void {
     setAttributes(this.slider, {min: begin, max: end, step: 'any'});
     this.slider.valueAsNumber = at;
-    const stage = this.stages.filter((stage) => Number(stage.dataset.begin) <= at).pop();
+    const stage = this.stages.filter(({dataset}) =>
+      Number(dataset.begin) <= at && at <= Number(dataset.end) + 0.001).pop();
     const event = this.events.filter((event) => Number(event.dataset.at) <= at).pop();
     markOnly(this.stages, stage);
     markOnly(this.events, event);
     this.topology.replaceChildren(stage ? one('svg', stage).cloneNode(true) : '');
     const state = stage?.querySelector('figcaption span')?.textContent;
     this.output.textContent = `${at.toFixed(2)} s` + (state ? `: ${state}` : '') +
-      (event ? `. Last event: ${event.cells[1].textContent?.split(': ')[0]}` : '');
+      this.describeFaults(at);
+  }
+
+  private describeFaults(at: number): string {
+    const active = this.faults.filter(({begin, end}) => begin <= at && at <= end);
+    const last = this.faults.filter(({end}) => end < at).pop();
+    const names = [...new Set(active.map(({name}) => name))].join('; ');
+    return (names ? `. Active: ${names}` : '') +
+      (last ? `. Ended ${(at - last.end).toFixed(2)} s earlier: ${last.name}` : '');
   }
 }

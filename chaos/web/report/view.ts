@@ -51,6 +51,13 @@ export class View {
     for (const watcher of this.watchers) watcher();
   }
 
+  /** Selects a time, and pans to it if it is out of view. */
+  reveal(at: number): void {
+    this.at = at;
+    if (at < this.range[0] || at > this.range[1]) this.zoom(at, this.length);
+    else this.move(at);
+  }
+
   /** Shows a range of `seconds` around `middle`, clamped to the run. */
   zoom(middle: number, seconds: number): void {
     const length = clamp(seconds, this.duration / ZOOM_MAX, this.duration);

@@ -39,6 +39,8 @@ def test_a_step_and_its_replay_hit_the_node_whose_sidecar_writes_the_line():
                  timeline=[{'at': '500ms', 'run': write},
                            {'when': '^one line$', 'pause': 'writer', 'for': '300ms'}])
     assert 'pause n2, ' in output and 'after n2 logged "^one line$"' in output, output
+    log = Path('out/report.html').read_text().split('Log of n2/file')[1].split('</pre>')[0]
+    assert ' s  one line' in log, log
     replay = Path('out/replay.yaml')
     replay.write_text(replay.read_text().replace('node: "n2"', 'node: "n3"'))
     assert 'pause n3, ' in sever(PASS, 'run', replay, '--out', 'again')

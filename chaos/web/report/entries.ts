@@ -1,0 +1,41 @@
+// Merges the report's logs, events and counterexample into one list in the order of time.
+import {all, one} from 'chaos/web/shared/dom';
+
+export interface Entry {
+  /** This is 0 before the workload, and Infinity after it or if no time was recorded. */
+  at: number;
+  source: string;
+  text: string;
+  kind: 'line' | 'error' | 'event' | 'evidence';
+}
+
+const STAMP = /^ *(before|after|\S+ s) {2}/;
+/** Plain "error" is left out, because a healthy server logs it during every fault. */
+const SEVERE = [/\b(panic|panicked|fatal|assertion|segmentation fault)\b/i,
+  /^[\w.]+(Error|Exception)\b/];
+
+function readLog(log: HTMLElement): Entry[] {
+  const source = log.dataset.node ?? '';
+  let at = log.querySelector('span') ? 0 : Infinity;
+  return [...one('pre', log).childNodes].flatMap((piece) => {
+    const isDated = piece instanceof HTMLElement;
+    if (isDated) at = Number(piece.dataset.at);
+    return (piece.textContent ?? '').split('\n').slice(0, -1).map((line): Entry => {
+      const text = isDated ? line.replace(STAMP, '') : line;
+      return {at, source, text, kind: SEVERE.some((word) => word.test(text)) ? 'error' : 'line'};
+    });
+  });
+}
+
+export function readEntries(): Entry[] {
+  const events = all<HTMLTableRowElement>('.events tr').map((row): Entry => ({
+    at: Number(row.dataset.at), source: 'Sever', text: row.cells[1].textContent ?? '',
+    kind: 'event',
+  }));
+  const evidence = all('.operation').map((operation): Entry => ({
+    at: Number(operation.dataset.end), source: 'Sever',
+    text: operation.firstChild?.textContent ?? '', kind: 'evidence',
+  }));
+  return [...events, ...all('.log').flatMap(readLog), ...evidence]
+    .sort((a, b) => a.at === b.at ? 0 : a.at - b.at);
+}

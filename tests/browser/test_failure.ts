@@ -1,0 +1,98 @@
+// Tests the first screen of a report: the failure, the nodes' lanes and the merged log.
+import assert from 'node:assert/strict';
+import {spawnSync} from 'node:child_process';
+import {cpSync, readFileSync, writeFileSync} from 'node:fs';
+import {join} from 'node:path';
+import {directory, open, type Page, program, source, test} from 'tests/browser/rig';
+
+const MARKUP = '<img src=x onerror=missing()>';
+const SPLIT = join(source, 'examples/split-brain/three.yaml'), BUG = ['--', '--bug', 'half-quorum'];
+
+function sever(status: number, ...words: string[]): void {
+  const run = spawnSync(program('sever'), words, {cwd: directory, encoding: 'utf8'});
+  assert.equal(run.status, status, run.stdout + run.stderr);
+}
+
+function show(file: string): Promise<Page> {
+  return open(join(directory, file), {laptop: true});
+}
+
+async function expectInView(page: Page, selector: string): Promise<void> {
+  const box = await page.locator(selector).last().boundingBox();
+  assert.ok(box && box.y >= 0 && box.y + box.height <= 768, `${selector} is out of view`);
+}
+
+/** Copies the failed run, lets `change` edit the copy's journal, and rebuilds the report. */
+function rebuild(name: string, change: (journal: Record<string, object>) => void): Promise<Page> {
+  const file = join(directory, name, 'journal.json');
+  cpSync(join(directory, 'split'), join(directory, name), {recursive: true});
+  const journal = JSON.parse(readFileSync(file, 'utf8')) as Record<string, object>;
+  change(journal);
+  writeFileSync(file, JSON.stringify(journal));
+  sever(0, 'report', name);
+  return show(`${name}/report.html`);
+}
+
+sever(1, 'sim', SPLIT, '--seed', '1', '--out', 'split', ...BUG);
+
+test('the fault, the counterexample and the log are on the first screen', async () => {
+  const page = await show('split/report.html');
+  for (const selector of ['.verdict', '.fault', '.lane .bad', '.operation', '.entry.evidence'])
+    await expectInView(page, selector);
+  assert.match(await page.locator('output').innerText(), /partitioned.*Active: /);
+  assert.equal(await page.locator('.evidence + .selected').count(), 1);
+  assert.match((await page.locator('.expectations td:first-child').allInnerTexts()).join(''),
+    /^(✗\sfailed)+[^✗]*$/);
+  await page.locator('.log').last().scrollIntoViewIfNeeded();
+  await expectInView(page, '.selected');
+});
+
+test('every fault has a bar in the lane of its node', async () => {
+  writeFileSync(join(directory, 'crowded.yaml'), JSON.stringify({
+    name: 'crowded', duration: '8s', expect: ['no node crashes'],
+    cluster: {
+      nodes: 3, ports: {client: 6379, peer: 16379}, peers: '{name}={address}:{port.peer}',
+      command: 'raftkv --id {name} --bind {address} --peers {peers} --data {dir}'.split(' '),
+    },
+    workload: {kind: 'register', clients: 3, rate: 30},
+    timeline: [
+      ...Array.from({length: 10}, (_, i) => ({at: `${1000 + 50 * i}ms`, pause: 'n1', for: '20ms'})),
+      {at: '2s', split: 'n1,n3 / n2'}, {at: '3s', kill: 'n3', for: '1s'}, {at: '5s', heal: 'all'}],
+  }));
+  sever(0, 'sim', 'crowded.yaml', '--out', 'crowded');
+  const page = await show('crowded/report.html');
+  const bars = (node: string) => page.locator(`[data-node=${node}] .fault title`).allTextContents();
+  assert.equal((await bars('n1')).length, 10);
+  assert.match(String(await bars('n2')), /^split n1,n3 \/ n2[^,]*, 2\.0\d+ to 5\.0\d+ s$/);
+  assert.match(String(await bars('n3')), /^kill n3[^,]*, 3\.0\d+ to 4\.0\d+ s$/);
+  assert.equal(await page.locator('.fault rect').evaluateAll(
+    (boxes) => new Set(boxes.map((box) => box.getAttribute('fill'))).size), 3);
+  assert.equal(await page.locator('.failure').count(), 0);
+});
+
+test('the log includes other processes, can be filtered, and selects a time', async () => {
+  const page = await rebuild('also', (journal) => {
+    const log = `${'waiting\n'.repeat(300)}panic: ${MARKUP}\n`;
+    Object.assign(journal.experiment, {also: ['n2/monitor']});
+    writeFileSync(join(directory, 'also/n2/monitor.log'), log);
+    writeFileSync(join(directory, 'also/logs.json'),
+      JSON.stringify({'n2/monitor': [[0, 0], [9e9, log.length]]}));
+  });
+  const rows = page.locator('.rows .entry');
+  assert.equal(await page.locator('.nearest span').innerText(), `panic: ${MARKUP}`);
+  await page.getByLabel('Source').selectOption('n2/monitor');
+  assert.equal(await rows.count(), 100);
+  await page.getByText('Later lines').click();
+  assert.equal(await rows.count(), 200);
+  await page.getByRole('searchbox').fill('PANIC');
+  await rows.getByRole('button').click();
+  assert.match(await page.locator('output').innerText(), /^9\.00 s/);
+  await page.getByRole('searchbox').fill('(absent');
+  assert.equal(await page.locator('.rows').innerText(), 'No line matches.');
+});
+
+test('the journal of an earlier release still shows its steps and its minority', async () => {
+  const page = await rebuild('older', (journal) => delete journal.faults);
+  assert.match(await page.locator('output').innerText(), /Active: in the minority/);
+  assert.equal(await page.locator('[data-node=""] .fault').count(), 2);
+});
