@@ -1,5 +1,5 @@
-/* Runs the commands of the README and the tutorial, and checks the references in all documents.
- * documents.py describes how a document marks what to expect. */
+/* Runs the commands of the README and the tutorial, and checks the references and experiments in
+ * all documents. documents.py describes how a document marks what to expect. */
 #include "tests/integration/lib/sever.h"
 
 static void expect_success(const char *name, const char *first, const char *second)
@@ -17,13 +17,13 @@ static void expect_success(const char *name, const char *first, const char *seco
     text_free(&output);
 }
 
-static void run_document(const char *document, const char *name, bool in_memory)
+static void run_script(const char *script, const char *argument, const char *name, bool in_memory)
 {
     char directory[256];
     assert_int_equal(mkdir(path_of(directory, sizeof(directory), name, ""), 0700), 0);
     if (in_memory)
         keep_in_memory(directory);
-    expect_success("documents.py", document, directory);
+    expect_success(script, argument, directory);
 }
 
 static void every_link_leads_somewhere(void **state)
@@ -48,7 +48,7 @@ static void the_commands_of_the_readme_work(void **state)
 {
     become_as_asked(state);
     child_needs("redis-cli");
-    run_document("README.md", "readme", true);
+    run_script("documents.py", "README.md", "readme", true);
 }
 
 static void the_commands_of_the_tutorial_work(void **state)
@@ -56,7 +56,22 @@ static void the_commands_of_the_tutorial_work(void **state)
     become_as_asked(state);
     child_needs("etcd");
     child_needs("etcdctl");
-    run_document("chaos/doc/TUTORIAL.md", "tutorial", false);
+    run_script("documents.py", "chaos/doc/TUTORIAL.md", "tutorial", false);
+}
+
+static void every_complete_experiment_is_valid(void **state)
+{
+    (void)state;
+    child_needs("etcd");
+    child_needs("etcdctl");
+    child_needs("redis-server");
+    run_script("examples.py", "validate", "experiments", false);
+}
+
+static void every_cluster_of_raftkv_serves(void **state)
+{
+    become_as_asked(state);
+    run_script("examples.py", "run", "clusters", true);
 }
 
 int main(void)
@@ -65,6 +80,8 @@ int main(void)
         cmocka_unit_test(every_link_leads_somewhere),
         cmocka_unit_test(every_path_in_a_document_or_comment_exists),
         cmocka_unit_test(the_architecture_diagram_matches_the_modules),
+        cmocka_unit_test(every_complete_experiment_is_valid),
+        cmocka_unit_test(every_cluster_of_raftkv_serves),
         cmocka_unit_test(the_commands_of_the_readme_work),
         cmocka_unit_test(the_commands_of_the_tutorial_work),
     };
