@@ -1,7 +1,7 @@
 /* The contents of files: a page cache above the medium.
  *
- * A file of format 1 without the cluster's key `disk_model: 2` keeps the rules that it was recorded
- * with. Under those, no unsynced name survives, `O_DSYNC` syncs the whole file, and a size never
+ * An experiment of format 1 without `disk_model: 2` keeps the first model (is_first_model).
+ * In that model, no unsynced name survives, `O_DSYNC` syncs the whole file, and a size never
  * becomes durable without the contents. */
 #include "chaos/disk/internal.h"
 

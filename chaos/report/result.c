@@ -28,7 +28,7 @@ static void append_counts(const struct report *report, struct text *out)
     text_append(out, "\n");
     if (watchdogs)
         text_append(
-            out, "%zu of them were sent by watchdog clients, to a node whose own clients were %s\n",
+            out, "%zu of them were sent by extra clients, to a node whose own clients were %s\n",
             watchdogs, report->experiment->workload.fails_over ? "waiting or gone" : "all waiting");
     if (history->missed_count)
         text_append(out,

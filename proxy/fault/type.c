@@ -11,9 +11,9 @@
  *    proxy/fault/type_list.h. Start from the most similar stage: stage/latency.c delays,
  *    stage/duplicate.c makes random choices, and stage/timeout.c ends connections. A stage must
  *    keep a stream in order, as `last_due_ns` does in stage/latency.c.
- * - Keep up to eight parameters in `ruleset_fault.own`, as stage/ntp.c does.
- * - Keep up to five words of per-flow state in `fault_stage.own`, as stage/limit_data.c does.
- * - If the type applies to datagrams, put the defaults for `sever maelstrom` into `usual`.
+ *    - Keep up to eight parameters in `ruleset_fault.own`, as stage/ntp.c does.
+ *    - Keep up to five words of per-flow state in `fault_stage.own`, as stage/limit_data.c does.
+ *    - If the type applies to datagrams, put the defaults for `sever maelstrom` into `usual`.
  * 2. Write tests/unit/proxy/fault/stage/test_NAME.c, following stage/test_ntp.c.
  * 3. Add a section to `proxy/doc/FAULT-MODEL.md`, and a row to its overview.
  * 4. Run `SEVER_UPDATE_SCHEMA=1 make check ONLY=experiment/test_reference`, which adds the type to

@@ -1,9 +1,9 @@
 """The dimensions of the truth table, and the choice of cells that covers all pairs of values.
 
 A cell is a short experiment with real processes. Its name consists of the server's behaviour, the
-workload, the expectation, the faults, the way of running, the cluster and the client. table.py
+workload, the expectation, the faults, the way of running, the cluster and the client. This file
 lists these dimensions, and chooses cells until every possible pair of values occurs in one. A
-workload or an expectation without cells fails `make test`, so add it to table.py, with its
+workload or an expectation without cells fails `make test`, so add it here, with its
 operations in store.py or its rule in oracle.py.
 
 The server records what it did, and oracle.py derives the right verdict from that record, never from
