@@ -78,6 +78,7 @@ struct check_result {
     struct check_violation violation;
     struct check_conditions conditions;
     bool needs_baseline; /* It holds only if no more nodes accept writes without the faults. */
+    bool is_waived;      /* It passes untested, because the expectation is optional. */
     bool doubts_client;  /* It would be a failure, had the client ever been seen to work. */
 
     /* The checkers of whole histories also say what they have checked. */

@@ -8,6 +8,7 @@
 
 #include "chaos/history/file.h"
 #include "chaos/report/html/html.h"
+#include "chaos/report/html/summary.h"
 #include "chaos/report/render.h"
 #include "chaos/report/report.h"
 #include "proxy/base/safe_path.h"
@@ -146,6 +147,7 @@ void report_remove_verdict(const struct report *report)
     for (size_t i = 0; i < VERDICT_FILES; i++)
         unlinkat(report->directory_fd, verdict_files[i], 0);
     unlinkat(report->directory_fd, "probes.html", 0);
+    unlinkat(report->directory_fd, "index.html", 0);
 }
 
 /* ---- the HTML report ------------------------------------------------------------------------- */
@@ -160,19 +162,19 @@ static void read_part(int fd, struct html_part *part)
 }
 
 /* Reads what the HTML report shows of the log of "n1" or "n1/sentinel". It may be missing. */
-static int read_log(int directory_fd, const char *directory, const char *node, const json_t *marks,
-                    struct html_log *log, struct error *error)
+static int read_log(int directory_fd, const char *directory, double focus, struct html_log *log,
+                    struct error *error)
 {
     struct text path = {0};
     struct html_part parts[HTML_PARTS_MAX];
-    text_append(&path, "%s%clog", node, strchr(node, '/') ? '.' : '/');
+    text_append(&path, "%s%clog", log->node, strchr(log->node, '/') ? '.' : '/');
     int fd = safe_path_open_beneath(directory_fd, directory, text_get(&path), error);
     text_free(&path);
     if (fd < 0)
         return fd == -ENOENT ? 0 : fd;
     off_t size = lseek(fd, 0, SEEK_END);
-    *log = (struct html_log){.node = node, .marks = marks};
-    log->part_count = size > 0 ? html_choose_parts(marks, (uint64_t)size, parts) : 0;
+    log->part_count = size > 0 ? html_choose_parts(log->marks, (uint64_t)size, parts) : 0;
+    log->part_count = html_add_focus(log->marks, focus, parts, log->part_count);
     for (size_t i = 0; i < log->part_count; i++)
         read_part(fd, &parts[i]);
     log->parts = memory_copy(parts, log->part_count, sizeof(*parts));
@@ -217,6 +219,7 @@ static int make_html(int directory_fd, const char *directory, const json_t *jour
            there = 0;
     struct html_log *logs = memory_allocate_zeroed(count + 1, sizeof(*logs));
     struct text html = {0};
+    double focus = html_failure_time(&(struct html_run){journal, history});
     json_t *marks, *lesson = NULL, *extended = json_deep_copy(journal);
     int code = read_json(directory_fd, directory, "logs.json", &marks, error);
     if (code == 0)
@@ -228,8 +231,8 @@ static int make_html(int directory_fd, const char *directory, const json_t *jour
                                                             : json_array_get(also, i - node_count));
         if (!node || (i < node_count && strchr(node, '/')))
             continue;
-        code = read_log(directory_fd, directory, node, json_object_get(marks, node), &logs[there],
-                        error);
+        logs[there] = (struct html_log){.node = node, .marks = json_object_get(marks, node)};
+        code = read_log(directory_fd, directory, focus, &logs[there], error);
         there += logs[there].part_count > 0;
     }
     if (code == 0)
@@ -274,6 +277,36 @@ static int write_probes_html(const struct report *report, const json_t *original
     return code;
 }
 
+static void link_seed(const struct report *report, const json_t *result, const json_t *seed,
+                      json_t *links)
+{
+    char name[TEXT_DECIMAL_MAX], path[64];
+    text_format_decimal(json_integer_value(seed), name);
+    snprintf(path, sizeof(path), "seed-%s/report.html", name);
+    if (faccessat(report->directory_fd, path, F_OK, 0) == 0)
+        json_object_set_new(links, name, json_string(path));
+    else if (json_equal(seed, json_object_get(result, "seed")) &&
+             faccessat(report->directory_fd, "report.html", F_OK, 0) == 0)
+        json_object_set_new(links, name, json_string("report.html"));
+}
+
+int report_write_search_page(const struct report *report, const json_t *result, struct error *error)
+{
+    const json_t *causes = json_object_get(json_object_get(result, "searched"), "causes");
+    json_t *links = json_object();
+    struct text html = {0};
+    for (size_t i = 0; i < json_array_size(causes); i++) {
+        const json_t *seeds = json_object_get(json_array_get(causes, i), "seeds");
+        for (size_t k = 0; k < json_array_size(seeds); k++)
+            link_seed(report, result, json_array_get(seeds, k), links);
+    }
+    html_write_search(&html, result, links);
+    int code = report_write_file(report, "index.html", &html, error);
+    json_decref(links);
+    text_free(&html);
+    return code;
+}
+
 int report_write_html(const struct report *report, const json_t *journal, struct error *error)
 {
     const struct history *history = report->observed.history, *probes = report->observed.probes;
@@ -288,6 +321,8 @@ int report_write_html(const struct report *report, const json_t *journal, struct
     code = code ?: make_html(fd, report->directory, journal, history, error);
     if (code == 0 && probes && probes != history)
         code = write_probes_html(report, journal, probes, error);
+    if (code == 0 && json_object_get(json_object_get(journal, "verdict"), "searched"))
+        code = report_write_search_page(report, json_object_get(journal, "verdict"), error);
     history_free(&stored);
     history_free(&stored_probes);
     return code;

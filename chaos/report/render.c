@@ -163,7 +163,10 @@ static struct cases append_cases(const struct run_result *result, struct text *o
     struct cases cases = {.result = result,
                           .count = count + (result->blocking_steps.length > 0) + has_stopped,
                           .out = out};
+    const char *shrunk = json_string_value(json_object_get(result->shrunk, "file"));
     text_append(&again, "again: %s", text_get(&result->again));
+    if (shrunk)
+        text_append(&again, "\nshrunk: %s", shrunk);
     for (size_t i = 0; i < count; i++)
         append_expectation(&cases, &result->expectations[i], text_get(&again));
     if (result->blocking_steps.length)

@@ -90,7 +90,10 @@ int report_read_history(int directory_fd, const char *directory, struct history 
                         struct error *error);
 /* Removes the files that state a verdict, so that none of them can be left with an outdated one. */
 void report_remove_verdict(const struct report *report);
-/* Writes report.html and probes.html. If the report has no histories, they are read from files. */
+/* Writes index.html from the encoded result of a search. */
+int report_write_search_page(const struct report *report, const json_t *result,
+                             struct error *error);
+/* Writes all pages of a run. If the report has no histories, they are read from files. */
 int report_write_html(const struct report *report, const json_t *journal, struct error *error);
 /* Writes report.html from the files of an open run directory, whose name is used in messages. */
 int report_rebuild_html(int directory_fd, const char *directory, struct error *error);

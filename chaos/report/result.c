@@ -183,6 +183,7 @@ static struct result_expectation describe_expectation(const struct report *repor
     item.subject = judge_subject(&report->experiment->expectations[index], &report->observed);
     item.dependencies = judge_dependencies(&report->experiment->expectations[index]);
     item.needs_baseline = found->needs_baseline && found->verdict == CHECK_PASS;
+    item.is_waived = found->is_waived;
     item.doubts_client = found->doubts_client;
     item.verdict = found->verdict;
     item.cause = found->cause;

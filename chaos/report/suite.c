@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "chaos/report/html/html.h"
+#include "chaos/report/html/summary.h"
 #include "chaos/report/render.h"
 #include "chaos/report/warnings.h"
 #include "proxy/base/monotonic.h"
@@ -323,6 +324,18 @@ void suite_append_junit(const struct suite *suite, struct text *out)
     text_append(out, "</testsuite>\n");
 }
 
+static void append_causes(const struct suite_test *test, struct text *out)
+{
+    json_t *links = json_object();
+    for (size_t i = 0; i < test->run_count; i++) {
+        char seed[TEXT_DECIMAL_MAX];
+        text_format_decimal((int64_t)(test->first_seed + i), seed);
+        json_object_set_new(links, seed, suite_encode_text(test->runs[i].report));
+    }
+    html_append_causes(out, test->totals, links);
+    json_decref(links);
+}
+
 static void append_row(const struct suite_test *test, struct text *out)
 {
     enum suite_result result = test_result(test);
@@ -334,9 +347,11 @@ static void append_row(const struct suite_test *test, struct text *out)
                 verdict_of_suite_result(result) == VERDICT_PASS ? "good" : "bad", mark,
                 results[result].name, mark);
     html_append_text(out, test->label);
-    text_append(out, "<pre>");
+    text_append(out, "<pre class=\"text\">");
     html_append_text(out, text_get(&details));
-    text_append(out, "</pre></td><td>");
+    text_append(out, "</pre>");
+    append_causes(test, out);
+    text_append(out, "</td><td class=\"seeds\">");
     for (size_t i = 0; i < test->run_count; i++)
         if (test->runs[i].report) /* The name has only characters that need no escaping. */
             text_append(out, "<a href=\"%s\">seed %" PRIu64 ": %s</a><br>\n", test->runs[i].report,
@@ -350,25 +365,15 @@ void suite_append_index(const struct suite *suite, struct text *out)
 {
     struct text summary = {0};
     append_summary(suite, &summary);
-    text_append(
-        out,
-        "<!DOCTYPE html>\n<html lang=\"en\"><head><meta charset=\"utf-8\">\n"
-        "<meta name=\"viewport\" content=\"width=device-width, initial-scale=1\">\n"
-        "<title>%s: sever test</title>\n<style>\n"
-        "body { margin: 0 auto; max-width: 62rem; padding: 1rem; "
-        "font: 16px/1.45 system-ui, sans-serif; }\n"
-        "table { border-collapse: collapse; width: 100%%; }\n"
-        "td, th { text-align: left; vertical-align: top; padding: .3rem .6rem .3rem 0; "
-        "border-bottom: 1px solid #8886; overflow-wrap: anywhere; }\n"
-        "pre { margin: 0; white-space: pre-wrap; } a, .good, .bad { white-space: nowrap; }\n"
-        ".good strong { color: #1a7f37; } .bad { color: #cf222e; }\n"
-        "</style></head>\n<body>\n<h1>Test results</h1>\n<pre>",
-        verdict_outcome_name(suite_decide(suite)));
+    html_begin_page(out, verdict_outcome_name(suite_decide(suite)), "Test results");
+    text_append(out, "<pre class=\"text\">");
     html_append_text(out, text_get(&summary));
     text_append(out,
                 "</pre>\n<table>\n<tr><th>Result</th><th>Experiment</th><th>Reports</th></tr>\n");
-    for (size_t i = 0; i < suite->count; i++)
-        append_row(&suite->tests[i], out);
+    for (int passes = 0; passes <= 1; passes++)
+        for (size_t i = 0; i < suite->count; i++)
+            if ((verdict_of_suite_result(test_result(&suite->tests[i])) == VERDICT_PASS) == passes)
+                append_row(&suite->tests[i], out);
     text_append(out, "</table>\n</body></html>\n");
     text_free(&summary);
 }
@@ -385,6 +390,7 @@ void suite_free(struct suite *suite)
         free(test->file);
         free(test->label);
         free(test->reason);
+        json_decref(test->totals);
         experiment_free_words(&test->expected.failures);
     }
     free(suite->tests);

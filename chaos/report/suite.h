@@ -27,6 +27,7 @@ struct suite_test {
     size_t run_count;       /* If this is 0, the next two members say why. */
     enum suite_result result;
     char *reason;
+    json_t *totals; /* These are the totals of its runs, as a search has them, or NULL. */
 };
 
 struct suite {

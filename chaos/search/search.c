@@ -266,7 +266,29 @@ struct run_result search_seeds(struct run_context *context, search_seed_fn *run_
 
 /* ---- the reports ----------------------------------------------------------------------------- */
 
-/* The seeds have their own directories, so the search adds only its JUnit file. */
+static void name_page(struct run_context *context)
+{
+    if (!context->directory)
+        return;
+    char *directory = plain_copy(context->directory, PLAIN_LINE);
+    json_object_set_new(context->result.searched, "page", json_sprintf("%s/index.html", directory));
+    text_append(&context->result.notes, "summary: %s/index.html\n", directory);
+    free(directory);
+}
+
+/* The JUnit file has already stated the verdict, so a missing page does not change it. */
+static void write_page(struct run_context *context)
+{
+    struct error error = {0};
+    json_t *result = run_result_encode(&context->result);
+    if (report_write_search_page(&context->report, result, &error) < 0)
+        terminal_print_error(&error);
+    else
+        name_page(context);
+    json_decref(result);
+}
+
+/* The seeds have their own directories, so the search adds only its JUnit file and its page. */
 static enum verdict_outcome publish(struct run_context *context)
 {
     struct run_result *result = &context->result;
@@ -283,6 +305,8 @@ static enum verdict_outcome publish(struct run_context *context)
         run_result_set_error(result, error_text(&error, message, sizeof(message)));
     }
     text_free(&junit);
+    if (context->directory)
+        write_page(context);
     return run_publish_verdict(context);
 }
 
@@ -311,6 +335,7 @@ static enum verdict_outcome repeat_and_publish(struct run_context *context, stru
     run_perform(context);
     context->result.searched = json_incref(found.searched);
     text_append(&context->result.notes, "%s", text_get(&found.notes));
+    name_page(context);
     run_result_free(&found);
     run_publish_files(context);
     if (!options->json)
@@ -320,6 +345,8 @@ static enum verdict_outcome repeat_and_publish(struct run_context *context, stru
             shrink_run(&(struct shrink_setup){.directory = context->directory,
                                               .jobs = options->jobs,
                                               .quiet = options->json || options->quiet});
+    if (context->result.shrunk)
+        run_publish_files(context);
     if (options->json)
         return run_publish_verdict(context);
     if (context->result.shrunk)

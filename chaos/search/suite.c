@@ -13,6 +13,7 @@
 #include "chaos/run/directory.h"
 #include "chaos/run/publish.h"
 #include "chaos/search/children.h"
+#include "chaos/search/totals.h"
 #include "chaos/terminal/signals.h"
 #include "chaos/terminal/terminal.h"
 #include "proxy/base/array.h"
@@ -163,6 +164,19 @@ static void run_tests(const struct suite_options *options, struct suite *suite)
     free(runner.runs);
 }
 
+static void add_up(struct suite_test *test)
+{
+    struct totals totals = {0};
+    for (size_t i = 0; i < test->run_count; i++) {
+        struct run_result borrowed = test->runs[i].result;
+        borrowed.directory = (struct text){0}; /* totals_add may clear it. */
+        if (test->runs[i].is_complete)
+            totals_add(&totals, &borrowed);
+    }
+    test->totals = totals_json(&totals);
+    totals_free(&totals);
+}
+
 static int write_files(const struct suite *suite, struct error *error)
 {
     static const struct {
@@ -190,6 +204,8 @@ static enum verdict_outcome finish(const struct suite_options *options, struct s
 {
     struct error error = {0};
     struct text out = {0};
+    for (size_t i = 0; i < suite->count; i++)
+        add_up(&suite->tests[i]);
     if (write_files(suite, &error) < 0) {
         error_text(&error, suite->error, sizeof(suite->error));
         write_files(suite, &error);

@@ -76,6 +76,18 @@ static bool add_causes(struct totals *totals, const struct run_result *result)
     return is_example;
 }
 
+static void note_untested(struct totals *totals, const struct run_result *result)
+{
+    for (size_t i = 0; i < result->expectation_count; i++) {
+        const struct result_expectation *item = &result->expectations[i];
+        const char *text = text_get(&item->text);
+        if (item->verdict == CHECK_FAIL || (item->verdict == CHECK_PASS && !item->is_waived))
+            json_object_set_new(totals->untested, text, json_null());
+        else if (!json_object_get(totals->untested, text))
+            json_object_set_new(totals->untested, text, json_string(text_get(&item->summary)));
+    }
+}
+
 bool totals_add(struct totals *totals, struct run_result *result)
 {
     enum verdict_outcome outcome = verdict_of_run(result);
@@ -85,6 +97,7 @@ bool totals_add(struct totals *totals, struct run_result *result)
     if (totals->seeds.count == 0) {
         totals->faults = json_object();
         totals->candidates = json_object();
+        totals->untested = json_object();
         totals->causes = json_array();
         totals->warnings = json_array();
     }
@@ -99,6 +112,7 @@ bool totals_add(struct totals *totals, struct run_result *result)
     warnings_collect(result, totals->warnings);
     if (totals->seeds.has_failed_over)
         warnings_note_failover(totals->warnings);
+    note_untested(totals, result);
     totals->counts[outcome]++;
     totals->operations += result->operations;
     totals->faults_without_effect += result->faults_without_effect;
@@ -125,6 +139,7 @@ void totals_free(struct totals *totals)
 {
     json_decref(totals->faults);
     json_decref(totals->causes);
+    json_decref(totals->untested);
     json_decref(totals->warnings);
     json_decref(totals->candidates);
     *totals = (struct totals){0};
@@ -193,15 +208,21 @@ void totals_append_summary(const struct totals *totals, struct text *out)
 
 json_t *totals_json(const struct totals *totals)
 {
-    json_t *verdicts = json_object();
+    json_t *verdicts = json_object(), *untested = json_object(), *reason;
+    const char *expectation;
+    json_object_foreach(totals->untested, expectation, reason)
+    {
+        if (json_is_string(reason))
+            json_object_set(untested, expectation, reason);
+    }
     for (enum verdict_outcome outcome = VERDICT_PASS; outcome <= VERDICT_UNKNOWN; outcome++)
         increase(verdicts, verdict_outcome_name(outcome), totals->counts[outcome]);
-    return json_pack("{s:o, s:I, s:I, s:I, s:o, s:I, s:o, s:o}", "verdicts", verdicts, "excused",
-                     (json_int_t)count_excused(totals), "operations",
-                     (json_int_t)totals->operations, "leader_changes",
-                     (json_int_t)totals->leader_changes, "faults",
-                     totals->faults ? json_incref(totals->faults) : json_object(),
-                     "faults_without_effect", (json_int_t)totals->faults_without_effect, "causes",
-                     totals->causes ? json_incref(totals->causes) : json_array(), "warnings",
-                     totals->warnings ? json_incref(totals->warnings) : json_array());
+    return json_pack(
+        "{s:o, s:I, s:I, s:I, s:o, s:I, s:o, s:o, s:o}", "verdicts", verdicts, "excused",
+        (json_int_t)count_excused(totals), "operations", (json_int_t)totals->operations,
+        "leader_changes", (json_int_t)totals->leader_changes, "faults",
+        totals->faults ? json_incref(totals->faults) : json_object(), "faults_without_effect",
+        (json_int_t)totals->faults_without_effect, "causes",
+        totals->causes ? json_incref(totals->causes) : json_array(), "warnings",
+        totals->warnings ? json_incref(totals->warnings) : json_array(), "untested", untested);
 }

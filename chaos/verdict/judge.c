@@ -137,7 +137,9 @@ static void waive_coverage(const struct check_audit *audit, struct check_result 
         audit && !audit->found_garbage &&
         (audit->service == CHECK_SERVICE_RESUMED || audit->service == CHECK_SERVICE_NODES_DOWN);
     result->conditions = (struct check_conditions){0};
-    if (check_cause_is_untested(result->cause) && (result->cause != CAUSE_NO_SERVICE || is_healthy))
+    result->is_waived =
+        check_cause_is_untested(result->cause) && (result->cause != CAUSE_NO_SERVICE || is_healthy);
+    if (result->is_waived)
         check_result_set(result, CAUSE_NONE, "not tested by this run");
 }
 

@@ -131,9 +131,11 @@ void regression_waive_others(struct run_result *first, const char *required)
     for (size_t i = 0; i < first->expectation_count; i++) {
         struct result_expectation *item = &first->expectations[i];
         if ((item->cause == CAUSE_DRAWN_FAULTS || item->cause == CAUSE_EXPERIMENT) &&
-            strcmp(text_get(&item->text), required) != 0)
+            strcmp(text_get(&item->text), required) != 0) {
             text_append(overrule(item, CHECK_PASS, CAUSE_NONE),
                         "not tested by this run, and optional in a shrunk file");
+            item->is_waived = true;
+        }
     }
 }
 

@@ -1,4 +1,5 @@
 // Tests the first screen of a report: the failure, the nodes' lanes and the merged log.
+// Also tests the pages of a search and a suite, which lead there.
 import assert from 'node:assert/strict';
 import {spawnSync} from 'node:child_process';
 import {cpSync, readFileSync, writeFileSync} from 'node:fs';
@@ -11,6 +12,17 @@ const SPLIT = join(source, 'examples/split-brain/three.yaml'), BUG = ['--', '--b
 function sever(status: number, ...words: string[]): void {
   const run = spawnSync(program('sever'), words, {cwd: directory, encoding: 'utf8'});
   assert.equal(run.status, status, run.stdout + run.stderr);
+}
+
+function write(file: string, keys: object): void {
+  writeFileSync(join(directory, file), JSON.stringify({
+    name: MARKUP, duration: '8s', expect: ['no node crashes'],
+    cluster: {
+      nodes: 3, ports: {client: 6379, peer: 16379}, peers: '{name}={address}:{port.peer}',
+      command: 'raftkv --id {name} --bind {address} --peers {peers} --data {dir}'.split(' '),
+    },
+    workload: {kind: 'register', clients: 3, rate: 30}, ...keys,
+  }));
 }
 
 function show(file: string): Promise<Page> {
@@ -48,17 +60,11 @@ test('the fault, the counterexample and the log are on the first screen', async 
 });
 
 test('every fault has a bar in the lane of its node', async () => {
-  writeFileSync(join(directory, 'crowded.yaml'), JSON.stringify({
-    name: 'crowded', duration: '8s', expect: ['no node crashes'],
-    cluster: {
-      nodes: 3, ports: {client: 6379, peer: 16379}, peers: '{name}={address}:{port.peer}',
-      command: 'raftkv --id {name} --bind {address} --peers {peers} --data {dir}'.split(' '),
-    },
-    workload: {kind: 'register', clients: 3, rate: 30},
+  write('crowded.yaml', {
     timeline: [
       ...Array.from({length: 10}, (_, i) => ({at: `${1000 + 50 * i}ms`, pause: 'n1', for: '20ms'})),
       {at: '2s', split: 'n1,n3 / n2'}, {at: '3s', kill: 'n3', for: '1s'}, {at: '5s', heal: 'all'}],
-  }));
+  });
   sever(0, 'sim', 'crowded.yaml', '--out', 'crowded');
   const page = await show('crowded/report.html');
   const bars = (node: string) => page.locator(`[data-node=${node}] .fault title`).allTextContents();
@@ -95,4 +101,34 @@ test('the journal of an earlier release still shows its steps and its minority',
   const page = await rebuild('older', (journal) => delete journal.faults);
   assert.match(await page.locator('output').innerText(), /Active: in the minority/);
   assert.equal(await page.locator('[data-node=""] .fault').count(), 2);
+});
+
+test('a search shows its causes and its shrunk experiment', async () => {
+  sever(1, 'sim', SPLIT, '--search', '2', '--keep-going', '--jobs', '1', '--out', 'found', ...BUG);
+  assert.match(readFileSync(join(directory, 'found/junit.xml'), 'utf8'), /found\/shrunk\.yaml/);
+  const page = await show('found/index.html');
+  assert.match(await page.locator('.causes').innerText(), /fail in 2 seeds\s+linearizable/);
+  const shrunk = await page.locator('.shrunk').innerText();
+  assert.match(shrunk, /shrunk\.yaml.*- \{at: /s);
+  await page.locator('.causes a').first().click();
+  await page.waitForURL(/report\.html$/);
+  assert.equal(await page.locator('.shrunk').innerText(), shrunk);
+});
+
+test('a search and a suite name what no seed has tested', async () => {
+  const optional = 'if tested, minority stops within 2s';
+  write('calm.yaml', {
+    expect: ['no node crashes', optional], timeline: [{at: '1s', pause: 'n1', for: '1s'}],
+  });
+  sever(0, 'sim', 'calm.yaml', '--search', '2', '--out', 'calm');
+  const search = await show('calm/index.html');
+  assert.equal(await search.locator('h1').innerText(), MARKUP);
+  assert.deepEqual(await search.locator('.untested b').allInnerTexts(), [optional]);
+
+  sever(1, 'test', 'calm.yaml', SPLIT, '--sim', '--seeds', '2', '--out', 'suite', ...BUG);
+  const suite = await show('suite/index.html');
+  assert.deepEqual(await suite.locator('strong').allInnerTexts(), ['fail', 'pass']);
+  assert.deepEqual(await suite.locator('.untested b').allInnerTexts(), [optional]);
+  await suite.locator('.causes a').first().click();
+  assert.match(await suite.locator('.verdict').innerText(), /^Fail: /);
 });

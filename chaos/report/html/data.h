@@ -80,6 +80,8 @@ void html_append_box(const struct html_report *html, double begin, double end, s
 /* Draws the time axis, in seconds. */
 void html_append_axis(const struct html_report *html, double bottom);
 
+void html_append_verdict(const struct html_report *html); /* states it in one sentence */
+void html_append_command(struct text *out, const char *command);
 void html_append_charts(const struct html_report *html);
 void html_append_reasons(const struct html_report *html);  /* lists why requests failed */
 void html_append_timeline(const struct html_report *html); /* draws each node's lane */

@@ -10,6 +10,7 @@ struct event {
     double at;
     struct text what;
     size_t order;
+    bool is_role;
 };
 
 static int compare_events(const void *left, const void *right)
@@ -59,6 +60,7 @@ static struct event *collect_events(const struct html_report *html, size_t *coun
         if (at < 0 || !json_text_at(item, "role")[0])
             continue;
         struct event *event = add_event(&events, count, at);
+        event->is_role = true;
         text_append(&event->what, "%s is %s%s%s", json_text_at(item, "node"),
                     json_text_at(item, "role"), term[0] ? " in term " : "", term);
     }
@@ -79,8 +81,8 @@ void html_append_events(const struct html_report *html)
         text_append(html->out, "<table class=\"events\">\n");
     }
     for (size_t i = 0; i < count; i++) {
-        text_append(html->out, "<tr data-at=\"%.3f\"><td align=\"right\">%.2f s</td><td>",
-                    events[i].at, events[i].at);
+        text_append(html->out, "<tr data-at=\"%.3f\"%s><td align=\"right\">%.2f s</td><td>",
+                    events[i].at, events[i].is_role ? " data-role" : "", events[i].at);
         html_append_between(html->out, "", text_get(&events[i].what), "</td></tr>\n");
         text_free(&events[i].what);
     }

@@ -18,7 +18,7 @@ static struct html_failure find_violation(const struct html_report *html, const 
         if (index >= html->count || (found.label && html->operations[index].begin > html->load_end))
             continue;
         found.at = fmax(found.at, html->operations[index].end);
-        found.label = "end of the counterexample";
+        found.label = "failure";
     }
     return found;
 }
@@ -81,4 +81,15 @@ struct html_failure html_find_failure(const struct html_report *html)
         json_is_false(json_object_get(json_object_get(html->verdict, "audit"), "serves")))
         found = find_outage(html);
     return found;
+}
+
+double html_failure_time(const struct html_run *run)
+{
+    struct html_report html = {0};
+    struct html_failure failure = {0};
+    if (html_has_failed(json_object_get(run->journal, "verdict")) &&
+        html_read(&html, run, NULL) == 0)
+        failure = html_find_failure(&html);
+    html_free(&html);
+    return failure.label ? failure.at : NAN;
 }

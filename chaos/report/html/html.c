@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "chaos/report/html/data.h"
+#include "chaos/report/html/summary.h"
 #include "proxy/base/embed.h"
 
 EMBED_FILE(html_style, WEB_DIR "/chaos/web/report/main.css");
@@ -65,8 +66,7 @@ static void append_lesson(const struct html_report *html)
     text_append(html->out, "</p>\n");
 }
 
-/* States the verdict in one sentence. */
-static void append_verdict(const struct html_report *html)
+void html_append_verdict(const struct html_report *html)
 {
     const char *verdict = json_text_at(html->verdict, "verdict");
     bool pass = strcmp(verdict, "pass") == 0, fail = strcmp(verdict, "fail") == 0;
@@ -120,17 +120,17 @@ static void append_remarks(const struct html_report *html)
 }
 
 /* The command may wrap between words only, so that "--seed" stays together. */
-static void append_command(const struct html_report *html, const char *command)
+void html_append_command(struct text *out, const char *command)
 {
-    text_append(html->out, "<p>To reproduce: <code>");
+    text_append(out, "<p>To reproduce: <code>");
     while (*command) {
         size_t length = strcspn(command, " ");
-        text_append(html->out, "<span>");
-        html_append_bytes(html->out, command, length);
-        text_append(html->out, "</span>%s", command[length] ? " " : "");
+        text_append(out, "<span>");
+        html_append_bytes(out, command, length);
+        text_append(out, "</span>%s", command[length] ? " " : "");
         command += length + (command[length] == ' ');
     }
-    text_append(html->out, "</code></p>\n");
+    text_append(out, "</code></p>\n");
 }
 
 /* The verdict has already named the first failure. */
@@ -189,7 +189,7 @@ static void append_expectations(const struct html_report *html)
     append_rows(html, "pass", "&#10003;&#160;passed");
     text_append(html->out, "</table>\n");
     append_remarks(html);
-    append_command(html, json_text_at(html->verdict, "again"));
+    html_append_command(html->out, json_text_at(html->verdict, "again"));
 }
 
 static void append_event_log(const struct html_report *html)
@@ -203,14 +203,13 @@ static void append_event_log(const struct html_report *html)
     text_append(html->out, "</section>\n");
 }
 
-static void append_head(const struct html_report *html, const char *name)
+void html_begin_page(struct text *out, const char *verdict, const char *name)
 {
-    struct text *out = html->out;
     html_append_between(out,
                         "<!DOCTYPE html>\n<html lang=\"en\"><head><meta charset=\"utf-8\">\n"
                         "<meta name=\"viewport\" content=\"width=device-width, initial-scale=1\">\n"
                         "<title>",
-                        json_text_at(html->verdict, "verdict"), ": ");
+                        verdict, ": ");
     html_append_text(out, name);
     text_append(out, "</title>\n<style>\n%s</style></head>\n<body>\n<h1>", html_style);
     html_append_between(out, "", name, "</h1>\n");
@@ -222,13 +221,17 @@ int html_write(const struct html_run *run, const struct html_log *logs, size_t l
     struct html_report html = {.out = out};
     int code = html_read(&html, run, error);
     if (code == 0) {
-        append_head(&html, json_text_at(json_object_get(run->journal, "experiment"), "name"));
-        append_verdict(&html);
+        html_begin_page(out, json_text_at(html.verdict, "verdict"),
+                        json_text_at(json_object_get(run->journal, "experiment"), "name"));
+        html_append_verdict(&html);
         append_other_failures(&html);
         append_variations(&html);
+        if (json_object_get(html.verdict, "searched"))
+            text_append(out, "<a href=\"index.html\">See all seeds of this search.</a>\n");
         append_lesson(&html);
         html_append_timeline(&html);
         html_append_proof(&html);
+        html_append_shrunk(out, html.verdict);
         append_expectations(&html);
         html_append_charts(&html);
         html_append_lanes(&html);

@@ -25,8 +25,10 @@ struct html_log {
 /* Chooses the parts of a log that the report shows, in order, and returns their number. A short log
  * is shown whole. Of a longer one, 64 KiB are shared between its end and the last lines of each
  * hundredth of the run. */
-enum { HTML_HUNDREDTHS = 100, HTML_PARTS_MAX = HTML_HUNDREDTHS + 2 };
+enum { HTML_HUNDREDTHS = 100, HTML_PARTS_MAX = HTML_HUNDREDTHS + 3 };
 size_t html_choose_parts(const json_t *marks, uint64_t length, struct html_part *parts);
+/* Adds the 32 KiB around a time, in seconds, to the chosen parts, and returns their new number. */
+size_t html_add_focus(const json_t *marks, double at, struct html_part *parts, size_t count);
 
 struct html_run {
     const json_t *journal; /* journal.json, with lesson.json as its "lesson" if there is one */
@@ -38,6 +40,10 @@ int html_write(const struct html_run *run, const struct html_log *logs, size_t l
 /* Appends a table that compares two runs, with a '*' before each row that differs. It returns the
  * same errors as html_write. */
 int html_compare(const struct html_run runs[2], struct text *out, struct error *error);
+/* Returns the time at which the report opens, in seconds, or NAN if no failure has a time. */
+double html_failure_time(const struct html_run *run);
+/* Appends the start of a page, with its styles and its heading. */
+void html_begin_page(struct text *out, const char *verdict, const char *name);
 /* Appends untrusted text, escaped for the content or an attribute of HTML or XML. */
 void html_append_text(struct text *out, const char *text);
 

@@ -5,6 +5,7 @@
 #include "chaos/report/html/data.h"
 
 enum { LOG_MAX = 64 * 1024, END_MAX = 16 * 1024 /* reserved for the log's end */, STAMP = 11 };
+enum { FOCUS = 16 * 1024 }; /* the bytes on each side of a failure */
 
 struct mark { /* the length of a log at one time */
     double at;
@@ -53,8 +54,8 @@ static void add_part(struct html_part *parts, size_t *count, uint64_t begin, uin
 {
     if (begin == end)
         return;
-    if (*count && parts[*count - 1].end == begin)
-        parts[*count - 1].end = end;
+    if (*count && parts[*count - 1].end >= begin)
+        parts[*count - 1].end = end > parts[*count - 1].end ? end : parts[*count - 1].end;
     else
         parts[(*count)++] = (struct html_part){.begin = begin, .end = end};
 }
@@ -70,6 +71,25 @@ size_t html_choose_parts(const json_t *marks, uint64_t length, struct html_part 
         add_part(parts, &count, bounds[i] - begin < share ? begin : bounds[i] - share, bounds[i]);
     add_part(parts, &count, length - always, length);
     return count;
+}
+
+size_t html_add_focus(const json_t *marks, double at, struct html_part *parts, size_t count)
+{
+    if (!count || isnan(at) || !json_array_size(marks))
+        return count;
+    struct html_part chosen[HTML_PARTS_MAX];
+    uint64_t offset = 0, length = parts[count - 1].end;
+    size_t merged = 0, i;
+    for (i = 0; i < json_array_size(marks) && mark_at(marks, i).at <= at; i++)
+        offset = mark_at(marks, i).length < length ? mark_at(marks, i).length : length;
+    uint64_t begin = offset > FOCUS ? offset - FOCUS : 0;
+    memcpy(chosen, parts, count * sizeof(*parts));
+    for (i = 0; i < count && chosen[i].begin < begin; i++)
+        add_part(parts, &merged, chosen[i].begin, chosen[i].end);
+    add_part(parts, &merged, begin, length - offset > FOCUS ? offset + FOCUS : length);
+    for (; i < count; i++)
+        add_part(parts, &merged, chosen[i].begin, chosen[i].end);
+    return merged;
 }
 
 /* ---- formatting ---- */

@@ -30,7 +30,7 @@ function readLog(log: HTMLElement): Entry[] {
 export function readEntries(): Entry[] {
   const events = all<HTMLTableRowElement>('.events tr').map((row): Entry => ({
     at: Number(row.dataset.at), source: 'Sever', text: row.cells[1].textContent ?? '',
-    kind: 'event',
+    kind: 'role' in row.dataset ? 'line' : 'event',
   }));
   const evidence = all('.operation').map((operation): Entry => ({
     at: Number(operation.dataset.end), source: 'Sever',

@@ -33,6 +33,10 @@ static void only_the_first_runs_of_a_cause_keep_their_files(void **state)
     assert_non_null(strstr(directory, "/all/seed-1"));
     assert_true(exists("all", "seed-3/report.html"));
     assert_false(exists("all", "seed-4"));
+    char *page = read_file("all", "index.html");
+    assert_non_null(strstr(page, "fail in 4 seeds"));
+    assert_non_null(strstr(page, "href=\"seed-3/report.html\""));
+    free(page);
     char *junit = read_file("all", "junit.xml");
     assert_non_null(strstr(junit, "failures=\"1\""));
     assert_non_null(strstr(junit, "fail in 4 seeds"));

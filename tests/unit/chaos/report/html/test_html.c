@@ -329,6 +329,14 @@ static void a_long_log_is_sampled_across_the_run(void **state)
     assert_compare(parts[0].end, >=, 500 + 50 * 100);
     assert_int_equal(parts[count - 1].end, length + 40000);
     assert_compare(parts[count - 1].end - parts[count - 1].begin, >=, 16 * 1024);
+    /* The lines around a failure are kept, even within the flood. */
+    uint64_t failure = 500 + 50 * 100 + 3000000;
+    size_t covering = 0;
+    count = html_add_focus(marks, 5.25, parts, count);
+    for (size_t i = 0; i < count; i++)
+        covering += parts[i].begin < failure - 16000 && parts[i].end > failure + 16000;
+    assert_int_equal(covering, 1);
+    assert_compare(sum_parts(parts, count), <=, 96 * 1024);
     /* Without marks, only the end is shown. */
     assert_int_equal(html_choose_parts(NULL, length, parts), 1);
     assert_int_equal(parts[0].begin, length - 64 * 1024);
