@@ -21,8 +21,8 @@ jobs:
           debian:12 sh -c 'cp -r /checkout /sever && /sever/.ci/run'
   action:
     strategy:
-      matrix: {os: [ubuntu-22.04, ubuntu-24.04]}
-    runs-on: ${{ matrix.os }}
+      matrix: {root: [false, true]}
+    runs-on: ubuntu-24.04
     timeout-minutes: 30
     steps:
       - uses: actions/checkout@v6
@@ -30,3 +30,9 @@ jobs:
       - uses: ./.github/actions/sever
         with:
           args: test examples/split-brain/shutdown.yaml examples/raftkv/power-loss.yaml --no-skips
+          root: ${{ matrix.root }}
+      - name: Run the archive with glibc 2.35, the oldest that it supports
+        if: ${{ !matrix.root }}
+        run: >-
+          docker run --rm --init --volume "$(dirname "$(dirname "$(command -v sever)")"):/sever:ro"
+          ubuntu:22.04 /sever/bin/sever run /sever/examples/split-brain/shutdown.yaml

@@ -8,6 +8,9 @@ inputs:
   virtual:
     description: Set this to true if you use --virtual. A release always has its kernel.
     default: "false"
+  root:
+    description: Set this to true to run Sever as root, with sudo.
+    default: "false"
   archive:
     description: The path of an archive from make dist, to install instead of building Sever.
   artifact:
@@ -55,13 +58,15 @@ runs:
     - name: Allow user namespaces
       shell: bash
       run: '"$GITHUB_ACTION_PATH/install.sh" allow_user_namespaces'
+    # The runner signals only the step's own process, so the script must replace that shell.
     - name: Run Sever
       id: run
       if: inputs.args != ''
       shell: bash
       env:
         INPUT_ARGS: ${{ inputs.args }}
-      run: '"$GITHUB_ACTION_PATH/run.sh"'
+        INPUT_ROOT: ${{ inputs.root }}
+      run: 'exec "$GITHUB_ACTION_PATH/run.sh"'
     - name: Report the results
       if: always() && steps.run.outputs.state != ''
       shell: bash

@@ -18,6 +18,13 @@ omit_cores() {
 # What a node writes in a container image may come from mounted files or from .env.
 omit_layers() { grep -avE '/_volumes/|/data/(\.sever-disk|(\.dir|root|volume-[0-9]+)/(files|work))/' || :; }
 
+# The runner's user must be able to read and remove the new results. Older files keep their owners.
+if [[ -f used-sudo && -d results ]]; then
+    (cd results && find . -maxdepth 1 -print0 | { grep -zavxFf "$STATE/earlier-files" || :; } |
+        xargs -r0 sudo -n chown -hR "$(id -u):$(id -g)") ||
+        echo '::warning::Some result files still belong to root.'
+fi
+
 if [ -d results ]; then
     (cd results && find . -type f -readable ! -path $'*[":<>|*?\r\n]*' |
         { grep -avxFf "$STATE/earlier-files" || :; } | omit_layers | omit_cores |

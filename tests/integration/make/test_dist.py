@@ -8,6 +8,7 @@ usage: test_dist.py CASE DIRECTORY
 import json
 import os
 import re
+import signal
 import subprocess
 import sys
 import tarfile
@@ -137,6 +138,35 @@ def test_the_inputs_of_the_action_stay_text():
     log = run_action("""a 'b c' "$(id)" \\\n `id`; * $HOME ''""", 0)[0]
     assert "\n<a><b c><$(id)><`id`;><*><$HOME><>\n" in log, log
     assert "::error::" in run(ACTION / "run.sh", status=2, INPUT_ARGS="it's")
+
+
+def test_the_action_passes_signals_on_and_waits_for_the_results():
+    Path("step").write_text(re.search(r"run: '(.*/run\.sh.*)'",
+                                      (ACTION / "action.yml").read_text())[1])
+    mock("sever", "trap 'echo interrupted' INT; trap 'echo written; exit 143' TERM; echo ready; "
+                  "for i in $(seq 600); do sleep 0.1; done")
+    os.environ.update(GITHUB_ACTION_PATH=str(ACTION), INPUT_ARGS="run")
+    with subprocess.Popen(["env", "--default-signal", "bash", "-e", "step"], text=True,
+                          stdout=subprocess.PIPE) as step:
+        assert "ready\n" in step.stdout
+        step.send_signal(signal.SIGINT)
+        assert "interrupted\n" in step.stdout
+        step.terminate()
+        assert re.fullmatch(r"written\n\n::.{36}::\n", step.stdout.read())
+    assert step.returncode == 143
+
+
+def test_the_action_runs_as_root_and_takes_over_only_new_results():
+    mock("id", "echo 1001")
+    mock("sudo", 'shift; THROUGH=sudo exec "$@"')
+    mock("chown", 'echo "$@"')
+    mock("sever", 'mkdir -p out/$1; echo "<$THROUGH>"')
+    assert "<>" in run_action("old --out out", 0, INPUT_ROOT="false")[0]
+    log, report, _, _ = run_action("new --out out", 0, INPUT_ROOT="true")
+    assert "<sudo>" in log and report == "-hR 1001:1001 ./new\n", (log, report)
+    mock("sudo", "exit 1")
+    for value, message in ("true", "without a password"), ("yes", "true or false"):
+        assert message in run(ACTION / "run.sh", status=2, INPUT_ARGS="run", INPUT_ROOT=value)
 
 
 def test_cluster_output_cannot_inject_workflow_commands():
