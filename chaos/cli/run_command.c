@@ -55,6 +55,8 @@ static const struct option_row run_options[] = {
      read_network, AT(network), GIVEN(has_network)},
     {"--hold", NULL, "after a failure, keep the cluster running until you press Enter or Ctrl-C",
      option_read_flag, AT(hold)},
+    {"--page", "PORT", "show the run live in a read-only web UI on 127.0.0.1:PORT",
+     option_read_integer, AT(page_port), .minimum = 1, .maximum = UINT16_MAX},
     {"--variations", "N",
      "if a replay of a failure passes, try N variations of it [40, or as its rate requires]",
      option_read_integer, AT(variations), GIVEN(has_variations), .maximum = FAILURE_VARIATIONS_MAX},
@@ -121,6 +123,10 @@ int cli_run_parse_options(int argc, char **argv, struct run_options *options, st
         return error_set_at(error, -EINVAL, "--hold",
                             "a search can't hold a cluster: search first, and then run the seed "
                             "that fails with --seed N --hold");
+    if (options->page_port && run_is_search(options))
+        return error_set_at(error, -EINVAL, "--page",
+                            "the page shows a single run: search first, and then watch a seed with "
+                            "--seed N --page PORT");
     if (options->virtual.is_requested)
         options->mode = CLUSTER_MODE_VIRTUAL;
     options->file = words.operands[0];

@@ -10,8 +10,8 @@
 #include <sys/un.h>
 #include <unistd.h>
 
-#include "chaos/cli/wrap_watch.h"
 #include "chaos/cluster/local/disks.h"
+#include "chaos/cluster/process_report.h"
 #include "chaos/terminal/terminal.h"
 #include "proxy/base/monotonic.h"
 #include "proxy/base/plain.h"
@@ -106,7 +106,7 @@ static int apply(struct wrap_disks *disks, struct real_cluster *cluster, size_t 
     if (request->fault.kind == DISK_POWER_OFF) {
         int code = cluster_complete_power_off(cluster, i, &request->fault, outcome, error);
         disks->restarts_ns[i] = request->until_ns;
-        wrap_report_process(cluster, i, false, "", NULL);
+        cluster_report_process(cluster, i, false, "", NULL);
         return code;
     }
     int code = cluster_set_disk(cluster, i, &request->fault, &outcome->evidence, error);

@@ -14,9 +14,9 @@
 #include <stdatomic.h>
 #include <stdio.h>
 #include <string.h>
-#include <sys/wait.h>
 
 #include "chaos/cluster/observer.h"
+#include "chaos/cluster/process_report.h"
 #include "chaos/terminal/signals.h"
 #include "chaos/terminal/terminal.h"
 #include "chaos/verdict/input.h"
@@ -38,30 +38,11 @@ static size_t count_running(const struct real_cluster *cluster)
     return count;
 }
 
-int wrap_report_process(struct real_cluster *cluster, size_t node, bool leads, const char *failure,
-                        struct error *error)
-{
-    struct wire_process process = {.pid = cluster_node_pid(cluster, node), .leader = leads};
-    char path[RULESET_NAME_MAX + 32];
-    if (cluster_node_state(cluster, node) == CLUSTER_DOWN) {
-        int status = cluster_node_status(cluster, node);
-        process.state = WIRE_PROCESS_EXITED;
-        process.signal = WIFSIGNALED(status) ? (unsigned)WTERMSIG(status) : 0;
-        process.exit_status = WIFEXITED(status) ? (unsigned)WEXITSTATUS(status) : 0;
-    }
-    snprintf(process.error, sizeof(process.error), "%s", failure);
-    snprintf(path, sizeof(path), "/v1/lab/nodes/%s/process", cluster_node_name(cluster, node));
-    json_t *body = wire_encode_process(&process);
-    int code = wire_client_request(cluster_client(cluster), "PUT", path, body, NULL, error);
-    json_decref(body);
-    return code;
-}
-
 int wrap_report_processes(struct real_cluster *cluster, struct error *error)
 {
     int code = 0;
     for (size_t i = 0; code == 0 && i < cluster_node_count(cluster); i++)
-        code = wrap_report_process(cluster, i, false, "", error);
+        code = cluster_report_process(cluster, i, false, "", error);
     return code;
 }
 
@@ -77,7 +58,7 @@ static size_t report_exits(struct real_cluster *cluster)
             printf("%s will be restarted: %s\n", name, what);
             continue;
         }
-        bool reported = wrap_report_process(cluster, (size_t)node, false, "", NULL) == 0;
+        bool reported = cluster_report_process(cluster, (size_t)node, false, "", NULL) == 0;
         printf("%s %s\n", name, what);
         if (reported && count_running(cluster) > 0)
             printf("  To start it again, run: severctl lab restart %s\n", name);
@@ -117,7 +98,7 @@ static void restart_requested(struct real_cluster *cluster)
             printf("%s was restarted (pid %d)\n", name, (int)cluster_node_pid(cluster, i));
         else
             terminal_print_line(stdout, "%s could not be restarted: %s", name, failure.message);
-        wrap_report_process(cluster, i, false, code == 0 ? "" : failure.message, NULL);
+        cluster_report_process(cluster, i, false, code == 0 ? "" : failure.message, NULL);
     }
     json_decref(response);
 }
@@ -223,7 +204,7 @@ static void report_leaders(struct real_cluster *cluster, struct leaders *leaders
         pid_t pid = cluster_node_pid(cluster, i);
         if (!is_down && pid &&
             (leads != node_set_has(leaders->reported, i) || pid != leaders->pids[i]))
-            wrap_report_process(cluster, i, leads, "", NULL);
+            cluster_report_process(cluster, i, leads, "", NULL);
         node_set_put(&leaders->reported, i, leads);
         leaders->pids[i] = pid;
     }

@@ -8,9 +8,6 @@
 
 /* Reports every node's process to severd, for `severctl lab status`. */
 int wrap_report_processes(struct real_cluster *cluster, struct error *error);
-/* Reports one node's process. `failure` says why its restart failed, or is empty. */
-int wrap_report_process(struct real_cluster *cluster, size_t node, bool leads, const char *failure,
-                        struct error *error);
 /* Prints and reports exits, and restarts nodes on request. Returns when abort_fd is readable, when
  * severd has ended, or when the last node exits while no partition is active. If `section` is not
  * NULL and has a `leader` line, it also reports which nodes claim to be the leader. */

@@ -92,6 +92,7 @@ int cluster_start_severd(struct real_cluster *cluster, const struct cluster_setu
     struct severd_setup severd = {
         .options = {"--listen", listen.data, "--run-dir", pages.data,
                     setup->control_port ? on_port : NULL,
+                    setup->is_port_read_only ? "--tcp-read-only" : NULL,
                     needs_stalls(cluster->experiment) ? "--stall-only" : NULL},
         .seed = cluster->seed,
         .token = cluster->token,

@@ -48,6 +48,7 @@ struct cluster_setup {
     const char
         *subnet; /* a lab's subnets, such as "10.77.0.0/24,fd77::/64", or NULL for the default */
     unsigned control_port;           /* an additional port on 127.0.0.1 for severd's API, or 0 */
+    bool is_port_read_only;          /* severd refuses all changes on that port. */
     bool is_unattended;              /* No user needs the path of severd's socket. */
     cluster_progress_fn progress;    /* This may be NULL. */
     cluster_adoption_fn on_adoption; /* This is required if the nodes are adopted. */

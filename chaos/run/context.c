@@ -54,6 +54,11 @@ static int check_options(const struct run_context *context, struct error *error)
         return error_set_at(error, -EINVAL, "--",
                             "the file adopts its nodes, which are already running: pass these "
                             "arguments where the nodes are started");
+    if (options->page_port && (type->runs_in_pod || cluster_mode_of(options->mode)->runs_in_guest))
+        return error_set_at(
+            error, -EINVAL, "--page",
+            "a browser cannot reach a run %s: omit this option, and open report.html afterwards",
+            type->runs_in_pod ? "on Kubernetes" : "in virtual time");
     if (options->hold && type->hold_refusal)
         return error_set_at(error, -EINVAL, "--hold", "%s", type->hold_refusal);
     return 0;

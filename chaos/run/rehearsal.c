@@ -43,6 +43,7 @@ int rehearsal_run(struct run_context *context, int (*start)(void *argument, stru
         struct error cause = {0};
         prctl(PR_SET_PDEATHSIG, SIGKILL);
         context->experiment.startup_ns = 0;
+        context->options.page_port = 0;
         int code = enter_directory(context, &cause);
         cause.code = code < 0 ? code : start(argument, &cause);
         *result = cause;

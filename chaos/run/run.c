@@ -34,11 +34,13 @@
 #include "chaos/run/host_disk.h"
 #include "chaos/run/images.h"
 #include "chaos/run/load.h"
+#include "chaos/run/page.h"
 #include "chaos/run/pod/kubernetes.h"
 #include "chaos/run/publish.h"
 #include "chaos/run/rehearsal.h"
 #include "chaos/terminal/signals.h"
 #include "chaos/terminal/terminal.h"
+#include "chaos/verdict/input.h"
 #include "chaos/workload/read_back.h"
 #include "proxy/base/array.h"
 #include "proxy/base/monotonic.h"
@@ -55,6 +57,7 @@ struct run {
     struct real_cluster *cluster;
     struct cluster_control control;
     struct observer *observer;
+    struct run_page page;
     struct driver_setup driver_setup;
     struct address direct[EXPERIMENT_NODES_MAX]; /* the storage for driver_setup.direct */
     struct nemesis *nemesis;
@@ -77,6 +80,8 @@ static void on_role(void *argument, const struct observer_change *change)
     pthread_mutex_lock(&run->roles_lock);
     ARRAY_APPEND(report->observed.roles, report->observed.role_count, entry);
     pthread_mutex_unlock(&run->roles_lock);
+    atomic_store(&run->page.leads[change->node],
+                 verdict_is_leader(&run->context->experiment.cluster, change->now.role));
     events_print_role(&run->printer, change->before.role, &entry);
 }
 
@@ -148,6 +153,9 @@ static void on_tick(void *argument, uint64_t now_ns, const uint8_t *side)
 {
     struct run *run = argument;
     struct workload_counts now[EXPERIMENT_NODES_MAX];
+    if (run->context->options.page_port &&
+        !cluster_type_of(run->context->experiment.cluster.network)->adopts_nodes)
+        run_page_update(&run->page, run->cluster);
     if (!run->load.experiment)
         return; /* The cluster is still starting. */
     host_disk_watch(&run->host_disk, &run->context->report, now_ns);
@@ -386,17 +394,18 @@ static int start_under_faults(struct run *run, struct error *error)
     return code;
 }
 
-static int bring_up(struct run *run, struct error *error)
+static int create_cluster(struct run *run, struct error *error)
 {
     const struct experiment *experiment = &run->context->experiment;
     const struct run_origin *origin = run->context->options.origin;
-    uint64_t began_ns = monotonic_now_ns();
     struct cluster_setup setup = {
         .experiment = experiment,
         .directory = run->context->absolute,
         .directory_fd = run->context->directory_fd,
         .file_directory = run->file_directory,
         .seed = experiment->seed,
+        .control_port = run->context->options.page_port,
+        .is_port_read_only = run->context->options.page_port != 0,
         .is_unattended = !run->context->options.hold,
         .extra_arguments = run->context->options.extra,
         .extra_count = run->context->options.extra_count,
@@ -409,12 +418,23 @@ static int bring_up(struct run *run, struct error *error)
         .context = run,
     };
     if (cluster_type_of(experiment->cluster.network)->creates_namespaces)
-        event_log_print(&run->context->event_log, began_ns, EVENT_LOG_PLAIN,
+        event_log_print(&run->context->event_log, monotonic_now_ns(), EVENT_LOG_PLAIN,
                         "creating a lab for %zu nodes and %u clients",
                         experiment->cluster.node_count, experiment->workload.clients);
-    int code = cluster_create(&setup, &run->cluster, error);
+    return cluster_create(&setup, &run->cluster, error);
+}
+
+static int bring_up(struct run *run, struct error *error)
+{
+    const struct experiment *experiment = &run->context->experiment;
+    uint64_t began_ns = monotonic_now_ns();
+    int code = create_cluster(run, error);
     if (code < 0)
         return code;
+    if (run->context->options.page_port) {
+        run_page_announce(run->cluster, run->context->options.page_port, run->context->abort_fd);
+        began_ns = monotonic_now_ns();
+    }
     uint64_t usual_ns = defaults_begin_first_start(&run->context->experiment);
     uint64_t created_ns = monotonic_now_ns();
     uint64_t deadline_ns = created_ns + experiment->cluster.ready_within_ns;

@@ -43,6 +43,7 @@ struct run_options { /* The strings are borrowed. */
     bool runs_once;      /* No further run follows, such as a control run or a repetition. */
     bool is_child;       /* Another run, a search or a suite has started this one. */
     bool hold;           /* The cluster of a failed run stays up until the user ends it. */
+    unsigned page_port;  /* the web UI's port, or 0 */
     bool has_variations;
     unsigned variations; /* This many may follow a replay of a failure. */
     struct experiment_overrides overrides;

@@ -71,6 +71,7 @@ unsigned children_choose_jobs(const struct experiment *experiment,
 _Noreturn void children_become_run(struct run_options *options)
 {
     options->json = options->is_child = true;
+    options->page_port = 0;
     exit((int)single_run(options));
 }
 

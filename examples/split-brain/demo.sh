@@ -53,5 +53,8 @@ else
         "can miss their deadlines. The load average is $load on $(nproc) processors."
 fi
 echo "Reports, histories and logs are in $out. Start with $out/shutdown/report.html."
-echo "To partition a cluster by hand, run: $build/bin/sever wrap examples/split-brain/shutdown.yaml"
+title 'Now cut the cables yourself' \
+    'Run this command and open the URL that it prints. Draw a line with the mouse that cuts two' \
+    'servers off, and watch them shut down.'
+printf '    %q wrap examples/split-brain/shutdown.yaml --page 8080\n' "$build/bin/sever"
 exit $problems

@@ -244,6 +244,7 @@ struct api_options {
     bool any_host;        /* The Host header need not be a loopback name. */
     bool open_to_all;     /* Every client has the permissions of severd's user (permissions.h). */
     bool trust_user;      /* This user and root need no token for Toxiproxy's API. */
+    bool tcp_read_only;   /* Changes are accepted only on Unix sockets. */
     bool proxy_metrics;   /* GET /metrics includes toxiproxy_proxy_*. */
     bool runtime_metrics; /* GET /metrics includes process_*. */
 };

@@ -135,6 +135,8 @@ void api_set_deadline(struct MHD_Connection *connection, uint64_t deadline_ns);
 
 /* authorization.c */
 
+/* Returns whether the call has arrived on a socket that refuses all changes. */
+bool api_is_read_only(const struct api_call *call);
 /* Returns whether an Authorization header, which may be NULL, carries the token. The comparison
  * takes the same time for all wrong tokens of one length. */
 bool api_is_authorized(const char *authorization, const char *token);
@@ -212,6 +214,8 @@ int api_put_lab(struct api_call *call, struct error *error);
 int api_remove_lab(struct api_call *call, struct error *error);
 int api_add_lab_node(struct api_call *call, struct error *error);
 int api_remove_lab_node(struct api_call *call, struct error *error);
+int api_list_processes(struct api_call *call, struct error *error);
+int api_put_process(struct api_call *call, struct error *error);
 int api_put_lab_process(struct api_call *call, struct error *error);
 int api_restart_lab_process(struct api_call *call, struct error *error);
 int api_add_lab_port(struct api_call *call, struct error *error);

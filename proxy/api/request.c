@@ -225,6 +225,11 @@ static bool wants_body(const struct api_request *request)
            strcmp(request->path->method, "DELETE") != 0;
 }
 
+bool api_is_read_only(const struct api_call *call)
+{
+    return call->api->options.tcp_read_only && !call->server->unix_socket;
+}
+
 /* Runs the checks that do not need the body. Returns 0 or a negative errno. */
 static int check_headers(struct api_request *request, const struct api_server *server,
                          const char *url, const char *method)
@@ -242,6 +247,10 @@ static int check_headers(struct api_request *request, const struct api_server *s
         code = api_check_namespace(call, error);
     if (code < 0 || request->file)
         return code;
+    if (api_is_read_only(call) && strcmp(method, "GET") != 0 && strcmp(method, "HEAD") != 0)
+        return error_set(error, -EPERM,
+                         "this port is read-only: to inject faults by hand, use sever wrap --page, "
+                         "or a severd without --tcp-read-only");
     if (request->for_toxiproxy) {
         toxiproxy_check(&request->toxiproxy, call->connection, method, url);
         return read_by(call, "toxiproxy", error);

@@ -69,6 +69,8 @@ const struct api_path api_paths[] = {
     {"POST", "/v1/lab/ports", api_add_lab_port, NULL, &changing},
     {"DELETE", "/v1/lab/ports/{name}", api_remove_lab_port, NULL, &changing},
     {"GET", "/v1/lab/connections", api_list_lab_connections, NULL, &watching},
+    {"GET", "/v1/processes", api_list_processes, NULL, NULL},
+    {"PUT", "/v1/processes/{name}", api_put_process, NULL, &changing},
     {"GET", "/v1/adopted", api_get_adopted, NULL, &adopting},
     {"POST", "/v1/adopted", api_adopt, NULL, &adopting},
     {"DELETE", "/v1/adopted", api_release, NULL, &adopting},

@@ -149,6 +149,7 @@ static struct api_options api_options_of(const struct daemon *daemon)
                                 .any_host = daemon->token[0] || open,
                                 .open_to_all = options->no_token,
                                 .trust_user = options->trust_user,
+                                .tcp_read_only = options->tcp_read_only,
                                 .proxy_metrics = options->proxy_metrics,
                                 .runtime_metrics = options->runtime_metrics};
 }

@@ -99,6 +99,8 @@ static const struct option_row own_rows[] = {
     {"--trust-user", NULL,
      "let this user's and root's local programs use Toxiproxy's API without the token",
      option_read_flag, AT(trust_user)},
+    {"--tcp-read-only", NULL, "accept changes only on Unix sockets", option_read_flag,
+     AT(tcp_read_only)},
     {"--only-clock", "NODE", "refuse to shift the clock of any other node, or of all nodes with -",
      option_read_text, AT(only_clock)},
     {"--ruleset", "FILE", "load a ruleset that `severctl save` has written", option_read_text,

@@ -26,6 +26,7 @@ struct options {
     const char *only_clock;
     bool no_token; /* No token is required on any address. */
     bool trust_user;
+    bool tcp_read_only;
     bool proxy_metrics, runtime_metrics;
     bool is_toxiproxy;         /* started under the name of toxiproxy-server */
     const char *run_directory; /* NULL for a temporary directory */

@@ -37,7 +37,7 @@ static unsigned read_number(struct reader *reader, const char *key, bool require
 int wire_decode_process(json_t *json, struct wire_process *out, struct error *error)
 {
     static const char *const keys[] = {"state", "pid",    "exit_status", "signal",
-                                       "error", "leader", NULL};
+                                       "error", "leader", "paused",      NULL};
     struct wire_process process = {0};
     struct error ignored = {0};
     struct reader reader;
@@ -59,6 +59,9 @@ int wire_decode_process(json_t *json, struct wire_process *out, struct error *er
     reader_bool(&reader, "leader", &process.leader);
     if (reader.code == 0 && process.leader && state != WIRE_PROCESS_RUNNING)
         reader_fail(&reader, "leader", "only a running process can be the leader");
+    reader_bool(&reader, "paused", &process.paused);
+    if (reader.code == 0 && process.paused && state != WIRE_PROCESS_RUNNING)
+        reader_fail(&reader, "paused", "a process that has exited cannot be paused");
     if (reader.code == 0)
         *out = process;
     return reader.code;
@@ -74,6 +77,8 @@ json_t *wire_encode_process(const struct wire_process *process)
                             json_integer(process->signal ? process->signal : process->exit_status));
     if (process->leader)
         json_object_set_new(json, "leader", json_true());
+    if (process->paused)
+        json_object_set_new(json, "paused", json_true());
     if (process->error[0])
         json_object_set_new(json, "error", json_string(process->error));
     return json;

@@ -21,6 +21,7 @@ struct wire_process {
     enum wire_process_state state;
     pid_t pid;   /* This is set only while the process runs. */
     bool leader; /* The running process claims to be the leader of its cluster. */
+    bool paused;
     /* The rest describes a process that is not running. */
     unsigned exit_status, signal;  /* signal is 0 unless a signal ended it */
     char error[ERROR_MESSAGE_MAX]; /* why the last restart failed, or "" */

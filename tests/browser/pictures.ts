@@ -4,6 +4,7 @@ import {spawnSync} from 'node:child_process';
 import {join} from 'node:path';
 import {pathToFileURL} from 'node:url';
 import {drag, outward, sees} from 'tests/browser/hands';
+import {withShutdown} from 'tests/browser/live';
 import {directory, open, type Page, program, source, test} from 'tests/browser/rig';
 
 async function save(page: Page, name: string, height: number): Promise<void> {
@@ -11,6 +12,14 @@ async function save(page: Page, name: string, height: number): Promise<void> {
   await page.screenshot({path: join(source, 'chaos/doc', name), fullPage: true,
     clip: {x: 0, y: 0, width, height}});
 }
+
+test('shutdown.png', () => withShutdown(async (page) => {
+  await sees(page, '.server.leader');
+  await sees(page, '.side.majority', '3 of 5');
+  const stage = await page.locator('main .stage').boundingBox();
+  assert.ok(stage);
+  await save(page, 'shutdown.png', stage.y + stage.height + 12);
+}));
 
 test('split-brain.png', async () => {
   const file = pathToFileURL(program('../share/sever/page.html')).href;

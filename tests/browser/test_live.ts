@@ -1,13 +1,13 @@
 // Tests the web UI of a real severd.
 import assert from 'node:assert/strict';
-import {type ChildProcessWithoutNullStreams, execFileSync, spawn} from 'node:child_process';
+import {execFileSync, spawn, spawnSync} from 'node:child_process';
 import {createSocket} from 'node:dgram';
 import {once} from 'node:events';
-import {readFileSync} from 'node:fs';
-import {type AddressInfo, createServer} from 'node:net';
+import {readFileSync, writeFileSync} from 'node:fs';
 import {join} from 'node:path';
 import {across, cable, card, choose, download, drag, outward, press, sees, seesCuts, server}
   from 'tests/browser/hands';
+import {freePort, withChild, withShutdown} from 'tests/browser/live';
 import {expectFits, directory, open, program, source, test} from 'tests/browser/rig';
 
 const NODES = ['n1', 'n2', 'n3'];
@@ -17,38 +17,6 @@ interface Severd {
   url: string;
   ask: <T>(method: string, path: string, body?: object) => Promise<T>;
   stop: () => void;
-}
-
-/** Calls `body` with the first URL that the child prints, and then stops the child. */
-async function withChild(
-  child: ChildProcessWithoutNullStreams,
-  body: (url: string) => Promise<void>,
-): Promise<void> {
-  const ended = once(child, 'exit');
-  let output = '';
-  const url = await new Promise<string>((resolve, reject) => {
-    child.on('exit', () => reject(new Error(output)));
-    for (const stream of [child.stdout, child.stderr]) {
-      stream.on('data', (text) => {
-        const found = /(http:[^\s,]+)[\s,]/.exec(output += text);
-        if (found) resolve(found[1]);
-      });
-    }
-  });
-  try {
-    await body(url);
-  } finally {
-    child.kill();
-    await ended;
-  }
-}
-
-async function freePort(): Promise<number> {
-  const listener = createServer().listen(0, '127.0.0.1');
-  await once(listener, 'listening');
-  const {port} = listener.address() as AddressInfo;
-  await once(listener.close(), 'close');
-  return port;
 }
 
 function asker(url: string, token?: string): Severd['ask'] {
@@ -191,4 +159,53 @@ test('the page marks the leader, and both leaders of a split brain', async () =>
     await asker(origin, hash.replace('#token=', ''))('POST', 'partitions', {isolate: first});
     await leaders.nth(1).waitFor();
   });
+});
+
+test('a minority that is cut off by mouse exits, and can be restarted', () =>
+  withShutdown(async (page) => {
+    await press(page, 'Heal all partitions');
+    await seesCuts(page, 0);
+    await choose(page, server('n4'), 'Restart');
+    await sees(page, '#changes', 'process of n4: started');
+  }));
+
+for (const network of ['routes', 'lab']) {
+  test(`the page shows a run, but cannot change it (${network})`, async () => {
+    const [file, out] = [join(directory, 'run.yaml'), join(directory, network)];
+    const example = readFileSync(join(source, 'examples/split-brain/shutdown.yaml'), 'utf8');
+    const timeline = [{isolate: 'n5'}, {kill: 'n5'}, {pause: 'n4'}]
+      .map((step) => ({at: '100ms', ...step}));
+    writeFileSync(file, example.replace(/^timeline:[^]*/m,
+      `timeline: ${JSON.stringify(timeline)}\nexpect: [no acknowledged write lost]\n`));
+    const port = String(await freePort());
+    const run = spawn(program('sever'), ['run', file, '--page', port, '--network', network,
+      '--duration', '5m', '--out', out, '--', '--on-minority', 'refuse']);
+    let token = '';
+    await withChild(run, async (url) => {
+      const page = await open(url, {reducedMotion: true});
+      await sees(page, '#hint', 'read-only');
+      await sees(page, card('n5'), 'killed by signal 9');
+      await sees(page, card('n4'), 'paused');
+      await sees(page, '.server.leader');
+      assert.equal(await page.locator('button:visible').count(), 0);
+      token = new URL(url).hash.replace('#token=', '');
+      for (const [method, path] of [['POST', 'v1/partitions'], ['DELETE', 'v1/partitions'],
+        ['PUT', 'v1/clocks/n1'], ['POST', 'reset']]) {
+        const response = await fetch(new URL(path, url),
+          {method, body: '{"isolate": "n1"}', headers: {Authorization: `Bearer ${token}`}});
+        assert.equal(response.status, 403);
+        assert.match(await response.text(), /read-only/);
+      }
+      await page.reload();
+      await seesCuts(page, 4);
+    });
+    assert.equal(spawnSync('grep', ['-rqFe', token, out]).status, 1);
+  });
+}
+
+test('a search has no live page', () => {
+  const {status, stderr} = spawnSync(program('sever'),
+    ['run', 'any.yaml', '--page', '8080', '--search', '2']);
+  assert.equal(status, 2);
+  assert.match(String(stderr), /--page: the page shows a single run/);
 });

@@ -1,10 +1,11 @@
-/* Serves /v1/lab/nodes/{name}/process and /v1/lab/nodes/{name}/restart.
+/* Serves /v1/processes, /v1/lab/nodes/{name}/process and /v1/lab/nodes/{name}/restart.
  *
  * Theory of operation. The servers in a wrapped cluster are children of `sever wrap`, which alone
  * knows their commands and exit statuses. severd passes messages between it and everybody else.
  * `sever wrap` reports each start and exit. A restart request only changes the state from "exited"
  * to "restarting". `sever wrap` watches for that state while a process is down, starts the process,
- * and reports the result. So severd never runs a command on request. */
+ * and reports the result. So severd never runs a command on request. `sever run --page` reports
+ * its processes too, even without a lab. */
 #include "proxy/api/v1/lab_processes.h"
 
 #include <assert.h>
@@ -35,40 +36,68 @@ void api_lab_processes_add(struct api *api, const struct wire_lab *lab, json_t *
     }
 }
 
-/* Frees the slots of nodes that have left the lab. Every remaining node then has room for one. */
-static void forget_removed(struct api *api, const struct wire_lab *lab)
+/* Returns the pid of a lab node, 0 for a node of a ruleset without a lab, or -ENOENT. */
+static pid_t identify(struct api_call *call, const struct wire_lab *lab, const char *name)
 {
-    for (size_t i = 0; i < WIRE_LAB_NODES_MAX; i++) {
-        struct api_lab_process *slot = &api->lab_processes[i];
-        const struct wire_lab_node *node = wire_lab_find_node(lab, slot->node);
-        if (!node || node->pid != slot->node_pid)
-            *slot = (struct api_lab_process){0};
-    }
+    const struct wire_lab_node *node = wire_lab_find_node(lab, name);
+    if (node)
+        return node->pid;
+    return !lab->up && ruleset_find_node(api_current(call), name) ? 0 : -ENOENT;
 }
 
-/* Returns the pid of the lab node that the path names, or -ENOENT. */
-static pid_t look_up_node(struct api_call *call, struct error *error)
+/* Frees the slots of removed nodes, so that every remaining node has room for one. Returns the
+ * lab, which the caller frees. */
+static struct wire_lab *forget_removed(struct api_call *call)
 {
     struct api *api = call->api;
     struct wire_lab *lab = memory_allocate_zeroed(1, sizeof(*lab));
     api->backend.lab.get(api->backend.context, lab);
-    forget_removed(api, lab);
-    const struct wire_lab_node *node = wire_lab_find_node(lab, call->name);
-    pid_t pid = node ? node->pid
-                : lab->up
-                    ? error_set(error, -ENOENT, "there is no node '%.128s' in the lab", call->name)
-                    : error_set(error, -ENOENT, "there is no lab: sever wrap starts one");
+    for (size_t i = 0; i < WIRE_LAB_NODES_MAX; i++) {
+        struct api_lab_process *slot = &api->lab_processes[i];
+        if (slot->node[0] && identify(call, lab, slot->node) != slot->node_pid)
+            *slot = (struct api_lab_process){0};
+    }
+    return lab;
+}
+
+/* Identifies the node that the path names. */
+static pid_t look_up_node(struct api_call *call, bool needs_lab, struct error *error)
+{
+    struct wire_lab *lab = forget_removed(call);
+    pid_t pid = identify(call, lab, call->name);
+    if (needs_lab && !lab->up)
+        pid = error_set(error, -ENOENT, "there is no lab: sever wrap starts one");
+    else if (pid < 0)
+        error_set(error, -ENOENT, "there is no node '%.128s'%s", call->name,
+                  lab->up ? " in the lab" : "");
     free(lab);
     return pid;
 }
 
-static void publish(struct api_call *call, const struct api_lab_process *slot, bool changed_role)
+int api_list_processes(struct api_call *call, struct error *error)
+{
+    json_t *processes = json_object();
+    (void)error;
+    free(forget_removed(call));
+    for (size_t i = 0; i < WIRE_LAB_NODES_MAX; i++) {
+        const struct api_lab_process *slot = &call->api->lab_processes[i];
+        if (slot->node[0])
+            json_object_set_new(processes, slot->node, wire_encode_process(&slot->process));
+    }
+    call->result = json_pack("{s:o}", "processes", processes);
+    return API_OK;
+}
+
+static void publish(struct api_call *call, const struct api_lab_process *slot,
+                    const struct wire_process *before)
 {
     struct text news = {0};
     text_append(&news, "process of %s: ", slot->node);
     if (slot->process.state == WIRE_PROCESS_EXITED)
         wire_describe_exit(&slot->process, &news);
-    else if (changed_role)
+    else if (before->pid == slot->process.pid && before->paused != slot->process.paused)
+        text_append(&news, slot->process.paused ? "paused" : "resumed");
+    else if (before->pid == slot->process.pid && before->leader != slot->process.leader)
         text_append(&news, slot->process.leader ? "became the leader" : "stopped being the leader");
     else
         text_append(&news, slot->process.state == WIRE_PROCESS_RUNNING ? "started" : "restarting");
@@ -78,10 +107,10 @@ static void publish(struct api_call *call, const struct api_lab_process *slot, b
     call->result = wire_encode_process(&slot->process);
 }
 
-int api_put_lab_process(struct api_call *call, struct error *error)
+static int put_process(struct api_call *call, bool needs_lab, struct error *error)
 {
     struct wire_process process;
-    pid_t pid = look_up_node(call, error);
+    pid_t pid = look_up_node(call, needs_lab, error);
     int code = pid < 0 ? pid : wire_decode_process(call->body, &process, error);
     if (code < 0)
         return code;
@@ -89,16 +118,26 @@ int api_put_lab_process(struct api_call *call, struct error *error)
     if (!slot)
         slot = find(call->api, "", 0);
     assert(slot);
-    bool changed_role = slot->process.pid == process.pid && slot->process.leader != process.leader;
+    struct wire_process before = slot->process;
     *slot = (struct api_lab_process){.node_pid = pid, .process = process};
     snprintf(slot->node, sizeof(slot->node), "%.*s", RULESET_NAME_MAX - 1, call->name);
-    publish(call, slot, changed_role);
+    publish(call, slot, &before);
     return API_OK;
+}
+
+int api_put_process(struct api_call *call, struct error *error)
+{
+    return put_process(call, false, error);
+}
+
+int api_put_lab_process(struct api_call *call, struct error *error)
+{
+    return put_process(call, true, error);
 }
 
 int api_restart_lab_process(struct api_call *call, struct error *error)
 {
-    pid_t pid = look_up_node(call, error);
+    pid_t pid = look_up_node(call, true, error);
     if (pid < 0)
         return pid;
     if (json_object_size(call->body) > 0)
@@ -116,6 +155,6 @@ int api_restart_lab_process(struct api_call *call, struct error *error)
                          call->name, (int)slot->process.pid);
     slot->process.state = WIRE_PROCESS_RESTARTING;
     slot->process.error[0] = '\0';
-    publish(call, slot, false);
+    publish(call, slot, &slot->process);
     return API_ACCEPTED;
 }

@@ -380,6 +380,8 @@ int api_get_status(struct api_call *call, struct error *error)
     if (status.cut_lab)
         json_object_set_new(call->result, "lab",
                             json_pack("{s:o}", "nodes", count(status.lab_nodes)));
+    if (api_is_read_only(call))
+        json_object_set_new(call->result, "read_only", json_true());
     if (status.kubernetes)
         json_object_set(call->result, "kubernetes", status.kubernetes);
     json_object_set_new(call->result, "buffer_bytes", count(status.buffer_bytes));

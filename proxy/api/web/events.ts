@@ -16,7 +16,9 @@ let version: number | undefined;
 function show({by, changes}: Change): void {
   if (!changes?.length) return;
   const time = html('time', {class: 'quiet'}, new Date().toTimeString().slice(0, 8));
-  one('#changes').prepend(html('li', {}, time, changes.join('; ') + (by ? `, by ${by}` : '')));
+  // sever also reports what it has not caused, such as the exit of a node.
+  const author = by && by !== 'sever' ? `, by ${by}` : '';
+  one('#changes').prepend(html('li', {}, time, changes.join('; ') + author));
   one('#changes').children.item(CHANGES_SHOWN)?.remove();
 }
 

@@ -15,11 +15,13 @@ import {type LiveServer, viewOf} from './view';
 
 const POLL_MS = 1000;
 
-let labNodes: string[] = [];
+let latest: Snapshot | undefined;
 let frame = 0;
 let wake = () => {};
 const rates = new Rates();
-const picture = new Picture<LiveServer>(liveSource((node) => labNodes.includes(node)),
+const picture = new Picture<LiveServer>(
+  liveSource((node) => latest?.lab.nodes?.some(({name}) => name === node) ?? false,
+    (node) => latest?.processes.get(node)?.state === 'exited'),
   ({notes}) => notes.map((note) => html('p', {class: 'quiet'}, note)));
 
 function animate(): void {
@@ -29,16 +31,19 @@ function animate(): void {
   if (dots.length > 0) frame = requestAnimationFrame(animate);
 }
 
-function hint({nodes, leftOut}: Snapshot): string {
+function hint({nodes, leftOut, status}: Snapshot): string {
   if (nodes.length === 0) return 'There are no nodes yet. "severctl lab up 3" creates three.';
-  return 'These links carry real traffic. Draw across a link to cut it, drag a node out to ' +
-    'isolate it, or click either for more faults.' +
+  return (status.read_only
+    ? 'This page is read-only. To inject faults by hand, use "sever wrap FILE --page PORT".'
+    : 'These links carry real traffic. Draw across a link to cut it, drag a node out to ' +
+      'isolate it, or click either for more faults.') +
     (leftOut > 0 ? ` This page does not draw, count or cut ${count(leftOut, 'more node')}.` : '');
 }
 
 function show(snapshot: Snapshot): void {
   const {status, lab} = snapshot;
-  labNodes = lab.nodes?.map((node) => node.name) ?? [];
+  latest = snapshot;
+  one('#picture').inert = one('main').classList.toggle('read-only', status.read_only ?? false);
   rates.add(snapshot);
   one('main').hidden = one('main').inert = false;
   one('#capture').hidden = !lab.up;
@@ -85,8 +90,9 @@ async function refresh(): Promise<void> {
   } catch (error) {
     one('main').inert = true;
     if (error instanceof Refusal && error.status === 401) await askForToken();
-    else setText(one('#status'),
-      error instanceof Refusal ? error.message : 'severd does not respond. Trying again…');
+    else if (error instanceof Refusal) setText(one('#status'), error.message);
+    else setText(one('#status'), `severd does not respond. ${latest?.status.read_only
+      ? 'If the run has ended, its verdict is in the terminal.' : 'Trying again…'}`);
   }
 }
 

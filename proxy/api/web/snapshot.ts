@@ -55,8 +55,15 @@ export interface Clock {
 interface LabNode {
   name: string;
   running: boolean;
-  /** Only the nodes of `sever wrap` have a process. */
-  process?: {state: 'running' | 'exited' | 'restarting'; leader?: boolean};
+}
+
+export interface Process {
+  state: 'running' | 'exited' | 'restarting';
+  leader?: boolean;
+  paused?: boolean;
+  exit_status?: number;
+  signal?: number;
+  error?: string;
 }
 
 interface Lists {
@@ -69,7 +76,10 @@ interface Lists {
 }
 
 export interface Snapshot extends Lists {
-  status: {program_version: string; uptime_ns: number; ruleset_version: number; nodes: number};
+  status: {program_version: string; uptime_ns: number; ruleset_version: number; nodes: number;
+    read_only?: boolean};
+  /** Only the nodes that sever has started have a process. */
+  processes: Map<string, Process>;
   lab: {up: boolean; nodes?: LabNode[]};
   /** Whether the user can choose to hide the clients. */
   hasChoice: boolean;
@@ -102,11 +112,13 @@ export async function takeSnapshot(withClients: boolean): Promise<Snapshot> {
   const hasChoice = members.length > 1 && clients.length > 0;
   const nodes = hasChoice && !withClients ? members : [...members, ...clients];
   const leftOut = nodes.splice(NODES_MAX).length;
-  const [status, links, lab, partitions, faults, clocks, routes] = await Promise.all([
+  const [status, links, lab, partitions, faults, clocks, routes, reported] = await Promise.all([
     get<Snapshot['status']>('status'),
     getLinks(nodes.map((node) => node.name), all.length <= NODES_MAX),
     get<Snapshot['lab']>('lab'),
     getList('partitions'), getList('faults'), getList('clocks'), getList('routes'),
+    get<{processes: Record<string, Process>}>('processes'),
   ]);
-  return {status, lab, nodes, links, partitions, faults, clocks, routes, hasChoice, leftOut};
+  return {status, lab, nodes, links, partitions, faults, clocks, routes, hasChoice, leftOut,
+    processes: new Map(Object.entries(reported.processes))};
 }

@@ -45,7 +45,10 @@ async function clear(cable: Cable): Promise<void> {
   if (left) throw new Error(`${left} also affects other links. Remove it under "Active faults".`);
 }
 
-export function liveSource(isInLab: (node: string) => boolean): Source {
+export function liveSource(
+  isInLab: (node: string) => boolean, hasExited: (node: string) => boolean,
+): Source {
+  const restart = (node: string) => attempt(request('POST', `lab/nodes/${node}/restart`, {}));
   const captures = (nodes: readonly string[], query: string): Choices[] => nodes.every(isInLab)
     ? [{title: 'Packets', buttons: [['Capture', () => attempt(capture(nodes.join('-'), query))]]}]
     : [];
@@ -57,7 +60,10 @@ export function liveSource(isInLab: (node: string) => boolean): Source {
     lose: (cable, percent) => attempt(setFault(cable, 'loss', {probability: percent / 100})),
     clear: (cable) => attempt(clear(cable)),
     setClock: (node, ms) => attempt(request('PUT', `clocks/${node}`, {offset_ns: ms * 1e6})),
-    serverChoices: (node) => captures([node], `?node=${node}`),
+    serverChoices: (node) => [
+      {title: 'Process', buttons: hasExited(node) ? [['Restart', () => restart(node)]] : []},
+      ...captures([node], `?node=${node}`),
+    ],
     cableChoices: (cable) => captures(cable, linkQuery(cable)),
   };
 }

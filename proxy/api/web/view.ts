@@ -3,7 +3,7 @@ import {pairs, touches} from 'chaos/web/cluster/links';
 import {bytes, list, offset, span} from 'chaos/web/cluster/units';
 import type {Link, Server, View} from 'chaos/web/cluster/view';
 import type {Rates} from './rates';
-import {type Clock, type Fault, type LinkState, type Node, parseLink, type Snapshot}
+import {type Clock, type Fault, type LinkState, type Node, parseLink, type Process, type Snapshot}
   from './snapshot';
 
 export interface LiveServer extends Server {
@@ -33,23 +33,29 @@ export function isUsed(link: LinkState): boolean {
   return link.bytes > 0 || link.connections > 0 || !link.open || link.faults.length > 0;
 }
 
+function describeExit({signal, exit_status, error}: Process): string[] {
+  return [signal ? `killed by signal ${signal}` : `exited with status ${exit_status ?? 0}`,
+    ...error ? [error] : []];
+}
+
 function serverOf(node: Node, snapshot: Snapshot, cuts: Link[], rates: Rates): LiveServer {
   const {name} = node;
   const names = snapshot.nodes.map((other) => other.name);
   const lost = names.filter((other) => touches(cuts, [name, other]));
   const inLab = snapshot.lab.nodes?.find((other) => other.name === name);
-  const ended = inLab && (!inLab.running || inLab.process?.state === 'exited');
-  const leads = inLab?.process?.leader;
+  const process = snapshot.processes.get(name);
+  const ended = inLab?.running === false || process?.state === 'exited';
+  const look = ended ? 'down' : node.kind === 'client' ? 'client' : process?.paused ? 'paused'
+    : process?.leader ? 'leader' : 'plain';
   const total = (linkTo: (other: string) => string) =>
     `${bytes(names.reduce((sum, other) => sum + rates.of(linkTo(other)), 0))}/s`;
   const clocks = snapshot.clocks.filter((clock) => clock.node === name).map(describeClock);
   return {
     name,
-    look: node.kind === 'client' ? 'client' : ended ? 'down' : leads ? 'leader' : 'plain',
-    badge: ended ? 'ended' : leads ? 'leader'
-      : node.kind === 'client' ? 'client' : node.addresses[0] ?? 'member',
+    look,
+    badge: look === 'plain' ? node.addresses[0] ?? 'member' : look,
     words: lost.length > 0 ? `Cut off from ${list(lost)}.` : 'None of its links is cut.',
-    notes: [
+    notes: process?.state === 'exited' ? describeExit(process) : [
       `sends ${total((other) => `${name}->${other}`)}`,
       `receives ${total((other) => `${other}->${name}`)}`,
       ...clocks.filter(Boolean).map((words) => `clock ${words}`),

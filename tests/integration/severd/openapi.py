@@ -110,7 +110,8 @@ def use_a_lab(api):
              'n1')
     api.call('put', 'lab/nodes/{name}/process', {'state': 'exited', 'signal': 9}, 'n2')
     api.call('post', 'lab/nodes/{name}/restart', {}, 'n2')
-    for path in 'lab', 'status', 'lab/connections', 'capture':
+    api.call('put', 'processes/{name}', {'state': 'running', 'pid': 7, 'paused': True}, 'n1')
+    for path in 'lab', 'status', 'processes', 'lab/connections', 'capture':
         api.call('get', path)
     api.call('delete', 'lab/ports/{name}', name=port['listen'])
     api.call('delete', 'lab/nodes/{name}', name='n2')

@@ -121,6 +121,7 @@ static void invalid_process_reports_are_refused(void **state)
         "{\"state\":\"running\"}",
         "{\"state\":\"running\",\"pid\":7,\"signal\":9}",
         "{\"state\":\"exited\"}",
+        "{\"state\":\"exited\",\"signal\":9,\"paused\":true}",
         "{\"state\":\"exited\",\"exit_status\":256}",
         "{\"state\":\"exited\",\"exit_status\":1,\"signal\":9}",
         "{\"state\":\"exited\",\"signal\":0}",
