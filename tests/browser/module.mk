@@ -11,5 +11,5 @@ build/node/.tried: $(wildcard tests/browser/tools/*)
 	$(call say,NPM,$(@D))tests/npm-install.sh tests/browser/tools $(@D)
 
 .PHONY: pictures
-pictures: page $(BUILD)/tests/browser/pictures ## regenerate the README's screenshots in chaos/doc
+pictures: page $(BUILD)/tests/browser/pictures ## regenerate the screenshots in chaos/doc
 	@$(RUN_ENV) $(BUILD)/tests/browser/pictures

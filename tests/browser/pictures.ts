@@ -1,4 +1,4 @@
-// `make pictures`: takes the README's screenshots from the real product.
+// `make pictures`: takes the manual's screenshots from the real product.
 import assert from 'node:assert/strict';
 import {spawnSync} from 'node:child_process';
 import {join} from 'node:path';
@@ -37,5 +37,5 @@ test('report.png', async () => {
   const experiment = 'examples/split-brain/three.yaml';
   const words = ['sim', experiment, '--out', out, '--', '--bug', 'half-quorum'];
   assert.equal(spawnSync(program('sever'), words, {cwd: source}).status, 1);
-  await save(await open(join(out, 'report.html')), 'report.png', 790);
+  await save(await open(join(out, 'report.html'), {laptop: true}), 'report.png', 768);
 });
