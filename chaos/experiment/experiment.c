@@ -422,6 +422,9 @@ void experiment_free(struct experiment *experiment)
     experiment_free_words(&experiment->secrets);
     experiment_free_words(&experiment->expected.failures);
     experiment_free_words(&experiment->assignments);
+    for (size_t i = 0; i < experiment->draw_count; i++)
+        experiment_free_words(&experiment->draws[i].values);
+    free(experiment->draws);
     experiment_free_words(&experiment->stack.files);
     experiment_free_words(&experiment->stack.profiles);
     experiment_free_words(&experiment->stack.masked);

@@ -42,6 +42,12 @@ struct experiment_virtual {
     struct experiment_recording recording;
 };
 
+/* A variable for which each seed draws one of several values. */
+struct experiment_draw {
+    char name[RULESET_NAME_MAX];
+    struct experiment_words values;
+};
+
 struct experiment {
     unsigned format;
     bool is_legacy; /* A release that stated no format has written the file. */
@@ -68,10 +74,12 @@ struct experiment {
     struct experiment_expectation *expectations;
     size_t expectation_count;
     struct experiment_expected expected;
+    struct experiment_draw *draws; /* Their values are the last of the `assignments`. */
+    size_t draw_count;
     struct experiment_words requirements; /* shell commands, which are not templates */
     struct experiment_words secrets;      /* the NAME of each {env.NAME} in an HTTP request */
     size_t combination_count;             /* the size of the matrix, or 1 without one */
-    struct experiment_words assignments;  /* "NAME=VALUE" for each value from --set or the matrix */
+    struct experiment_words assignments;  /* "NAME=VALUE" from --set, the matrix or the seed */
     bool duration_given;                  /* The duration comes from --duration. */
     bool random_faults;        /* They are random, or replay random ones. See policy.h. */
     bool has_default_deadline; /* Sever may adapt that of the first expectation (defaults.h). */

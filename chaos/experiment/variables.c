@@ -1,5 +1,7 @@
 /* A variable gets its value from --set, or else from the chosen combination of the matrix, or else
- * from `vars`. The tree is copied while the references are replaced, because aliases share their
+ * from `vars`, where the seed draws it if there is a list.
+ *
+ * The tree is copied while the references are replaced, because aliases share their
  * nodes. The copies keep their positions, so later errors still point into the file.
  *
  * The rules are those of the other {placeholders}: a command is split into arguments first, and a
@@ -9,6 +11,8 @@
 
 #include <assert.h>
 #include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "chaos/experiment/field.h"
@@ -16,18 +20,20 @@
 #include "chaos/experiment/shorthand.h"
 #include "chaos/experiment/url.h"
 #include "proxy/base/array.h"
+#include "proxy/base/random.h"
 #include "proxy/base/units.h"
 #include "proxy/base/utf8.h"
 
 #define OPENING "{var."
 #define NAME_CHARACTERS "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789_-"
 
-enum { TOTAL_BYTES_MAX = 2 * EXPERIMENT_TEXT_MAX };
+enum { TOTAL_BYTES_MAX = 2 * EXPERIMENT_TEXT_MAX, DRAWN_VALUES_MAX = 32 };
 
 struct variable {
     const struct document_node *name;
     const char *value;
-    bool chosen; /* The value comes from --set or the matrix. */
+    const struct document_node *list; /* The seed draws the value from it, unless it is NULL. */
+    bool chosen;                      /* The value comes from --set or the matrix. */
     bool used;
 };
 
@@ -36,6 +42,8 @@ struct substitution {
     struct document *document;
     struct variable variables[EXPERIMENT_VARS_MAX];
     size_t count, bytes;
+    uint64_t seed;
+    const char *shared_key; /* The key that is being copied, if all seeds must agree on it. */
 };
 
 /* Returns the length of NAME in a valid "NAME=VALUE", and 0 for any other text. */
@@ -127,13 +135,28 @@ static int declare(struct substitution *all, const struct document_node *name,
     return check_value(all, value);
 }
 
+static int declare_list(struct substitution *all, const struct document_node *name,
+                        const struct document_node *list)
+{
+    int result = reader_check_list(all->reader, list, "a variable's list", 1, DRAWN_VALUES_MAX);
+    for (size_t i = 0; i < list->count && !result; i++)
+        result = check_value(all, list->items[i]);
+    if (!result)
+        result = declare(all, name, list->items[0], false);
+    if (!result)
+        all->variables[all->count - 1].list = list;
+    return result;
+}
+
 static int read_vars(struct substitution *all, const struct document_node *vars)
 {
     if (vars->kind != DOCUMENT_MAP)
         return reader_refuse(all->reader, vars, "vars must be a map, such as {nodes: 3}");
     int result = 0;
     for (size_t i = 0; i < vars->count && !result; i += 2)
-        result = declare(all, vars->items[i], vars->items[i + 1], false);
+        result = vars->items[i + 1]->kind == DOCUMENT_LIST
+                     ? declare_list(all, vars->items[i], vars->items[i + 1])
+                     : declare(all, vars->items[i], vars->items[i + 1], false);
     return result;
 }
 
@@ -174,6 +197,7 @@ static int read_combination(struct substitution *all, const struct document_node
         if (check_value(all, value))
             return -EINVAL;
         variable->value = chosen ? value->text : variable->value;
+        variable->list = chosen ? NULL : variable->list;
         variable->chosen = true;
     }
     return 0;
@@ -205,6 +229,7 @@ static int assign(struct substitution *all, const char *assignment)
     if (!variable)
         return refuse_unknown(all, NULL, assignment, length);
     variable->value = assignment + length + 1;
+    variable->list = NULL;
     variable->chosen = true;
     return 0;
 }
@@ -234,6 +259,11 @@ static int append_reference(struct substitution *all, const struct document_node
                              *at);
     if (!variable)
         return refuse_unknown(all, node, name, length);
+    if (variable->list && all->shared_key)
+        return reader_refuse(all->reader, node,
+                             "'%s' must be the same for all seeds, but each seed draws '%s': move "
+                             "that variable to 'matrix'",
+                             all->shared_key, variable->name->text);
     variable->used = true;
     *at = name + length + 1;
     if (syntax == FIELD_SCRIPT)
@@ -274,6 +304,17 @@ static int replace_in_string(struct substitution *all, const struct document_nod
     return result;
 }
 
+/* A search or a suite reads these keys once for all its seeds. */
+static bool is_shared(const struct field_path *path)
+{
+    static const char *const keys[] = {"duration", "expected", "requires", "virtual", "paths"};
+    for (size_t i = 0; !path->parent && i < sizeof(keys) / sizeof(keys[0]); i++)
+        if (strcmp(path->key, keys[i]) == 0)
+            return true;
+    return path->parent && !path->parent->parent && strcmp(path->parent->key, "cluster") == 0 &&
+           strcmp(path->key, "compose") == 0;
+}
+
 /* Copies the value at `path` with its references replaced. */
 /* NOLINTNEXTLINE(misc-no-recursion): The depth is limited by DOCUMENT_DEPTH_MAX. */
 static int replace(struct substitution *all, const struct document_node *node,
@@ -302,8 +343,11 @@ static int replace(struct substitution *all, const struct document_node *node,
                       (syntax == FIELD_COMMAND && shell_command_expects_script(&command));
         const struct field_path member = {path, name};
         enum field_syntax inner = script ? FIELD_SCRIPT : FIELD_TEXT;
+        const char *outer_key = all->shared_key;
+        all->shared_key = is_shared(&member) ? name : outer_key;
         result = replace(all, node->items[i], map ? &member : path,
                          map ? field_syntax_of(&member) : inner, &item);
+        all->shared_key = outer_key;
         if (map)
             document_append(*copy, node->items[i - 1]);
         document_append(*copy, item);
@@ -312,6 +356,64 @@ static int replace(struct substitution *all, const struct document_node *node,
     }
     return result;
 }
+
+/* ---- drawn values ---------------------------------------------------------------------------- */
+
+const char *variables_draw(const struct experiment_draw *draw, uint64_t seed)
+{
+    uint64_t key = random_key_fold_text(random_key_fold_text(seed, "variable"), draw->name);
+    return draw->values.items[random_below(key, draw->values.count)];
+}
+
+void variables_assign_draws(struct experiment *experiment, uint64_t seed)
+{
+    size_t first = experiment->assignments.count - experiment->draw_count;
+    for (size_t i = 0; i < experiment->draw_count; i++) {
+        const struct experiment_draw *draw = &experiment->draws[i];
+        struct text assignment = {0};
+        text_append(&assignment, "%s=%s", draw->name, variables_draw(draw, seed));
+        free(experiment->assignments.items[first + i]);
+        experiment->assignments.items[first + i] = assignment.data;
+    }
+}
+
+/* The seed may itself refer to a variable, so it is resolved before all other keys. */
+static int read_seed(struct substitution *all, const struct experiment_overrides *overrides)
+{
+    const struct document_node *node = document_get(all->document->root, "seed");
+    struct document_node *copy = NULL;
+    int64_t seed = 1;
+    all->shared_key = "seed";
+    int result = node ? replace(all, node, NULL, FIELD_TEXT, &copy) : 0;
+    all->shared_key = NULL;
+    if (!result && copy)
+        result = reader_integer(all->reader, copy, "seed", 0, INT64_MAX, &seed);
+    all->seed = overrides->seed ? *overrides->seed : (uint64_t)seed;
+    return result;
+}
+
+static int draw_values(struct substitution *all, const struct experiment_overrides *overrides)
+{
+    struct experiment *experiment = all->reader->experiment;
+    for (size_t i = 0; i < all->count; i++) {
+        struct variable *variable = &all->variables[i];
+        struct experiment_draw draw = {0};
+        if (!variable->list)
+            continue;
+        if (!experiment->draw_count && read_seed(all, overrides))
+            return -EINVAL;
+        snprintf(draw.name, sizeof(draw.name), "%s", variable->name->text);
+        assert(variable->list->count > 0);
+        for (size_t k = 0; k < variable->list->count; k++)
+            ARRAY_APPEND(draw.values.items, draw.values.count,
+                         memory_copy_text(variable->list->items[k]->text));
+        variable->value = variables_draw(&draw, all->seed);
+        ARRAY_APPEND(experiment->draws, experiment->draw_count, draw);
+    }
+    return 0;
+}
+
+/* ---- the whole document ---------------------------------------------------------------------- */
 
 /* Refuses a variable that is not used, and records the values that a repeated run has to set. */
 static int finish(const struct substitution *all)
@@ -325,11 +427,14 @@ static int finish(const struct substitution *all)
                                  "the variable '%s' is never used: write {var.%s} in a value, or "
                                  "remove the variable",
                                  variable->name->text, variable->name->text);
-        if (!variable->chosen)
+        if (!variable->chosen || variable->list)
             continue;
         text_append(&assignment, "%s=%s", variable->name->text, variable->value);
         ARRAY_APPEND(assignments->items, assignments->count, assignment.data);
     }
+    for (size_t i = 0; i < all->reader->experiment->draw_count; i++)
+        ARRAY_APPEND(assignments->items, assignments->count, NULL);
+    variables_assign_draws(all->reader->experiment, all->seed);
     return 0;
 }
 
@@ -370,6 +475,8 @@ int variables_apply(const struct reader *reader, const struct experiment_overrid
         result = read_matrix(&all, matrix, overrides->combination);
     for (size_t i = 0; i < overrides->assignment_count && !result; i++)
         result = assign(&all, overrides->assignments[i]);
+    if (!result)
+        result = draw_values(&all, overrides);
     if (!result && (vars || matrix))
         result = replace(&all, root, NULL, FIELD_TEXT, &root);
     document->root = root;

@@ -10,6 +10,7 @@
 #include "proxy/base/error.h"
 
 struct experiment;
+struct experiment_draw;
 
 struct document;
 struct reader;
@@ -23,6 +24,11 @@ int variables_apply(const struct reader *reader, const struct experiment_overrid
  * document. */
 int variables_restore(const struct experiment *experiment, struct document *document,
                       struct error *error);
+
+/* Returns the value that a seed draws. It does not depend on the file's other variables. */
+const char *variables_draw(const struct experiment_draw *draw, uint64_t seed);
+/* Sets the assignments of the drawn variables to a seed's values, and changes nothing else. */
+void variables_assign_draws(struct experiment *experiment, uint64_t seed);
 
 /* Returns the number of combinations of the document's matrix. It is 1 if there is no valid one. */
 size_t variables_count_combinations(const struct document *document);

@@ -157,13 +157,14 @@ int run_context_read(struct run_context *context, struct error *error)
     return code;
 }
 
-int run_context_adopt(struct run_context *context, const struct experiment_adoption *adoption,
-                      struct error *error)
+static int parse_again(struct run_context *context, uint64_t seed,
+                       const struct experiment_adoption *adoption, struct error *error)
 {
     struct experiment whole;
-    int code =
-        experiment_parse_with(text_get(&context->text), context->text.length, context->options.file,
-                              &context->options.overrides, adoption, &whole, error);
+    struct experiment_overrides overrides = context->options.overrides;
+    overrides.seed = &seed;
+    int code = experiment_parse_with(text_get(&context->text), context->text.length,
+                                     context->options.file, &overrides, adoption, &whole, error);
     if (code < 0)
         return code;
     struct experiment *first = &context->experiment;
@@ -172,9 +173,24 @@ int run_context_adopt(struct run_context *context, const struct experiment_adopt
     whole.file_directory = first->file_directory;
     whole.program_directory = first->program_directory;
     first->project_directory = first->file_directory = first->program_directory = NULL;
+    if (context->options.extra == first->arguments.items)
+        context->report.options.extra_arguments = context->options.extra = whole.arguments.items;
     experiment_free(first);
     context->experiment = whole;
     return omit_invariants(context, error);
+}
+
+int run_context_adopt(struct run_context *context, const struct experiment_adoption *adoption,
+                      struct error *error)
+{
+    return parse_again(context, context->experiment.seed, adoption, error);
+}
+
+int run_context_draw(struct run_context *context, uint64_t seed, struct error *error)
+{
+    if (!context->experiment.draw_count)
+        return 0;
+    return parse_again(context, seed, NULL, error) ?: run_prepare_simulation(context, error);
 }
 
 static int check_model(const struct run_context *context,

@@ -48,6 +48,8 @@ int run_context_read(struct run_context *context, struct error *error);
 /* Parses the experiment again with the adopted nodes. If parsing fails, it stays unchanged. */
 int run_context_adopt(struct run_context *context, const struct experiment_adoption *adoption,
                       struct error *error);
+/* Gives the experiment of a simulated search the variables that this seed draws. */
+int run_context_draw(struct run_context *context, uint64_t seed, struct error *error);
 /* Refuses what the experiment cannot do. If `cluster` is NULL, this checks the limits of its kind
  * of cluster. Otherwise it checks those of this machine and these nodes. */
 int run_context_check(struct run_context *context, const struct real_cluster *lab,

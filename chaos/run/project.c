@@ -211,11 +211,44 @@ static bool needs_files(const struct experiment *experiment, const struct text *
     return needs;
 }
 
+/* Tries each value that another seed could draw, so that a mistake does not wait for that seed. */
+static int check_draws(const struct run_options *options, const struct text *text,
+                       const struct experiment *experiment, struct error *error)
+{
+    struct experiment_overrides overrides = options->overrides;
+    size_t first = experiment->assignments.count - experiment->draw_count;
+    int code = 0;
+    overrides.assignment_count = experiment->assignments.count;
+    for (size_t i = 0; i < experiment->draw_count; i++) {
+        const struct experiment_draw *draw = &experiment->draws[i];
+        memcpy(overrides.assignments, experiment->assignments.items,
+               experiment->assignments.count * sizeof(char *));
+        for (size_t k = 0; k < draw->values.count && code == 0; k++) {
+            struct text assignment = {0};
+            struct experiment other;
+            text_append(&assignment, "%s=%s", draw->name, draw->values.items[k]);
+            overrides.assignments[first + i] = text_get(&assignment);
+            code = experiment_parse_with(text_get(text), text->length, options->file, &overrides,
+                                         NULL, &other, error);
+            experiment_free(&other);
+            text_free(&assignment);
+        }
+    }
+    return code;
+}
+
 static int parse(const struct run_options *options, const struct text *text,
                  struct experiment *experiment, struct error *error)
 {
-    return experiment_parse_with(text_get(text), text->length, options->file, &options->overrides,
-                                 NULL, experiment, error);
+    struct experiment_overrides overrides = options->overrides;
+    overrides.seed = options->has_seed ? &options->seed : NULL;
+    int code = experiment_parse_with(text_get(text), text->length, options->file, &overrides, NULL,
+                                     experiment, error);
+    if (code == 0 && !options->is_child)
+        code = check_draws(options, text, experiment, error);
+    if (code < 0)
+        experiment_free(experiment);
+    return code;
 }
 
 static int move_to(const char *project, const struct run_options *options, struct text *text,

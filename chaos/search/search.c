@@ -10,6 +10,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "chaos/experiment/variables.h"
 #include "chaos/report/render.h"
 #include "chaos/run/publish.h"
 #include "chaos/search/children.h"
@@ -61,6 +62,8 @@ static struct run_result run_real_seed(struct run_context *context, uint64_t see
     options.text = text_get(&context->text); /* The file may be edited during a long search. */
     options.seed = seed;
     options.has_seed = true;
+    if (options.extra == context->experiment.arguments.items)
+        options.extra = NULL; /* This seed may draw other values for them. */
     options.search = options.time_ns = 0;
     children_become_run(&options);
 }
@@ -220,6 +223,7 @@ static struct run_result choose(const struct search *search)
     if (search->is_cluster_broken && verdict_of_run(&result) == VERDICT_PASS)
         run_result_set_error(&result, "the adopted cluster no longer works");
     search->context->report.options.seed = result.seed;
+    variables_assign_draws(&search->context->experiment, result.seed);
     if (verdict_of_run(&result) == VERDICT_CANNOT_RUN && !result.run_error.length)
         run_result_set_error(&result, run_result_describe_error(&result));
     if (result.expectation_count)
@@ -239,6 +243,7 @@ struct run_result search_seeds(struct run_context *context, search_seed_fn *run_
         .options = options,
         .mode = cluster_mode_of(options->mode),
         .run_seed = run_seed,
+        .totals.values = {.draws = experiment->draws, .count = experiment->draw_count},
         .first_seed = experiment->seed,
         .awaited_seed = experiment->seed,
         .limit = options->search ? options->search : (uint64_t)INT64_MAX + 1 - experiment->seed,
@@ -363,7 +368,8 @@ enum verdict_outcome search_run(const struct run_options *options)
     struct run_result found =
         search_seeds(&context, runs_in_process ? run_simulate_seed : run_real_seed);
     /* A seed that was not checked may have crashed or hung, which would happen again. */
-    if (runs_in_process && !signals_count() && found.expectations->is_checked)
+    if (runs_in_process && !signals_count() && found.expectations->is_checked &&
+        run_context_draw(&context, found.seed, &(struct error){0}) == 0)
         return run_context_end(&context, repeat_and_publish(&context, found));
     context.result = found;
     return run_context_end(&context, publish(&context));

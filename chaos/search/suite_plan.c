@@ -129,7 +129,7 @@ static void add_test(struct plan *plan, struct run_context *context, size_t firs
     struct text label = {0};
     struct error error = {0};
     text_append(&label, "%s", context->options.file);
-    for (size_t i = 0; i < experiment->assignments.count; i++) {
+    for (size_t i = 0; i < experiment->assignments.count - experiment->draw_count; i++) {
         text_append(&label, " ");
         report_append_shell_word(&label, experiment->assignments.items[i]);
     }

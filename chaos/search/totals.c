@@ -44,6 +44,7 @@ static bool add_cause(struct totals *totals, uint64_t seed, enum verdict_outcome
         json_array_append_new(totals->causes, cause);
     }
     increase(cause, "count", 1);
+    values_add_to_cause(&totals->values, seed, cause);
     return number_of(cause, "count") <= TOTALS_EXAMPLES &&
            json_array_append_new(json_object_get(cause, "seeds"), json_integer((json_int_t)seed)) ==
                0;
@@ -114,6 +115,7 @@ bool totals_add(struct totals *totals, struct run_result *result)
         warnings_note_failover(totals->warnings);
     note_untested(totals, result);
     totals->counts[outcome]++;
+    values_add_seed(&totals->values, result->seed, outcome);
     totals->operations += result->operations;
     totals->faults_without_effect += result->faults_without_effect;
     totals->leader_changes += result->leader_changes;
@@ -138,6 +140,7 @@ struct run_result totals_choose(const struct totals *totals)
 void totals_free(struct totals *totals)
 {
     json_decref(totals->faults);
+    json_decref(totals->values.verdicts);
     json_decref(totals->causes);
     json_decref(totals->untested);
     json_decref(totals->warnings);
@@ -161,7 +164,7 @@ static const char *plural(uint64_t count)
     return count == 1 ? "" : "s";
 }
 
-static void append_cause(const json_t *cause, struct text *out)
+static void append_cause(const struct totals *totals, const json_t *cause, struct text *out)
 {
     const json_t *seeds = json_object_get(cause, "seeds");
     uint64_t count = number_of(cause, "count");
@@ -174,6 +177,7 @@ static void append_cause(const json_t *cause, struct text *out)
     if (*string_of(cause, "summary"))
         text_append(out, "           seed %lld: %s\n", json_integer_value(json_array_get(seeds, 0)),
                     string_of(cause, "summary"));
+    values_append_shared(&totals->values, cause, out);
 }
 
 void totals_append_summary(const struct totals *totals, struct text *out)
@@ -195,6 +199,8 @@ void totals_append_summary(const struct totals *totals, struct text *out)
     if (totals->faults_without_effect)
         text_append(out, "; %" PRIu64 " had no effect", totals->faults_without_effect);
     text_append(out, "\n");
+    if (!totals->counts[VERDICT_FAIL])
+        values_append_untested(&totals->values, out);
     if (count_excused(totals))
         text_append(
             out, "excused: %" PRIu64 " seed%s, whose random faults left an expectation untested\n",
@@ -202,7 +208,7 @@ void totals_append_summary(const struct totals *totals, struct text *out)
     for (enum verdict_outcome outcome = VERDICT_FAIL; outcome <= VERDICT_UNKNOWN; outcome++)
         for (size_t i = 0; i < json_array_size(totals->causes); i++)
             if (has_verdict(json_array_get(totals->causes, i), outcome))
-                append_cause(json_array_get(totals->causes, i), out);
+                append_cause(totals, json_array_get(totals->causes, i), out);
     warnings_append(totals->warnings, "", out);
 }
 
@@ -217,12 +223,13 @@ json_t *totals_json(const struct totals *totals)
     }
     for (enum verdict_outcome outcome = VERDICT_PASS; outcome <= VERDICT_UNKNOWN; outcome++)
         increase(verdicts, verdict_outcome_name(outcome), totals->counts[outcome]);
-    return json_pack(
-        "{s:o, s:I, s:I, s:I, s:o, s:I, s:o, s:o, s:o}", "verdicts", verdicts, "excused",
-        (json_int_t)count_excused(totals), "operations", (json_int_t)totals->operations,
-        "leader_changes", (json_int_t)totals->leader_changes, "faults",
-        totals->faults ? json_incref(totals->faults) : json_object(), "faults_without_effect",
-        (json_int_t)totals->faults_without_effect, "causes",
-        totals->causes ? json_incref(totals->causes) : json_array(), "warnings",
-        totals->warnings ? json_incref(totals->warnings) : json_array(), "untested", untested);
+    return json_pack("{s:o, s:I, s:I, s:I, s:o, s:I, s:o, s:o, s:o, s:O*}", "verdicts", verdicts,
+                     "excused", (json_int_t)count_excused(totals), "operations",
+                     (json_int_t)totals->operations, "leader_changes",
+                     (json_int_t)totals->leader_changes, "faults",
+                     totals->faults ? json_incref(totals->faults) : json_object(),
+                     "faults_without_effect", (json_int_t)totals->faults_without_effect, "causes",
+                     totals->causes ? json_incref(totals->causes) : json_array(), "warnings",
+                     totals->warnings ? json_incref(totals->warnings) : json_array(), "untested",
+                     untested, "values", totals->values.verdicts);
 }

@@ -5,6 +5,7 @@
 #define SEVER_CHAOS_SEARCH_TOTALS_H
 
 #include "chaos/report/report.h"
+#include "chaos/search/values.h"
 
 enum {
     TOTALS_CAUSES_MAX = 20, /* Beyond this limit, new reasons for "cannot run" are grouped. */
@@ -17,7 +18,8 @@ struct totals { /* It starts zeroed. */
     uint64_t operations, leader_changes, faults_without_effect;
     json_t *faults; /* the number of faults of each kind */
     json_t *causes, *warnings;
-    json_t *untested;   /* This maps each expectation to a reason, or to null once it was tested. */
+    json_t *untested; /* This maps each expectation to a reason, or to null once it was tested. */
+    struct values values;
     json_t *candidates; /* This maps the place of each seed that may be reported to its result. */
 };
 void totals_free(struct totals *totals);

@@ -110,6 +110,13 @@ void run_simulate(struct run_context *context)
 struct run_result run_simulate_seed(struct run_context *context, uint64_t seed)
 {
     static struct sim_result result; /* The process exits without freeing it. */
+    struct error error = {0};
+    if (run_context_draw(context, seed, &error) < 0) {
+        struct run_result refusal = {0};
+        char message[ERROR_MESSAGE_MAX + ERROR_PLACE_MAX];
+        run_result_set_error(&refusal, error_text(&error, message, sizeof(message)));
+        return refusal;
+    }
     struct sim_setup setup = describe(context, seed);
     heap_use_huge_pages();
     run_sim_report_check(&setup, &result, &context->report);

@@ -33,7 +33,7 @@ $(WASM)/list-examples: MODULE = chaos/sim
 $(WASM)/list-examples: $(BUILD)/obj/chaos/web/wasm/examples.o $$(call all_archives,chaos/sim)
 	$(call say,LINK,$@)$(call link)
 $(WASM)/examples.json: $(WASM)/list-examples $(sort $(filter-out examples/ci/% examples/compose/% \
-    examples/kubernetes/% examples/service/% %/chaos.yaml %/compose.yaml,$(wildcard examples/*/*.yaml)))
+    examples/kubernetes/% examples/service/% %/chaos.yaml %/settings.yaml %/compose.yaml,$(wildcard examples/*/*.yaml)))
 	$(call say,LIST,$@)$^ >$@
 
 $(WASM)/lessons.json: $(WASM)/list-examples chaos/lessons $(LESSONS)

@@ -148,7 +148,7 @@ static void variable_errors_give_their_position(void **state)
          "\"{var.NAME}\""},
         {"size: 3", "size: 64",
          "5:10: '64' is not a valid number of nodes: write a whole number from 1 to 63"},
-        {"slow", "[a, b]", "1:23: a variable needs a single value, such as 3, fast or \"\""},
+        {"slow", "[a, [b]]", "1:27: a variable needs a single value, such as 3, fast or \"\""},
         {"slow", "\"{var.size}\"", "1:23: a variable can't refer to another variable"},
         {"flag: slow", "a.b: 1",
          "1:17: a variable's name must have 1 to 63 letters, digits, '_' or '-'"},
