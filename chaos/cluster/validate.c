@@ -84,6 +84,8 @@ static bool can_run_here(const struct real_cluster *cluster, struct error *error
             return ok; /* The other programs may be in an image. */
     for (size_t i = 0; ok && i < experiment->step_count; i++)
         ok = has_program(cluster, &experiment->steps[i].command, "timeline", error);
+    for (size_t i = 0; ok && i < experiment->command_count; i++)
+        ok = has_program(cluster, &experiment->commands[i].command, "nemesis.commands", error);
     for (size_t i = 0; ok && membership->members.count && i < EXPERIMENT_ACTIONS; i++)
         ok = has_program(cluster, &membership->requests[i], "cluster.membership", error);
     return ok && has_program(cluster, &membership->members, "cluster.membership", error) &&

@@ -408,6 +408,9 @@ void experiment_free(struct experiment *experiment)
     free(cluster->nodes);
     free(cluster->peer_template);
     free(cluster->leader_line);
+    for (size_t i = 0; i < experiment->command_count; i++)
+        experiment_free_step(&experiment->commands[i]);
+    free(experiment->commands);
     for (size_t i = 0; i < experiment->step_count; i++)
         experiment_free_step(&experiment->steps[i]);
     for (size_t i = 0; i < experiment->expectation_count; i++) {

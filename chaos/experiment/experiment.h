@@ -62,6 +62,8 @@ struct experiment {
     size_t probe_count;
     bool probes_health; /* The health checks, if there are any, are the only probe. */
     struct experiment_nemesis nemesis;
+    struct experiment_step *commands; /* The random nemesis plays copies of these `run` steps. */
+    size_t command_count;
     struct experiment_audit audit;
     struct experiment_virtual virtual;
     struct experiment_failure failure;

@@ -25,6 +25,8 @@ static const struct {
     {FIELD_COMMAND, {"workload", "command"}},
     {FIELD_COMMAND, {"timeline", "run check"}},
     {FIELD_COMMAND, {"timeline", "*", "command"}},
+    {FIELD_COMMAND, {"nemesis", "commands", "*"}},
+    {FIELD_COMMAND, {"nemesis", "commands", "*", "command"}},
     {FIELD_SCRIPT, {"requires"}},
     {FIELD_SCRIPT, {"cluster", "client", REQUESTS}},
     {FIELD_SCRIPT, {"probes", "*", "shell"}},

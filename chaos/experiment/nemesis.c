@@ -7,6 +7,7 @@
 
 #include "chaos/experiment/reader.h"
 #include "chaos/experiment/step/step.h"
+#include "chaos/experiment/step/syntax.h"
 #include "chaos/experiment/type.h"
 #include "proxy/base/monotonic.h"
 #include "proxy/base/units.h"
@@ -15,6 +16,7 @@
 #define DEFAULT_QUIET_NS (5 * NS_PER_S)
 /* These are the default and the minimum number of fault intervals before the quiet time. */
 enum { DEFAULT_INTERVALS = 30, LEAST_INTERVALS = 2 };
+enum { COMMANDS_MAX = 16 };
 
 static const struct {
     const char *name;
@@ -261,6 +263,64 @@ static int read_trigger(const struct reader *reader, const struct document_node 
                                            nemesis->triggers[nemesis->trigger_count++]);
 }
 
+static void append_word(struct document *document, struct document_node *parent, const char *text)
+{
+    struct document_node *word = document_add(document, DOCUMENT_SCALAR);
+    word->text = memory_copy_text(text);
+    word->line = parent->line;
+    word->column = parent->column;
+    document_append(parent, word);
+}
+
+/* Reads a command like the value of a `run` step, except that `node` is all nodes by default. */
+static int read_command(const struct reader *reader, struct document_node *value,
+                        struct experiment_step *step)
+{
+    struct document scratch = {0};
+    struct document_node *map = document_add(&scratch, DOCUMENT_MAP);
+    step->action = EXPERIMENT_RUN;
+    step->line = map->line = value->line;
+    step->column = map->column = value->column;
+    step->text = memory_copy_text(step->name);
+    for (size_t i = 0; value->kind == DOCUMENT_MAP && i < value->count; i++)
+        document_append(map, value->items[i]);
+    if (value->kind != DOCUMENT_MAP) {
+        append_word(&scratch, map, "command");
+        document_append(map, value);
+    }
+    if (!document_get(map, "node")) {
+        append_word(&scratch, map, "node");
+        append_word(&scratch, map, "all");
+    }
+    int result = step_type_of(step->action)->read(reader, map, step);
+    document_free(&scratch);
+    if (!result && step_uses(step, EXPERIMENT_NODE_WRITER))
+        return reader_refuse(reader, value, "this command waits for no log line: remove 'writer'");
+    return result;
+}
+
+static int read_commands(const struct reader *reader, const struct document_node *map)
+{
+    struct experiment *experiment = reader->experiment;
+    if (map->kind != DOCUMENT_MAP || !map->count || map->count / 2 > COMMANDS_MAX)
+        return reader_refuse(reader, map,
+                             "commands must be a map of 1 to %d named commands, such as {save: "
+                             "redis-cli bgsave}",
+                             COMMANDS_MAX);
+    if (reader_adopts(reader))
+        return reader_refuse(reader, map,
+                             "sever can't run a command on an adopted node: use a 'run' step on "
+                             "the host instead");
+    experiment->commands = memory_allocate_zeroed(map->count / 2, sizeof(*experiment->commands));
+    int result = 0;
+    for (size_t i = 0; i < map->count && !result; i += 2) {
+        struct experiment_step *step = &experiment->commands[experiment->command_count++];
+        result = step_read_command_name(reader, map->items[i], step)
+                     ?: read_command(reader, map->items[i + 1], step);
+    }
+    return result;
+}
+
 /* Reads a value that is either one word or a list of words. */
 static int read_each(const struct reader *reader, const struct document_node *node,
                      const char *what,
@@ -276,10 +336,11 @@ static int read_each(const struct reader *reader, const struct document_node *no
 
 static int read_options(const struct reader *reader, const struct document_node *map)
 {
-    static const char *const keys[] = {"faults", "interval", "quiet", "spare", "triggers"};
+    static const char *const keys[] = {"faults", "interval", "quiet",
+                                       "spare",  "triggers", "commands"};
     struct experiment_nemesis *nemesis = &reader->experiment->nemesis;
     const struct document_node *node;
-    int result = reader_check_map(reader, map, "the nemesis", keys, 5, 0);
+    int result = reader_check_map(reader, map, "the nemesis", keys, 6, 0);
     if (!result && (node = document_get(map, "faults"))) {
         nemesis->kinds_are_listed = true;
         result = read_each(reader, node, "faults", read_kind);
@@ -293,6 +354,8 @@ static int read_options(const struct reader *reader, const struct document_node 
         result = read_each(reader, node, "spare", read_spared);
     if (!result && (node = document_get(map, "triggers")))
         result = read_each(reader, node, "triggers", read_trigger);
+    if (!result && (node = document_get(map, "commands")))
+        result = read_commands(reader, node);
     return result;
 }
 
@@ -346,13 +409,8 @@ static struct document_node *make_section(const struct experiment *experiment,
     struct document_node *section = document_add(document, kind);
     section->line = experiment->nemesis.line;
     section->column = experiment->nemesis.column;
-    for (size_t i = 0; i < count; i++) {
-        struct document_node *word = document_add(document, DOCUMENT_SCALAR);
-        word->text = memory_copy_text(words[i]);
-        word->line = section->line;
-        word->column = section->column;
-        document_append(section, word);
-    }
+    for (size_t i = 0; i < count; i++)
+        append_word(document, section, words[i]);
     return section;
 }
 

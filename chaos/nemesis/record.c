@@ -58,6 +58,24 @@ bool nemesis_trigger_had_effect(const char *pattern, const struct nemesis_record
     return false;
 }
 
+struct nemesis_attempts nemesis_find_attempts(const char *name,
+                                              const struct nemesis_record *records, size_t count)
+{
+    struct nemesis_attempts attempts = {0};
+    for (size_t i = 0; i < count; i++) {
+        const struct nemesis_record *record = &records[i];
+        if (!step_is_named_command(record->step) || strcmp(record->step->name, name) != 0)
+            continue;
+        attempts.count++;
+        attempts.is_running |= record->commands != 0;
+        if (record->is_interrupted || record->proof == NEMESIS_UNPROVED)
+            attempts.failure = record;
+        else if (record->proof == NEMESIS_PROVED)
+            attempts.success = record;
+    }
+    return attempts;
+}
+
 bool nemesis_disturbed_startup(const struct nemesis_record *records, size_t count)
 {
     for (size_t i = 0; i < count; i++)

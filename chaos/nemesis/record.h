@@ -78,6 +78,15 @@ struct nemesis_tally nemesis_count_kinds(const struct experiment_nemesis *option
 bool nemesis_trigger_had_effect(const char *pattern, const struct nemesis_record *records,
                                 size_t count);
 
+/* Describes the `run` steps that have one name. */
+struct nemesis_attempts {
+    size_t count;
+    bool is_running;
+    const struct nemesis_record *success, *failure; /* the latest of each, or NULL */
+};
+struct nemesis_attempts nemesis_find_attempts(const char *name,
+                                              const struct nemesis_record *records, size_t count);
+
 /* Returns whether a fault had an effect before the cluster was first ready. */
 bool nemesis_disturbed_startup(const struct nemesis_record *records, size_t count);
 

@@ -33,7 +33,8 @@ enum { RATE_MIN_PER_S = 10 };
  * other times, the check could fail for a new reason. */
 static bool is_pinned(const struct shrinker *shrinker, const struct experiment_step *step)
 {
-    return step_type_of(step->action)->family == STEP_COMMAND && shrinker->pins_commands;
+    return step_type_of(step->action)->family == STEP_COMMAND && !step_is_named_command(step) &&
+           shrinker->pins_commands;
 }
 
 static size_t count_pinned(const struct shrinker *shrinker, const struct experiment *experiment)

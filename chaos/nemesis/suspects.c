@@ -7,7 +7,8 @@
 
 bool suspects_is_fault(const struct experiment_step *step)
 {
-    return !step_ends_fault(step) && step_type_of(step->action)->family != STEP_COMMAND;
+    return step_type_of(step->action)->family == STEP_COMMAND ? step_is_named_command(step)
+                                                              : !step_ends_fault(step);
 }
 
 static bool may_share_node(const struct experiment_group *a, const struct experiment_group *b)
@@ -65,7 +66,8 @@ struct suspect *suspects_rank(const struct experiment *experiment,
         if (faults == clues->fact_count && suspects_is_fault(step))
             facts = clues->facts[next_fact++];
         if (suspects_find_owner(experiment, i) != i ||
-            (!includes_commands && step_type_of(step->action)->family == STEP_COMMAND))
+            (!includes_commands && !step_is_named_command(step) &&
+             step_type_of(step->action)->family == STEP_COMMAND))
             continue;
         uint64_t end_ns =
             step_lasts(step) && !step->for_ns ? failure_ns : step->at_ns + step->for_ns;

@@ -24,7 +24,7 @@ struct suspect {
     bool names_nodes;
 };
 
-/* Returns whether the step neither ends a fault nor runs a command. */
+/* Returns whether the step neither ends a fault nor runs a command without a name. */
 bool suspects_is_fault(const struct experiment_step *step);
 /* Returns the fault that the step with this index ends, or that index itself if there is none. */
 size_t suspects_find_owner(const struct experiment *experiment, size_t index);

@@ -246,6 +246,8 @@ int run_context_check(struct run_context *context, const struct real_cluster *cl
         code = check_model(context, &experiment->expectations[i], error);
     for (size_t i = 0; i < experiment->step_count && code == 0; i++)
         code = check_step(context, cluster, &experiment->steps[i], error);
+    for (size_t i = 0; i < experiment->command_count && code == 0; i++)
+        code = check_step(context, cluster, &experiment->commands[i], error);
     if (cluster)
         experiment_nemesis_add_connection_kinds(&context->experiment);
     struct kind_check check = {context, cluster};

@@ -145,7 +145,8 @@ static json_t *describe(const struct experiment *experiment)
 {
     json_int_t faults = 0;
     for (size_t i = 0; i < experiment->step_count; i++)
-        faults += step_type_of(experiment->steps[i].action)->family != STEP_COMMAND;
+        faults += step_type_of(experiment->steps[i].action)->family != STEP_COMMAND ||
+                  step_is_named_command(&experiment->steps[i]);
     return json_pack("{s:I, s:I, s:i, s:i, s:i}", "faults", faults, "duration_ns",
                      (json_int_t)experiment->duration_ns, "clients",
                      experiment->workload.is_absent ? 0 : experiment->workload.clients, "keys",

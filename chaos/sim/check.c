@@ -125,6 +125,8 @@ int sim_check(const struct sim_setup *setup, struct error *error)
     int code = check_cluster(&experiment->cluster, error);
     for (size_t i = 0; i < experiment->step_count && code == 0; i++)
         code = check_step(systems[experiment->cluster.system], &experiment->steps[i], error);
+    if (code == 0 && experiment->command_count)
+        code = check_step(systems[experiment->cluster.system], experiment->commands, error);
     if (code || !experiment->nemesis.is_random)
         return code;
     struct experiment listed = *experiment; /* No kind of fault may be dropped silently. */

@@ -52,7 +52,7 @@ static struct check_step *convert_checks(const struct observations *observed, si
         const struct experiment_step *step = record->step;
         if (!step_is_check(step->action)) {
             is_unprepared |= step_type_of(step->action)->family == STEP_COMMAND &&
-                             record->proof == NEMESIS_UNPROVED;
+                             !step_is_named_command(step) && record->proof == NEMESIS_UNPROVED;
             continue;
         }
         struct check_step check = {causes[record->proof],

@@ -34,6 +34,17 @@ void verdict_set_run_error(struct verdict_findings *findings, const struct error
         error_text(&brief, findings->run_error_summary, sizeof(findings->run_error_summary));
 }
 
+/* require_commands demands one success of each command of the random nemesis. */
+bool judge_command_may_fail(const struct experiment *experiment,
+                            const struct observations *observed,
+                            const struct nemesis_record *record)
+{
+    return step_is_named_command(record->step) && !record->is_skipped &&
+           ((record->owned_step && experiment->nemesis.is_random) ||
+            nemesis_find_attempts(record->step->name, observed->records, observed->record_count)
+                .success);
+}
+
 /* Among random faults, some are bound to meet idle links or dead nodes. A command that failed, and
  * a node that never responded again, are still not acceptable. */
 bool judge_step_blocks(const struct experiment *experiment, const struct observations *observed,
@@ -41,7 +52,7 @@ bool judge_step_blocks(const struct experiment *experiment, const struct observa
 {
     const struct periods *periods = observed->periods;
     enum step_failure on_failure = step_type_of(record->step->action)->on_failure;
-    if (record->proof != NEMESIS_UNPROVED)
+    if (record->proof != NEMESIS_UNPROVED || judge_command_may_fail(experiment, observed, record))
         return false;
     if (fault_policy_of(experiment)->needs_every_fault || on_failure == STEP_BLOCKS_PASS ||
         record->is_skipped)
@@ -87,6 +98,35 @@ static void check_fault_kinds(const struct judge *judge)
                   experiment_nemesis_kind_name(kind));
     verdict_set_run_error(judge->findings, &error);
     judge->findings->lacks_fault_kind = true;
+}
+
+/* The same holds for a command of the random nemesis that has never succeeded. */
+static void require_commands(const struct judge *judge)
+{
+    const struct experiment *experiment = judge->experiment;
+    const struct observations *observed = judge->observed;
+    if (!experiment->nemesis.is_random || !observed->periods)
+        return;
+    for (size_t i = 0; i < experiment->command_count && !judge->findings->run_error[0]; i++) {
+        const char *name = experiment->commands[i].name;
+        struct nemesis_attempts attempts =
+            nemesis_find_attempts(name, observed->records, observed->record_count);
+        struct error error = {0};
+        if (attempts.success)
+            continue;
+        if (attempts.failure)
+            error_set(&error, -EINVAL,
+                      "the command '%s' never succeeded (%zu started): check its output in the "
+                      "nodes' run-N.log",
+                      name, attempts.count);
+        else
+            error_set(&error, -EINVAL,
+                      "the command '%s' was never started: check its 'node', or make the "
+                      "'duration' longer",
+                      name);
+        verdict_set_run_error(judge->findings, &error);
+        judge->findings->lacks_fault_kind = true;
+    }
 }
 
 /* A failure before the first fault may be a mistake in the user's own client. */
@@ -244,6 +284,7 @@ void judge_run(const struct judge *judge, const struct check_settings *settings)
     assert(judge->observed->history && !findings->results);
     struct verdict_input input = verdict_input_create(&experiment->cluster, judge->observed);
     check_fault_kinds(judge);
+    require_commands(judge);
     findings->results =
         memory_allocate_zeroed(experiment->expectation_count, sizeof(*findings->results));
     findings->result_count = experiment->expectation_count;

@@ -57,4 +57,9 @@ uint64_t judge_subject(const struct experiment_expectation *expectation,
 /* Returns the parts of the test on which a failure of the expectation depends. */
 uint64_t judge_dependencies(const struct experiment_expectation *expectation);
 
+/* Returns whether the step is an attempt at a named command whose failure would not matter. */
+bool judge_command_may_fail(const struct experiment *experiment,
+                            const struct observations *observed,
+                            const struct nemesis_record *record);
+
 #endif

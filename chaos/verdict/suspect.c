@@ -254,6 +254,7 @@ void judge_find_suspects(const struct judge *judge)
                       (struct test_suspect){TEST_COMMAND, .status = observed->command->status},
                       "the command fails without any fault too: make it pass without faults");
     for (size_t i = 0; i < observed->record_count; i++)
-        if (step_type_of(observed->records[i].step->action)->family == STEP_COMMAND)
+        if (step_type_of(observed->records[i].step->action)->family == STEP_COMMAND &&
+            !judge_command_may_fail(judge->experiment, observed, &observed->records[i]))
             suspect_step(judge, &observed->records[i]);
 }

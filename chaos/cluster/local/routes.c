@@ -63,8 +63,8 @@ static void describe(const struct real_cluster *cluster, struct text *out)
 static bool command_has_routes(const struct real_cluster *cluster)
 {
     const struct experiment *experiment = cluster->experiment;
-    bool has_others =
-        experiment->probe_count || system_type_of(experiment->cluster.system)->answers_by_program;
+    bool has_others = experiment->probe_count || experiment->command_count ||
+                      system_type_of(experiment->cluster.system)->answers_by_program;
     for (size_t i = 0; i < experiment->step_count; i++)
         has_others |= step_type_of(experiment->steps[i].action)->family == STEP_COMMAND;
     return has_others && workload_type_of(experiment->workload.kind)->runs_command;

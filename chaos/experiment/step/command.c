@@ -1,4 +1,5 @@
 /* The steps `run` and `check`, which run a command on nodes or on the host. */
+#include <stdio.h>
 #include <stdlib.h>
 
 #include "chaos/experiment/step/syntax.h"
@@ -65,6 +66,21 @@ static int read_run(const struct reader *reader, const struct document_node *val
         result = reader_flag(reader, document_get(value, "needs_fault"), "needs_fault",
                              &step->needs_fault);
     return result ? result : timeline_read_within(reader, value, RUN_WITHIN_NS, step);
+}
+
+bool step_is_named_command(const struct experiment_step *step)
+{
+    return step->action == EXPERIMENT_RUN && step->name[0];
+}
+
+int step_read_command_name(const struct reader *reader, const struct document_node *value,
+                           struct experiment_step *step)
+{
+    const char *text;
+    int result = reader_line(reader, value, "name", RULESET_NAME_MAX - 1, &text);
+    if (!result)
+        snprintf(step->name, sizeof(step->name), "%s", text);
+    return result;
 }
 
 const struct step_type step_type_run = {

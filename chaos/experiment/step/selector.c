@@ -227,7 +227,8 @@ static int check_rest(const struct reader *reader, const struct document_node *n
 {
     if (step->groups[0].count > 1 || !step_uses(step, EXPERIMENT_NODE_REST))
         return 0;
-    for (const struct experiment_step *other = reader->experiment->steps; other < step; other++)
+    for (const struct experiment_step *other = reader->experiment->steps; other && other < step;
+         other++)
         if (step_defines_rest(other))
             return 0;
     return reader_refuse(reader, node,

@@ -77,7 +77,7 @@ struct experiment_step {
     struct experiment_trigger when;
     enum experiment_action action;
     /* The partition's or fault's name, which is never empty. For heal and clear, it names what to
-     * end, and "" means all. */
+     * end, and "" means all. A `run` may have a name too. */
     char name[RULESET_NAME_MAX];
     char *text; /* the step as written, for reports: "split: leader,+1 / rest" */
     /* A split or cut has two or more groups, and a fault has the two ends of its link. A shape has
@@ -116,6 +116,9 @@ bool step_has_trigger(const struct experiment_step *step);
 bool step_is_partition(enum experiment_action action);
 /* Returns true if the step tests the system instead of acting on it. */
 bool step_is_check(enum experiment_action action);
+/* Returns true for a `run` with a name. Steps with the same name are attempts at one operation, of
+ * which only one has to succeed. Like faults, they disturb the system and prepare nothing. */
+bool step_is_named_command(const struct experiment_step *step);
 /* Returns true for add, remove, transfer and snapshot. */
 bool step_sends_request(enum experiment_action action);
 /* Returns true for heal, clear, resume, restart, and a step that restores a clock or a disk. */

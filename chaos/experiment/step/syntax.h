@@ -31,6 +31,8 @@ step_format_fn step_format_name;
 step_format_fn step_format_options;
 void step_format_number(struct text *out, enum ruleset_parameter_kind kind, uint64_t value);
 
+/* Reads the name of a `run` step. */
+step_read_fn step_read_command_name;
 /* Checks an argument of a command on a node, which may also use {leader} and {address.leader}. */
 int step_check_node_argument(const struct reader *reader, const struct document_node *argument);
 

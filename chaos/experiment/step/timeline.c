@@ -185,6 +185,8 @@ static int read_name(struct timeline *timeline, const struct document_node *node
     const struct document_node *name = document_get(node, "name");
     const char *text;
     struct names *names = names_of(timeline, action->action);
+    if (name && step_type_of(step->action)->family == STEP_COMMAND && !step_is_check(step->action))
+        return step_read_command_name(reader, name, step);
     if (!names)
         return name ? reader_refuse(reader, name, "'%s' does not take a name: remove the name",
                                     action->word)

@@ -149,6 +149,19 @@ static void add_group(const struct generator *generator, struct experiment_step 
     ARRAY_APPEND(step->groups, step->group_count, group);
 }
 
+static const struct experiment_step *enqueue(struct generator *generator,
+                                             const struct experiment_step *step)
+{
+    struct experiment_step *owned = memory_copy(step, 1, sizeof(*step));
+    struct text text = {0};
+    step_format_action(step, &text);
+    owned->text = text.data;
+    owned->line = generator->options->line;
+    owned->column = generator->options->column;
+    nemesis_add(generator->nemesis, owned);
+    return owned;
+}
+
 const struct experiment_step *generator_add(struct generator *generator,
                                             struct experiment_step step, node_set victims,
                                             node_set first, node_set second)
@@ -172,8 +185,6 @@ const struct experiment_step *generator_add(struct generator *generator,
         return NULL;
     step.at_ns = generator->now_ns;
     *length_ns = end_ns - step.at_ns;
-    step.line = generator->options->line;
-    step.column = generator->options->column;
     add_group(generator, &step, first);
     if (has_two_groups)
         add_group(generator, &step, second);
@@ -195,12 +206,20 @@ const struct experiment_step *generator_add(struct generator *generator,
         generator->voters &= ~victims;
         generator->outsiders &= ~victims;
     }
-    struct text text = {0};
-    step_format_action(&step, &text);
-    step.text = text.data;
-    struct experiment_step *owned = memory_copy(&step, 1, sizeof(step));
-    nemesis_add(nemesis, owned);
-    return owned;
+    return enqueue(generator, &step);
+}
+
+void generator_add_command(struct generator *generator, const struct experiment_step *command,
+                           node_set nodes)
+{
+    struct experiment_step step = {
+        .action = command->action, .at_ns = generator->now_ns, .within_ns = command->within_ns};
+    memcpy(step.name, command->name, sizeof(step.name));
+    for (size_t i = 0; i < command->command.count; i++)
+        ARRAY_APPEND(step.command.items, step.command.count,
+                     memory_copy_text(command->command.items[i]));
+    add_group(generator, &step, nodes);
+    enqueue(generator, &step);
 }
 
 void generator_end(struct generator *generator, const struct experiment_step *step)
@@ -678,7 +697,8 @@ void generator_turn(struct generator *generator, uint64_t *next_ns)
         generator->weights[i] = 0;
     }
     generator->has_started = !nemesis->is_starting;
-    uint64_t due_ns = nemesis->is_starting ? disturb_startup(generator) : UINT64_MAX;
+    uint64_t due_ns =
+        nemesis->is_starting ? disturb_startup(generator) : generator_run_commands(generator);
     for (size_t i = 0; i < generator->node_count; i++) {
         uint64_t node_ns = follow_plans(generator, i);
         due_ns = node_ns < due_ns ? node_ns : due_ns;

@@ -58,7 +58,7 @@ struct generator {
     pattern_fn *deferred;         /* The timer plays this pattern next, on a calm cluster. */
     enum { FAILOVER_NOT_WANTED, FAILOVER_WANTED, FAILOVER_DEFERRED } failover;
     struct experiment_nemesis usable; /* `options` points to this copy without the idle kinds. */
-    uint64_t next_traffic_poll_ns;
+    uint64_t next_traffic_poll_ns, next_command_ns;
     uint64_t baseline_ns; /* Until then, the load shows what the cluster does without faults. */
     uint64_t highest_term;
     size_t exit_count;                   /* the number of exits handled so far */
@@ -107,6 +107,12 @@ bool reaction_note_line(struct generator *generator, size_t trigger, struct neme
 /* Adds the fault for such a line, if there is one. */
 void reaction_play(struct generator *generator);
 
+/* Injects a fault that interrupts this node at once, if such a kind is allowed. */
+pattern_fn reaction_interrupt;
+
+/* Starts one of the user's commands if it is due, and returns the time of the next (command.c). */
+uint64_t generator_run_commands(struct generator *generator);
+
 /* Decides whether this seed has a fault-free interval (fault_free.c). */
 void fault_free_plan(struct generator *generator, bool after_startup);
 /* Returns true if that interval takes the place of the timer's fault. It then sets the timer. */
@@ -145,6 +151,9 @@ node_set generator_victims(struct generator *generator, size_t first, size_t cou
 const struct experiment_step *generator_add(struct generator *generator,
                                             struct experiment_step step, node_set victims,
                                             node_set first, node_set second);
+/* Adds a copy of a `run` step for these nodes to the timeline. */
+void generator_add_command(struct generator *generator, const struct experiment_step *command,
+                           node_set nodes);
 /* Injects one of the timer's partitions, crashes, pauses or delays on or around the node. */
 void generator_disturb(struct generator *generator, size_t node);
 /* Ends the fault of a step before its time. The step may be NULL. */

@@ -45,6 +45,13 @@ static unsigned choose_kinds(const struct generator *generator)
     return abrupt ? abrupt : kinds;
 }
 
+void reaction_interrupt(struct generator *generator, size_t node)
+{
+    generator->target = node_set_of(node);
+    pattern_inject_simple(generator, choose_kinds(generator), node);
+    generator->target = 0;
+}
+
 static void inject(struct generator *generator, size_t trigger, struct nemesis_match match)
 {
     struct nemesis *nemesis = generator->nemesis;
@@ -52,11 +59,9 @@ static void inject(struct generator *generator, size_t trigger, struct nemesis_m
     if (nemesis->cluster->state(nemesis->context, match.writer) != CLUSTER_RUNNING)
         return;
     /* The writer may still be starting, or waiting to become a member. */
-    generator->target = node_set_of(match.writer);
-    generator->healthy |= generator->target;
-    generator->outsiders &= ~generator->target;
-    pattern_inject_simple(generator, choose_kinds(generator), match.writer);
-    generator->target = 0;
+    generator->healthy |= node_set_of(match.writer);
+    generator->outsiders &= ~node_set_of(match.writer);
+    reaction_interrupt(generator, match.writer);
     for (size_t i = nemesis->played; i < nemesis->record_count; i++) {
         struct nemesis_record *record = &nemesis->records[i];
         if (!record->owned_step || record->is_automatic)

@@ -46,10 +46,24 @@ static const struct nemesis_record *find_interruption(const struct nemesis *neme
     return NULL;
 }
 
+/* A named command may also begin during a fault. Returns the latest such fault, or NULL. */
+static const struct nemesis_record *find_active_fault(const struct nemesis *nemesis, size_t index)
+{
+    const struct experiment_step *step = nemesis->records[index].step;
+    for (size_t i = index; step_is_named_command(step) && i-- > 0;) {
+        const struct nemesis_record *earlier = &nemesis->records[i];
+        if (!earlier->is_skipped && step_lasts(earlier->step) &&
+            (!earlier->step->for_ns || earlier->step->at_ns + earlier->step->for_ns > step->at_ns))
+            return earlier;
+    }
+    return NULL;
+}
+
 /* Excuses a command that has not succeeded, and returns true, if a fault has interrupted it. */
 static bool excuse(struct nemesis *nemesis, size_t index, bool is_last, const char *failure)
 {
-    const struct nemesis_record *fault = find_interruption(nemesis, index);
+    const struct nemesis_record *fault =
+        find_interruption(nemesis, index) ?: find_active_fault(nemesis, index);
     struct text evidence = {0};
     if (!fault)
         return false;
