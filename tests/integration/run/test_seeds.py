@@ -1,0 +1,85 @@
+"""Tests what a seed draws besides its faults: the values of variables, and the user's commands."""
+# requires: namespaces
+import json
+import os
+import subprocess
+import sys
+from pathlib import Path
+
+PASS, FAIL, CANNOT_RUN = range(3)
+CLUSTER = {'nodes': 1, 'ports': {'client': 6379, 'peer': 16379}, 'ready': {'within': '30s'},
+           'peers': '{name}={address}:{port.peer}',
+           'command': 'raftkv --id {name} --bind {address} -p {port.client} '
+                      '--peer-port {port.peer} --peers {peers} --data {dir}/db'}
+PAUSES = {'faults': ['pause'], 'interval': '100ms', 'quiet': '700ms'}
+
+
+def sever(status, *words):
+    done = subprocess.run(['sever', *words], capture_output=True, text=True)
+    assert done.returncode == status, done.stdout + done.stderr
+    return json.loads(done.stdout) if '--json' in words else done.stdout + done.stderr
+
+
+def write(**sections):
+    Path('test.yaml').write_text(json.dumps({
+        'name': 'test', 'duration': '2s', 'expect': ['no node crashes'], 'cluster': CLUSTER,
+        'workload': {'kind': 'register', 'clients': 3}} | sections))
+
+
+def test_a_simulated_search_names_the_value_that_its_failures_share():
+    write(vars={'action': ['refuse', 'exit'], 'rate': [20, 30]}, duration='4s',
+          cluster=CLUSTER | {'nodes': 3}, arguments=['--on-minority', '{var.action}'],
+          workload={'kind': 'register', 'clients': 3, 'rate': '{var.rate}'},
+          timeline=[{'at': '500ms', 'isolate': 'n1'}], expect=['minority shuts down within 3s'])
+    search = ['sim', 'test.yaml', '--search', '16', '--keep-going']
+    searched = sever(FAIL, *search, '--json', '--out', 'out')['searched']
+    assert [cause['shared_values'] for cause in searched['causes']] == [{'action': 'refuse'}]
+    counts = searched['values']['action']
+    assert counts['exit']['pass'] == 16 - counts['refuse']['fail'] > 0, counts
+    assert 'they all drew action=refuse, as did 0 other seeds' in sever(FAIL, *search)
+    assert 'refuse' in Path('out/replay.yaml').read_text()
+    sever(PASS, *search, '--set', 'action=exit')
+    assert 'no seed has tested rate=' in sever(PASS, *search[:3], '1', '--set', 'action=exit')
+    suite = sever(FAIL, 'test', 'test.yaml', '--sim', '--seeds', '16')
+    assert suite.count(': pass\n') == counts['exit']['pass'], suite
+
+
+def test_each_seed_of_a_real_search_gets_its_own_values():
+    write(vars={'level': ['info', 'nonsense']}, arguments=['--log-level', '{var.level}'],
+          duration='1s')
+    searched = sever(CANNOT_RUN, 'run', 'test.yaml', '--search', '3', '--json')['searched']
+    counts = searched['values']['level']
+    assert counts['info']['pass'] == 3 - counts['nonsense']['cannot run'] in (1, 2), counts
+
+
+def test_mistakes_are_refused_whichever_seed_runs():
+    for sections, message in [
+        ({'vars': {'n': [1] * 31 + [99]}, 'cluster': CLUSTER | {'nodes': '{var.n}'}}, '99'),
+        ({'vars': {'n': [1, 2]}, 'seed': '{var.n}'}, "'seed' must be the same"),
+        ({'vars': {'n': [1, 2]}, 'duration': '{var.n}s'}, "'duration' must be the same"),
+        ({'vars': {'n': []}}, "a variable's list"),
+        ({'nemesis': PAUSES | {'commands': ['true']}}, 'commands must be a map'),
+        ({'nemesis': PAUSES | {'commands': {'a': {'command': 'true', 'node': 'rest'}}}}, "'rest'"),
+        ({'nemesis': PAUSES | {'commands': {'a': 'true'}}}, 'the simulator starts no programs'),
+    ]:
+        write(**sections)
+        assert message in sever(CANNOT_RUN, 'sim', 'test.yaml'), message
+
+
+def test_one_success_of_a_command_is_enough_for_a_run_and_its_replay():
+    write(nemesis=PAUSES | {'commands': {'once': 'mkdir made'}})
+    sever(PASS, 'run', 'test.yaml', '--out', 'out')
+    assert 'name: "once"' in Path('out/replay.yaml').read_text()
+    sever(PASS, 'run', 'out/replay.yaml')
+
+
+def test_a_command_that_never_succeeds_is_no_pass():
+    for command in 'sleep 600', 'false':
+        write(nemesis=PAUSES | {'commands': {'broken': command}})
+        output = sever(CANNOT_RUN, 'run', 'test.yaml', '--out', command)
+        assert "the command 'broken' never succeeded" in output, output
+    sever(CANNOT_RUN, 'run', 'false/replay.yaml')
+
+
+os.chdir(sys.argv[2])
+globals()[sys.argv[1]]()
