@@ -58,6 +58,11 @@ bool nemesis_trigger_had_effect(const char *pattern, const struct nemesis_record
     return false;
 }
 
+static uint64_t took_ns(const struct nemesis_record *record)
+{
+    return record->proved_ns - record->played_ns;
+}
+
 struct nemesis_attempts nemesis_find_attempts(const char *name,
                                               const struct nemesis_record *records, size_t count)
 {
@@ -70,7 +75,8 @@ struct nemesis_attempts nemesis_find_attempts(const char *name,
         attempts.is_running |= record->commands != 0;
         if (record->is_interrupted || record->proof == NEMESIS_UNPROVED)
             attempts.failure = record;
-        else if (record->proof == NEMESIS_PROVED)
+        else if (record->proof == NEMESIS_PROVED &&
+                 (!attempts.success || took_ns(record) < took_ns(attempts.success)))
             attempts.success = record;
     }
     return attempts;

@@ -82,7 +82,7 @@ bool nemesis_trigger_had_effect(const char *pattern, const struct nemesis_record
 struct nemesis_attempts {
     size_t count;
     bool is_running;
-    const struct nemesis_record *success, *failure; /* the latest of each, or NULL */
+    const struct nemesis_record *success, *failure; /* the fastest and the latest, or NULL */
 };
 struct nemesis_attempts nemesis_find_attempts(const char *name,
                                               const struct nemesis_record *records, size_t count);

@@ -84,14 +84,16 @@ nemesis: {faults: [kill]}
         self.assertIn("the power failed during a sync", "".join(reports))
 
     def test_random_faults_aim_into_a_command_with_a_drawn_value(self):
-        self.experiment(shell("true"), duration="40s", vars={"time": [0.011, 0.012]},
+        self.experiment(shell("true"), duration="25s", vars={"time": [0.011, 0.012]},
                         workload={"kind": "register", "clients": 3, "rate": 10},
                         nemesis={"faults": ["pause"], "interval": "500ms", "quiet": "2s",
                                  "commands": {"work": "sleep {var.time}"}})
         output = self.sever()
         self.assertRegex(self.result("replay.yaml"), r'"sleep", "0.01[12]"')
-        hits = re.findall(r"([\d.]+)s  run sleep on (n\d) \(work\)\n *([\d.]+)s  pause \2:", output)
-        self.assertGreaterEqual(sum(float(end) - float(at) < 0.05 for at, _, end in hits), 3)
+        runs = re.findall(r"([\d.]+)s  run sleep on (n\d) \(work\)", output)
+        pauses = re.findall(r"([\d.]+)s  pause (n\d):", output)
+        self.assertGreaterEqual(sum(node == victim and 0 <= float(hit) - float(start) < 0.03
+                                    for start, node in runs for hit, victim in pauses), 3, output)
 
     def check_clock(self, program):
         self.experiment({"at": "300ms", "clock": {"node": "n1", "date": "2040-06-01T00:00:00Z"}},

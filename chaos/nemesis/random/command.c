@@ -1,7 +1,7 @@
 /* Lets the random nemesis run the user's commands, and aim faults into them.
  *
  * The commands have their own timer, so they also meet the other faults by chance. Each is first
- * tried before the timer's faults, which shows that it works and how long it takes. After a success,
+ * tried before the other faults, which shows that it works and how long it takes. After a success,
  * half of its attempts get a fault on their node within that time. A command never overlaps with
  * itself. Without commands, this file draws no random number. */
 #include "chaos/experiment/experiment.h"
