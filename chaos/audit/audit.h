@@ -44,6 +44,7 @@ struct audit_setup {
     void *context;
     const struct check_period *periods; /* There is at least one. */
     size_t period_count;
+    const struct check_period *startup;    /* The first period of a startup with faults, or NULL. */
     struct history *history;               /* The audit adds the final read to it. */
     const struct history *probes;          /* the history of the probes, if there are any */
     const struct check_baseline *baseline; /* what was measured before the load, or NULL */

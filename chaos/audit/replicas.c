@@ -186,6 +186,11 @@ static void describe_loss(const struct audit *audit, node_set nodes, size_t coun
                     write->effect == HISTORY_REMOVES ? "the removal of " : "", write->value);
     if (write->key)
         text_append(&out, " on key k%u", write->key);
+    const struct check_period *first = audit->setup.startup ?: audit->setup.periods;
+    if (write->effect != HISTORY_ADDS && write->operation->outcome == HISTORY_OK)
+        text_append(&out, ", which %s acknowledged at %.3f s", write->operation->node,
+                    (double)(int64_t)(write->operation->return_ns - first->begin_ns) /
+                        (double)NS_PER_S);
     snprintf(text, CHECK_AUDIT_TEXT_MAX, "%s%s", text_get(&out), advice);
     text_free(&out);
 }

@@ -43,6 +43,15 @@ const char *cluster_own_path(const struct real_cluster *cluster, const char *pat
     return buffer;
 }
 
+void cluster_append_exit_reason(const struct real_cluster *cluster, const struct process *process,
+                                const char *path, struct text *message)
+{
+    char own[PATH_MAX];
+    if (!process_append_crash_reason(cluster_own_path(cluster, path, own), process->log_offset,
+                                     message))
+        process_append_log_tail(own, message);
+}
+
 void cluster_append_log_tail(const struct real_cluster *cluster, const char *path,
                              struct text *message)
 {

@@ -88,6 +88,8 @@ bool cluster_node_serves(struct real_cluster *cluster, size_t node, uint64_t tim
 /* A client without `ready` may call a node ready that is still starting. This gives such nodes some
  * seconds to open a port. They need not, because they may be standbys. */
 void cluster_await_ports(struct real_cluster *cluster, node_set nodes);
+/* Fails with -ECHILD if a node or severd has exited. The waits of the startup call this. */
+int cluster_check_alive(struct real_cluster *cluster, struct error *error);
 /* Returns how long the node had needed to become ready, or 0 if it is adopted. */
 uint64_t cluster_node_start_ns(const struct real_cluster *cluster, size_t node);
 /* Returns whether the node responds to a ping that bypasses severd. */

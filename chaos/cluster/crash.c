@@ -158,10 +158,11 @@ int cluster_poll_crash(struct real_cluster *cluster, char *what, size_t size)
         if (is_command(&cluster->nodes[found.owner], found.stat.pid) ||
             was_killed(cluster, found.owner))
             continue;
-        cluster_append_log_tail(cluster, cluster->nodes[found.owner].log_path, &tail);
+        cluster_append_exit_reason(cluster, local_node_process(&cluster->nodes[found.owner], 0),
+                                   cluster->nodes[found.owner].log_path, &tail);
         snprintf(what, size, "had a process crash: %s (pid %d) was %s%s%s", found.stat.name,
                  (int)found.stat.pid, process_describe_status(status, described, sizeof(described)),
-                 tail.length ? "; the latest line of the node's log is" : "", text_get(&tail));
+                 tail.length ? "; the node's log says" : "", text_get(&tail));
         text_free(&tail);
         return (int)found.owner;
     }

@@ -138,8 +138,9 @@ void cluster_append_log_tail(const struct real_cluster *cluster, const char *pat
  * listen on an address that a route occupies. */
 void cluster_explain_busy_port(const struct real_cluster *cluster, size_t node,
                                struct error *error);
-/* Fails with -ECHILD if a node or severd has exited. This is used until all nodes are ready. */
-int cluster_check_alive(struct real_cluster *cluster, struct error *error);
+/* Works like cluster_append_log_tail, but prefers a panic or assertion of this process. */
+void cluster_append_exit_reason(const struct real_cluster *cluster, const struct process *process,
+                                const char *path, struct text *message);
 /* Waits during the startup. Returns -ECANCELED if the run is interrupted. */
 int cluster_pause(const struct real_cluster *cluster, int pause_ms, struct error *error);
 /* Returns whether the nodes that wait for this one to be healthy may start. The second function

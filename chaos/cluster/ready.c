@@ -263,7 +263,8 @@ void cluster_await_ports(struct real_cluster *cluster, node_set nodes)
         uint64_t began_ns = monotonic_now_ns();
         while (node_set_has(nodes, i) && !cluster_any_port_is_open(cluster, i, QUERY_TIMEOUT_NS)) {
             cluster_report_wait(cluster, &wait);
-            if (monotonic_now_ns() >= until_ns || cluster_pause(cluster, READY_PAUSE_MS, NULL) < 0)
+            if (monotonic_now_ns() >= until_ns || local_node_has_exited(&cluster->nodes[i]) ||
+                cluster_pause(cluster, READY_PAUSE_MS, NULL) < 0)
                 return;
         }
         cluster->nodes[i].start_ns += monotonic_now_ns() - began_ns;

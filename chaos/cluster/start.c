@@ -33,6 +33,8 @@ static int await_end(struct real_cluster *cluster, struct process *process,
     while (process_poll(process)) {
         cluster_report_wait(cluster, progress);
         int code = cluster_pause(cluster, INIT_PAUSE_MS, error);
+        if (code == 0 && !cluster->plays_startup) /* Otherwise the pause has checked this. */
+            code = cluster_check_alive(cluster, error);
         if (code < 0)
             return code;
         if (monotonic_now_ns() >= deadline_ns)
@@ -59,7 +61,7 @@ static int run_init(struct real_cluster *cluster, size_t i, uint64_t deadline_ns
     process_kill(&process);
     if (code == 0 && process.status != 0) {
         struct text tail = {0};
-        cluster_append_log_tail(cluster, log, &tail);
+        cluster_append_exit_reason(cluster, &process, log, &tail);
         code = error_set(error, -ECHILD, "init of %s failed, %s", cluster_node_name(cluster, i),
                          process_describe_status(process.status, status, sizeof(status)));
         error_append_details(error, " (its log: %s)%s", log, text_get(&tail));
@@ -147,6 +149,8 @@ int cluster_check_alive(struct real_cluster *cluster, struct error *error)
         return 0;
     error_set(error, -ECHILD, "before it was ready, %s %s",
               cluster_node_name(cluster, (size_t)node), what);
+    if (!cluster->type->adopts_nodes)
+        error_append_details(error, " (its log: %s)", cluster->nodes[node].log_path);
     cluster_explain_busy_port(cluster, (size_t)node, error);
     return -ECHILD;
 }

@@ -123,6 +123,9 @@ int direct_prepare(const struct driver_setup *setup, uint64_t deadline_ns, int a
             if (code == 1)
                 return 0;
             keep_error(&last_error, &visit.error, deadline_ns);
+            if (setup->check_nodes &&
+                (code = setup->check_nodes(setup->waiting_context, error)) < 0)
+                return code;
         }
         report_when_due(setup, &last_error, &reported_ns);
         if (monotonic_now_ns() >= deadline_ns)

@@ -49,6 +49,8 @@ struct driver_setup {
     const void *context;
     /* If set, this receives the reason for a wait of more than two seconds. */
     void (*on_waiting)(void *waiting_context, const struct error *waiting);
+    /* If set, an error from this ends the wait of direct_prepare. */
+    int (*check_nodes)(void *waiting_context, struct error *error);
     void *waiting_context;
     int abort_fd; /* The start is cancelled once this is readable. It may be -1. */
     uint64_t start_within_ns;

@@ -1,10 +1,12 @@
 #include "chaos/process/log_tail.h"
 
 #include <fcntl.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "chaos/process/crash_reason.h"
 #include "proxy/base/plain.h"
 
 enum { TAIL_BYTES = 4096 };
@@ -38,6 +40,28 @@ void process_append_log_tail(const char *path, struct text *message)
         return;
     process_append_open_log_tail(fd, message);
     close(fd);
+}
+
+bool process_append_crash_reason(const char *path, off_t from, struct text *message)
+{
+    int fd = open(path, O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC);
+    if (fd < 0)
+        return false;
+    struct text reason = {0};
+    off_t size = lseek(fd, 0, SEEK_END);
+    if (from > size) /* The log has been shortened. */
+        from = 0;
+    if (size - from > CRASH_REASON_WINDOW_BYTES)
+        from = size - CRASH_REASON_WINDOW_BYTES;
+    char *buffer = memory_allocate_zeroed(CRASH_REASON_WINDOW_BYTES, 1);
+    ssize_t length = pread(fd, buffer, CRASH_REASON_WINDOW_BYTES, from);
+    bool is_found = length > 0 && crash_reason_find(buffer, (size_t)length, &reason);
+    if (is_found)
+        text_append(message, ": %s", text_get(&reason));
+    text_free(&reason);
+    free(buffer);
+    close(fd);
+    return is_found;
 }
 
 bool process_log_tail_has(const char *path, const char *phrase)

@@ -3,6 +3,7 @@
 #define SEVER_CHAOS_PROCESS_LOG_TAIL_H
 
 #include <stdbool.h>
+#include <sys/types.h>
 
 #include "proxy/base/text.h"
 
@@ -10,6 +11,9 @@
 void process_append_log_tail(const char *path, struct text *message);
 /* Does the same for an open log, and does not change its offset. */
 void process_append_open_log_tail(int fd, struct text *message);
+/* Appends ": " and the panic, assertion or exception that the log has after the offset `from`.
+ * Returns false if there is none. */
+bool process_append_crash_reason(const char *path, off_t from, struct text *message);
 
 /* Returns whether the last kilobytes of a log contain a phrase, in any letter case. */
 bool process_log_tail_has(const char *path, const char *phrase);

@@ -422,6 +422,7 @@ int process_start(const struct process_setup *setup, struct process *process, st
     }
     shared->status = SIGKILL; /* This remains if the reaper gives up. */
     shared->tracer = clock_tracer_start_with_disk(setup->clock.page, setup->disk.path);
+    off_t log_offset = setup->log_path ? lseek(log_fd, 0, SEEK_END) : 0;
     pid_t parent = getpid();
     pid_t reaper = fork();
     if (reaper == 0)
@@ -440,6 +441,7 @@ int process_start(const struct process_setup *setup, struct process *process, st
             .init_fd = setup->init_pid > 0 ? kernel_open_process(setup->init_pid) : -1,
             .running = true,
             .is_pid_1 = setup->is_pid_1,
+            .log_offset = log_offset,
             .disk = setup->disk,
             .shared = shared,
         };

@@ -36,7 +36,8 @@ struct process {
     bool running;   /* The process or one of its descendants is alive. */
     int status;     /* its wait status, once `running` is false */
     bool is_pid_1;  /* Its descendants then end with it, so `daemonized` stays false. */
-    bool daemonized; /* It exited with status 0 and left descendants running. */
+    bool daemonized;  /* It exited with status 0 and left descendants running. */
+    off_t log_offset; /* Its output begins here in its log. */
     struct process_disk disk;
     struct process_shared *shared; /* This is private, and shared with the reaper. */
 };

@@ -129,6 +129,7 @@ int load_audit(struct load *load, const struct driver_setup *setup, struct nemes
                                 .context = &access,
                                 .periods = periods->items,
                                 .period_count = periods->count,
+                                .startup = periods->startup,
                                 .history = &load->history,
                                 .probes = &load->probe_history,
                                 .baseline = &load->baseline};

@@ -9,10 +9,13 @@
 #include "chaos/check/log_search.h"
 #include "chaos/experiment/experiment.h"
 #include "chaos/nemesis/nemesis.h"
+#include "chaos/process/crash_reason.h"
 #include "chaos/process/log_file.h"
 #include "chaos/process/log_writer.h"
+#include "proxy/base/monotonic.h"
 #include "proxy/base/safe_path.h"
 
+#define CRASH_NS (2 * NS_PER_S) /* A program may take this long from its panic to its exit. */
 enum { COMMAND_LINES = 25, READ_BYTES = 32 * 1024 };
 
 struct log {
@@ -74,19 +77,60 @@ static void free_log(struct log *log)
     text_free(&log->gap);
 }
 
-void node_logs_append_tail(const struct report *report, size_t node, uint64_t at_ns,
-                           struct text *out)
+static size_t find_length_at(const struct report *report, size_t node, const struct log *log,
+                             uint64_t at_ns)
 {
-    struct log log = read_log(report, node, NULL);
-    size_t end = log.content.length;
+    size_t end = log->content.length;
     /* The length of a real log is noted only once in each tick. */
     uint64_t until_ns =
         at_ns + (cluster_mode_of(report->options.mode)->has_simulated_time ? 0 : NEMESIS_TICK_NS);
     const struct nemesis_log *marks =
-        report->observed.logs && !log.gap.length ? &report->observed.logs[node] : NULL;
+        report->observed.logs && !log->gap.length ? &report->observed.logs[node] : NULL;
     for (size_t i = marks ? marks->count : 0; i > 1 && marks->marks[i - 1].at_ns > until_ns; i--)
         if (marks->marks[i - 2].length < end)
             end = (size_t)marks->marks[i - 2].length;
+    return end;
+}
+
+/* Output from before a restart belongs to another process. */
+static uint64_t find_crash_begin(const struct report *report, size_t node, uint64_t at_ns)
+{
+    uint64_t begin_ns = at_ns > CRASH_NS ? at_ns - CRASH_NS : 0;
+    for (size_t i = 0; i < report->observed.record_count; i++) {
+        const struct nemesis_record *record = &report->observed.records[i];
+        if (step_starts_nodes(record->step->action) && node_set_has(record->nodes, node) &&
+            record->began_ns > begin_ns + NEMESIS_TICK_NS && record->began_ns <= at_ns)
+            begin_ns = record->began_ns - NEMESIS_TICK_NS;
+    }
+    return begin_ns;
+}
+
+bool node_logs_append_crash(const struct report *report, size_t node, uint64_t at_ns,
+                            struct text *out)
+{
+    struct log log = read_log(report, node, NULL);
+    struct text summary = {0};
+    const char *content = text_get(&log.content);
+    size_t end = find_length_at(report, node, &log, at_ns);
+    size_t begin = find_length_at(report, node, &log, find_crash_begin(report, node, at_ns));
+    const char *reason = crash_reason_find(content + begin, end - begin, &summary);
+    size_t at = reason ? (size_t)(reason - content) : end;
+    for (size_t lines = 0; at < end && lines < LOG_SEARCH_QUOTED_LINES; at++)
+        lines += content[at] == '\n';
+    if (at < end) {
+        text_append(out, "  In %s, the crash begins with:\n", text_get(&log.name));
+        log_search_quote(content, at, LOG_SEARCH_QUOTED_LINES, out);
+    }
+    text_free(&summary);
+    free_log(&log);
+    return at < end;
+}
+
+void node_logs_append_tail(const struct report *report, size_t node, uint64_t at_ns,
+                           struct text *out)
+{
+    struct log log = read_log(report, node, NULL);
+    size_t end = find_length_at(report, node, &log, at_ns);
     if (end > 0)
         text_append(out, "  The last lines of %s at that time were:\n", text_get(&log.name));
     log_search_quote(text_get(&log.content), end, LOG_SEARCH_QUOTED_LINES, out);

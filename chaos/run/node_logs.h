@@ -11,6 +11,10 @@ void node_logs_search(const struct report *report, const char *pattern,
 /* Appends the last lines that the node had logged at the given time. */
 void node_logs_append_tail(const struct report *report, size_t node, uint64_t at_ns,
                            struct text *out);
+/* Appends the message of a crash at that time and the top of its stack trace. Returns false, and
+ * appends nothing, if there is no message or the last lines include it. */
+bool node_logs_append_crash(const struct report *report, size_t node, uint64_t at_ns,
+                            struct text *out);
 /* Appends the last lines of a command's log, whose name is relative to the run's directory. */
 void node_logs_append_command_tail(const struct report *report, const char *name, struct text *out);
 

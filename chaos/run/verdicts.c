@@ -1,11 +1,16 @@
 /* Passes a run's observations to chaos/verdict, and adds the logs that belong to its failures. */
 #include "chaos/run/verdicts.h"
 
+#include <string.h>
+
 #include "chaos/cluster/load.h"
 #include "chaos/experiment/expect/type.h"
 #include "chaos/experiment/experiment.h"
 #include "chaos/run/node_logs.h"
 #include "chaos/terminal/terminal.h"
+#include "proxy/base/monotonic.h"
+
+enum { LOST_WRITES_SHOWN = 5 };
 
 static void append_check_outputs(const struct report *report, struct text *out)
 {
@@ -14,14 +19,46 @@ static void append_check_outputs(const struct report *report, struct text *out)
             node_logs_append_command_tail(report, report->observed.records[i].output, out);
 }
 
+static bool is_lost(const struct history *history, const struct history_operation *operation)
+{
+    for (size_t i = 0; i < history->final.count; i++)
+        if (history->final.values[i] == operation->value)
+            return false;
+    return operation->outcome == HISTORY_OK &&
+           (operation->function == HISTORY_ADD || operation->function == HISTORY_ENQUEUE);
+}
+
+static void append_lost_writes(const struct observations *observed, struct check_result *result)
+{
+    for (size_t i = 0, shown = 0; i < result->evidence_count && shown < LOST_WRITES_SHOWN; i++) {
+        const struct history_operation *write = &observed->history->operations[result->evidence[i]];
+        if (is_lost(observed->history, write))
+            text_append(&result->log, "%s    %s %lld, which %s acknowledged at %.3f s\n",
+                        shown++ ? "" : "  The missing writes include:\n",
+                        history_function_name(write->function), (long long)write->value,
+                        write->node,
+                        (double)(write->return_ns - observed->start_ns) / (double)NS_PER_S);
+    }
+}
+
+static void append_node_log(const struct report *report, struct check_result *result)
+{
+    struct check_log_place place = result->log_place;
+    bool is_crash = strcmp(result->violation.kind ?: "", "crash") == 0;
+    if (!is_crash || !node_logs_append_crash(report, place.node, place.at_ns, &result->log))
+        node_logs_append_tail(report, place.node, place.at_ns, &result->log);
+}
+
 static void attach_logs(struct report *report, size_t index, bool explains)
 {
     enum expectation_input input =
         expectation_type_of(report->experiment->expectations[index].kind)->input;
     struct check_result *result = &report->verdicts.results[index];
     if (result->log_place.at_ns && explains)
-        node_logs_append_tail(report, result->log_place.node, result->log_place.at_ns,
-                              &result->log);
+        append_node_log(report, result);
+    if (result->verdict == CHECK_FAIL &&
+        report->experiment->expectations[index].kind == EXPECT_LOST)
+        append_lost_writes(&report->observed, result);
     if (input == INPUT_COMMAND && report->observed.command && !report->observed.command->succeeded)
         node_logs_append_command_tail(report, CLUSTER_LOAD_LOG, &result->log);
     if (input == INPUT_CHECKS)

@@ -88,6 +88,8 @@ static void adopt_failure(struct run_result *first, const struct result_expectat
     struct result_expectation *item = &first->expectations[index];
     text_append(overrule(item, CHECK_FAIL, failed->cause), "in variation %" PRIu64 ", %s",
                 first->variations.runs, text_get(&failed->summary));
+    text_clear(&item->log);
+    text_append(&item->log, "%s", text_get(&failed->log));
     item->subject = failed->subject;
     item->has_violation = failed->has_violation;
     item->violation.status = failed->violation.status;

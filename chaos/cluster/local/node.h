@@ -21,6 +21,8 @@ char *const *local_node_init_command(const struct cluster_node *node, const char
 void local_node_replace_command(struct cluster_node *node, char **arguments);
 /* Returns when the last power loss stopped the node's processes, or 0. */
 uint64_t local_node_power_lost_ns(const struct cluster_node *node);
+/* Returns whether one of its processes has exited. cluster_poll_exit still reports that. */
+bool local_node_has_exited(struct cluster_node *node);
 /* Any thread may call these two. */
 bool local_node_is_on_standby(const struct cluster_node *node);
 bool local_node_awaits_restart(const struct cluster_node *node);

@@ -19,6 +19,7 @@
 #include "chaos/cluster/local/internal.h"
 #include "chaos/cluster/local/members.h"
 #include "chaos/cluster/local/name_server.h"
+#include "chaos/cluster/local/node.h"
 #include "chaos/cluster/local/power.h"
 #include "chaos/cluster/nodes.h"
 #include "chaos/experiment/experiment.h"
@@ -196,6 +197,11 @@ bool cluster_apply_restart_policy(struct real_cluster *cluster, size_t i)
     return applies;
 }
 
+bool local_node_has_exited(struct cluster_node *node)
+{
+    return !node->local->restart_ns && cluster_find_exited(node, &(size_t){0});
+}
+
 bool cluster_is_between_starts(struct real_cluster *cluster, size_t i)
 {
     struct cluster_node *node = &cluster->nodes[i];
@@ -227,7 +233,7 @@ static void describe_exit(const struct real_cluster *cluster, const struct proce
     struct text tail = {0};
     if (process->is_pid_1 && WIFSIGNALED(process->status) && WTERMSIG(process->status) == SIGSEGV)
         text_append(&tail, " (in PID 1, abort() also ends with this signal)");
-    cluster_append_log_tail(cluster, log_path, &tail);
+    cluster_append_exit_reason(cluster, process, log_path, &tail);
     snprintf(what, size, "%s%sended by itself, %s%s%s", name, *name ? " " : "",
              process_describe_status(process->status, status, sizeof(status)),
              process->daemonized

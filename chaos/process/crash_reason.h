@@ -1,0 +1,16 @@
+/* Finds the message with which a program crashed, which a stack trace usually follows. It knows the
+ * output of Go, Rust, Java, Python, Node.js, C and C++ libraries, and the sanitizers. This only
+ * selects what is quoted, and no verdict depends on it. */
+#ifndef SEVER_CHAOS_PROCESS_CRASH_REASON_H
+#define SEVER_CHAOS_PROCESS_CRASH_REASON_H
+
+#include "proxy/base/text.h"
+
+/* Only this much of the end of a log is searched. A dump of all threads can be long. */
+enum { CRASH_REASON_WINDOW_BYTES = 1 << 20 };
+
+/* Returns the line of the log at which the message begins, or NULL if there is none. Appends the
+ * message to `summary` as one sanitized line. */
+const char *crash_reason_find(const char *log, size_t length, struct text *summary);
+
+#endif

@@ -1,0 +1,51 @@
+#include "tests/lib/test.h"
+
+#include <string.h>
+
+#include "chaos/process/crash_reason.h"
+
+static void check(const char *log, const char *expected)
+{
+    struct text summary = {0};
+    assert_int_equal(crash_reason_find(log, strlen(log), &summary) != NULL, *expected != '\0');
+    assert_string_equal(text_get(&summary), expected);
+    text_free(&summary);
+}
+
+static void the_message_of_each_runtime_is_found(void **state)
+{
+    (void)state;
+    check("up\npanic: empty\n\ngoroutine 1 [running]:\nmain.f()\n\tm.go:1 +0x1d\n", "panic: empty");
+    check("thread 'main' panicked at m.rs:1:2:\nempty\nnote: run with `RUST_BACKTRACE=1`\n",
+          "thread 'main' panicked at m.rs:1:2: empty");
+    check("Exception in thread \"main\" a.B: c\n\tat M.f(M.java:1)\nCaused by: d.E: empty\n\t... 1 "
+          "more\n",
+          "Caused by: d.E: empty");
+    check("Traceback (most recent call last):\n  File \"m\"\nKeyError: 1\n", "KeyError: 1");
+    check("TypeError: empty\n    at f (m.js:1:1) {\n  code: 1\n}\n\nNode.js v20\n",
+          "TypeError: empty");
+    check("m: m.c:1: f: Assertion `n' failed.\nAborted\n", "m: m.c:1: f: Assertion `n' failed.");
+    check("terminate called after throwing\n  what(): empty",
+          "terminate called after throwing what(): empty");
+    check("\033[31m==1==ERROR: AddressSanitizer: SEGV\n    #0 f\nShadow bytes:\n==1==ABORTING\n",
+          "==1==ERROR: AddressSanitizer: SEGV");
+}
+
+static void an_error_that_the_program_survived_hides_nothing(void **state)
+{
+    (void)state;
+    check("", "");
+    check("up\nthe disk is full\n", "");
+    check("a.IOException: reset\n\tat f\n1\n2\n3\n4\n5\n6\n7\n8\nthe disk is full\n", "");
+    check("KeyError: 1\nthe disk is full\n", "KeyError: 1 ... the disk is full");
+    check("panic: first\npanic: second\a", "panic: first ... panic: second\\x07");
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(the_message_of_each_runtime_is_found),
+        cmocka_unit_test(an_error_that_the_program_survived_hides_nothing),
+    };
+    return cmocka_run_group_tests_name("crash_reason", tests, NULL, NULL);
+}
