@@ -1,5 +1,5 @@
 /* `sever doctor` runs `severctl doctor` against a private severd, which has the same permissions as
- * the severd of a run. */
+ * the severd of a run. On a terminal, it groups the same checks by the use that needs them. */
 #include <errno.h>
 #include <net/if.h>
 #include <spawn.h>
@@ -11,17 +11,23 @@
 
 #include "chaos/cli/commands.h"
 #include "chaos/cluster/severd.h"
+#include "chaos/report/brief.h"
+#include "chaos/terminal/terminal.h"
+#include "proxy/base/json_text.h"
 #include "proxy/base/kernel.h"
 #include "proxy/base/monotonic.h"
+#include "proxy/wire/client.h"
 #include "proxy/wire/token.h"
 
 struct doctor_arguments {
-    bool json;
+    bool json, verbose;
 };
 
 static const struct option_row doctor_options[] = {
     {"--json", NULL, "print the findings as one JSON object and nothing else", option_read_flag,
      OPTION_FIELD(struct doctor_arguments, json)},
+    {"--verbose", NULL, "list every check on a terminal too", option_read_flag,
+     OPTION_FIELD(struct doctor_arguments, verbose)},
     {0}};
 
 static const struct command_line doctor_line = {
@@ -60,6 +66,82 @@ static int run_severctl(char *url, bool json, int *status, struct error *error)
     return code < 0 ? error_set(error, code, "can't run severctl: %s", strerror(-code)) : 0;
 }
 
+enum use { USE_ROUTES, USE_LABS, USE_CLOCKS, USE_OPTIONAL };
+
+static enum use use_of(const json_t *check)
+{
+    static const struct {
+        const char *check;
+        enum use use;
+    } needs[] = {{"clock pages", USE_ROUTES},
+                 {"namespaces", USE_LABS},
+                 {"veth", USE_LABS},
+                 {"packet sockets", USE_LABS},
+                 {"clock library", USE_CLOCKS}};
+    for (size_t i = 0; i < sizeof(needs) / sizeof(needs[0]); i++)
+        if (strcmp(needs[i].check, json_text_at(check, "name")) == 0)
+            return needs[i].use;
+    return json_is_true(json_object_get(check, "needed")) ? USE_ROUTES : USE_OPTIONAL;
+}
+
+/* Returns whether a check has failed without which severd cannot work. */
+static bool append_failed_checks(const json_t *checks, enum use use, struct text *out)
+{
+    bool is_fatal = false;
+    for (size_t i = 0; i < json_array_size(checks); i++) {
+        const json_t *check = json_array_get(checks, i);
+        if (use_of(check) != use || json_is_true(json_object_get(check, "ok")))
+            continue;
+        is_fatal |= json_is_true(json_object_get(check, "needed"));
+        terminal_append_wrapped(out, "  ", "%s: %s", json_text_at(check, "name"),
+                                json_text_at(check, "means"));
+        if (use != USE_OPTIONAL)
+            terminal_append_wrapped(out, "    found: ", "%s", json_text_at(check, "found"));
+        terminal_append_wrapped(out, "    fix:   ", "%s", json_text_at(check, "advice"));
+    }
+    return is_fatal;
+}
+
+static void print_uses(const json_t *checks, int *status)
+{
+    static const char *const names[] = {
+        [USE_ROUTES] = "proxies, and experiments on routes",
+        [USE_LABS] = "labs, with a network namespace for each node, and sever with",
+        [USE_CLOCKS] = "clock skew",
+    };
+    struct text out = {0}, failed = {0};
+    bool blocks_all = false;
+    append_failed_checks(checks, USE_OPTIONAL, &failed);
+    if (failed.length)
+        text_append(&out, "Optional, and missing here:\n%s\n", text_get(&failed));
+    text_append(&out, "The common uses:\n");
+    for (enum use use = USE_ROUTES; use < USE_OPTIONAL; use++) {
+        text_clear(&failed);
+        *status |= append_failed_checks(checks, use, &failed);
+        bool is_blocked = blocks_all || failed.length;
+        blocks_all |= is_blocked && use == USE_ROUTES;
+        brief_append_heading(is_blocked ? VERDICT_FAIL : VERDICT_PASS,
+                             is_blocked ? "blocked" : "ok", names[use], &out);
+        text_append(&out, "%s", text_get(&failed));
+    }
+    fputs(text_get(&out), stdout);
+    text_free(&out);
+    text_free(&failed);
+}
+
+static int examine_briefly(const char *url, int *status, struct error *error)
+{
+    struct wire_client *client = NULL;
+    json_t *response = NULL;
+    int code = wire_client_create(url, "sever", &client, error);
+    code = code ?: wire_client_request(client, "GET", "/v1/doctor", NULL, &response, error);
+    if (code == 0)
+        print_uses(json_object_get(response, "checks"), status);
+    json_decref(response);
+    wire_client_destroy(client);
+    return code;
+}
+
 int cli_doctor(int argc, char **argv)
 {
     struct doctor_arguments arguments = {0};
@@ -78,7 +160,9 @@ int cli_doctor(int argc, char **argv)
         code = process_init(-1, &error);
     if (code == 0)
         code = severd_start(&setup, &severd, &error);
-    if (code == 0)
+    if (code == 0 && !arguments.json && !arguments.verbose && terminal_is_interactive(stdout))
+        code = examine_briefly(severd.url, &status, &error);
+    else if (code == 0)
         code = run_severctl(severd.url, arguments.json, &status, &error);
     severd_stop(&severd, 5 * NS_PER_S);
     if (code != 0)

@@ -85,8 +85,10 @@ static enum verdict_outcome play(const struct lesson *lesson, const char *direct
     struct text file = {0}, out = {0};
     text_append(&file, "%s/%s", directory, lesson->files[0].name);
     text_append(&out, "%s/run", directory);
-    struct run_options options = {
-        .file = file.data, .out = out.data, .extra = (char **)(uintptr_t)lesson->arguments};
+    struct run_options options = {.file = file.data,
+                                  .out = out.data,
+                                  .verbose = true,
+                                  .extra = (char **)(uintptr_t)lesson->arguments};
     while (lesson->arguments[options.extra_count])
         options.extra_count++;
     enum verdict_outcome outcome = single_run(&options);

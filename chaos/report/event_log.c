@@ -1,24 +1,24 @@
 #include "chaos/report/event_log.h"
 
-#include <stdlib.h>
 #include <string.h>
-#include <unistd.h>
 
+#include "chaos/terminal/terminal.h"
 #include "proxy/base/monotonic.h"
 #include "proxy/base/plain.h"
 
 #define END_OF_COLOUR "\033[0m"
+enum { TIME_COLUMNS = 11 };
 
 static const char *const colours[] = {
-    [EVENT_LOG_PLAIN] = "",        [EVENT_LOG_FAULT] = "\033[33m", [EVENT_LOG_HEAL] = "\033[36m",
-    [EVENT_LOG_ROLE] = "\033[35m", [EVENT_LOG_GOOD] = "\033[32m",  [EVENT_LOG_BAD] = "\033[31m",
+    [EVENT_LOG_PLAIN] = "",           [EVENT_LOG_FAULT] = "\033[33m", [EVENT_LOG_HEAL] = "\033[36m",
+    [EVENT_LOG_ROLE] = "\033[35m",    [EVENT_LOG_GOOD] = "\033[32m",  [EVENT_LOG_BAD] = "\033[31m",
+    [EVENT_LOG_PROGRESS] = "\033[2m",
 };
 
 void event_log_init(struct event_log *event_log, FILE *out)
 {
     *event_log = (struct event_log){.out = out};
-    const char *no_colour = getenv("NO_COLOR");
-    event_log->colour = out && isatty(fileno(out)) && !(no_colour && *no_colour);
+    event_log->colour = terminal_has_colour(out);
     pthread_mutex_init(&event_log->lock, NULL);
 }
 
@@ -35,16 +35,39 @@ void event_log_set_origin(struct event_log *event_log, uint64_t origin_ns)
     pthread_mutex_unlock(&event_log->lock);
 }
 
-/* The caller holds the lock. */
-static void add_line(struct event_log *event_log, enum event_log_kind kind, const char *line)
+static void print_line(const struct event_log *event_log, enum event_log_kind kind,
+                       const char *line)
 {
-    text_append(&event_log->lines, "%s\n", line);
-    if (!event_log->out)
-        return;
     bool colour = event_log->colour && colours[kind][0];
     fprintf(event_log->out, "%s%s%s\n", colour ? colours[kind] : "", line,
             colour ? END_OF_COLOUR : "");
     fflush(event_log->out);
+}
+
+static void print_briefly(const struct event_log *event_log, enum event_log_kind kind,
+                          const char *line)
+{
+    bool is_progress =
+        kind == EVENT_LOG_PROGRESS ||
+        (event_log->has_random_faults && kind != EVENT_LOG_PLAIN && kind != EVENT_LOG_BAD);
+    terminal_show_status(event_log->out, is_progress ? line : "");
+    if (is_progress)
+        return;
+    struct text wrapped = {0};
+    char time[TIME_COLUMNS + 1];
+    snprintf(time, sizeof(time), "%.*s", TIME_COLUMNS, line);
+    terminal_append_wrapped(&wrapped, time, "%s", line + strlen(time));
+    for (char *rest = wrapped.data; rest && *rest;)
+        print_line(event_log, kind, strsep(&rest, "\n"));
+    text_free(&wrapped);
+}
+
+/* The caller holds the lock. */
+static void add_line(struct event_log *event_log, enum event_log_kind kind, const char *line)
+{
+    text_append(&event_log->lines, "%s\n", line);
+    if (event_log->out)
+        (event_log->is_brief ? print_briefly : print_line)(event_log, kind, line);
 }
 
 void event_log_relay(struct event_log *event_log, const char *printed)
@@ -73,7 +96,7 @@ void event_log_print(struct event_log *event_log, uint64_t at_ns, enum event_log
         uint64_t since = at_ns > event_log->origin_ns ? at_ns - event_log->origin_ns : 0;
         text_append(&line, "%8.3fs  ", (double)since / (double)NS_PER_S);
     } else {
-        text_append(&line, "%11s", "");
+        text_append(&line, "%*s", TIME_COLUMNS, "");
     }
     text_append_va(&message, format, args);
     plain_append(&line, text_get(&message), message.length, PLAIN_LINE);

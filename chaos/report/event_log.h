@@ -15,15 +15,18 @@ enum event_log_kind {
     EVENT_LOG_HEAL,
     EVENT_LOG_ROLE,
     EVENT_LOG_GOOD,
-    EVENT_LOG_BAD
+    EVENT_LOG_BAD,
+    EVENT_LOG_PROGRESS, /* It is of little interest once the next event has happened. */
 };
 
 struct event_log {
     pthread_mutex_t lock;
     FILE *out; /* the stream to print to, or NULL */
     bool colour;
-    uint64_t origin_ns; /* While this is 0, lines have no timestamp. */
-    struct text lines;  /* all lines so far, without colour */
+    bool is_brief;          /* Lines are wrapped, and progress appears only in the status line. */
+    bool has_random_faults; /* Faults and roles then count as progress, because they are many. */
+    uint64_t origin_ns;     /* While this is 0, lines have no timestamp. */
+    struct text lines;      /* all lines so far, without colour */
 };
 
 /* Borrows `out`. Colour is used only on a terminal, and only if NO_COLOR is not set. */

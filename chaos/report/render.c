@@ -32,7 +32,7 @@ static void append_remarks(const struct run_result *result, struct text *out)
 }
 
 /* One crash can fail several expectations. Their lines are the same after the heading. */
-static bool repeats_log(const struct run_result *result, size_t index)
+bool render_repeats_log(const struct run_result *result, size_t index)
 {
     const char *lines = strchr(text_get(&result->expectations[index].log), '\n');
     for (size_t i = 0; lines && i < index; i++)
@@ -52,7 +52,7 @@ void render_text(const struct run_result *result, struct text *out)
         if (item->is_checked)
             plain_append_line(out, "%s  %s: %s", marks[item->verdict], text_get(&item->text),
                               text_get(&item->summary));
-        if (!repeats_log(result, i))
+        if (!render_repeats_log(result, i))
             append_plain(&item->log, out);
     }
     if (result->explanation.length) {

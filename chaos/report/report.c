@@ -101,3 +101,8 @@ void report_append_real_command(const struct report *report, struct text *out)
 {
     append_command(report, "run", out);
 }
+
+void report_append_shrinking_command(const struct report *report, struct text *out)
+{
+    append_command(report, "sim --search 1", out);
+}

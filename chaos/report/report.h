@@ -61,6 +61,8 @@ bool report_step_obstructs(const struct report *report, const struct nemesis_rec
 /* These append the shell command that repeats the run. The second always uses `sever run`. */
 void report_append_command(const struct report *report, struct text *out);
 void report_append_real_command(const struct report *report, struct text *out);
+/* Appends the command that simulates the run again and shrinks it. */
+void report_append_shrinking_command(const struct report *report, struct text *out);
 /* Appends the options --set and --duration that reproduce the experiment, each after a space. */
 void report_append_overrides(const struct experiment *experiment, struct text *out);
 

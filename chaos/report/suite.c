@@ -7,6 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "chaos/report/brief.h"
 #include "chaos/report/html/html.h"
 #include "chaos/report/html/summary.h"
 #include "chaos/report/render.h"
@@ -90,7 +91,7 @@ enum verdict_outcome suite_decide(const struct suite *suite)
 
 /* ---- text ------------------------------------------------------------------------------------ */
 
-static void append_run(const struct run_result *run, const char *indent, struct text *out)
+static void append_findings(const struct run_result *run, const char *indent, struct text *out)
 {
     enum verdict_outcome outcome = verdict_of_run(run);
     for (size_t i = 0; i < run->expectation_count; i++) {
@@ -103,8 +104,6 @@ static void append_run(const struct run_result *run, const char *indent, struct 
     if (run->run_error.length || outcome == VERDICT_CANNOT_RUN)
         plain_append_line(out, "%s%s", indent, run_result_describe_error(run));
     render_lines(&run->notes, indent, out);
-    if (run->again.length)
-        plain_append_line(out, "%sagain: %s", indent, text_get(&run->again));
 }
 
 static void append_warnings(const struct suite_test *test, const char *indent, struct text *out)
@@ -166,8 +165,9 @@ static void append_other_failures(const struct suite_test *test, const char *ind
     json_decref(others);
 }
 
-/* Explains a test that did not pass, with the first of the runs that decided its result. */
-static void append_details(const struct suite_test *test, const char *indent, struct text *out)
+/* Explains a test's result. Unless it has passed, returns the first run that decided it, if any. */
+static const struct run_result *append_reasons(const struct suite_test *test, const char *indent,
+                                               struct text *out)
 {
     struct verdict_summary summary = summarize(test);
     enum suite_result result = summary.result;
@@ -184,14 +184,23 @@ static void append_details(const struct suite_test *test, const char *indent, st
                           "%s%zu of %zu seeds did not exercise every expectation, and were excused",
                           indent, excused, test->run_count);
     if (!first || result == SUITE_PASS || result == SUITE_UNEXPECTED_PASS)
-        return;
+        return NULL;
     if (test->run_count > 1)
         plain_append_line(out, "%s%zu of %zu seeds had this result", indent, count,
                           test->run_count);
     if (first->is_complete)
-        append_run(&first->result, indent, out);
-    else
-        plain_append_line(out, "%sthe suite was interrupted", indent);
+        return &first->result;
+    plain_append_line(out, "%sthe suite was interrupted", indent);
+    return NULL;
+}
+
+static void append_details(const struct suite_test *test, const char *indent, struct text *out)
+{
+    const struct run_result *run = append_reasons(test, indent, out);
+    if (run)
+        append_findings(run, indent, out);
+    if (run && run->again.length)
+        plain_append_line(out, "%sagain: %s", indent, text_get(&run->again));
 }
 
 static bool used_virtual_time(const struct suite_test *test)
@@ -245,6 +254,39 @@ void suite_append_table(const struct suite *suite, struct text *out)
     plain_append_line(out, "files:   %s", suite->directory);
     if (!suite->error[0])
         plain_append_line(out, "page:    %s/index.html", suite->directory);
+}
+
+static void append_test_briefly(const struct suite_test *test, enum suite_result result,
+                                struct text *out)
+{
+    struct text details = {0};
+    bool is_problem = result > SUITE_EXPECTED_FAIL;
+    text_append(out, "%s", is_problem ? "\n" : "");
+    brief_append_heading(result < SUITE_PASS ? VERDICT_UNKNOWN : verdict_of_suite_result(result),
+                         results[result].name, test->label, out);
+    append_warnings(test, "", &details);
+    const struct run_result *run = append_reasons(test, "", &details);
+    if (run && is_problem)
+        append_findings(run, "", &details);
+    brief_append_lines(&details, "  ", out);
+    if (run && is_problem)
+        brief_append_next(run, NULL, false, out);
+    text_free(&details);
+}
+
+void suite_append_brief(const struct suite *suite, struct text *out)
+{
+    struct text summary = {0};
+    for (enum suite_result result = 0; result < SUITE_RESULTS; result++)
+        for (size_t i = 0; i < suite->count; i++)
+            if (test_result(&suite->tests[i]) == result)
+                append_test_briefly(&suite->tests[i], result, out);
+    text_append(out, "\n");
+    append_summary(suite, &summary);
+    brief_append_lines(&summary, "", out);
+    if (!suite->error[0])
+        plain_append_line(out, "page:    %s/index.html", suite->directory);
+    text_free(&summary);
 }
 
 /* ---- files ----------------------------------------------------------------------------------- */

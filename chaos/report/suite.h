@@ -47,6 +47,8 @@ enum verdict_outcome suite_decide(const struct suite *suite);
 /* Returns a JSON string with invalid bytes and control characters escaped, or null for NULL. */
 json_t *suite_encode_text(const char *text);
 void suite_append_table(const struct suite *suite, struct text *out);
+/* Appends the short form for terminals (brief.h), in which the worst results come last. */
+void suite_append_brief(const struct suite *suite, struct text *out);
 void suite_append_json(const struct suite *suite, struct text *out);
 void suite_append_junit(const struct suite *suite, struct text *out);
 void suite_append_index(const struct suite *suite, struct text *out);

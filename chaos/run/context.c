@@ -29,10 +29,17 @@
 
 /* ---- before the run -------------------------------------------------------------------------- */
 
+bool run_is_brief(const struct run_options *options)
+{
+    return !options->origin && !options->json && !options->verbose &&
+           terminal_is_interactive(stdout);
+}
+
 void run_context_open(struct run_context *context, const struct run_options *options)
 {
     context->options = *options;
     event_log_init(&context->event_log, options->json || options->quiet ? NULL : stdout);
+    context->event_log.is_brief = run_is_brief(options);
     if (options->origin) {
         context->event_log.colour = true;
         context->event_log.out = options->origin->events;
@@ -324,6 +331,7 @@ void run_context_begin(struct run_context *context)
     if (!context->options.origin && !context->options.is_child)
         run_context_warn_of_size(context);
     struct report *report = &context->report;
+    context->event_log.has_random_faults = context->experiment.nemesis.is_random;
     report->experiment = &context->experiment;
     report->options.file = context->options.file;
     report->directory = context->directory;
@@ -375,7 +383,7 @@ static void print_checking(void *argument, double seconds)
     uint64_t now_ns = cluster_mode_of(context->options.mode)->has_simulated_time
                           ? context->report.observed.end_ns + (uint64_t)(seconds * (double)NS_PER_S)
                           : monotonic_now_ns();
-    event_log_print(&context->event_log, now_ns, EVENT_LOG_PLAIN,
+    event_log_print(&context->event_log, now_ns, EVENT_LOG_PROGRESS,
                     "still checking the history after %.0f s", seconds);
 }
 
@@ -383,9 +391,9 @@ uint64_t run_context_show_progress(const struct run_context *context, const char
                                    uint64_t elapsed_ns)
 {
     FILE *out = context->event_log.out;
-    bool replaces = context->event_log.colour;
+    bool replaces = context->event_log.colour || context->event_log.is_brief;
     if (out && replaces)
-        fprintf(out, "\r\033[K%.*s", (int)terminal_width() - 1, line ? line : "");
+        terminal_show_status(out, line ?: "");
     else if (out && line)
         fprintf(out, "%s\n", line);
     fflush(stdout);
@@ -445,6 +453,7 @@ void run_context_free(struct run_context *context)
 {
     run_release_space(context);
     run_result_free(&context->result);
+    text_free(&context->search_summary);
     json_decref(context->journal);
     report_free(&context->report);
     event_log_free(&context->event_log);

@@ -24,8 +24,9 @@ struct run_context {
     char *directory; /* the run's directory as it is printed, or NULL if no files are written */
     char *absolute;
     struct run_result result;
-    json_t *journal;        /* This is NULL until the result is set. */
-    bool has_verdict_files; /* The files in the directory state that result. */
+    struct text search_summary; /* In the short form, these lines replace the notes of a search. */
+    json_t *journal;            /* This is NULL until the result is set. */
+    bool has_verdict_files;     /* The files in the directory state that result. */
     /* The report borrows from the state of the run, which this function releases at the end. */
     void (*release)(void *state);
     void *state;

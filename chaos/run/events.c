@@ -29,7 +29,7 @@ void events_print_load(struct event_printer *printer, uint64_t start_ns)
         event_log_set_origin(printer->event_log, start_ns);
     for (size_t i = 0; i < experiment->probe_count; i++)
         event_log_print(
-            printer->event_log, start_ns, EVENT_LOG_PLAIN, "probe %s, every %s",
+            printer->event_log, start_ns, EVENT_LOG_PROGRESS, "probe %s, every %s",
             experiment->probes[i].workload.probe,
             units_format_duration(experiment->probes[i].workload.interval_ns, duration));
     if (workload_type_of(experiment->workload.kind)->runs_command)
@@ -39,12 +39,12 @@ void events_print_load(struct event_printer *printer, uint64_t start_ns)
                         units_format_duration(length_ns, duration));
     if (!experiment_workload_has_clients(&experiment->workload))
         return;
-    event_log_print(printer->event_log, start_ns, EVENT_LOG_PLAIN,
+    event_log_print(printer->event_log, start_ns, EVENT_LOG_PROGRESS,
                     "%u client%s, %u operations per second in total, for %s",
                     experiment->workload.clients, experiment->workload.clients == 1 ? "" : "s",
                     experiment->workload.rate_per_s, units_format_duration(length_ns, duration));
     event_log_print(
-        printer->event_log, start_ns, EVENT_LOG_PLAIN,
+        printer->event_log, start_ns, EVENT_LOG_PROGRESS,
         "counts are operations since the last count (refused: not applied; unknown: possibly "
         "applied)");
 }
@@ -73,12 +73,12 @@ void events_print_step(const struct event_printer *printer, const struct nemesis
                     evidence ? evidence : "");
     if (record->postponed_ns >= 5 * NS_PER_MS) /* Less would be printed as 0.00 s. */
         event_log_print(
-            printer->event_log, record->done_ns, EVENT_LOG_PLAIN,
+            printer->event_log, record->done_ns, EVENT_LOG_PROGRESS,
             "this step ended %.2f s late, so the rest of the timeline is postponed by as much",
             (double)record->postponed_ns / (double)NS_PER_S);
     char limit[UNITS_TEXT_MAX];
     if (record->successors)
-        event_log_print(printer->event_log, record->done_ns, EVENT_LOG_PLAIN,
+        event_log_print(printer->event_log, record->done_ns, EVENT_LOG_PROGRESS,
                         "the timeline halts until another node leads; this fault lasts at most %s",
                         units_format_duration(record->step->limit_ns, limit));
 }
@@ -86,7 +86,7 @@ void events_print_step(const struct event_printer *printer, const struct nemesis
 void events_print_takeover(const struct event_printer *printer, const struct nemesis_record *record,
                            node_set leaders, uint64_t waited_ns)
 {
-    event_log_print(printer->event_log, record->done_ns + waited_ns, EVENT_LOG_PLAIN,
+    event_log_print(printer->event_log, record->done_ns + waited_ns, EVENT_LOG_PROGRESS,
                     "%s has taken over after %.2f s, and the timeline continues",
                     leaders ? node_name(printer, node_set_first(leaders)) : "no other node",
                     (double)waited_ns / (double)NS_PER_S);
@@ -100,7 +100,7 @@ void events_print_proof(const struct event_printer *printer, uint64_t at_ns,
     if (!fault_policy_of(printer->experiment)->needs_every_fault &&
         step_type_of(record->step->action)->on_failure != STEP_BLOCKS_PASS)
         return;
-    event_log_print(printer->event_log, at_ns, proved ? EVENT_LOG_PLAIN : EVENT_LOG_BAD,
+    event_log_print(printer->event_log, at_ns, proved ? EVENT_LOG_PROGRESS : EVENT_LOG_BAD,
                     "%s: %s: %s", record->description, nemesis_proof_word(record),
                     record->evidence);
 }
@@ -112,7 +112,7 @@ void events_print_exit(const struct event_printer *printer, const struct nemesis
 }
 
 /* Prints the outcomes on each side since the previous count, and starts a new count. */
-static void print_counts(struct event_printer *printer, uint64_t now_ns,
+static void print_counts(struct event_printer *printer, uint64_t now_ns, enum event_log_kind kind,
                          const struct workload_counts *now)
 {
     struct text line = {0};
@@ -121,10 +121,21 @@ static void print_counts(struct event_printer *printer, uint64_t now_ns,
                         printer->side, printer->counts, now, &line);
     if (line.length && (printer->experiment->probe_count ||
                         experiment_workload_has_clients(&printer->experiment->workload)))
-        event_log_print(printer->event_log, now_ns, EVENT_LOG_PLAIN, "%s", text_get(&line));
+        event_log_print(printer->event_log, now_ns, kind, "%s", text_get(&line));
     text_free(&line);
     memcpy(printer->counts, now, sizeof(*now) * count);
     printer->counts_ns = now_ns;
+}
+
+/* Returns whether other sides of the partition have served than in its previous count. */
+static bool note_serving_sides(struct event_printer *printer, const struct workload_counts *now)
+{
+    uint64_t before = printer->serving_sides;
+    printer->serving_sides = 0;
+    for (size_t i = 0; i < printer->experiment->cluster.node_count; i++)
+        if (now[i].ok > printer->counts[i].ok)
+            printer->serving_sides |= UINT64_C(1) << printer->side[i];
+    return printer->serving_sides != before;
 }
 
 void events_print_sides(struct event_printer *printer, uint64_t now_ns, const uint8_t *side,
@@ -134,8 +145,13 @@ void events_print_sides(struct event_printer *printer, uint64_t now_ns, const ui
     bool partitioned = memcmp(printer->side, none, sizeof(none)) != 0;
     bool changed = memcmp(side, printer->side, sizeof(printer->side)) != 0;
     uint64_t interval_ns = partitioned ? SIDES_INTERVAL_NS : ALL_INTERVAL_NS;
-    if (changed || now_ns - printer->counts_ns >= interval_ns)
-        print_counts(printer, now_ns, now);
+    if (changed || now_ns - printer->counts_ns >= interval_ns) {
+        bool is_news = partitioned && !changed && !printer->experiment->nemesis.is_random &&
+                       note_serving_sides(printer, now);
+        print_counts(printer, now_ns, is_news ? EVENT_LOG_PLAIN : EVENT_LOG_PROGRESS, now);
+    }
+    if (changed)
+        printer->serving_sides = UINT64_MAX;
     memcpy(printer->side, side, sizeof(printer->side));
 }
 
@@ -145,11 +161,11 @@ void events_print_audit(const struct event_printer *printer, const struct check_
     double seconds = (double)(audit->ended_ns - audit->began_ns) / (double)NS_PER_S;
     size_t nodes = node_set_count(audit->read);
     if (final->read)
-        event_log_print(printer->event_log, final->at_ns, EVENT_LOG_PLAIN,
+        event_log_print(printer->event_log, final->at_ns, EVENT_LOG_PROGRESS,
                         "final read: %zu elements read on %s in %.2f s", final->count, final->node,
                         (double)(final->at_ns - audit->began_ns) / (double)NS_PER_S);
     if (nodes)
-        event_log_print(printer->event_log, audit->ended_ns, EVENT_LOG_PLAIN,
+        event_log_print(printer->event_log, audit->ended_ns, EVENT_LOG_PROGRESS,
                         "audit: read the data of %zu node%s in %.2f s", nodes,
                         nodes == 1 ? "" : "s", seconds);
     if (audit->violation[0])

@@ -17,6 +17,7 @@ struct event_printer {
     uint8_t side[EXPERIMENT_NODES_MAX];
     struct workload_counts counts[EXPERIMENT_NODES_MAX];
     uint64_t counts_ns;
+    uint64_t serving_sides; /* Each side that had a success in that line has a bit. */
 };
 
 /* Prints the start of the workload, and makes it time 0 of the event log. */

@@ -1,9 +1,12 @@
 #include "chaos/run/publish.h"
 
 #include <fcntl.h>
+#include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "chaos/experiment/format.h"
+#include "chaos/report/brief.h"
 #include "chaos/report/render.h"
 #include "chaos/run/out_of_memory.h"
 #include "chaos/terminal/terminal.h"
@@ -100,10 +103,26 @@ static void print_text(const struct run_result *result, bool is_quiet)
     text_free(&text);
 }
 
+static void print_briefly(const struct run_context *context)
+{
+    const struct run_result *result = &context->result;
+    struct text text = {0};
+    brief_append_result(result, result->searched ? &context->search_summary : &result->notes,
+                        &text);
+    brief_append_next(result, &context->report,
+                      strstr(text_get(&context->text), FORMAT_SHRUNK_HEADER) != NULL, &text);
+    terminal_show_status(stdout, "");
+    printf("%s%s", context->event_log.out ? "\n" : "",
+           text_get(&text) + strspn(text_get(&text), "\n"));
+    text_free(&text);
+}
+
 enum verdict_outcome run_publish_verdict(struct run_context *context)
 {
     if (context->options.json)
         print_json(&context->result);
+    else if (run_is_brief(&context->options))
+        print_briefly(context);
     else
         print_text(&context->result, context->options.quiet);
     if (terminal_end_output(VERDICT_PASS) != VERDICT_PASS) {

@@ -36,7 +36,7 @@ int rehearsal_run(struct run_context *context, int (*start)(void *argument, stru
     if (result == MAP_FAILED)
         return error_set(error, -errno, "can't map memory: %s", strerror(errno));
     error_set(result, -ECHILD, "the process that starts the cluster without faults has failed");
-    event_log_print(&context->event_log, monotonic_now_ns(), EVENT_LOG_PLAIN,
+    event_log_print(&context->event_log, monotonic_now_ns(), EVENT_LOG_PROGRESS,
                     "checking that the cluster starts without faults");
     pid_t child = fork();
     if (child == 0) {

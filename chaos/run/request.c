@@ -5,6 +5,7 @@
 #include "chaos/cluster/secrets.h"
 #include "chaos/driver/driver.h"
 #include "chaos/run/project.h"
+#include "chaos/terminal/terminal.h"
 #include "proxy/base/array.h"
 #include "proxy/base/json_text.h"
 #include "proxy/base/plain.h"
@@ -98,9 +99,9 @@ json_t *request_encode_output(const struct run_context *context)
     char *directory = plain_copy(context->directory, PLAIN_LINE);
     project_describe(context, paths);
     json_t *output =
-        json_pack("{s:s, s:s, s:o, s:o}", "file", file, "directory", directory, "paths",
+        json_pack("{s:s, s:s, s:o, s:o, s:i}", "file", file, "directory", directory, "paths",
                   request_encode_words((const char *const *)paths, PATHS_COUNT), "virtual",
-                  encode_virtual(&options->virtual));
+                  encode_virtual(&options->virtual), "width", (int)terminal_width());
     for (size_t i = 0; i < PATHS_COUNT; i++)
         free(paths[i]);
     free(file);
@@ -113,6 +114,7 @@ void request_decode_output(const json_t *output, struct run_options *options,
 {
     options->file = json_text_at(output, "file");
     decode_virtual(json_object_get(output, "virtual"), &options->virtual);
+    terminal_inherit_width((unsigned)number_at(output, "width"));
     origin->directory = json_text_at(output, "directory");
     decode_words(output, "paths", origin->paths, PATHS_COUNT);
 }

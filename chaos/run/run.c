@@ -176,7 +176,7 @@ static void print_waiting(void *argument, const struct error *error)
     bool same = strcmp(reason, run->waiting) == 0;
     if (!*reason || (same && now_ns - run->waiting_ns < REMINDER_INTERVAL_NS))
         return;
-    event_log_print(&run->context->event_log, now_ns, EVENT_LOG_PLAIN, "%swaiting: %s",
+    event_log_print(&run->context->event_log, now_ns, EVENT_LOG_PROGRESS, "%swaiting: %s",
                     same ? "still " : "", reason);
     memcpy(run->waiting, reason, strlen(reason) + 1);
     run->waiting_ns = now_ns;
@@ -201,8 +201,14 @@ static int wait_until_ready(struct run *run, bool needs_leader, uint64_t deadlin
 static void print_progress(void *argument, const char *what, double seconds)
 {
     struct run *run = argument;
-    event_log_print(&run->context->event_log, monotonic_now_ns(), EVENT_LOG_PLAIN, "%s for %.0f s",
-                    what, seconds);
+    event_log_print(&run->context->event_log, monotonic_now_ns(), EVENT_LOG_PROGRESS,
+                    "%s for %.0f s", what, seconds);
+}
+
+static int check_nodes(void *argument, struct error *error)
+{
+    const struct run *run = argument;
+    return cluster_check_alive(run->cluster, error);
 }
 
 static int go_to_client(const void *argument, unsigned client, struct error *error)
@@ -250,6 +256,7 @@ static void fill_workload_setup(struct run *run)
         .context = run->cluster,
         .programs = cluster_programs(run->cluster),
         .on_waiting = print_waiting,
+        .check_nodes = check_nodes,
         .waiting_context = run,
         .abort_fd = run->context->abort_fd,
         .start_within_ns = experiment->cluster.ready_within_ns,
@@ -418,7 +425,7 @@ static int create_cluster(struct run *run, struct error *error)
         .context = run,
     };
     if (cluster_type_of(experiment->cluster.network)->creates_namespaces)
-        event_log_print(&run->context->event_log, monotonic_now_ns(), EVENT_LOG_PLAIN,
+        event_log_print(&run->context->event_log, monotonic_now_ns(), EVENT_LOG_PROGRESS,
                         "creating a lab for %zu nodes and %u clients",
                         experiment->cluster.node_count, experiment->workload.clients);
     return cluster_create(&setup, &run->cluster, error);
@@ -462,7 +469,7 @@ static int bring_up(struct run *run, struct error *error)
         health_warn_of_missing_checks(run->cluster, &run->context->report.verdicts.warnings);
     cluster_warn_of_startup(run->cluster, &run->context->report.verdicts.warnings);
     if (code == 0)
-        event_log_print(&run->context->event_log, monotonic_now_ns(), EVENT_LOG_PLAIN,
+        event_log_print(&run->context->event_log, monotonic_now_ns(), EVENT_LOG_PROGRESS,
                         "ready after %.2f s: every node responds%s%s",
                         (double)(monotonic_now_ns() - began_ns) / (double)NS_PER_S,
                         experiment->cluster.prefix[0] ? ", and this run's keys begin with "
@@ -553,8 +560,8 @@ static int play(struct run *run, struct error *error)
     measure_baseline(run);
     uint64_t start_ns = 0;
     int code = load_start(&run->load, &run->driver_setup, &start_ns, error);
-    if (code < 0)
-        return code;
+    if (code < 0) /* The exit of a node explains why its client could not start. */
+        return code == -ECANCELED || run->nemesis ? code : check_nodes(run, error) ?: code;
     if (run->nemesis) {
         report->observed.readiness_ns =
             start_ns - report->observed.start_ns - report->observed.startup_ns;

@@ -49,7 +49,7 @@ struct run_options { /* The strings are borrowed. */
     struct experiment_overrides overrides;
     bool has_network;
     enum experiment_network network;
-    bool json, quiet;
+    bool json, quiet, verbose;
     char **extra; /* These are appended to each node's command. NULL selects those of the file. */
     size_t extra_count;
     const struct run_origin *origin; /* This is NULL outside a pod or guest. */
@@ -60,6 +60,9 @@ static inline bool run_is_search(const struct run_options *options)
 {
     return options->search || options->time_ns;
 }
+
+/* Returns whether the output takes the short form for terminals (chaos/report/brief.h). */
+bool run_is_brief(const struct run_options *options);
 
 /* Returns the time after which a run counts as hung: that of --timeout, or a generous default. */
 uint64_t run_timeout_ns(const struct experiment *experiment, const struct run_options *options);

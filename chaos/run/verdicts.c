@@ -25,7 +25,7 @@ static bool is_lost(const struct history *history, const struct history_operatio
         if (history->final.values[i] == operation->value)
             return false;
     return operation->outcome == HISTORY_OK &&
-           (operation->function == HISTORY_ADD || operation->function == HISTORY_ENQUEUE);
+           operation_takes(operation->function, OPERATION_TAKES_NUMBER);
 }
 
 static void append_lost_writes(const struct observations *observed, struct check_result *result)
@@ -57,7 +57,7 @@ static void attach_logs(struct report *report, size_t index, bool explains)
     if (result->log_place.at_ns && explains)
         append_node_log(report, result);
     if (result->verdict == CHECK_FAIL &&
-        report->experiment->expectations[index].kind == EXPECT_LOST)
+        expectation_type_of(report->experiment->expectations[index].kind)->counts_losses)
         append_lost_writes(&report->observed, result);
     if (input == INPUT_COMMAND && report->observed.command && !report->observed.command->succeeded)
         node_logs_append_command_tail(report, CLUSTER_LOAD_LOG, &result->log);

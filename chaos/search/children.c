@@ -21,6 +21,7 @@
 #include "chaos/run/workers.h"
 #include "chaos/search/single.h"
 #include "chaos/terminal/signals.h"
+#include "chaos/terminal/terminal.h"
 #include "proxy/base/array.h"
 #include "proxy/base/kernel.h"
 #include "proxy/base/monotonic.h"
@@ -86,6 +87,7 @@ static _Noreturn void run_child(const struct pool *pool, pid_t parent, int outpu
     out_of_memory_catch(NULL, NULL);
     sigaction(SIGTERM, &(struct sigaction){.sa_handler = SIG_DFL}, NULL);
     pthread_sigmask(SIG_SETMASK, mask, NULL);
+    terminal_inherit_width(terminal_width());
     dup2(output, STDOUT_FILENO);
     dup2(errors, STDERR_FILENO);
     const struct planner *planner = pool->planner;

@@ -117,8 +117,11 @@ static bool take_seed(void *argument, struct child_result *result)
     bool has_started = outcome != VERDICT_CANNOT_RUN || result->run.operations;
     if (counts)
         search->unstarted = has_started ? 0 : search->unstarted + 1;
-    if (keep)
+    if (keep) {
+        if (result->errors.length)
+            run_context_show_progress(search->context, NULL, 0);
         fputs(text_get(&result->errors), stderr);
+    }
     if (real && !keep)
         discard_files(search->context, seed);
     search->gave_up |= is_hopeless(search);
@@ -183,6 +186,18 @@ static void warn_of_broken_cluster(const struct search *search, struct run_resul
                 "repair it, or use 'compose: FILE', which starts a new cluster for each seed\n",
                 search->first_seed + search->totals.seeds.count - 1 - search->unstarted);
     text_append(&result->notes, "warning: %s", text_get(&result->warnings) + begin);
+    text_append(&search->context->search_summary, "warning: %s",
+                text_get(&result->warnings) + begin);
+}
+
+static void summarize_briefly(const struct search *search, enum verdict_outcome outcome)
+{
+    struct text counts = {0};
+    totals_append_counts(&search->totals, &counts);
+    terminal_append_wrapped(&search->context->search_summary,
+                            "seeds:   ", "%" PRIu64 " tried (%s): %s", search->totals.seeds.count,
+                            text_get(&counts), describe_choice(search, outcome));
+    text_free(&counts);
 }
 
 static void summarize(const struct search *search, struct run_result *result)
@@ -196,6 +211,7 @@ static void summarize(const struct search *search, struct run_result *result)
         text_append(&result->notes, "seeds:   %" PRIu64 " tried, starting at %" PRIu64 ": %s\n",
                     seeds, search->first_seed, describe_choice(search, verdict_of_run(result)));
     totals_append_summary(totals, &result->notes);
+    summarize_briefly(search, verdict_of_run(result));
     if (search->is_cluster_broken)
         warn_of_broken_cluster(search, result);
     if (search->mode->runs_in_process)
@@ -328,14 +344,17 @@ static bool prepare_shrinking(struct run_context *context)
     return true;
 }
 
-/* A simulated seed keeps no files, so it is simulated again. Text shows the verdict before the
- * shrinking begins, whereas JSON has both in one object. */
+/* A simulated seed keeps no files, so it is simulated again. The full text shows the verdict
+ * before the shrinking begins, whereas JSON and the short form include its result. */
 static enum verdict_outcome repeat_and_publish(struct run_context *context, struct run_result found)
 {
     const struct run_options *options = &context->options;
     enum verdict_outcome outcome = verdict_of_run(&found);
     bool shrinks = outcome == VERDICT_FAIL && options->shrinks && prepare_shrinking(context);
-    if (outcome == VERDICT_PASS)
+    bool is_brief = run_is_brief(options), prints_last = is_brief || options->json;
+    if (is_brief && shrinks && !options->quiet)
+        terminal_print_line(stdout, "Seed %" PRIu64 " fails, and is being shrunk.", found.seed);
+    if (outcome == VERDICT_PASS || is_brief)
         context->event_log.out = NULL;
     run_perform(context);
     context->result.searched = json_incref(found.searched);
@@ -343,7 +362,7 @@ static enum verdict_outcome repeat_and_publish(struct run_context *context, stru
     name_page(context);
     run_result_free(&found);
     run_publish_files(context);
-    if (!options->json)
+    if (!prints_last)
         outcome = run_publish_verdict(context);
     if (shrinks && !signals_count())
         context->result.shrunk =
@@ -352,7 +371,7 @@ static enum verdict_outcome repeat_and_publish(struct run_context *context, stru
                                               .quiet = options->json || options->quiet});
     if (context->result.shrunk)
         run_publish_files(context);
-    if (options->json)
+    if (prints_last)
         return run_publish_verdict(context);
     if (context->result.shrunk)
         shrink_print(context->result.shrunk);

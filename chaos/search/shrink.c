@@ -153,15 +153,21 @@ static json_t *describe(const struct experiment *experiment)
                      experiment->workload.keys, "rate", experiment->workload.rate_per_s);
 }
 
-static void print_size(const char *before, const json_t *size)
+static void print_size(const char *before, const json_t *size, bool is_status)
 {
+    struct text line = {0};
     char duration[UNITS_TEXT_MAX];
-    terminal_print_line(
-        stdout,
-        "%s%" PRIu64 " fault%s in %s, %" PRIu64 " clients, %" PRIu64 " operations per second",
-        before, number_of(size, "faults"), number_of(size, "faults") == 1 ? "" : "s",
-        units_format_duration(number_of(size, "duration_ns"), duration), number_of(size, "clients"),
-        number_of(size, "rate"));
+    text_append(&line,
+                "%s%" PRIu64 " fault%s in %s, %" PRIu64 " clients, %" PRIu64
+                " operations per second",
+                before, number_of(size, "faults"), number_of(size, "faults") == 1 ? "" : "s",
+                units_format_duration(number_of(size, "duration_ns"), duration),
+                number_of(size, "clients"), number_of(size, "rate"));
+    if (is_status)
+        terminal_show_status(stdout, text_get(&line));
+    else
+        terminal_print_line(stdout, "%s", text_get(&line));
+    text_free(&line);
 }
 
 static void show_progress(void *context)
@@ -175,7 +181,7 @@ static void show_progress(void *context)
     json_t *size = describe(shrink->best);
     snprintf(before, sizeof(before), "shrinking for %llu s: ",
              (unsigned long long)((now_ns - shrink->began_ns) / NS_PER_S));
-    print_size(before, size);
+    print_size(before, size, terminal_is_interactive(stdout));
     fflush(stdout);
     json_decref(size);
     shrink->printed_ns = now_ns;
@@ -576,11 +582,11 @@ void shrink_print(const json_t *summary)
             terminal_print_line(stdout, "the work was cut short: try again with a longer --time");
         return;
     }
-    print_size("before:  ", before);
+    print_size("before:  ", before, false);
     if (number_of(before, "repetitions"))
         terminal_print_line(stdout, "         it failed again in %" PRIu64 " of %" PRIu64 " runs",
                             number_of(before, "failures"), number_of(before, "repetitions"));
-    print_size("shrunk:  ", json_object_get(summary, "after"));
+    print_size("shrunk:  ", json_object_get(summary, "after"), false);
     for (size_t i = 0; i < json_array_size(timeline); i++)
         terminal_print_line(stdout, "  - %s", json_string_value(json_array_get(timeline, i)));
     if (!repetitions && is_virtual)

@@ -19,6 +19,7 @@
 #include "proxy/base/array.h"
 #include "proxy/base/file_tree.h"
 #include "proxy/base/kernel.h"
+#include "proxy/base/monotonic.h"
 
 enum { STEM_MAX = 40 };
 
@@ -32,7 +33,8 @@ struct runner {
     const struct suite_options *options;
     struct suite *suite;
     struct planned_run *runs; /* The number of a run is an index into this list. */
-    size_t count, done;
+    size_t count, done, failed;
+    uint64_t began_ns, status_ns; /* The status line is next redrawn at the second time. */
 };
 
 /* The name has the test's number, because two files may have the same name. */
@@ -92,6 +94,19 @@ static void drop_data(int root, const char *path, unsigned depth)
     kernel_close(&fd);
 }
 
+static void show_status(void *context)
+{
+    struct runner *runner = context;
+    uint64_t now_ns = monotonic_now_ns();
+    char line[96];
+    if (now_ns < runner->status_ns)
+        return;
+    runner->status_ns = now_ns + NS_PER_S;
+    snprintf(line, sizeof(line), "%zu of %zu runs done in %" PRIu64 " s, %zu failed", runner->done,
+             runner->count, (now_ns - runner->began_ns) / NS_PER_S, runner->failed);
+    terminal_show_status(stdout, line);
+}
+
 static bool take_run(void *context, struct child_result *result)
 {
     struct runner *runner = context;
@@ -112,9 +127,11 @@ static bool take_run(void *context, struct child_result *result)
     run->result = result->run;
     run->result.seed = planned->seed; /* The result of a crashed run lacks it. */
     result->run = (struct run_result){0};
-    if (!options->quiet && !options->json && run->is_complete)
+    runner->done += run->is_complete;
+    runner->failed += verdict_grade(&run->result, &planned->test->expected) == SUITE_FAIL;
+    if (!options->quiet && !options->json && !run_is_brief(options) && run->is_complete)
         terminal_print_line(
-            stderr, "[%zu/%zu] %s, seed %" PRIu64 ": %s%s", ++runner->done, runner->count,
+            stderr, "[%zu/%zu] %s, seed %" PRIu64 ": %s%s", runner->done, runner->count,
             planned->test->label, planned->seed, verdict_outcome_name(verdict_of_run(&run->result)),
             verdict_grade(&run->result, &planned->test->expected) == SUITE_EXPECTED_FAIL
                 ? ", as expected"
@@ -143,7 +160,8 @@ static void plan_next_round(struct runner *runner)
 
 static void run_tests(const struct suite_options *options, struct suite *suite)
 {
-    struct runner runner = {.options = options, .suite = suite};
+    struct runner runner = {.options = options, .suite = suite, .began_ns = monotonic_now_ns()};
+    bool has_status = run_is_brief(&options->run) && !options->run.quiet;
     unsigned jobs = children_choose_jobs(NULL, &options->run);
     for (size_t i = 0; i < suite->count; i++) {
         struct suite_test *test = &suite->tests[i];
@@ -151,7 +169,7 @@ static void run_tests(const struct suite_options *options, struct suite *suite)
             ARRAY_APPEND(runner.runs, runner.count,
                          ((struct planned_run){test, &test->runs[k], test->first_seed + k}));
     }
-    if (!options->run.quiet && !options->run.json)
+    if (!options->run.quiet && !options->run.json && !has_status)
         terminal_print_line(stderr, "%zu run%s, at most %u at a time, with files in %s",
                             runner.count, runner.count == 1 ? "" : "s", jobs, suite->directory);
     for (; runner.count > 0; plan_next_round(&runner))
@@ -159,8 +177,11 @@ static void run_tests(const struct suite_options *options, struct suite *suite)
                                        .next = next_run,
                                        .work = do_run,
                                        .take = take_run,
+                                       .show_progress = has_status ? show_status : NULL,
                                        .jobs = jobs,
                                        .takes_any_order = true});
+    if (has_status)
+        terminal_show_status(stdout, "");
     free(runner.runs);
 }
 
@@ -210,7 +231,10 @@ static enum verdict_outcome finish(const struct suite_options *options, struct s
         error_text(&error, suite->error, sizeof(suite->error));
         write_files(suite, &error);
     }
-    (options->run.json ? suite_append_json : suite_append_table)(suite, &out);
+    if (run_is_brief(&options->run))
+        suite_append_brief(suite, &out);
+    else
+        (options->run.json ? suite_append_json : suite_append_table)(suite, &out);
     fputs(text_get(&out), stdout);
     text_free(&out);
     return suite_decide(suite);

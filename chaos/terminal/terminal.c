@@ -1,6 +1,8 @@
 #include "chaos/terminal/terminal.h"
 
 #include <errno.h>
+#include <stdatomic.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/ioctl.h>
 #include <unistd.h>
@@ -8,7 +10,10 @@
 #include "proxy/base/plain.h"
 #include "proxy/base/text.h"
 
-enum { WIDTH_DEFAULT = 100 };
+enum { WIDTH_DEFAULT = 100, WIDTH_MIN = 40 };
+
+static unsigned inherited_width;
+static _Atomic(FILE *) status_stream; /* This terminal shows a status line, unless it is NULL. */
 
 void terminal_print_line(FILE *out, const char *format, ...)
 {
@@ -18,6 +23,9 @@ void terminal_print_line(FILE *out, const char *format, ...)
     text_append_va(&message, format, args);
     va_end(args);
     plain_append(&line, text_get(&message), message.length, PLAIN_LINE);
+    FILE *status = status_stream;
+    if (terminal_is_interactive(status)) /* A child process may have redirected it. */
+        terminal_show_status(status, "");
     fprintf(out, "%s\n", text_get(&line));
     text_free(&message);
     text_free(&line);
@@ -44,7 +52,53 @@ enum verdict_outcome terminal_end_output(enum verdict_outcome outcome)
 unsigned terminal_width(void)
 {
     struct winsize size;
-    if (isatty(STDOUT_FILENO) && ioctl(STDOUT_FILENO, TIOCGWINSZ, &size) == 0 && size.ws_col >= 40)
+    if (isatty(STDOUT_FILENO) && ioctl(STDOUT_FILENO, TIOCGWINSZ, &size) == 0 &&
+        size.ws_col >= WIDTH_MIN)
         return size.ws_col;
-    return WIDTH_DEFAULT;
+    return inherited_width ?: WIDTH_DEFAULT;
+}
+
+void terminal_inherit_width(unsigned width)
+{
+    inherited_width = width;
+}
+
+bool terminal_is_interactive(FILE *out)
+{
+    return out && isatty(fileno(out)) && strcmp(getenv("TERM") ?: "", "dumb") != 0;
+}
+
+bool terminal_has_colour(FILE *out)
+{
+    return terminal_is_interactive(out) && !*(getenv("NO_COLOR") ?: "");
+}
+
+void terminal_show_status(FILE *out, const char *line)
+{
+    char *plain = plain_copy(line, PLAIN_LINE);
+    size_t length = strnlen(plain, terminal_width() - 1);
+    while (length > 0 && (plain[length] & 0xc0) == 0x80) /* This is inside a UTF-8 character. */
+        length--;
+    fprintf(out, "\r\033[K%.*s", (int)length, plain);
+    fflush(out);
+    status_stream = length ? out : NULL;
+    free(plain);
+}
+
+void terminal_append_wrapped(struct text *out, const char *label, const char *format, ...)
+{
+    struct text message = {0};
+    va_list args;
+    va_start(args, format);
+    text_append_va(&message, format, args);
+    va_end(args);
+    for (size_t i = 0; i < message.length; i++)
+        if (message.data[i] == '\t')
+            message.data[i] = ' ';
+    char *plain = plain_copy(text_get(&message), PLAIN_LINE);
+    size_t indent = strspn(plain, " ");
+    text_append(out, "%s%.*s%s", label, (int)indent, plain, plain[indent] ? "" : "\n");
+    text_append_wrapped(out, plain + indent, strlen(label) + indent, terminal_width());
+    free(plain);
+    text_free(&message);
 }

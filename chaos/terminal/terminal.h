@@ -7,6 +7,7 @@
 
 #include "chaos/verdict/outcome.h"
 #include "proxy/base/error.h"
+#include "proxy/base/text.h"
 
 /* Prints one line and its newline. Control characters are escaped (see proxy/base/plain.h). */
 void terminal_print_line(FILE *out, const char *format, ...) __attribute__((format(printf, 2, 3)));
@@ -17,5 +18,17 @@ void terminal_print_error(const struct error *error);
 enum verdict_outcome terminal_end_output(enum verdict_outcome outcome);
 /* Returns the width of the terminal on standard output, or 100 if there is no terminal. */
 unsigned terminal_width(void);
+/* Replaces that default in a process whose result another one prints. 0 restores it. */
+void terminal_inherit_width(unsigned width);
+/* Returns whether the stream, which may be NULL, is a terminal that can redraw a line. */
+bool terminal_is_interactive(FILE *out);
+bool terminal_has_colour(FILE *out);
+/* Replaces the unfinished last line of an interactive terminal. An empty line erases it, and so
+ * does terminal_print_line. */
+void terminal_show_status(FILE *out, const char *line);
+/* Appends the label and a sanitized line, which is wrapped at the terminal's width and keeps its
+ * indentation. A longer word stays whole, so that a path can be copied. */
+void terminal_append_wrapped(struct text *out, const char *label, const char *format, ...)
+    __attribute__((format(printf, 3, 4)));
 
 #endif

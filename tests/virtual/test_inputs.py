@@ -49,7 +49,7 @@ class Determinism(GuestTest):
         self.check_same("--json", out=self.project / ("a long name, " * 15))
         self.check_same("--quiet", file=self.project / "test.yaml", umask=0o077)
 
-    def test_a_terminal_changes_only_the_colour(self):
+    def test_a_terminal_changes_only_what_is_printed(self):
         ours, terminal = pty.openpty()
         self.addCleanup(os.close, ours)
         self.addCleanup(os.close, terminal)

@@ -94,6 +94,7 @@ const struct expectation_type expectation_type_lost = {
     .only = "lost writes are counted only for the workloads set and queue",
     .workloads = {[EXPERIMENT_SET] = true, [EXPERIMENT_QUEUE] = true},
     .parse = parse_lost,
+    .counts_losses = true,
     .input = INPUT_VALUES,
     .demand = DEMAND_SAFETY,
     .subject = SUBJECT_DATA,

@@ -74,6 +74,7 @@ struct expectation_type {
     /* Under random faults, it is checked only in the windows of chaos/check/liveness/progress.h. */
     enum expectation_flag needs_window;
     bool splits_by_key; /* Its checker sorts the history by key, within a limit on memory. */
+    bool counts_losses; /* Its evidence includes the writes that the final read lacks. */
 
     /* The rest is for the parser. Only the first beginning is required. */
     struct {

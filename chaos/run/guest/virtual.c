@@ -355,7 +355,7 @@ static void run_again(const struct launch *first, struct run_result *result)
     struct error error = {0};
     struct text path = {0};
     char *shown = NULL, *absolute = NULL;
-    event_log_print(&context->event_log, 0, EVENT_LOG_PLAIN,
+    event_log_print(&context->event_log, 0, EVENT_LOG_PROGRESS,
                     "the run has failed; running it again to check that it repeats");
     text_append(&path, "%s/" SECOND_RUN, context->directory);
     second.directory_fd = directory_make(text_get(&path), NULL, &shown, &absolute, &error);

@@ -1,0 +1,136 @@
+"""Tests the short form on a pseudo-terminal, and the summaries of crashes and lost writes."""
+# requires: namespaces
+import contextlib
+import fcntl
+import json
+import os
+import re
+import resource
+import shlex
+import struct
+import subprocess
+import sys
+import termios
+from pathlib import Path
+
+PASS, FAIL, CANNOT_RUN = 0, 1, 2
+WIDTH = 80
+RAFTKV = ('raftkv --id {name} --bind {address} --peer-port 16379 --peers {name}={address}:16379 '
+          '--data {dir}/kv --election-timeout 100ms --heartbeat 20ms')
+EXAMPLES = Path(__file__).resolve().parents[3] / 'examples'
+BUG = ' -- --bug half-quorum'
+
+
+def on_terminal(command, status, **options):
+    """Returns what remains on the screen, after checking that every line has fitted it."""
+    ours, theirs = os.openpty()
+    fcntl.ioctl(theirs, termios.TIOCSWINSZ, struct.pack('4H', 24, WIDTH, 0, 0))
+    child = subprocess.Popen(shlex.split(command), stdout=theirs, stderr=theirs,
+                             env={**os.environ, 'TERM': 'xterm'}, **options)
+    os.close(theirs)
+    output = b''
+    with contextlib.suppress(OSError):  # EIO marks the end.
+        while data := os.read(ours, 65536):
+            output += data
+    os.close(ours)
+    text = re.sub('\033\\[[0-9;]*m', '', output.decode()).replace('\r\n', '\n')
+    screen = re.sub('.*\r\033\\[K', '', text)
+    print(screen)
+    assert child.wait() == status, child.returncode
+    for line in re.split('\n|\r\033\\[K', text):
+        assert len(line) <= WIDTH or len(line.split()) == 1 or '--verbose' in command or \
+            line.startswith(('next: ', 'page: ', 'summary: ', 'again: ')), line
+    return screen
+
+
+def next_command(screen):
+    label, command = screen.splitlines()[-1].split(maxsplit=1)
+    assert label == 'next:'
+    return command
+
+
+def write_example():
+    Path('e.yaml').write_text((EXAMPLES / 'split-brain/three.yaml').read_text())
+
+
+def write_node(script, cluster=(), **keys):
+    Path('e.yaml').write_text(json.dumps({
+        'name': 'case', 'duration': '2s', 'expect': ['no node crashes'],
+        'timeline': [{'at': '1s', 'kill': 'n1', 'for': '100ms'}],
+        'cluster': {'network': 'lab', 'nodes': 1, 'ports': {'client': 6379},
+                    'command': ['sh', '-c', script], 'ready': {'within': '10m'}, **dict(cluster)},
+        **keys}))
+
+
+def test_a_pass_is_short_and_the_details_stay_available():
+    write_example()
+    screen = on_terminal('sever sim e.yaml --out out', PASS)
+    assert '\nPASS     linearizable\n' in screen and 'audit:' not in screen
+    for full in (on_terminal('sever sim e.yaml --verbose', PASS),
+                 subprocess.check_output(['sever', 'sim', 'e.yaml'], text=True),
+                 Path('out/report.txt').read_text()):
+        assert '\nPASS     linearizable: ' in full and 'audit:' in full
+
+
+def test_a_failure_comes_last_and_its_next_commands_work():
+    write_example()
+    screen = on_terminal('sever sim e.yaml' + BUG, FAIL)
+    assert screen.rindex('\nPASS') < screen.index('\nFAIL')
+    screen = on_terminal(next_command(screen), FAIL)
+    assert '\nshrunk: ' in screen
+    assert '\nagain: ' in on_terminal(next_command(screen), FAIL)
+
+
+def test_a_search_shows_each_cause_once_and_no_events():
+    write_example()
+    screen = on_terminal('sever sim e.yaml --seed 1 --search 2 --keep-going --no-shrink '
+                         '--out "a b"' + BUG, FAIL)
+    assert screen.count('FAIL     linearizable\n  in seeds 1, 2\n') == 1
+    assert 'is the leader' not in screen
+    assert next_command(screen) == "sever shrink 'a b'"
+
+
+def test_a_suite_lists_its_failures_last():
+    write_example()
+    Path('known.yaml').write_text(Path('e.yaml').read_text() + '\nexpected: fail\n')
+    screen = on_terminal('sever test e.yaml known.yaml --sim --seeds 1 --out out' + BUG, FAIL)
+    assert screen.startswith('EXPECTED FAIL  known.yaml\n\nFAIL     e.yaml\n')
+    assert screen.count('next:    sever shrink out/1-e-') == 1
+
+
+def test_a_crash_is_summarized_by_the_panic_of_its_own_process():
+    write_node('if mkdir once 2>&-; then echo panic: old; exec %s; fi; echo panic: new; '
+               'seq -f "  frame %%g" 2000; exit 2' % RAFTKV)
+    screen = ' '.join(on_terminal('sever run e.yaml --out out', FAIL).split())
+    assert 'exit status 2: panic: new' in screen and 'status 2: panic: old' not in screen
+
+
+def test_an_exit_ends_each_wait_of_the_startup():
+    script = 'until [ -e %s/waits ]; do sleep 0.05; done; echo bad-option; exit 1' % Path.cwd()
+    signal = 'touch %s/waits; ' % Path.cwd()
+    client = {'add': 'false {address} {value}', 'final': signal + 'false {address}'}
+    for cluster in ({'once': ['sh', '-c', signal + 'sleep 600']},
+                    {'system': 'client', 'client': client}):
+        write_node(RAFTKV + ' >/dev/null 2>&1 & ' + script, cluster,
+                   workload={'kind': 'set', 'clients': 1})
+        screen = ' '.join(on_terminal('sever run e.yaml', CANNOT_RUN).split())
+        assert 'n1 ended by itself, exit status 1: bad-option (its log: ' in screen
+        Path('waits').unlink()
+
+
+def test_lost_writes_are_named():
+    write_node('rm -rf {dir}/kv; exec ' + RAFTKV, {'system': 'raftkv'},
+               workload={'kind': 'set', 'clients': 1}, expect=['no acknowledged write lost'])
+    screen = on_terminal('sever run e.yaml --out out', FAIL)
+    assert re.search(r'include:\n    add \d+, which n1 acknowledged at \d', screen)
+
+
+def test_the_doctor_says_which_uses_are_blocked():
+    assert '\nOK       proxies' in on_terminal('sever doctor', PASS)
+    screen = on_terminal('sever doctor', CANNOT_RUN,
+                         preexec_fn=lambda: resource.setrlimit(resource.RLIMIT_NOFILE, (300, 300)))
+    assert re.search('\nBLOCKED  proxies.*\n  open files: ', screen)
+
+
+os.chdir(sys.argv[2])
+globals()[sys.argv[1]]()
