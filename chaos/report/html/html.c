@@ -197,7 +197,7 @@ static void append_event_log(const struct html_report *html)
     if (!html->span_count && !json_array_size(json_object_get(html->journal, "timeline")) &&
         !json_array_size(json_object_get(html->journal, "exits")))
         return;
-    text_append(html->out, "<section><h2>What happened</h2>\n");
+    text_append(html->out, "<section class=\"long\"><h2>What happened</h2>\n");
     html_append_stages(html);
     html_append_events(html);
     text_append(html->out, "</section>\n");

@@ -23,7 +23,9 @@ static void append_bands(const struct html_report *html, double bottom)
 {
     for (size_t i = 0; i < html->span_count; i++) {
         const struct html_span *span = &html->spans[i];
-        double begin = html_x(html, span->begin), end = html_x(html, span->end);
+        while (i + 1 < html->span_count && html->spans[i + 1].faulty == span->faulty)
+            i++;
+        double begin = html_x(html, span->begin), end = html_x(html, html->spans[i].end);
         if (span->faulty && end > begin)
             text_append(html->out,
                         "<rect class=\"band\" x=\"%.4f%%\" y=\"0\" width=\"%.4f%%\" "

@@ -44,7 +44,8 @@ export class Moment {
     const active = this.faults.filter(({begin, end}) => begin <= at && at <= end);
     const last = this.faults.filter(({end}) => end < at).pop();
     const names = [...new Set(active.map(({name}) => name))].join('; ');
+    const verb = last?.begin === last?.end ? 'Played' : 'Ended';
     return (names ? `. Active: ${names}` : '') +
-      (last ? `. Ended ${(at - last.end).toFixed(2)} s earlier: ${last.name}` : '');
+      (last ? `. ${verb} ${(at - last.end).toFixed(2)} s earlier: ${last.name}` : '');
   }
 }
