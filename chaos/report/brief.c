@@ -59,6 +59,13 @@ static void append_seeds(const json_t *cause, struct text *out)
         text_append(&seeds, "%s%" PRIu64, i ? ", " : "", seed_of(cause, i));
     if (number_of(cause, "count") > listed)
         text_append(&seeds, " and %" PRIu64 " more", number_of(cause, "count") - listed);
+    const char *name, *separator = ", with ";
+    const json_t *value;
+    json_object_foreach(json_object_get(cause, "shared_values"), name, value)
+    {
+        text_append(&seeds, "%s%s=%s", separator, name, json_string_value(value));
+        separator = " ";
+    }
     terminal_append_wrapped(out, "  ", "in seed%s %s", listed == 1 ? "" : "s", text_get(&seeds));
     text_free(&seeds);
 }
@@ -108,7 +115,10 @@ static void append_expectations(const struct run_result *result, enum verdict_ou
         const struct result_expectation *item = &result->expectations[i];
         if (!item->is_checked || verdict_of_check(item->verdict) != outcome)
             continue;
-        append_finding(outcome, text_get(&item->text), out);
+        if (outcome == VERDICT_PASS && item->is_waived)
+            brief_append_heading(VERDICT_UNKNOWN, "skipped", text_get(&item->text), out);
+        else
+            append_finding(outcome, text_get(&item->text), out);
         if (outcome == VERDICT_PASS)
             continue;
         append_shared_seeds(result, outcome, text_get(&item->text), out);

@@ -5,12 +5,13 @@
 #include <unistd.h>
 
 #include "chaos/cluster/process_report.h"
+#include "chaos/terminal/terminal.h"
 #include "proxy/base/wait.h"
 
 void run_page_announce(const struct real_cluster *cluster, unsigned port, int abort_fd)
 {
-    fprintf(stderr, "Watch the run in a browser:\n  http://127.0.0.1:%u/#token=%s\n", port,
-            cluster_token(cluster));
+    terminal_print_line(stderr, "Watch the run in a browser:");
+    fprintf(stderr, "  http://127.0.0.1:%u/#token=%s\n", port, cluster_token(cluster));
     if (!isatty(STDERR_FILENO) || tcgetpgrp(STDIN_FILENO) != getpgrp())
         return;
     fputs("Press Enter to start the run.\n", stderr);

@@ -78,7 +78,8 @@ def test_a_failure_comes_last_and_its_next_commands_work():
     assert screen.rindex('\nPASS') < screen.index('\nFAIL')
     screen = on_terminal(next_command(screen), FAIL)
     assert '\nshrunk: ' in screen
-    assert '\nagain: ' in on_terminal(next_command(screen), FAIL)
+    screen = on_terminal(next_command(screen), FAIL)
+    assert '\nagain: ' in screen and '\nSKIPPED  if tested, ' in screen
 
 
 def test_a_search_shows_each_cause_once_and_no_events():
