@@ -13,10 +13,18 @@ static void append_cause(struct text *out, const json_t *cause, const json_t *li
 {
     const json_t *seeds = json_object_get(cause, "seeds");
     json_int_t count = number_at(cause, "count");
+    json_t *shared = count > 1 ? json_object_get(cause, "shared_values") : NULL, *value;
+    const char *name;
     html_append_between(out, "<tr><td>", json_text_at(cause, "verdict"), "");
     text_append(out, " in %lld seed%s</td>", count, count == 1 ? "" : "s");
     html_append_between(out, "<td><b>", json_text_at(cause, "cause"), "</b><br>");
-    html_append_between(out, "", json_text_at(cause, "summary"), "</td><td class=\"seeds\">");
+    html_append_between(out, "", json_text_at(cause, "summary"), "");
+    json_object_foreach(shared, name, value)
+    {
+        html_append_between(out, "<br>All of these seeds have <code>", name, "=");
+        html_append_between(out, "", json_text(value), "</code>.");
+    }
+    text_append(out, "</td><td class=\"seeds\">");
     for (size_t i = 0; i < json_array_size(seeds); i++) {
         char seed[TEXT_DECIMAL_MAX];
         text_format_decimal(json_integer_value(json_array_get(seeds, i)), seed);

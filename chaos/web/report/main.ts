@@ -7,7 +7,7 @@ import {followView} from 'chaos/web/report/pictures';
 import {View} from 'chaos/web/report/view';
 import {all, html, one} from 'chaos/web/shared/dom';
 
-const READABLE_BARS = 25; // in one lane
+const READABLE_BARS = 8; // in one lane
 
 /** Creates zoom buttons for keyboard and touch users, who cannot drag across a chart. */
 function zoomButtons(view: View): HTMLElement {
