@@ -197,7 +197,8 @@ static void summarize_briefly(const struct search *search, enum verdict_outcome 
     terminal_append_wrapped(&search->context->search_summary,
                             "seeds:   ", "%" PRIu64 " tried (%s): %s", search->totals.seeds.count,
                             text_get(&counts), describe_choice(search, outcome));
-    values_append_untested(&search->totals.values, &search->context->search_summary);
+    if (!search->totals.counts[VERDICT_FAIL])
+        values_append_untested(&search->totals.values, &search->context->search_summary);
     text_free(&counts);
 }
 
