@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "chaos/cli/commands.h"
+#include "chaos/report/summaries.h"
 #include "chaos/search/children.h"
 #include "chaos/search/shrink.h"
 #include "chaos/terminal/signals.h"
@@ -58,6 +59,8 @@ int cli_shrink(int argc, char **argv)
     else if (summary && json_dumpf(summary, stdout, JSON_INDENT(2)) == 0)
         printf("\n");
     bool reproduced = json_is_true(json_object_get(summary, "reproduced"));
+    if (reproduced && report_add_shrunk(directory, summary, &error) < 0)
+        terminal_print_error(&error);
     enum verdict_outcome outcome = terminal_end_output(reproduced ? VERDICT_PASS
                                                        : summary  ? VERDICT_UNKNOWN
                                                                   : VERDICT_CANNOT_RUN);

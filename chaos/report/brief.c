@@ -77,7 +77,7 @@ static void append_shared_seeds(const struct run_result *result, enum verdict_ou
     const json_t *causes = json_object_get(result->searched, "causes");
     if (number_of(json_object_get(result->searched, "verdicts"), verdict_outcome_name(outcome)) <
             2 &&
-        outcome == verdict_of_run(result))
+        outcome == verdict_of_run(result) && !json_object_get(result->searched, "values"))
         return; /* The verdict names the only one. */
     for (size_t i = 0; i < json_array_size(causes); i++) {
         const json_t *cause = json_array_get(causes, i);
@@ -115,7 +115,9 @@ static void append_expectations(const struct run_result *result, enum verdict_ou
         const struct result_expectation *item = &result->expectations[i];
         if (!item->is_checked || verdict_of_check(item->verdict) != outcome)
             continue;
-        if (outcome == VERDICT_PASS && item->is_waived)
+        if (outcome == VERDICT_PASS && item->is_waived &&
+            (!result->searched ||
+             json_object_get(json_object_get(result->searched, "untested"), text_get(&item->text))))
             brief_append_heading(VERDICT_UNKNOWN, "skipped", text_get(&item->text), out);
         else
             append_finding(outcome, text_get(&item->text), out);
@@ -212,6 +214,9 @@ void brief_append_result(const struct run_result *result, const struct text *not
     text_append(out, "\n");
     if (was_shrunk(result))
         append_shrunk(result->shrunk, out);
+    else if (result->shrunk)
+        text_append(out,
+                    "not shrunk: the failure did not occur again; --verbose has the details\n");
     terminal_append_wrapped(out, "verdict: ", "%s (seed %" PRIu64 ", %" PRIu64 " operation%s%s)",
                             verdict_outcome_name(outcome), result->seed, result->operations,
                             result->operations == 1 ? "" : "s", time);

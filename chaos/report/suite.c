@@ -12,6 +12,7 @@
 #include "chaos/report/html/summary.h"
 #include "chaos/report/render.h"
 #include "chaos/report/warnings.h"
+#include "proxy/base/json_text.h"
 #include "proxy/base/monotonic.h"
 #include "proxy/base/plain.h"
 
@@ -201,6 +202,10 @@ static void append_details(const struct suite_test *test, const char *indent, st
         append_findings(run, indent, out);
     if (run && run->again.length)
         plain_append_line(out, "%sagain: %s", indent, text_get(&run->again));
+    for (size_t i = 0; i < test->run_count; i++)
+        if (test->runs[i].result.shrunk)
+            plain_append_line(out, "%sshrunk: %s", indent,
+                              json_text_at(test->runs[i].result.shrunk, "file"));
 }
 
 static bool used_virtual_time(const struct suite_test *test)
@@ -375,6 +380,8 @@ static void append_causes(const struct suite_test *test, struct text *out)
         json_object_set_new(links, seed, suite_encode_text(test->runs[i].report));
     }
     html_append_causes(out, test->totals, links);
+    for (size_t i = 0; i < test->run_count; i++)
+        html_append_shrunk(out, test->runs[i].result.shrunk);
     json_decref(links);
 }
 
@@ -395,10 +402,12 @@ static void append_row(const struct suite_test *test, struct text *out)
     append_causes(test, out);
     text_append(out, "</td><td class=\"seeds\">");
     for (size_t i = 0; i < test->run_count; i++)
-        if (test->runs[i].report) /* The name has only characters that need no escaping. */
-            text_append(out, "<a href=\"%s\">seed %" PRIu64 ": %s</a><br>\n", test->runs[i].report,
-                        test->first_seed + i,
+        if (test->runs[i].report) {
+            text_append(out, "<a href=\"");
+            html_append_text(out, test->runs[i].report);
+            text_append(out, "\">seed %" PRIu64 ": %s</a><br>\n", test->first_seed + i,
                         verdict_outcome_name(verdict_of_run(&test->runs[i].result)));
+        }
     text_append(out, "</td></tr>\n");
     text_free(&details);
 }

@@ -12,6 +12,7 @@
 
 #include "chaos/experiment/variables.h"
 #include "chaos/report/render.h"
+#include "chaos/report/summaries.h"
 #include "chaos/run/publish.h"
 #include "chaos/search/children.h"
 #include "chaos/search/shrink.h"
@@ -197,6 +198,9 @@ static void summarize_briefly(const struct search *search, enum verdict_outcome 
     terminal_append_wrapped(&search->context->search_summary,
                             "seeds:   ", "%" PRIu64 " tried (%s): %s", search->totals.seeds.count,
                             text_get(&counts), describe_choice(search, outcome));
+    if (search->totals.faults_without_effect && outcome != VERDICT_FAIL)
+        text_append(&search->context->search_summary, "faults:  %" PRIu64 " had no effect\n",
+                    search->totals.faults_without_effect);
     if (!search->totals.counts[VERDICT_FAIL])
         values_append_untested(&search->totals.values, &search->context->search_summary);
     text_free(&counts);
@@ -209,6 +213,7 @@ static void summarize(const struct search *search, struct run_result *result)
     result->searched = json_pack("{s:I, s:I}", "first_seed", (json_int_t)search->first_seed,
                                  "seeds", (json_int_t)seeds);
     json_object_update_new(result->searched, totals_json(totals));
+    text_append(&search->context->search_summary, "%s", text_get(&result->notes));
     if (seeds)
         text_append(&result->notes, "seeds:   %" PRIu64 " tried, starting at %" PRIu64 ": %s\n",
                     seeds, search->first_seed, describe_choice(search, verdict_of_run(result)));
@@ -304,7 +309,7 @@ static void write_page(struct run_context *context)
 {
     struct error error = {0};
     json_t *result = run_result_encode(&context->result);
-    if (report_write_search_page(&context->report, result, &error) < 0)
+    if (report_write_search(&context->report, result, &error) < 0)
         terminal_print_error(&error);
     else
         name_page(context);

@@ -10,6 +10,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "chaos/report/summaries.h"
 #include "chaos/run/directory.h"
 #include "chaos/run/publish.h"
 #include "chaos/search/children.h"
@@ -198,38 +199,15 @@ static void add_up(struct suite_test *test)
     totals_free(&totals);
 }
 
-static int write_files(const struct suite *suite, struct error *error)
-{
-    static const struct {
-        const char *name;
-        void (*append)(const struct suite *suite, struct text *out);
-    } files[] = {{"suite.json", suite_append_json},
-                 {"junit.xml", suite_append_junit},
-                 {"report.txt", suite_append_table},
-                 {"index.html", suite_append_index}};
-    const struct report place = {.directory = suite->directory,
-                                 .directory_fd = suite->directory_fd};
-    int code = 0;
-    for (size_t i = 0; i < sizeof(files) / sizeof(files[0]); i++) {
-        struct text content = {0};
-        files[i].append(suite, &content);
-        unlinkat(suite->directory_fd, files[i].name, 0); /* It might state an outdated verdict. */
-        int written = report_write_file(&place, files[i].name, &content, code ? NULL : error);
-        code = code ? code : written;
-        text_free(&content);
-    }
-    return code;
-}
-
 static enum verdict_outcome finish(const struct suite_options *options, struct suite *suite)
 {
     struct error error = {0};
     struct text out = {0};
     for (size_t i = 0; i < suite->count; i++)
         add_up(&suite->tests[i]);
-    if (write_files(suite, &error) < 0) {
+    if (report_write_suite(suite, &error) < 0) {
         error_text(&error, suite->error, sizeof(suite->error));
-        write_files(suite, &error);
+        report_write_suite(suite, &error);
     }
     if (run_is_brief(&options->run))
         suite_append_brief(suite, &out);

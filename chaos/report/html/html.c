@@ -108,6 +108,11 @@ static const char *describe_history(const json_t *verdict)
                : NULL;
 }
 
+static bool has_failed(const struct html_report *html)
+{
+    return strcmp(json_text_at(html->verdict, "verdict"), "fail") == 0;
+}
+
 static void append_remarks(const struct html_report *html)
 {
     const json_t *warnings = json_object_get(html->verdict, "warnings");
@@ -188,7 +193,8 @@ static void append_expectations(const struct html_report *html)
     append_rows(html, "", "not checked");
     append_rows(html, "pass", "&#10003;&#160;passed");
     text_append(html->out, "</table>\n");
-    append_remarks(html);
+    if (has_failed(html))
+        append_remarks(html);
     html_append_command(html->out, json_text_at(html->verdict, "again"));
 }
 
@@ -226,12 +232,14 @@ int html_write(const struct html_run *run, const struct html_log *logs, size_t l
         html_append_verdict(&html);
         append_other_failures(&html);
         append_variations(&html);
+        if (!has_failed(&html)) /* A failure needs the first screen for its evidence. */
+            append_remarks(&html);
         if (json_object_get(html.verdict, "searched"))
             text_append(out, "<a href=\"index.html\">See all seeds of this search.</a>\n");
         append_lesson(&html);
         html_append_timeline(&html);
         html_append_proof(&html);
-        html_append_shrunk(out, html.verdict);
+        html_append_shrunk(out, json_object_get(html.verdict, "shrunk"));
         append_expectations(&html);
         html_append_charts(&html);
         html_append_lanes(&html);

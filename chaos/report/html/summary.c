@@ -59,16 +59,16 @@ void html_append_causes(struct text *out, const json_t *totals, const json_t *li
     }
 }
 
-void html_append_shrunk(struct text *out, const json_t *result)
+void html_append_shrunk(struct text *out, const json_t *shrunk)
 {
-    const json_t *shrunk = json_object_get(result, "shrunk");
     const json_t *steps = json_object_get(shrunk, "timeline");
     const char *name = strrchr(json_text_at(shrunk, "file"), '/');
     if (!name)
         return;
     html_append_between(out,
                         "<section class=\"shrunk\"><h2>Shrunk experiment</h2>\n<p>In <a href=\".",
-                        name, "\">");
+                        json_text_at(shrunk, "subdirectory"), "");
+    html_append_between(out, "", name, "\">");
     html_append_between(out, "", name + 1, "</a>, ");
     html_append_between(out, "<b>", json_text_at(shrunk, "expectation"), "</b> still fails ");
     text_append(out, "%s</p>\n<pre class=\"text\">",
@@ -125,7 +125,7 @@ void html_write_search(struct text *out, const json_t *result, const json_t *lin
     html_append_verdict(&(struct html_report){.verdict = result, .out = out});
     html_append_command(out, json_text_at(result, "again"));
     html_append_causes(out, totals, links);
-    html_append_shrunk(out, result);
+    html_append_shrunk(out, json_object_get(result, "shrunk"));
     append_coverage(out, totals);
     text_append(out, "</body></html>\n");
 }

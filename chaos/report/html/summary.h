@@ -9,8 +9,8 @@
 /* Appends the causes and the untested expectations of `totals`, which has the fields that a search
  * prints under "searched". `links` maps each seed that has a report to its relative address. */
 void html_append_causes(struct text *out, const json_t *totals, const json_t *links);
-/* Appends the shrunk experiment of an encoded result, if it has one. */
-void html_append_shrunk(struct text *out, const json_t *result);
+/* Appends the result of shrinking, which may be NULL. */
+void html_append_shrunk(struct text *out, const json_t *shrunk);
 /* Appends the whole page for the encoded result of a search. */
 void html_write_search(struct text *out, const json_t *result, const json_t *links);
 

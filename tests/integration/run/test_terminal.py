@@ -99,6 +99,29 @@ def test_a_suite_lists_its_failures_last():
     assert screen.count('next:    sever shrink out/1-e-') == 1
 
 
+def shrink_and_compare(run):
+    """Shrinking must add its file to the summaries, and change nothing else in JUnit."""
+    before = Path('out/junit.xml').read_text()
+    subprocess.run(['sever', 'shrink', run, '--time', '30s'], check=True)
+    after = Path('out/junit.xml').read_text()
+    assert after != before and re.sub(f'(\n|&#10;)shrunk: {run}/shrunk.yaml', '', after) == before
+    assert f'href="./{run.name}/shrunk.yaml"' in Path('out/index.html').read_text()
+
+
+def test_a_suite_shows_what_was_shrunk_later():
+    write_example()
+    Path('known.yaml').write_text(Path('e.yaml').read_text() + '\nexpected: fail\n')
+    on_terminal('sever test e.yaml known.yaml --sim --seeds 1 --out out' + BUG, FAIL)
+    shrink_and_compare(next(Path('out').glob('1-e-*')))
+
+
+def test_a_real_search_shows_what_was_shrunk_later():
+    write_node('mkdir once || exit 2; exec ' + RAFTKV, duration='500ms',
+               timeline=[{'at': '100ms', 'kill': 'n1', 'for': '10ms'}])
+    on_terminal('sever run e.yaml --seed 1 --search 1 --out out', FAIL)
+    shrink_and_compare(Path('out/seed-1'))
+
+
 def test_a_crash_is_summarized_by_the_panic_of_its_own_process():
     write_node('if mkdir once 2>&-; then echo panic: old; exec %s; fi; echo panic: new; '
                'seq -f "  frame %%g" 2000; exit 2' % RAFTKV)
