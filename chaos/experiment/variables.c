@@ -27,7 +27,7 @@
 #define OPENING "{var."
 #define NAME_CHARACTERS "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789_-"
 
-enum { TOTAL_BYTES_MAX = 2 * EXPERIMENT_TEXT_MAX, DRAWN_VALUES_MAX = 32 };
+enum { TOTAL_BYTES_MAX = 2 * EXPERIMENT_TEXT_MAX };
 
 struct variable {
     const struct document_node *name;
@@ -138,7 +138,7 @@ static int declare(struct substitution *all, const struct document_node *name,
 static int declare_list(struct substitution *all, const struct document_node *name,
                         const struct document_node *list)
 {
-    int result = reader_check_list(all->reader, list, "a variable's list", 1, DRAWN_VALUES_MAX);
+    int result = reader_check_list(all->reader, list, "a variable's list", 1, VARIABLES_VALUES_MAX);
     for (size_t i = 0; i < list->count && !result; i++)
         result = check_value(all, list->items[i]);
     if (!result)
@@ -359,10 +359,18 @@ static int replace(struct substitution *all, const struct document_node *node,
 
 /* ---- drawn values ---------------------------------------------------------------------------- */
 
-const char *variables_draw(const struct experiment_draw *draw, uint64_t seed)
+size_t variables_draw_index(const struct experiment_draw *draw, uint64_t seed)
 {
     uint64_t key = random_key_fold_text(random_key_fold_text(seed, "variable"), draw->name);
-    return draw->values.items[random_below(key, draw->values.count)];
+    size_t drawn = (size_t)random_below(key, draw->values.count), first = 0;
+    while (strcmp(draw->values.items[first], draw->values.items[drawn]) != 0)
+        first++;
+    return first;
+}
+
+const char *variables_draw(const struct experiment_draw *draw, uint64_t seed)
+{
+    return draw->values.items[variables_draw_index(draw, seed)];
 }
 
 void variables_assign_draws(struct experiment *experiment, uint64_t seed)

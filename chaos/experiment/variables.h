@@ -25,8 +25,12 @@ int variables_apply(const struct reader *reader, const struct experiment_overrid
 int variables_restore(const struct experiment *experiment, struct document *document,
                       struct error *error);
 
+enum { VARIABLES_VALUES_MAX = 32 };
+
 /* Returns the value that a seed draws. It does not depend on the file's other variables. */
 const char *variables_draw(const struct experiment_draw *draw, uint64_t seed);
+/* Returns the first place of that value in the variable's list. */
+size_t variables_draw_index(const struct experiment_draw *draw, uint64_t seed);
 /* Sets the assignments of the drawn variables to a seed's values, and changes nothing else. */
 void variables_assign_draws(struct experiment *experiment, uint64_t seed);
 

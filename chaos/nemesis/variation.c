@@ -32,7 +32,8 @@ static bool may_stretch(const struct experiment *experiment)
 {
     for (size_t i = 0; i < experiment->step_count; i++) {
         const struct experiment_step *step = &experiment->steps[i];
-        if ((step_type_of(step->action)->family == STEP_COMMAND && !step->is_final) ||
+        if ((step_type_of(step->action)->family == STEP_COMMAND && !step->is_final &&
+             !step_is_named_command(step)) ||
             (step->limit_ns && 2 * step->for_ns > step->limit_ns))
             return false;
     }

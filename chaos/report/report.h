@@ -53,6 +53,8 @@ void report_set_run_error(struct report *report, const struct error *error);
 void report_set_broken_test(struct report *report, enum test_part part, const struct error *error);
 /* The caller frees the result. */
 struct run_result report_result(const struct report *report);
+/* Returns the member `drawn` of a seed's result. */
+json_t *report_drawn_values(const struct experiment *experiment, uint64_t seed);
 enum verdict_outcome report_decide(const struct report *report);
 /* Counts the faults that should have had an effect and show none. A restart is not a fault. */
 size_t report_count_unproved(const struct report *report);

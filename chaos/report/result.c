@@ -2,6 +2,7 @@
 #include <inttypes.h>
 
 #include "chaos/experiment/type.h"
+#include "chaos/experiment/variables.h"
 #include "chaos/nemesis/cluster.h"
 #include "chaos/report/report.h"
 #include "chaos/verdict/failover.h"
@@ -260,6 +261,15 @@ static void add_facts(const struct report *report, struct run_result *result)
     }
 }
 
+json_t *report_drawn_values(const struct experiment *experiment, uint64_t seed)
+{
+    json_t *places = experiment->draw_count ? json_array() : NULL;
+    for (size_t i = 0; places && i < experiment->draw_count; i++)
+        json_array_append_new(
+            places, json_integer((json_int_t)variables_draw_index(&experiment->draws[i], seed)));
+    return places;
+}
+
 struct run_result report_result(const struct report *report)
 {
     const struct observations *observed = &report->observed;
@@ -303,6 +313,7 @@ struct run_result report_result(const struct report *report)
     append_membership(report, &result.overview);
     add_facts(report, &result);
     verdict_discount_broken(&result);
+    result.drawn = report_drawn_values(report->experiment, result.seed);
     return result;
 }
 

@@ -730,6 +730,8 @@ void run_perform(struct run_context *context)
         report_set_run_error(&context->report, &error);
         run_context_conclude(context);
     }
+    if (!context->result.drawn) /* A guest gets the experiment with its values filled in. */
+        context->result.drawn = report_drawn_values(&context->experiment, context->experiment.seed);
     note_images(context);
 }
 

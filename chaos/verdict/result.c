@@ -73,6 +73,7 @@ static const struct field detail_fields[] = {
     {"ends_in_outage", AT(ends_in_outage), TYPE_FLAG, EMPTY_OMITTED},
     {"crashes", AT(crashes), TYPE_NUMBER, EMPTY_OMITTED},
     {"failover", AT(failover), TYPE_NUMBER, EMPTY_OMITTED},
+    {"drawn", AT(drawn), TYPE_JSON, EMPTY_OMITTED},
     {"conditions_met", AT(conditions.met), TYPE_NUMBER, EMPTY_OMITTED},
     {"conditions_missed", AT(conditions.missed), TYPE_NUMBER, EMPTY_OMITTED},
     {"overview", AT(overview), TYPE_TEXT, EMPTY_OMITTED},

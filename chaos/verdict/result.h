@@ -67,6 +67,7 @@ struct run_result {
     /* If the writes have no baseline, this says whether each node accepted one at the end. */
     json_t *final_writers;
     json_t *faults; /* the number of faults of each kind */
+    json_t *drawn;  /* the place of each drawn value in its variable's list, or NULL */
 
     struct result_variations variations;
     bool is_different_failure; /* The run has failed, but not as its file records. */

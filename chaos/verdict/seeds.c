@@ -29,6 +29,15 @@ bool verdict_add_seed(struct verdict_seeds *seeds, const struct run_result *resu
     for (size_t i = 0; grade == SUITE_UNKNOWN && i < CHECK_CONDITIONS; i++)
         if (result->conditions.missed >> i & 1)
             is_first |= join(&seeds->missed[i], number);
+    for (size_t i = 0; i < json_array_size(result->drawn) && i < EXPERIMENT_VARS_MAX; i++) {
+        size_t place = (size_t)json_integer_value(json_array_get(result->drawn, i));
+        struct verdict_value *value = &seeds->values[i][place % VARIABLES_VALUES_MAX];
+        value->has_passed |= grade == SUITE_PASS;
+        if (verdict_is_untested(result) && join(&value->untested, number)) {
+            value->grade = grade;
+            is_first = true;
+        }
+    }
     return is_first;
 }
 
@@ -53,6 +62,12 @@ struct verdict_summary verdict_of_seeds(const struct verdict_seeds *seeds)
     for (size_t i = 0; summary.result == SUITE_PASS && i < CHECK_CONDITIONS; i++)
         if (seeds->missed[i].count && !(seeds->conditions_met >> i & 1))
             summary = (struct verdict_summary){SUITE_UNKNOWN, .deciding = seeds->missed[i]};
+    for (size_t i = 0; summary.excused && i < EXPERIMENT_VARS_MAX; i++)
+        for (size_t k = 0; summary.result == SUITE_PASS && k < VARIABLES_VALUES_MAX; k++) {
+            const struct verdict_value *value = &seeds->values[i][k];
+            if (value->untested.count && !value->has_passed)
+                summary = (struct verdict_summary){value->grade, .deciding = value->untested};
+        }
     if (summary.result == SUITE_PASS && seeds->expected && seeds->expected->fails)
         summary.result = SUITE_UNEXPECTED_PASS;
     return summary;

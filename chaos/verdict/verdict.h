@@ -34,7 +34,8 @@
  * The seeds of one experiment, in a search or a suite (seeds.c)
  *  9. The worst seed decides, in the order fail, cannot run, unknown and pass.
  * 10. A seed is untested if only its drawn faults kept it from passing. It is ignored if another
- *     seed has passed, unless it missed a coverage condition that no seed has met.
+ *     seed has passed, unless it missed a coverage condition that no seed has met, or drew a
+ *     value with which none has passed.
  *
  * Known failures and suites (expected.c, seeds.c)
  * 11. With a list in `expected`, any other failure fails the test. The single form accepts others,
@@ -47,6 +48,7 @@
 #define SEVER_CHAOS_VERDICT_VERDICT_H
 
 #include "chaos/experiment/expected.h"
+#include "chaos/experiment/variables.h"
 #include "chaos/verdict/outcome.h"
 #include "chaos/verdict/result.h"
 
@@ -105,6 +107,11 @@ struct verdict_seeds {
     uint64_t count;
     struct verdict_group tested[SUITE_RESULTS], untested[SUITE_RESULTS];
     struct verdict_group missed[CHECK_CONDITIONS];
+    struct verdict_value {
+        bool has_passed;
+        enum suite_result grade; /* This is the grade of the first untested seed. */
+        struct verdict_group untested;
+    } values[EXPERIMENT_VARS_MAX][VARIABLES_VALUES_MAX];
     uint64_t conditions_met;
     bool has_failed_over;
 };

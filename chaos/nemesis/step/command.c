@@ -8,6 +8,7 @@
 #include <errno.h>
 
 #include "chaos/experiment/experiment.h"
+#include "chaos/nemesis/spans.h"
 #include "chaos/nemesis/step/play.h"
 
 static int start_commands(struct play *play, struct error *error)
@@ -52,9 +53,13 @@ static const struct nemesis_record *find_active_fault(const struct nemesis *neme
     const struct experiment_step *step = nemesis->records[index].step;
     for (size_t i = index; step_is_named_command(step) && i-- > 0;) {
         const struct nemesis_record *earlier = &nemesis->records[i];
-        if (!earlier->is_skipped && step_lasts(earlier->step) &&
-            (!earlier->step->for_ns || earlier->step->at_ns + earlier->step->for_ns > step->at_ns))
-            return earlier;
+        if (earlier->is_skipped || !step_lasts(earlier->step))
+            continue;
+        for (size_t node = 0; node < nemesis->state.count; node++)
+            if ((step_changes_network(earlier->step->action) ||
+                 node_set_has(earlier->nodes, node)) &&
+                spans_find_end(nemesis->records, index, i, node) == HISTORY_NEVER)
+                return earlier;
     }
     return NULL;
 }

@@ -81,5 +81,17 @@ def test_a_command_that_never_succeeds_is_no_pass():
     sever(CANNOT_RUN, 'run', 'false/replay.yaml')
 
 
+def test_a_value_that_never_works_is_not_excused():
+    write(vars={'level': ['true', 'false']}, nemesis=PAUSES | {'commands': {'a': '{var.level}'}})
+    searched = sever(CANNOT_RUN, 'run', 'test.yaml', '--search', '3', '--json')['searched']
+    assert searched['values']['level']['false']['cannot run'] in (1, 2), searched
+
+
+def test_a_fault_that_has_ended_excuses_no_command():
+    write(timeline=[{'at': '100ms', 'pause': 'n1'}, {'at': '200ms', 'resume': 'n1'},
+                    {'at': '1s', 'name': 'a', 'run': {'node': 'n1', 'command': 'false'}}])
+    assert 'interrupt' not in sever(CANNOT_RUN, 'run', 'test.yaml')
+
+
 os.chdir(sys.argv[2])
 globals()[sys.argv[1]]()
