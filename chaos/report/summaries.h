@@ -1,5 +1,5 @@
-/* Writes the files that summarize a search or a suite. Their input is saved beside them in a private
- * format, so that they can be rendered again when one of the runs has been shrunk. */
+/* Writes the files that summarize a search or a suite. Their input is saved beside them in a
+ * private format, so that they can be rendered again when one of the runs has been shrunk. */
 #ifndef SEVER_CHAOS_REPORT_SUMMARIES_H
 #define SEVER_CHAOS_REPORT_SUMMARIES_H
 
