@@ -121,7 +121,7 @@ static void append_coverage_gaps(const struct sweep_result *result, struct text 
     for (size_t i = 0; i < result->listing.count; i++) {
         const struct sweep_request *request = &result->listing.requests[i];
         is_used[request->service] = true;
-        for (size_t fault = 0; fault < SWEEP_FAULTS; fault++)
+        for (unsigned fault = 0; fault < SWEEP_FAULTS; fault++)
             has_missed |= sweep_has_missed(result, (struct sweep_point){request, fault});
     }
     if (has_missed)
