@@ -88,9 +88,10 @@ static void print_combination(const struct run_context *context)
 static void print_format(const struct run_context *context)
 {
     struct text rules = {0};
+    text_append(&rules, "%s: ", context->options.file);
     format_describe(&context->experiment, &rules);
-    if (rules.length && !context->options.text)
-        terminal_print_line(stderr, "sever: %s: %s", context->options.file, text_get(&rules));
+    if (context->experiment.format != EXPERIMENT_FORMAT && !context->options.text)
+        terminal_print_message(text_get(&rules));
     text_free(&rules);
 }
 

@@ -18,6 +18,7 @@
 #include <unistd.h>
 
 #include "chaos/cluster/control.h"
+#include "chaos/cluster/exit_watch.h"
 #include "chaos/cluster/health.h"
 #include "chaos/cluster/local/disks.h"
 #include "chaos/cluster/observer.h"
@@ -265,6 +266,16 @@ static void fill_workload_setup(struct run *run)
         run->direct[i] = *cluster_private_address(run->cluster, i);
 }
 
+static int prepare_data(struct run *run, uint64_t deadline_ns, struct error *error)
+{
+    struct exit_watch watch;
+    exit_watch_open(run->cluster, &watch);
+    int code = direct_prepare(&run->driver_setup, deadline_ns,
+                              watch.fd >= 0 ? watch.fd : run->context->abort_fd, error);
+    exit_watch_close(&watch);
+    return code == -ECANCELED && !signals_count() ? check_nodes(run, error) ?: code : code;
+}
+
 /* The client's `setup` may create the stream or queue that has a leader. In that case the wait for
  * a leader must follow it. */
 static int prepare_load(struct run *run, uint64_t deadline_ns, struct error *error)
@@ -278,8 +289,7 @@ static int prepare_load(struct run *run, uint64_t deadline_ns, struct error *err
             "'setup' never ran: it runs only when every node is ready, so 'ready' must not "
             "depend on it");
     if (code == 0 && (has_setup || experiment_workload_has_clients(run->driver_setup.workload)))
-        code = direct_prepare(&run->driver_setup, monotonic_now_ns() + cluster->ready_within_ns,
-                              run->context->abort_fd, error);
+        code = prepare_data(run, monotonic_now_ns() + cluster->ready_within_ns, error);
     return code == 0 && has_setup ? wait_until_ready(run, true, deadline_ns, error) : code;
 }
 

@@ -31,10 +31,22 @@ void terminal_print_line(FILE *out, const char *format, ...)
     text_free(&line);
 }
 
+void terminal_print_message(const char *message)
+{
+    struct text lines = {0};
+    if (terminal_is_interactive(stderr))
+        terminal_append_wrapped(&lines, "sever: ", "%s", message);
+    else
+        terminal_print_line(stderr, "sever: %s", message);
+    for (const char *line = text_get(&lines), *end; (end = strchr(line, '\n')); line = end + 1)
+        terminal_print_line(stderr, "%.*s", (int)(end - line), line);
+    text_free(&lines);
+}
+
 void terminal_print_error(const struct error *error)
 {
     char text[ERROR_MESSAGE_MAX + ERROR_PLACE_MAX];
-    terminal_print_line(stderr, "sever: %s", error_text(error, text, sizeof(text)));
+    terminal_print_message(error_text(error, text, sizeof(text)));
 }
 
 enum verdict_outcome terminal_end_output(enum verdict_outcome outcome)

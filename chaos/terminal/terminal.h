@@ -13,6 +13,8 @@
 void terminal_print_line(FILE *out, const char *format, ...) __attribute__((format(printf, 2, 3)));
 /* Prints "sever: place: message" on standard error. */
 void terminal_print_error(const struct error *error);
+/* Prints a message like an error. On a terminal, both are wrapped. */
+void terminal_print_message(const char *message);
 /* Flushes standard output and returns the outcome. If the output could not be written, it prints an
  * error, and any outcome other than a failure becomes VERDICT_CANNOT_RUN. */
 enum verdict_outcome terminal_end_output(enum verdict_outcome outcome);

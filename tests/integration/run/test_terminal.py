@@ -134,12 +134,18 @@ def test_an_exit_ends_each_wait_of_the_startup():
     signal = 'touch %s/waits; ' % Path.cwd()
     client = {'add': 'false {address} {value}', 'final': signal + 'false {address}'}
     for cluster in ({'once': ['sh', '-c', signal + 'sleep 600']},
-                    {'system': 'client', 'client': client}):
+                    {'system': 'client', 'client': client},
+                    {'system': 'client', 'client': client | {'setup': signal + 'sleep 600'}}):
         write_node(RAFTKV + ' >/dev/null 2>&1 & ' + script, cluster,
                    workload={'kind': 'set', 'clients': 1})
         screen = ' '.join(on_terminal('sever run e.yaml', CANNOT_RUN).split())
         assert 'n1 ended by itself, exit status 1: bad-option (its log: ' in screen
         Path('waits').unlink()
+
+
+def test_an_error_fits_the_width():
+    write_node(RAFTKV, nonsense=1)
+    assert on_terminal('sever run e.yaml', CANNOT_RUN).count('\n') > 1
 
 
 def test_lost_writes_are_named():
