@@ -71,6 +71,7 @@ static enum verdict_outcome search(const char *script, struct run_options option
     letters = script;
     run_result_free(&found);
     report_free(&context.report);
+    text_free(&context.search_summary);
     experiment.name = name;
     options.mode = CLUSTER_MODE_SIMULATED;
     options.quiet = true;
