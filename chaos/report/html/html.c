@@ -108,11 +108,6 @@ static const char *describe_history(const json_t *verdict)
                : NULL;
 }
 
-static bool has_failed(const struct html_report *html)
-{
-    return strcmp(json_text_at(html->verdict, "verdict"), "fail") == 0;
-}
-
 static void append_remarks(const struct html_report *html)
 {
     const json_t *warnings = json_object_get(html->verdict, "warnings");
@@ -193,7 +188,7 @@ static void append_expectations(const struct html_report *html)
     append_rows(html, "", "not checked");
     append_rows(html, "pass", "&#10003;&#160;passed");
     text_append(html->out, "</table>\n");
-    if (has_failed(html))
+    if (html_has_failed(html->verdict))
         append_remarks(html);
     html_append_command(html->out, json_text_at(html->verdict, "again"));
 }
@@ -232,7 +227,7 @@ int html_write(const struct html_run *run, const struct html_log *logs, size_t l
         html_append_verdict(&html);
         append_other_failures(&html);
         append_variations(&html);
-        if (!has_failed(&html)) /* A failure needs the first screen for its evidence. */
+        if (!html_has_failed(html.verdict)) /* A failure needs the first screen for its evidence. */
             append_remarks(&html);
         if (json_object_get(html.verdict, "searched"))
             text_append(out, "<a href=\"index.html\">See all seeds of this search.</a>\n");
