@@ -15,7 +15,8 @@
  *
  * Traffic varies between runs. Pipelining changes the numbers of requests, values of varying length
  * change their offsets, and a pool changes their connections. Each run therefore lists its requests
- * again. If the fault missed its request, the next attempt aims in another way (enum sweep_aim). */
+ * again. If the fault missed its request, the next attempt aims in another way (enum sweep_aim).
+ * A pool's requests that were still missed get further attempts after the last point. */
 #ifndef SEVER_CHAOS_SWEEP_SWEEP_H
 #define SEVER_CHAOS_SWEEP_SWEEP_H
 

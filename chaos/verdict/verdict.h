@@ -27,7 +27,8 @@
  * A run (run.c)
  *  7. It fails if any expectation does. Otherwise it cannot run if it has a run error, a broken
  *     part, or a fault or required kind of fault without effect. Otherwise it is unknown if any
- *     expectation is. Only then does it pass.
+ *     expectation is. Only then does it pass. A command of the random nemesis that has never
+ *     succeeded is a run error.
  *  8. Warnings, such as that of failover.h, change nothing. The replay of a failure needs more
  *     than one pass (regression.h).
  *
