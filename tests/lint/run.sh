@@ -2,7 +2,7 @@
 # `make lint` runs the static checks, and prints their findings as "file:line: message".
 #   usage: tests/lint/run.sh [CHECK...]
 # All checks run by default. LINT_FAST=1 skips clang-tidy. With LINT_SINCE=COMMIT, the slow checks
-# read only the C files that have changed since that commit.
+# read only the C files that the changes since that commit can affect (affected.py).
 set -u
 cd "$(dirname "$0")/../.."
 # A missing tool would report no findings, and so appear to pass.
@@ -13,9 +13,11 @@ findings=$(mktemp)
 trap 'rm -f "$findings"' EXIT
 mapfile -t sources < <(git ls-files -co --exclude-standard '*.c' '*.h' | while read -r f; do [ -f "$f" ] && echo "$f"; done)
 chosen=("${sources[@]}")
-[ -z "${LINT_SINCE:-}" ] || mapfile -t chosen < <(
-    git diff --name-only --diff-filter=d "$LINT_SINCE" -- '*.c' '*.h'
-    git ls-files -o --exclude-standard '*.c' '*.h')
+if [ -n "${LINT_SINCE:-}" ]; then
+    python3 tests/lint/affected.py "$LINT_SINCE" "${sources[@]}" >"$findings" || exit 1
+    mapfile -t chosen <"$findings"
+    echo "lint: ${#chosen[@]} of ${#sources[@]} C files may be affected by changes since $LINT_SINCE"
+fi
 failed=0
 only=" $* "
 is_selected() { [[ $only =~ ^\ *$ || $only == *" $1 "* ]]; }
@@ -78,8 +80,7 @@ shell() {
 typescript() {
     local tools=build/node/node_modules/.bin
     $tools/tsc --project tests/browser/tsconfig.json --pretty false
-    { [ -z "${LINT_SINCE:-}" ] && git ls-files '*.ts' || git diff --name-only --diff-filter=d "$LINT_SINCE" -- '*.ts'
-        git ls-files -o --exclude-standard '*.ts'; } | xargs -r $tools/eslint --config build/node/eslint.config.mjs
+    git ls-files -co --exclude-standard '*.ts' | xargs $tools/eslint --config build/node/eslint.config.mjs
 }
 # Python files outside tests/ are also type-checked.
 python() {

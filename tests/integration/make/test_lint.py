@@ -1,0 +1,46 @@
+"""Tests which files lint reads with LINT_SINCE.
+
+usage: test_lint.py CASE DIRECTORY
+"""
+# requires: git
+import os
+import subprocess
+import sys
+from pathlib import Path
+
+SCRIPT = Path(__file__).resolve().parents[2] / "lint/affected.py"
+FILES = {"a/base.h": "", "a/middle.h": '#include "base.h"\n', "a/other.c": "",
+         "a/user.c": '#include "a/middle.h"\n'}
+
+
+def set_up():
+    os.mkdir("a")
+    for name, text in FILES.items():
+        Path(name).write_text(text)
+    for words in ["init", "-q"], ["add", "."], ["commit", "-qm", "Start"]:
+        subprocess.run(["git", "-c", "user.name=test", "-c", "user.email=test@localhost", *words],
+                       env={"PATH": os.environ["PATH"]}, check=True)
+
+
+def affected(commit="HEAD"):
+    return subprocess.check_output([sys.executable, SCRIPT, commit, *sorted(Path("a").iterdir())],
+                                   text=True).split()
+
+
+def test_a_header_affects_the_files_that_include_it():
+    assert affected() == []
+    Path("a/base.h").write_text("int f(void);\n")
+    Path("a/new.c").touch()
+    assert affected() == ["a/base.h", "a/middle.h", "a/new.c", "a/user.c"]
+
+
+def test_an_unknown_commit_and_new_settings_affect_all_files():
+    assert affected("0123abcd") == list(FILES)
+    Path(".clang-tidy").touch()
+    assert affected() == list(FILES)
+
+
+if __name__ == "__main__":
+    os.chdir(sys.argv[2])
+    set_up()
+    globals()[sys.argv[1]]()
