@@ -5,20 +5,23 @@
 #include "chaos/verdict/regression.h"
 #include "chaos/verdict/verdict.h"
 
-/* A run passes (p), fails (f), is untested (u or e), does not serve (n), or has crashed (c). */
+/* A run passes (p), fails (f), is untested (u or e), does not serve (n), or has crashed (c).
+ * A stall explains its violation (s), or the violation may also be a race (r). */
 static struct run_result make_run(char letter)
 {
-    enum check_cause cause = letter == 'u'   ? CAUSE_DRAWN_FAULTS
-                             : letter == 'e' ? CAUSE_EXPERIMENT
-                             : letter == 'n' ? CAUSE_NO_SERVICE
-                                             : CAUSE_NONE;
-    json_t *object = letter == 'c' ? json_pack("{s:s}", "obstacle", "crashed")
-                                   : json_pack("{s:[{s:s, s:s, s:s}]}", "expectations",
-                                               "expectation", "linearizable", "verdict",
-                                               letter == 'p'   ? "pass"
-                                               : letter == 'f' ? "fail"
-                                                               : "unknown",
-                                               "cause", check_cause_name(cause));
+    enum check_cause cause = letter == 'u'          ? CAUSE_DRAWN_FAULTS
+                             : letter == 'e'        ? CAUSE_EXPERIMENT
+                             : letter == 'n'        ? CAUSE_NO_SERVICE
+                             : strchr("sr", letter) ? CAUSE_MACHINE_STALL
+                                                    : CAUSE_NONE;
+    json_t *object = letter == 'c'
+                         ? json_pack("{s:s}", "obstacle", "crashed")
+                         : json_pack("{s:[{s:s, s:s, s:s, s:b}]}", "expectations", "expectation",
+                                     "linearizable", "verdict",
+                                     letter == 'p'   ? "pass"
+                                     : letter == 'f' ? "fail"
+                                                     : "unknown",
+                                     "cause", check_cause_name(cause), "cut_short", letter == 'r');
     struct run_result run = run_result_decode(object);
     json_decref(object);
     return run;
@@ -31,11 +34,12 @@ static void the_first_run_and_its_variations_decide_together(void **state)
         const char *runs;
         enum verdict_outcome outcome;
     } cases[] = {
-        {"ppppp", VERDICT_PASS},    {"puupu", VERDICT_PASS},     {"upppp", VERDICT_PASS},
-        {"epepe", VERDICT_PASS},    {"eeeee", VERDICT_UNKNOWN},  {"ppf", VERDICT_FAIL},
-        {"uf", VERDICT_FAIL},       {"pcnf", VERDICT_FAIL},      {"puuuu", VERDICT_UNKNOWN},
-        {"ppnpp", VERDICT_UNKNOWN}, {"ppppc", VERDICT_UNKNOWN},  {"npppp", VERDICT_UNKNOWN},
-        {"unppp", VERDICT_UNKNOWN}, {"pppp", VERDICT_CANNOT_RUN}};
+        {"ppppp", VERDICT_PASS},    {"puupu", VERDICT_PASS},      {"upppp", VERDICT_PASS},
+        {"epepe", VERDICT_PASS},    {"eeeee", VERDICT_UNKNOWN},   {"ppf", VERDICT_FAIL},
+        {"uf", VERDICT_FAIL},       {"pcnf", VERDICT_FAIL},       {"puuuu", VERDICT_UNKNOWN},
+        {"ppnpp", VERDICT_UNKNOWN}, {"ppppc", VERDICT_UNKNOWN},   {"npppp", VERDICT_UNKNOWN},
+        {"unppp", VERDICT_UNKNOWN}, {"pppp", VERDICT_CANNOT_RUN}, {"spspp", VERDICT_PASS},
+        {"rpppp", VERDICT_UNKNOWN}, {"pprpp", VERDICT_UNKNOWN}};
     for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
         struct run_result first = make_run(cases[i].runs[0]);
         assert_true(regression_is_open(&first));
