@@ -46,10 +46,10 @@ OPT_release := -O2 -g
 OPT_clang := -O2 -g
 OPT_debug := -Og -g3
 # Tests check __SANITIZE_ADDRESS__, which only gcc defines by itself. The coverage counters let
-# short fuzzer runs reuse this build.
-OPT_asan := -O1 -g -fno-omit-frame-pointer -fsanitize=address,undefined -fno-sanitize-recover=undefined \
+# short fuzzer runs reuse this build. Reports need only line numbers; a debugger needs CFLAGS=-g2.
+OPT_asan := -O1 -g1 -fno-omit-frame-pointer -fsanitize=address,undefined -fno-sanitize-recover=undefined \
     -D__SANITIZE_ADDRESS__ -fsanitize-coverage=inline-8bit-counters,pc-table
-OPT_tsan := -O1 -g -fno-omit-frame-pointer -fsanitize=thread
+OPT_tsan := -O1 -g1 -fno-omit-frame-pointer -fsanitize=thread
 OPT_coverage := -O0 -g --coverage
 OPT_fuzz := -O1 -g -fno-omit-frame-pointer -fsanitize=address,undefined,fuzzer-no-link \
     -fno-sanitize-recover=undefined

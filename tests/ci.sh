@@ -4,6 +4,9 @@
 # Most tests wait for timers and for each other. Meanwhile the later builds and clang-tidy run in
 # the background at idle priority, which takes no processor time from a test.
 set -u
+# All C files of this commit have passed lint. When lint gets slow, move it to a later commit that
+# has passed CI. After an upgrade of the linters, check every file with "make lint".
+export LINT_SINCE=${LINT_SINCE-ad9b39972b81}
 jobs=$(nproc)
 work=$(mktemp -d)
 later= # the process groups in the background

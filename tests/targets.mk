@@ -82,11 +82,13 @@ ifeq ($(CONFIG)$(ONLY),tsan)
 THREADS := proxy/api/% proxy/capture/% proxy/clock/% proxy/daemon/% proxy/io/% proxy/lab/% proxy/wire/% \
     proxy/packet/test_ring proxy/packet/test_threads proxy/stream/test_dial chaos/cluster/% chaos/process/% chaos/driver/% \
     chaos/run/% chaos/search/% chaos/cli/% ctl/lib/test_session
+ONE_THREAD := proxy/io/test_filter proxy/wire/test_codec% chaos/run/test_verdicts chaos/driver/external/test_commands
 THREADS_TOGETHER := adopt adopt_targets capture connections contract lab run debug_log torture
 sim_ALL :=
 platform_ALL :=
 conformance_ALL :=
 unit_ALL := $(filter $(THREADS:%=$(BUILD)/tests/unit/%),$(unit_ALL))
+unit_ALL := $(filter-out $(ONE_THREAD:%=$(BUILD)/tests/unit/%),$(unit_ALL))
 integration_ALL := $(filter $(addprefix %/test_,$(THREADS_TOGETHER)),$(integration_ALL))
 endif
 

@@ -27,9 +27,9 @@ static void check(const struct record *record, uint64_t number)
     const unsigned char *bytes = (const unsigned char *)(record + 1);
     assert_int_equal(record->number, number);
     assert_int_equal((uintptr_t)record % 8, 0);
-    for (uint32_t i = 0; i < record->size; i++)
-        if (bytes[i] != (number & 0xff))
-            fail_msg("byte %u of record %lu", i, (unsigned long)number);
+    if (record->size &&
+        (bytes[0] != (number & 0xff) || memcmp(bytes, bytes + 1, record->size - 1) != 0))
+        fail_msg("record %lu is damaged", (unsigned long)number);
 }
 
 static bool put(struct capture_ring *ring, uint64_t number, uint32_t size)
