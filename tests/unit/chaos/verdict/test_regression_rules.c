@@ -14,16 +14,17 @@ static struct run_result make_run(char letter)
                              : letter == 'n'        ? CAUSE_NO_SERVICE
                              : strchr("sr", letter) ? CAUSE_MACHINE_STALL
                                                     : CAUSE_NONE;
-    json_t *object = letter == 'c'
-                         ? json_pack("{s:s}", "obstacle", "crashed")
-                         : json_pack("{s:[{s:s, s:s, s:s, s:b}]}", "expectations", "expectation",
-                                     "linearizable", "verdict",
-                                     letter == 'p'   ? "pass"
-                                     : letter == 'f' ? "fail"
-                                                     : "unknown",
-                                     "cause", check_cause_name(cause), "cut_short", letter == 'r');
+    json_t *object = letter == 'c' ? json_pack("{s:s}", "obstacle", "crashed")
+                                   : json_pack("{s:[{s:s, s:s, s:s}]}", "expectations",
+                                               "expectation", "linearizable", "verdict",
+                                               letter == 'p'   ? "pass"
+                                               : letter == 'f' ? "fail"
+                                                               : "unknown",
+                                               "cause", check_cause_name(cause));
     struct run_result run = run_result_decode(object);
     json_decref(object);
+    if (letter == 'r')
+        run.expectations->is_cut_short = true;
     return run;
 }
 
