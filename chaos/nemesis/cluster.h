@@ -177,7 +177,9 @@ struct cluster_operations {
                   struct error *error);
     /* Returns 0 and fills *outcome once the step is complete on this node, and -EAGAIN until then.
      * The nemesis first sends all signals that are due, and sends no other to a node until this one
-     * is complete. It is required together with signal. */
+     * is complete. -ECHILD means that the node has exited by itself. Once poll_exit has reported
+     * that, another call can complete a kill, a power loss or a restart. It is required together
+     * with signal. */
     int (*confirm)(void *context, const struct experiment_step *step, size_t node,
                    struct cluster_outcome *outcome, struct error *error);
     /* Kills, pauses or resumes the named process of a running node, and waits for the effect. A

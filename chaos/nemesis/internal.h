@@ -29,7 +29,8 @@ struct nemesis_node {
     enum disk_fault_kind disk; /* the lasting fault that the step of disk_record has set */
     size_t disk_record;
     bool had_disk_error; /* An earlier fault has failed an operation since the node's last start. */
-    bool is_damaged;     /* One of its files was corrupted or truncated. */
+    bool had_disk_error_at_signal;
+    bool is_damaged;      /* One of its files was corrupted or truncated. */
     uint64_t minority_ns; /* when it was last known to be without a majority */
     uint64_t restart_ns;  /* when the restart policy last started it, or will start it */
     uint64_t loop_ns;     /* the first of its consecutive restarts without a fault, or 0 */

@@ -178,7 +178,10 @@ void replay_timeline(const struct nemesis_record *records, size_t record_count, 
         if (step_has_trigger(record->step))
             keep_trigger(record, experiment, has_simulated_time, &steps[played].when);
         steps[played].at_ns = last_ns = at_ns > last_ns ? at_ns : last_ns;
-        steps[played].for_ns = record->is_skipped ? record->step->for_ns : 0;
+        steps[played].for_ns =
+            record->is_skipped || (record->already_down && !step_can_lose_data(record->step))
+                ? record->step->for_ns
+                : 0;
         is_merged[played] = merge(&replay, played);
         /* A heal that has overtaken a wait will do so again, so its fault keeps its length. */
         if (record->is_automatic && record->played_ns < waited_until_ns &&

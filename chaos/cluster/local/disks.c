@@ -543,6 +543,8 @@ int cluster_complete_power_off(struct real_cluster *cluster, size_t i,
     struct cluster_disk *disk = &cluster->nodes[i].local->disk;
     struct disk_response response = {0};
     struct disk_fault own = *fault;
+    if (disk->applied_loss_ns == disk->power_lost_ns) /* Only the kill is left after -ECHILD. */
+        return nodes_local.complete(cluster, i, EXPERIMENT_KILL, error);
     bool disk_first = disk->fault.kind == DISK_SLOW_FSYNC ||
                       (fault->aim.during && cluster_poll_aim(cluster, i).has_stopped);
     if (fault->aim.during && !disk_first)
@@ -554,16 +556,18 @@ int cluster_complete_power_off(struct real_cluster *cluster, size_t i,
     if (code < 0 || (code = inject(cluster, i, &own, &response, error)) < 0)
         return code;
     await_server(disk);
+    disk->applied_loss_ns = disk->power_lost_ns;
     disk->affected_before += response.effect.counters.affected;
     text_append(&outcome->evidence, "%s ", cluster_node_name(cluster, i));
     images_find_shared_write(&cluster->nodes[i], disk->settled_ns, &disk->shared);
     note_power_off(cluster, cluster->nodes[i].local, &response.effect, outcome);
-    code = disk_first ? nodes_local.complete(cluster, i, EXPERIMENT_KILL, error) : 0;
-    code = code < 0 ? code : power_reset(cluster, i, error);
+    /* A node that has just exited by itself needs its disk back too. */
+    int kill_code = disk_first ? nodes_local.complete(cluster, i, EXPERIMENT_KILL, error) : 0;
+    code = power_reset(cluster, i, error);
     code = code < 0 ? code : cluster_check_disks(cluster, error);
     code = code < 0 ? code : cluster_mount_disk(cluster, i, error);
     call_server(disk,
                 &(struct disk_request){.command = DISK_INHERIT, .syncs = response.usage.syncs},
                 &response);
-    return code;
+    return code < 0 ? code : kill_code;
 }

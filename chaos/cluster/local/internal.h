@@ -21,7 +21,8 @@ struct cluster_disk {
     /* The following fields are preserved across a power loss. */
     struct disk_fault fault;
     uint64_t affected_before;
-    uint64_t power_lost_ns; /* when the last power loss stopped its processes */
+    uint64_t power_lost_ns;   /* when the last power loss stopped its processes */
+    uint64_t applied_loss_ns; /* It equals that time once the disk has lost its data. */
     bool was_written;
     bool is_off;        /* The node has not been started since its power loss. */
     bool serves;        /* The workload has begun, and the node has responded since its start. */

@@ -120,11 +120,12 @@ static int play_on_node(struct play *play, size_t node, struct error *error)
 
 int nemesis_signal_process(struct play *play, node_set *whole, struct error *error)
 {
+    node_set nodes = play->record->nodes & ~play->record->already_down;
     *whole = 0;
     if (!play->nemesis->cluster->signal_process)
         return error_set(error, -EOPNOTSUPP, "this cluster can't signal one process of a node");
     for (size_t i = 0; i < play->view.count; i++) {
-        int result = node_set_has(play->record->nodes, i) ? play_on_node(play, i, error) : 0;
+        int result = node_set_has(nodes, i) ? play_on_node(play, i, error) : 0;
         if (result < 0)
             return result;
         node_set_put(whole, i, result == CLUSTER_CHILD_MISSING);

@@ -58,12 +58,53 @@ static void interrupt_restart(struct nemesis *nemesis, size_t node,
                           "the node was starting when the next fault came");
 }
 
+/* A fault that misses all its nodes has no effect. A scripted one has to reach each of them. */
+static void note_miss(struct nemesis *nemesis, size_t index, size_t node)
+{
+    struct nemesis_record *record = &nemesis->records[index];
+    struct text evidence = {0};
+    record->already_down |= node_set_of(node);
+    bool is_futile = !step_ends_fault(record->step) &&
+                     (record->already_down == record->nodes ||
+                      fault_policy_of(nemesis->setup.experiment)->needs_every_fault);
+    text_append(&evidence, "%s had exited", nemesis->setup.experiment->cluster.nodes[node]);
+    nemesis_add_evidence(nemesis, index, is_futile ? NEMESIS_UNPROVED : record->proof,
+                         text_get(&evidence));
+    text_free(&evidence);
+}
+
+/* The time of an allowed exit varies, so a replay may find a node down that the first run did not.
+ * Returns the step's other nodes. The end of a kill still restarts all of them. */
+static node_set skip_exited_nodes(const struct play *play)
+{
+    struct nemesis *nemesis = play->nemesis;
+    const struct step_type *type = step_type_of(play->step->action);
+    if (fault_policy_of(nemesis->setup.experiment)->needs_every_fault ||
+        type->on_failure != STEP_TOLERATED || type->signal.accepts & STEP_DOWN ||
+        signalled_step(play->record)->disk.aim.during)
+        return play->record->nodes;
+    for (size_t i = 0; i < play->view.count; i++) {
+        if (!node_set_has(play->record->nodes & ~play->view.running & ~play->view.paused, i) ||
+            (nemesis->state.exit[i] != CHECK_EXIT_DISK &&
+             nemesis->state.exit[i] != CHECK_EXIT_SHUTDOWN))
+            continue;
+        note_miss(nemesis, play->index, i);
+        if (!step_can_lose_data(play->step) || play->step->process[0] || !play->step->for_ns)
+            continue;
+        nemesis->nodes[i].process_record = play->index;
+        nemesis->nodes[i].signalled_ns = nemesis_now(nemesis);
+        nemesis->state.exit[i] = CHECK_EXIT_NONE;
+        nemesis_state_changed(nemesis, nemesis_now(nemesis));
+    }
+    return play->record->nodes & ~play->record->already_down;
+}
+
 int nemesis_send_signal(struct play *play, struct error *error)
 {
     static const char *const states[] = {"down", "running", "paused"};
     struct nemesis *nemesis = play->nemesis;
     enum experiment_action action = play->step->action;
-    node_set nodes = play->record->nodes;
+    node_set nodes = skip_exited_nodes(play);
     int code = play->step->process[0] ? nemesis_signal_process(play, &nodes, error) : 0;
     if (code < 0 || !nodes)
         return code;
@@ -84,6 +125,7 @@ int nemesis_send_signal(struct play *play, struct error *error)
             node->restart_ns = node->stable_ns = 0;
             node->restarts.attempts = 0;
         }
+        node->had_disk_error_at_signal = node->had_disk_error;
         node->had_disk_error &= !step_starts_nodes(action);
         node->signalled_ns = nemesis_now(nemesis);
     }
@@ -202,6 +244,56 @@ static int inject_aimed(struct nemesis *nemesis, size_t index, struct error *err
     return nemesis->cluster->signal(nemesis->context, record->named, record->nodes, error);
 }
 
+static bool has_excused_exit(const struct nemesis *nemesis, size_t node, uint64_t since_ns)
+{
+    for (size_t i = nemesis->exit_count; i-- > 0;)
+        if (nemesis->exits[i].node == node)
+            return nemesis->exits[i].excused && nemesis->exits[i].at_ns >= since_ns;
+    return false;
+}
+
+/* The exit is that of the old process, whose disk errors a restart has already forgotten. */
+static void note_exit_before_signal(struct nemesis *nemesis, struct nemesis_node *node)
+{
+    bool had_disk_error = node->had_disk_error;
+    node->had_disk_error |= node->had_disk_error_at_signal;
+    nemesis_note_exits(nemesis);
+    node->had_disk_error &= had_disk_error;
+}
+
+/* A node may exit while a signal is on its way. If that exit is allowed, the run goes on. */
+static int confirm_node(struct nemesis *nemesis, size_t index, size_t node, struct error *error)
+{
+    struct nemesis_record *record = &nemesis->records[index];
+    const struct experiment_step *step = signalled_step(record);
+    struct cluster_outcome outcome = {0};
+    uint64_t requested_ns = nemesis_now(nemesis);
+    int code = nemesis->cluster->confirm(nemesis->context, step, node, &outcome, error);
+    if (code == -ECHILD)
+        note_exit_before_signal(nemesis, &nemesis->nodes[node]);
+    bool has_exited = has_excused_exit(nemesis, node, nemesis->nodes[node].signalled_ns);
+    if (has_exited && code == -ECHILD && step_can_lose_data(step)) {
+        if (!(step_type_of(step->action)->signal.accepts & STEP_DOWN))
+            note_miss(nemesis, index, node);
+        code = nemesis->cluster->confirm(nemesis->context, step, node, &outcome, error);
+    }
+    if (step_starts_nodes(step->action))
+        note_slow_signal(nemesis, requested_ns);
+    /* The restart policy may have replaced the process that was to be paused or resumed. */
+    if (has_exited && !step_can_lose_data(step) && code != -EAGAIN &&
+        nemesis->cluster->state(nemesis->context, node) != CLUSTER_PAUSED) {
+        nemesis->nodes[node].unconfirmed = false;
+        nemesis->state.changing = is_stopping_slowly(nemesis);
+        nemesis_state_changed(nemesis, nemesis_now(nemesis));
+        note_miss(nemesis, index, node);
+        code = 0;
+    } else if (code == 0) {
+        note_outcome(nemesis, node, &outcome);
+    }
+    text_free(&outcome.evidence);
+    return code;
+}
+
 int nemesis_confirm(struct nemesis *nemesis, size_t record, struct error *error)
 {
     const struct step_player *player = nemesis_player_of(nemesis->records[record].step->action);
@@ -211,17 +303,9 @@ int nemesis_confirm(struct nemesis *nemesis, size_t record, struct error *error)
     if (result < 0)
         return result;
     for (size_t i = 0; i < nemesis->state.count; i++) {
-        struct cluster_outcome outcome = {0};
         if (!nemesis->nodes[i].unconfirmed || nemesis->nodes[i].process_record != record)
             continue;
-        uint64_t requested_ns = nemesis_now(nemesis);
-        int code = nemesis->cluster->confirm(
-            nemesis->context, signalled_step(&nemesis->records[record]), i, &outcome, error);
-        if (step_starts_nodes(nemesis->records[record].step->action))
-            note_slow_signal(nemesis, requested_ns);
-        if (code == 0)
-            note_outcome(nemesis, i, &outcome);
-        text_free(&outcome.evidence);
+        int code = confirm_node(nemesis, record, i, error);
         if (code < 0 && code != -EAGAIN)
             return code;
         result = code < 0 ? code : result;

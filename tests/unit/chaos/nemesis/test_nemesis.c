@@ -27,10 +27,10 @@ struct fake {
     bool generates;   /* Each tick may add a step. */
     uint64_t exit_ms; /* The first node aborts at this time, unless it is 0. */
     uint64_t life_ms; /* Unless this is 0, it exits with 0 this long after each restart. */
-    bool aborts_when_signalled;
-    bool is_single;     /* There is one node, which needs 3 s to start. */
-    bool writes_slowly; /* Its disk delays writes or syncs, */
-    uint64_t slow_ms;   /* and it has served for so long since then. */
+    bool aborts_when_signalled; /* It does so once. */
+    bool is_single;             /* There is one node, which needs 3 s to start. */
+    bool writes_slowly;         /* Its disk delays writes or syncs, */
+    uint64_t slow_ms;           /* and it has served for so long since then. */
     uint64_t seed;
     const char *more; /* further sections of the experiment */
     uint64_t (*starves)(void *context, size_t node);
@@ -182,6 +182,7 @@ static int confirm(void *context, const struct experiment_step *step, size_t nod
     struct fake *fake = context;
     (void)error;
     if (fake->aborts_when_signalled) {
+        fake->aborts_when_signalled = false;
         fake->exit_ms = fake->now_ms;
         return -ECHILD;
     }
@@ -631,6 +632,52 @@ static void append_replay(const struct fake *fake, struct text *out)
     free(replay.steps);
 }
 
+/* The node exits after a disk error, either before the signal or while that is on its way. */
+static void a_signal_that_meets_an_allowed_exit_does_not_end_a_replay(void **state)
+{
+    (void)state;
+    static const struct {
+        const char *step;
+        enum nemesis_proof proof;
+        enum cluster_node_state last_state;
+    } cases[] = {{"kill: n1, for: 1s", NEMESIS_UNPROVED, CLUSTER_RUNNING},
+                 {"kill: 'n1,n2', for: 1s", NEMESIS_PROVED, CLUSTER_RUNNING},
+                 {"pause: n1, for: 1s", NEMESIS_UNPROVED, CLUSTER_DOWN},
+                 {"pause: 'n1,n2', for: 1s", NEMESIS_PROVED, CLUSTER_DOWN},
+                 {"power-off: n1, for: 1s", NEMESIS_PROVED, CLUSTER_RUNNING},
+                 {"restart: n1", NEMESIS_PROVED, CLUSTER_RUNNING}};
+    for (size_t i = 0, count; i < 2 * sizeof(cases) / sizeof(cases[0]); i++) {
+        struct fake fake = {
+            .aborts_when_signalled = i % 2, .exit_ms = i % 2 ? 0 : 1500, .more = "replay: true\n"};
+        struct text timeline = {0};
+        text_append(&timeline,
+                    "{at: 1s, disk: {node: n1, fault: fsync-error}, for: 200ms}, {at: 2s, %s}",
+                    cases[i / 2].step);
+        if (play(&fake, text_get(&timeline)) < 0)
+            fail_msg("case %zu: %s", i, fake.error.message);
+        assert_int_equal(nemesis_records(fake.nemesis, &count)[2].proof, cases[i / 2].proof);
+        assert_true(nemesis_exits(fake.nemesis, &count)->excused);
+        assert_int_equal(fake.states[0], cases[i / 2].last_state);
+        assert_int_equal(fake.states[1], CLUSTER_RUNNING);
+        text_clear(&timeline);
+        append_replay(&fake, &timeline);
+        assert_true(!strstr(cases[i / 2].step, "for: 1s") || strstr(timeline.data, "for: 1s"));
+        text_free(&timeline);
+        forget(&fake);
+    }
+    struct fake scripted = {.exit_ms = 1500};
+    assert_int_equal(
+        play(&scripted, "{at: 1s, disk: {node: n1, fault: fsync-error}}, {at: 2s, kill: n1}"),
+        -EINVAL);
+    forget(&scripted);
+    scripted = (struct fake){.aborts_when_signalled = true};
+    assert_int_equal(
+        play(&scripted, "{at: 1s, disk: {node: n1, fault: fsync-error}}, {at: 2s, kill: 'n1,n2'}"),
+        0);
+    assert_int_equal(nemesis_records(scripted.nemesis, &(size_t){0})[1].proof, NEMESIS_UNPROVED);
+    forget(&scripted);
+}
+
 /* The replay has another seed, so it also shows that the steps keep their own seeds. */
 static void random_disk_faults_are_replayed_exactly(void **state)
 {
@@ -748,6 +795,7 @@ int main(void)
         cmocka_unit_test(a_short_search_slows_the_disk_of_a_single_node),
         cmocka_unit_test(the_power_often_fails_in_the_middle_of_a_slow_fsync),
         cmocka_unit_test(a_crash_that_comes_just_before_a_kill_is_recorded),
+        cmocka_unit_test(a_signal_that_meets_an_allowed_exit_does_not_end_a_replay),
         cmocka_unit_test(every_fault_ends_after_its_duration),
         cmocka_unit_test(disk_faults_begin_and_end),
         cmocka_unit_test(a_disk_fault_is_proved_only_if_it_affects_an_operation),
