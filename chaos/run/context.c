@@ -165,14 +165,28 @@ int run_context_read(struct run_context *context, struct error *error)
     return code;
 }
 
+static int parse_seed(const struct run_context *context, uint64_t seed,
+                      const struct experiment_adoption *adoption, struct experiment *experiment,
+                      struct error *error)
+{
+    struct experiment_overrides overrides = context->options.overrides;
+    overrides.seed = &seed;
+    overrides.stack = context->experiment.stack.text;
+    return experiment_parse_with(text_get(&context->text), context->text.length,
+                                 context->options.file, &overrides, adoption, experiment, error);
+}
+
+bool run_context_preview(const struct run_context *context, uint64_t seed, struct experiment *drawn)
+{
+    return context->experiment.draw_count &&
+           parse_seed(context, seed, NULL, drawn, &(struct error){0}) == 0;
+}
+
 static int parse_again(struct run_context *context, uint64_t seed,
                        const struct experiment_adoption *adoption, struct error *error)
 {
     struct experiment whole;
-    struct experiment_overrides overrides = context->options.overrides;
-    overrides.seed = &seed;
-    int code = experiment_parse_with(text_get(&context->text), context->text.length,
-                                     context->options.file, &overrides, adoption, &whole, error);
+    int code = parse_seed(context, seed, adoption, &whole, error);
     if (code < 0)
         return code;
     struct experiment *first = &context->experiment;
@@ -299,6 +313,17 @@ uint64_t run_timeout_ns(const struct experiment *experiment, const struct run_op
                           ? 0
                           : 4 * experiment->cluster.ready_within_ns + experiment->audit.within_ns +
                                 experiment->audit.catch_up_ns));
+}
+
+uint64_t run_context_timeout_ns(const struct run_context *context, uint64_t seed)
+{
+    struct experiment drawn;
+    uint64_t first_ns = run_timeout_ns(&context->experiment, &context->options);
+    if (!run_context_preview(context, seed, &drawn))
+        return first_ns;
+    uint64_t drawn_ns = run_timeout_ns(&drawn, &context->options);
+    experiment_free(&drawn);
+    return drawn_ns > first_ns ? drawn_ns : first_ns; /* A preview lacks the images' start times. */
 }
 
 int run_context_make_directory(struct run_context *context, struct error *error)

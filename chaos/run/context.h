@@ -51,6 +51,12 @@ int run_context_adopt(struct run_context *context, const struct experiment_adopt
                       struct error *error);
 /* Gives the experiment of a simulated search the variables that this seed draws. */
 int run_context_draw(struct run_context *context, uint64_t seed, struct error *error);
+/* Parses the experiment with the variables of another seed, and the caller frees it. Returns false
+ * if seeds draw none, or if they are invalid, which that seed's run reports. */
+bool run_context_preview(const struct run_context *context, uint64_t seed,
+                         struct experiment *drawn);
+/* Returns run_timeout_ns for this seed, whose variables may change the length of the run. */
+uint64_t run_context_timeout_ns(const struct run_context *context, uint64_t seed);
 /* Refuses what the experiment cannot do. If `cluster` is NULL, this checks the limits of its kind
  * of cluster. Otherwise it checks those of this machine and these nodes. */
 int run_context_check(struct run_context *context, const struct real_cluster *lab,

@@ -9,6 +9,7 @@
 #include "chaos/process/process.h"
 #include "chaos/report/suite.h"
 #include "chaos/run/directory.h"
+#include "chaos/run/images.h"
 #include "chaos/virtual/record.h"
 #include "proxy/base/plain.h"
 #include "proxy/base/version.h"
@@ -54,39 +55,88 @@ static void add_programs(json_t *hashes, const struct experiment_words *command,
     }
 }
 
-static void add_files(json_t *identity, const struct experiment_words *files, const char *directory)
+static void add_files(json_t *hashes, const struct experiment_words *files, const char *directory)
 {
     for (size_t i = 0; i < files->count; i++) {
         struct text path = {0};
         text_append(&path, "%s/%s", files->items[i][0] == '/' ? "" : directory, files->items[i]);
-        add(identity, "the file", files->items[i], record_hash_file(AT_FDCWD, text_get(&path)));
+        if (!json_object_get(hashes, files->items[i]))
+            json_object_set_new(hashes, files->items[i],
+                                record_hash_file(AT_FDCWD, text_get(&path)));
         text_free(&path);
     }
+}
+
+struct builds {
+    const char *directory, *base;      /* See add_programs. */
+    json_t *programs, *files, *images; /* They map names to hashes. */
+};
+
+/* Each build of an image has a new digest, so such images are left out. */
+static bool is_new_image(const struct builds *builds, const struct experiment_image *image)
+{
+    return image && !image->build.context && !json_object_get(builds->images, image->name);
+}
+
+static void collect(struct builds *builds, const struct experiment *experiment)
+{
+    const struct experiment_cluster *cluster = &experiment->cluster;
+    const char *directory = builds->directory;
+    for (size_t i = 0; cluster->launches && i < cluster->node_count; i++) {
+        const struct experiment_launch *launch = &cluster->launches[i];
+        add_files(builds->files, &launch->files, directory);
+        if (!launch->image)
+            add_programs(builds->programs, &launch->command, directory, builds->base);
+        else if (is_new_image(builds, launch->image))
+            json_object_set_new(builds->images, launch->image->name,
+                                json_string(launch->image->digest));
+        for (size_t k = 0; !launch->image && k < launch->also_count; k++)
+            add_programs(builds->programs, &launch->also[k].command, directory, builds->base);
+    }
+    add_programs(builds->programs, &cluster->client.command, directory, directory);
+    add_programs(builds->programs, &experiment->workload.command, directory, directory);
+}
+
+/* Later seeds may draw other programs, files and images. A seed reports it if they are missing. */
+static void collect_later_seeds(struct builds *builds, const struct run_context *context)
+{
+    enum { SEEDS_MAX = 500 }; /* These miss one of 32 values in fewer than 1 of 100,000 searches. */
+    for (uint64_t i = 1; i < SEEDS_MAX && i != context->options.search; i++) {
+        struct experiment drawn;
+        bool has_new_image = false;
+        if (!run_context_preview(context, context->experiment.seed + i, &drawn))
+            continue;
+        for (size_t k = 0; drawn.cluster.launches && k < drawn.cluster.node_count; k++)
+            has_new_image |= is_new_image(builds, drawn.cluster.launches[k].image);
+        if (has_new_image)
+            run_images_fetch(&drawn, context->options.file, &(struct error){0});
+        collect(builds, &drawn);
+        experiment_free(&drawn);
+    }
+}
+
+/* Consumes the hashes. */
+static void add_all(json_t *identity, const char *kind, json_t *hashes)
+{
+    const char *name;
+    json_t *hash;
+    json_object_foreach(hashes, name, hash) add(identity, kind, name, json_incref(hash));
+    json_decref(hashes);
 }
 
 static void add_builds(json_t *identity, const struct run_context *context)
 {
     const struct experiment *experiment = &context->experiment;
-    const struct experiment_cluster *cluster = &experiment->cluster;
-    json_t *hashes = json_object(), *hash;
     char *own = NULL;
     directory_of_file(context->options.file, &own, NULL);
-    const char *directory = experiment->file_directory ?: own ?: ".", *name;
+    const char *directory = experiment->file_directory ?: own ?: ".";
     const char *base = experiment->program_directory ?: ".";
-    for (size_t i = 0; cluster->launches && i < cluster->node_count; i++) {
-        const struct experiment_launch *launch = &cluster->launches[i];
-        add_files(identity, &launch->files, directory);
-        if (!launch->image)
-            add_programs(hashes, &launch->command, directory, base);
-        else if (!launch->image->build.context) /* Each build of an image has a new digest. */
-            add(identity, "the image", launch->image->name, json_string(launch->image->digest));
-        for (size_t k = 0; !launch->image && k < launch->also_count; k++)
-            add_programs(hashes, &launch->also[k].command, directory, base);
-    }
-    add_programs(hashes, &cluster->client.command, directory, directory);
-    add_programs(hashes, &experiment->workload.command, directory, directory);
-    json_object_foreach(hashes, name, hash) add(identity, "the program", name, json_incref(hash));
-    json_decref(hashes);
+    struct builds builds = {directory, base, json_object(), json_object(), json_object()};
+    collect(&builds, experiment);
+    collect_later_seeds(&builds, context);
+    add_all(identity, "the file", builds.files);
+    add_all(identity, "the image", builds.images);
+    add_all(identity, "the program", builds.programs);
     free(own);
 }
 

@@ -12,7 +12,7 @@
 /* Returns a new identity. */
 json_t *identity_describe(const struct run_context *context);
 /* Returns the phrase of an entry in which two identities differ, or NULL. An entry that only one
- * has is no difference, because their first seeds may have drawn different programs. */
+ * has is no difference, because their seeds may have drawn different programs. */
 const char *identity_find_difference(const json_t *known, json_t *other);
 
 #endif

@@ -53,7 +53,7 @@ static uint64_t next_seed(void *argument, uint64_t number, size_t running)
     (void)running;
     if (is_late || number == search->limit)
         return 0;
-    return run_timeout_ns(&search->context->experiment, search->options);
+    return run_context_timeout_ns(search->context, search->first_seed + number);
 }
 
 static struct run_result run_real_seed(struct run_context *context, uint64_t seed)

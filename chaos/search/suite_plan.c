@@ -192,8 +192,11 @@ static void add_test(struct plan *plan, struct run_context *context, size_t firs
     }
     unsigned variations = variations_count(experiment, &context->options);
     uint64_t timeout_ns = 0;
-    if (__builtin_mul_overflow(run_timeout_ns(experiment, &context->options), 1 + variations,
-                               &timeout_ns))
+    for (uint64_t i = 0; i < (plan->options->seeds ?: SUITE_SEARCH_SEEDS); i++) {
+        uint64_t seed_ns = run_context_timeout_ns(context, experiment->seed + i);
+        timeout_ns = seed_ns > timeout_ns ? seed_ns : timeout_ns;
+    }
+    if (__builtin_mul_overflow(timeout_ns, 1 + variations, &timeout_ns))
         timeout_ns = UINT64_MAX;
     struct suite_test test = {
         .file = memory_copy_text(context->options.file),

@@ -188,5 +188,20 @@ def test_real_parts_can_move_but_must_test_the_same_program():
     assert 'in the file node.conf' in merge(FAIL, 'b', 'd')['obstacle']
 
 
+def test_programs_that_only_later_seeds_draw_are_compared():
+    def search(out, seed):
+        return sever(FAIL, 'run', 'test.yaml', '--search', 2, '--seed', seed, '--keep-going',
+                     '--jobs', 2, '--json', '--out', out)['searched']['values']['v']
+    command = CLUSTER['command'].replace('raftkv', 'sh {experiment_dir}/{var.v}.sh')
+    write(vars={'v': ['old', 'new']}, cluster=CLUSTER | {'nodes': 1, 'command': command},
+          expect=['logs never match "."'])
+    for name in 'old.sh', 'new.sh':
+        Path(name).write_text('exec raftkv "$@"')
+    assert search('a', 1)['old']['fail'] == 2
+    Path('old.sh').write_text('exec raftkv "$@" # This is another build.')
+    assert search('b', 3)['old']['fail'] == 1
+    assert merge(FAIL, 'a', 'b')['obstacle'].endswith('/old.sh')
+
+
 os.chdir(sys.argv[2])
 globals()[sys.argv[1]]()
