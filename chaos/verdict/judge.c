@@ -116,9 +116,8 @@ static void require_commands(const struct judge *judge)
             continue;
         if (attempts.failure)
             error_set(&error, -EINVAL,
-                      "the command '%s' never succeeded (%zu started): check its output in the "
-                      "nodes' run-N.log",
-                      name, attempts.count);
+                      "the command '%s' never succeeded (%zu started); at the last attempt: %s",
+                      name, attempts.count, attempts.failure->evidence ?: "it was interrupted");
         else
             error_set(&error, -EINVAL,
                       "the command '%s' was never started: check its 'node', or make the "
