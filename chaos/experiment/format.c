@@ -71,6 +71,10 @@ void format_describe(const struct experiment *experiment, struct text *out)
         loses_data && !experiment->audit.reads_back ? "read_back is false" : NULL,
         experiment->virtual.enabled && experiment->virtual.forbids_stalls ? "stalls is false"
                                                                           : NULL,
+        experiment->format < FORMAT_WITH_SHORT_STALLS && experiment->virtual.enabled &&
+                !experiment->virtual.forbids_stalls
+            ? "commands do not shorten thread stalls"
+            : NULL,
         experiment->format < 4 && experiment_has_images(&experiment->cluster)
             ? "images have 'init: true'"
             : NULL,

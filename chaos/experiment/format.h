@@ -7,7 +7,8 @@
  *
  * Before format 3, the default kinds of the random nemesis break no connections. Before format 4,
  * an image's entry point is not PID 1, so that a step can send it any signal. Before format 5,
- * virtual time stalls no threads. */
+ * virtual time stalls no threads, and before format 6, the user's commands do not shorten the
+ * stalls. */
 #ifndef SEVER_CHAOS_EXPERIMENT_FORMAT_H
 #define SEVER_CHAOS_EXPERIMENT_FORMAT_H
 
@@ -15,7 +16,7 @@
 
 #include "proxy/base/text.h"
 
-enum { EXPERIMENT_FORMAT = 5, FORMAT_WITH_STALLS = 5 };
+enum { EXPERIMENT_FORMAT = 6, FORMAT_WITH_STALLS = 5, FORMAT_WITH_SHORT_STALLS = 6 };
 
 #define FORMAT_REPLAY_HEADER "# These are the steps of one run, as they happened."
 #define FORMAT_VIRTUAL_HEADER "# This experiment repeats one run in virtual time."

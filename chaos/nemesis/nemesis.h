@@ -51,6 +51,9 @@ void nemesis_add(struct nemesis *nemesis, struct experiment_step *step);
 /* Returns the present moment as an `at`. It goes back when the timeline is postponed. */
 uint64_t nemesis_timeline_ns(const struct nemesis *nemesis);
 
+/* Returns whether a command of the timeline runs, or may begin within this time. */
+bool nemesis_expects_command(const struct nemesis *nemesis, uint64_t within_ns);
+
 /* Looks at the cluster and plays the steps that are due, without waiting for anything. Sets
  * *next_ns to the time of the next call, or to 0 when the timeline is over. After a failure the run
  * can't go on; if a step failed, it is the place of the error. */

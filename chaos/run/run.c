@@ -24,6 +24,7 @@
 #include "chaos/cluster/observer.h"
 #include "chaos/driver/direct.h"
 #include "chaos/experiment/defaults.h"
+#include "chaos/experiment/format.h"
 #include "chaos/experiment/type.h"
 #include "chaos/nemesis/nemesis.h"
 #include "chaos/nemesis/startup.h"
@@ -55,6 +56,7 @@ struct run {
     struct run_context *context;
     struct event_printer printer;
     struct load load;
+    bool has_short_stalls;
     struct host_disk host_disk;
     char *file_directory; /* the absolute path of the experiment's directory */
     struct real_cluster *cluster;
@@ -152,6 +154,22 @@ static void on_stall(void *argument, uint64_t now_ns, uint64_t stalled_ns)
                     (double)stalled_ns / (double)NS_PER_S);
 }
 
+/* Sever cannot tell whether a user's command has found a race or has met a timeout of its own.
+ * Short stalls still reorder threads, but add little latency. They begin before the command, so
+ * that the nodes have caught up by then. */
+static void adjust_stalls(struct run *run)
+{
+    const struct experiment *experiment = &run->context->experiment;
+    if (!experiment->virtual.has_stalls || experiment->format < FORMAT_WITH_SHORT_STALLS)
+        return;
+    bool are_short =
+        (run->load.experiment && workload_type_of(experiment->workload.kind)->runs_command) ||
+        nemesis_expects_command(run->nemesis, 2 * NS_PER_S);
+    if (are_short != run->has_short_stalls)
+        stalls_shorten(are_short);
+    run->has_short_stalls = are_short;
+}
+
 static void on_tick(void *argument, uint64_t now_ns, const uint8_t *side)
 {
     struct run *run = argument;
@@ -159,6 +177,7 @@ static void on_tick(void *argument, uint64_t now_ns, const uint8_t *side)
     if (run->context->options.page_port &&
         !cluster_type_of(run->context->experiment.cluster.network)->adopts_nodes)
         run_page_update(&run->page, run->cluster);
+    adjust_stalls(run);
     if (!run->load.experiment)
         return; /* The cluster is still starting. */
     host_disk_watch(&run->host_disk, &run->context->report, now_ns);
@@ -592,6 +611,7 @@ static int play(struct run *run, struct error *error)
         begin_timeline(run, start_ns);
     }
     events_print_load(&run->printer, start_ns);
+    adjust_stalls(run);
     code = load_play(&run->load, run->nemesis, error);
     end_stalls(run);
     if (code == 0)

@@ -2,11 +2,6 @@
 
 #include "chaos/verdict/verdict.h"
 
-static bool is_own_command(const struct experiment_step *step)
-{
-    return step_type_of(step->action)->family == STEP_COMMAND && !step_is_named_command(step);
-}
-
 static bool has_waited_in_vain(const struct nemesis_record *record)
 {
     return record->needed_extra_time && !record->played_ns;
@@ -16,7 +11,7 @@ static bool may_show_race(const struct nemesis_record *record)
 {
     return record->proof == NEMESIS_UNPROVED &&
            (step_starts_nodes(record->step->action) ||
-            (is_own_command(record->step) && !record->commands));
+            (step_is_own_command(record->step) && !record->commands));
 }
 
 void verdict_blame_stalls(const struct observations *observed, struct run_result *result)

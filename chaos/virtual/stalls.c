@@ -17,8 +17,9 @@ int stalls_begin(uint64_t seed, struct error *error)
 {
     uint64_t gap = seed % CYCLE == ONLY_RARE_CALLS ? 0 : SHORTEST_GAP;
     gap <<= random_below(random_key_fold_text(seed, "stalls"), GAP_DOUBLINGS);
-    if (prctl(SEVER_STALLS_PRCTL, (long)SEVER_STALLS_SET, seed, 1L, gap) < 0)
-        return error_set(error, -errno,
+    if (prctl(SEVER_STALLS_PRCTL, (long)SEVER_STALLS_SHORTEN, 0L, 0L, 0L) != 1 ||
+        prctl(SEVER_STALLS_PRCTL, (long)SEVER_STALLS_SET, seed, 1L, gap) < 0)
+        return error_set(error, -ENOSYS,
                          "the guest's kernel is too old to stall threads: run 'make virtual'");
     return 0;
 }
@@ -26,6 +27,11 @@ int stalls_begin(uint64_t seed, struct error *error)
 void stalls_join(void)
 {
     prctl(SEVER_STALLS_PRCTL, (long)SEVER_STALLS_JOIN, 0L, 0L, 0L);
+}
+
+void stalls_shorten(bool are_short)
+{
+    prctl(SEVER_STALLS_PRCTL, (long)SEVER_STALLS_SHORTEN, (long)are_short, 0L, 0L);
 }
 
 uint64_t stalls_end(void)

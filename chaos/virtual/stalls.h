@@ -14,6 +14,8 @@ bool stalls_are_drawn(uint64_t seed);
 int stalls_begin(uint64_t seed, struct error *error);
 /* Lets the calling process and its descendants stall. */
 void stalls_join(void);
+/* Limits each stall to 0.5 ms, or lifts that limit. */
+void stalls_shorten(bool are_short);
 /* Returns the number of stalls that there have been. It may be called repeatedly. */
 uint64_t stalls_end(void);
 

@@ -1,4 +1,5 @@
 """Seeds stall the threads of nodes, which finds races but never misses a deadline by itself."""
+import json
 import subprocess
 
 from fixture import PARTITION, RAFTKV, GuestTest, shell, write
@@ -41,6 +42,19 @@ int main(int count, char **words) {
             abort();
     pause();
 }
+"""
+# This server forks a shell for each connection, and young processes stall the most.
+FORKING = """
+import socket, subprocess
+listener = socket.create_server(("", 7000))
+while True:
+    with listener.accept()[0] as connection:
+        subprocess.run("ls / | wc", shell=True, stdout=connection)
+"""
+IMPATIENT = """
+import socket, sys
+for _ in range(5):
+    assert socket.create_connection((sys.argv[1], 7000), timeout=0.04).recv(99)
 """
 PAUSE = {"at": "100ms", "pause": "n1", "for": "100ms"}
 TIGHT = "99% of reads within 2ms before faults"
@@ -124,6 +138,26 @@ class Stalls(GuestTest):
         self.sever("--seed", "4", status=1)
         self.assertNotIn("thread_stalls", self.verdict())
         self.assertTrue(self.verdict()["repeatable"])
+
+    def test_a_timeout_inside_a_command_is_not_tripped(self):
+        client = ["python3", "-c", IMPATIENT, "{address.n1}"]
+        check = {"at": "3s", "check": {"node": "n1", "command": client}}
+        skew = {"at": "0s", "clock": {"node": "n1", "offset": "1s"}}
+        for failure, keys in (
+                (1, {"workload": {"command": client}, "timeline": [skew],
+                     "expect": ["command succeeds"]}),
+                (1, {"timeline": [PAUSE, check], "expect": ["checks pass"]})):
+            for version, status in (5, failure), (6, 0):
+                write(self.project / "test.yaml", json.dumps({
+                    "name": "test", "format": version, "duration": "4s", **keys,
+                    "cluster": {"network": "lab", "nodes": 1, "ports": {"client": 7000},
+                                "command": ["python3", "-c", FORKING]}}))
+                self.sever("--seed", "2", status=status)
+                self.assertIn("thread_stalls", self.verdict())
+
+    def test_a_race_is_found_while_a_command_runs(self):
+        self.race("crash", shell("sleep 4"))
+        self.sever("--seed", "2", status=1)
 
     def test_extra_time_never_makes_a_pass(self):
         slow = {"command": ["sleep", "0.3"], "within": "200ms"}

@@ -73,6 +73,11 @@ bool step_is_named_command(const struct experiment_step *step)
     return step->action == EXPERIMENT_RUN && step->name[0];
 }
 
+bool step_is_own_command(const struct experiment_step *step)
+{
+    return step_type_of(step->action)->family == STEP_COMMAND && !step_is_named_command(step);
+}
+
 int step_read_command_name(const struct reader *reader, const struct document_node *value,
                            struct experiment_step *step)
 {

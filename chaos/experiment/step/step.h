@@ -119,6 +119,8 @@ bool step_is_check(enum experiment_action action);
 /* Returns true for a `run` with a name. Steps with the same name are attempts at one operation, of
  * which only one has to succeed. Like faults, they disturb the system and prepare nothing. */
 bool step_is_named_command(const struct experiment_step *step);
+/* Returns whether the step is a check, or a `run` without a name. Each of those has to succeed. */
+bool step_is_own_command(const struct experiment_step *step);
 /* Returns true for add, remove, transfer and snapshot. */
 bool step_sends_request(enum experiment_action action);
 /* Returns true for heal, clear, resume, restart, and a step that restores a clock or a disk. */

@@ -132,6 +132,20 @@ bool nemesis_is_checking(const struct nemesis *nemesis)
     return false;
 }
 
+bool nemesis_expects_command(const struct nemesis *nemesis, uint64_t within_ns)
+{
+    uint64_t until_ns = nemesis_timeline_ns(nemesis) + within_ns;
+    for (size_t i = 0; i < nemesis->record_count; i++) {
+        const struct experiment_step *step = nemesis->records[i].step;
+        if (step->at_ns > until_ns && step->at_ns <= until_ns + step->when.early_ns)
+            until_ns = step->at_ns; /* The steps with this time follow a trigger that is early. */
+        if (step_is_own_command(step) && !step->is_final &&
+            (i < nemesis->played ? nemesis->records[i].commands != 0 : step->at_ns <= until_ns))
+            return true;
+    }
+    return false;
+}
+
 static bool supports_checks(const struct nemesis *nemesis)
 {
     return nemesis->cluster->command_log != NULL;

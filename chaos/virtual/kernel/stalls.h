@@ -10,6 +10,9 @@ enum sever_stalls_call {
      * returns the number of stalls so far. */
     SEVER_STALLS_SET,
     SEVER_STALLS_JOIN, /* From now on, the caller and its descendants may stall. */
+    /* The argument says whether stalls are short from now on, which also ends the present ones. It
+     * returns 1. */
+    SEVER_STALLS_SHORTEN,
 };
 
 #endif

@@ -61,7 +61,7 @@ static void a_file_and_its_replays_have_the_rules_of_its_version(void **state)
 static void a_newer_version_is_refused_before_its_unknown_keys(void **state)
 {
     (void)state;
-    static const char text[] = "novelty: 1\nformat: 6\n" BODY;
+    static const char text[] = "novelty: 1\nformat: 7\n" BODY;
     struct experiment experiment;
     struct error error = {0};
     assert_compare(experiment_parse(text, strlen(text), "test", &experiment, &error), <, 0);
