@@ -31,6 +31,8 @@ endif
 ifeq ($(origin CC),default)
 CC := gcc
 endif
+# Without lld, gold links the tests faster than the default linker does.
+TEST_LINKER := $(if $(LINKER)$(LDFLAGS),,$(if $(shell command -v ld.gold),-fuse-ld=gold))
 PKG_CONFIG ?= pkg-config
 
 # A warning stops `make ci` and the developers' configurations. It never stops a user or a packager,
@@ -84,6 +86,7 @@ all_pkgs = $(sort $(foreach m,$(call closure,$(1)),$(PKGS_$(m))))
 
 OBJECTS :=
 MODULES :=
+PURE_MODULES :=
 PROGRAMS :=
 UNIT_TESTS :=
 SIM_TESTS :=
@@ -103,6 +106,7 @@ define module
 MODULES += $(1)
 DEPS_$(1) := $(call used_modules,$(2))
 PKGS_$(1) := $(3)
+PURE_MODULES += $(if $(filter pure,$(2)),$(1))
 OBJ_$(1) := $(patsubst %.c,$(BUILD)/obj/%.o,$(call sources,$(1)))
 OBJECTS += $$(OBJ_$(1))
 $$(OBJ_$(1)) $(BUILD)/obj/$(1)/main.o: PKG_CFLAGS = $$(call pkg_cflags,$$(call all_pkgs,$(1)))
@@ -166,10 +170,15 @@ include tests/targets.mk
 all: $(PROGRAMS) $(EXTRA_OUTPUTS)
 
 # Test code runs only once, so optimizing it would take more time than it saves.
-$(foreach kind,unit conformance integration,$(BUILD)/obj/tests/$(kind)/%.o): ONCE = -O0
+$(foreach kind,unit conformance integration,$(BUILD)/obj/tests/$(kind)/%.o): UNOPTIMIZED = -O0
+# Optimizing a sanitizer's checks takes most of its build, and pays only for code that computes much.
+ifneq ($(filter asan tsan,$(CONFIG)),)
+COMPUTING := proxy/base proxy/fault $(if $(filter asan,$(CONFIG)),$(PURE_MODULES))
+$(foreach module,$(filter-out $(COMPUTING),$(MODULES)),$(OBJ_$(module))): UNOPTIMIZED = -O0
+endif
 
 $(BUILD)/obj/%.o: %.c $(STAMP)
-	$(call say,CC,$<)mkdir -p $(@D) && $(CC) $(ALL_CPPFLAGS) $(PKG_CFLAGS) $(ALL_CFLAGS) $(ONCE) -MMD -MP -c $< -o $@
+	$(call say,CC,$<)mkdir -p $(@D) && $(CC) $(ALL_CPPFLAGS) $(PKG_CFLAGS) $(ALL_CFLAGS) $(UNOPTIMIZED) -MMD -MP -c $< -o $@
 
 $(BUILD)/lib/%.a:
 	$(call say,AR,$@)mkdir -p $(@D) && rm -f $@ && $(AR) rcsD $@ $(filter %.o,$^)
@@ -187,7 +196,7 @@ $(BUILD)/commit.o: proxy/base/version.c proxy/base/version.h $(BUILD)/.commit $(
 $(PROGRAMS): $(BUILD)/commit.o
 	$(call say,LINK,$@)$(call link)
 $(unit_ALL) $(sim_ALL) $(conformance_ALL) $(integration_ALL) $(platform_ALL):
-	$(call say,LINK,$@)$(call link)
+	$(call say,LINK,$@)$(call link,$(TEST_LINKER))
 $(FUZZERS):
 	$(call say,LINK,$@)$(call link,-fsanitize=fuzzer)
 

@@ -6,7 +6,7 @@
 set -u
 # All C files of this commit have passed lint. When lint gets slow, move it to a later commit that
 # has passed CI. After an upgrade of the linters, check every file with "make lint".
-export LINT_SINCE=${LINT_SINCE-ad9b39972b81}
+export LINT_SINCE=${LINT_SINCE-e124bdee9cd3}
 jobs=$(nproc)
 work=$(mktemp -d)
 later= # the process groups in the background

@@ -29,6 +29,10 @@ if [ "$(id -u)" = 0 ] && [ "$tree" != /mnt ] &&
     export SEVER_SOURCE_DIR=/mnt SEVER_BIN_DIR="${programs/#"$tree"//mnt}" RUN_AT_MNT="${at_mnt[*]@Q} "
     exec "${at_mnt[@]}" tests/run.sh -n "$times" -j "$jobs" -t "$limit" -l "$label" "$@"
 fi
+# The tests start Python very often, and pyenv's shim takes several times as long as the interpreter.
+# They use the system's Python instead, for which `make deps` installs their modules.
+python=$(command -v python3)
+[[ $python != *pyenv/shims/python3 || ! -x /usr/bin/python3 ]] || PATH=${PATH//"${python%/*}:"/}
 logs=$(mktemp -d)
 trap 'rm -rf "$logs"' EXIT
 trap 'show_failures; exit 130' INT TERM
