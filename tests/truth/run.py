@@ -75,7 +75,9 @@ class Trial:
 
     def demand(self, what, verdict, right):
         if verdict not in right:
-            kind = Overloaded if verdict == UNKNOWN and 'overload' in self.output else WrongVerdict
+            # If a stall excuses a failure, a fault without an effect decides the verdict instead.
+            is_undecided = verdict == UNKNOWN or verdict == CANNOT_RUN and right == {FAIL}
+            kind = Overloaded if is_undecided and 'overload' in self.output else WrongVerdict
             raise kind(f'{what} is {describe([verdict])}, but the record demands {describe(right)}')
 
     def check(self):
