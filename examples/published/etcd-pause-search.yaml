@@ -1,7 +1,7 @@
 # Three etcd members under random pauses, slow links and slow disks, with frequent snapshots.
 #
-# etcd 3.5.16 has rare races that these faults can cause, but no seed is known to show them.
-# A rare seed fails with "failed to recover v3 backend from snapshot", whose cause is not traced.
+# etcd 3.5.16 has rare races that these faults can cause, but almost all seeds pass. If a
+# defragmentation overwrites a snapshot (etcd 20271), the member can panic at its next start.
 #     sever run etcd-pause-search.yaml --virtual --time 10m
 #
 # Needs (Debian 13): etcd-server etcd-client
