@@ -31,7 +31,7 @@ endif
 ifeq ($(origin CC),default)
 CC := gcc
 endif
-# Without lld, gold links the tests faster than the default linker does.
+# gold links the tests faster than the default linker. LINKER or LDFLAGS may choose another one.
 TEST_LINKER := $(if $(LINKER)$(LDFLAGS),,$(if $(shell command -v ld.gold),-fuse-ld=gold))
 PKG_CONFIG ?= pkg-config
 
@@ -171,10 +171,10 @@ all: $(PROGRAMS) $(EXTRA_OUTPUTS)
 
 # Test code runs only once, so optimizing it would take more time than it saves.
 $(foreach kind,unit conformance integration,$(BUILD)/obj/tests/$(kind)/%.o): UNOPTIMIZED = -O0
-# Optimizing a sanitizer's checks takes most of its build, and pays only for code that computes much.
+# A sanitizer build spends most of its time optimizing, so it optimizes only the CPU-bound modules.
 ifneq ($(filter asan tsan,$(CONFIG)),)
-COMPUTING := proxy/base proxy/fault $(if $(filter asan,$(CONFIG)),$(PURE_MODULES))
-$(foreach module,$(filter-out $(COMPUTING),$(MODULES)),$(OBJ_$(module))): UNOPTIMIZED = -O0
+CPU_BOUND := proxy/base proxy/fault $(if $(filter asan,$(CONFIG)),$(PURE_MODULES))
+$(foreach module,$(filter-out $(CPU_BOUND),$(MODULES)),$(OBJ_$(module))): UNOPTIMIZED = -O0
 endif
 
 $(BUILD)/obj/%.o: %.c $(STAMP)
