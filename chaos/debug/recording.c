@@ -12,6 +12,7 @@
 #include "chaos/run/images.h"
 #include "chaos/terminal/terminal.h"
 #include "chaos/virtual/record.h"
+#include "proxy/base/platform.h"
 #include "proxy/base/safe_path.h"
 
 static int read_journal(struct recording *recording, const char *directory, struct error *error)
@@ -34,7 +35,8 @@ static int read_journal(struct recording *recording, const char *directory, stru
     if (!context->result.is_virtual)
         return error_set_at(error, -EINVAL, directory,
                             "only a run in virtual time can be replayed exactly: find the failure "
-                            "with sever run --virtual, or inspect a real cluster with --hold");
+                            "with sever run --virtual%s, or inspect a real cluster with --hold",
+                            PLATFORM_HAS_VIRTUAL_TIME ? "" : " on an x86-64 machine");
     if (context->result.variations.failures)
         return error_set_at(error, -EINVAL, directory,
                             "only a variation of this run has failed: debug %s instead",

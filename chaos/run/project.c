@@ -13,6 +13,7 @@
 #include "chaos/experiment/type.h"
 #include "chaos/run/directory.h"
 #include "chaos/terminal/terminal.h"
+#include "proxy/base/platform.h"
 
 /* These need no quoting in YAML, a shell script or a URL. */
 #define NAME_CHARACTERS "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789_-.+@~"
@@ -325,8 +326,9 @@ int project_parse(const struct run_options *options, struct text *text,
     if (code < 0 || !stack_is_awaited(&experiment->stack))
         return code;
     if (cluster_mode_of(options->mode)->runs_in_process)
-        return error_set_at(error, -ENOPKG, options->file,
-                            "the simulator cannot run a Compose file: use sever run --virtual");
+        return error_set_at(
+            error, -ENOPKG, options->file,
+            "the simulator cannot run a Compose file: use sever run" IF_VIRTUAL_TIME(" --virtual"));
     if (!experiment->file_directory)
         code = directory_of_file(options->file, &directory, error);
     if (code == 0)

@@ -20,6 +20,7 @@
 #include "chaos/virtual/environment.h"
 #include "proxy/base/file_tree.h"
 #include "proxy/base/kernel.h"
+#include "proxy/base/platform.h"
 
 #define LINKS ".guest" /* This exists in the run's directory while the guest runs. */
 #define CORE_FILTER "coredump_filter=0x33" /* gdb needs the ELF headers in a core file. */
@@ -50,6 +51,12 @@ static char *find_in_lib(const char *name)
 
 char *guest_find_kernel(struct error *error)
 {
+    if (!PLATFORM_HAS_VIRTUAL_TIME) {
+        error_set_at(error, -ENOTSUP, "--virtual",
+                     "virtual time needs an x86-64 machine: to run in real time here, omit this "
+                     "option, and remove the key 'virtual' if the file has it");
+        return NULL;
+    }
     char *kernel = find_in_lib("sever-linux");
     if (!kernel)
         error_set_at(error, -ENOENT, "--virtual",

@@ -4,10 +4,12 @@
 
 #include <stdbool.h>
 
+#include "proxy/base/platform.h"
+
 #define SUBORDINATE_ADVICE                                                                         \
     "install newuidmap (the package uidmap), and give this user 65536 unused IDs in /etc/subuid "  \
     "and /etc/subgid, as with 'sudo usermod --add-subuids 1000000-1065535 --add-subgids "          \
-    "1000000-1065535 $USER'; or use 'sever run --virtual'"
+    "1000000-1065535 $USER'" IF_VIRTUAL_TIME("; or use 'sever run --virtual'")
 
 /* Returns whether /etc/subuid and /etc/subgid both list this user. */
 bool subordinate_has_ranges(void);

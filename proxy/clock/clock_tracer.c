@@ -27,6 +27,7 @@
 
 #include "proxy/base/kernel.h"
 #include "proxy/clock/clock_filter.h"
+#include "proxy/clock/clock_machine.h"
 #include "proxy/clock/clock_process.h"
 #include "proxy/clock/clock_worker.h"
 
@@ -244,6 +245,8 @@ int clock_tracer_try(struct error *error)
     int status = 0;
     if (is_chosen("library"))
         return error_set(error, -ECANCELED, CLOCK_MEANS_ENVIRONMENT " is set to library");
+    if (!MACHINE_ARCHITECTURE)
+        return error_set(error, -ENOSYS, "it needs an x86-64 machine");
     if (has_image())
         return 0;
     pid_t child = fork();
@@ -260,7 +263,7 @@ int clock_tracer_try(struct error *error)
     if (code == NO_PTRACE)
         return error_set(error, -EPERM, "ptrace is not allowed");
     if (code == ENOSYS)
-        return error_set(error, -code, "it needs x86-64 and the seccomp features of Linux 5.9");
+        return error_set(error, -code, "it needs the seccomp features of Linux 5.9");
     return code ? error_set(error, -code, "cannot install a seccomp filter: %s", strerror(code))
                 : 0;
 }

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "proxy/base/subordinate.h"
+#include "proxy/clock/clock_machine.h"
 #include "proxy/daemon/doctor_probes.h"
 #include "proxy/lab/advice.h"
 #include "proxy/wire/lab_disk.h"
@@ -44,8 +45,9 @@ static const struct check checks[] = {
      "install libsever-clock.so in ../lib or ../lib/sever, relative to severd"},
     {"replaced vDSO", false, doctor_vdso, "clock skew also affects static and Go programs",
      "static and Go programs keep the true time",
-     "on x86-64, allow ptrace and seccomp: in the container's profile, and with sysctl -w "
-     "kernel.yama.ptrace_scope=0"},
+     MACHINE_ARCHITECTURE ? "allow ptrace and seccomp: in the container's profile, and with sysctl "
+                            "-w kernel.yama.ptrace_scope=0"
+                          : "use an x86-64 machine to skew the clocks of static and Go programs"},
     {"clock pages", false, doctor_clock_page, "programs read their node's clock from these files",
      "nodes cannot be added", "start severd with a --run-dir that it can write to"},
     {"socket filters", false, doctor_filters,

@@ -5,6 +5,7 @@
 
 #include "chaos/cluster/local/internal.h"
 #include "proxy/base/monotonic.h"
+#include "proxy/clock/clock_machine.h"
 #include "proxy/clock/clock_process.h"
 #include "proxy/clock/clock_tracer.h"
 
@@ -82,17 +83,24 @@ static void begin(struct survey *survey, const char *page, const struct experime
         survey->page[0] = '\0';
 }
 
+/* Returns the advice for static and Go programs whose clocks were not shifted. */
+static const char *advise_on_vdso(void)
+{
+    if (!MACHINE_ARCHITECTURE)
+        return "use an x86-64 machine for static and Go programs, ";
+    return clock_tracer_is_forced() ? "" : "try " CLOCK_MEANS_ENVIRONMENT "=vdso, ";
+}
+
 /* Returns whether all processes read the node's clock, and appends the evidence. `exemption` is the
  * advice on how to exempt a program from this check. */
 static bool conclude(struct survey *survey, const char *exemption, struct text *evidence)
 {
     bool all = survey->missed.length == 0;
-    bool may_insist = survey->lacks_vdso && !clock_tracer_is_forced();
     if (!all)
-        text_append(
-            evidence, "%s: %ssee sever doctor and CLOCKS.md, or exempt the program with %s%s",
-            text_get(&survey->missed), may_insist ? "try " CLOCK_MEANS_ENVIRONMENT "=vdso, " : "",
-            exemption, survey->fine.length ? "; " : "");
+        text_append(evidence,
+                    "%s: %ssee sever doctor and CLOCKS.md, or exempt the program with %s%s",
+                    text_get(&survey->missed), survey->lacks_vdso ? advise_on_vdso() : "",
+                    exemption, survey->fine.length ? "; " : "");
     text_append(evidence, "%s", text_get(&survey->fine));
     text_free(&survey->fine);
     text_free(&survey->missed);

@@ -27,6 +27,7 @@
 #include "chaos/disk/control.h"
 #include "proxy/base/kernel.h"
 #include "proxy/base/kernel_file.h"
+#include "proxy/base/platform.h"
 
 enum { DETACH = 2, LINKS_MAX = 16, MOUNTS_MAX = EXPERIMENT_VOLUMES_MAX + 16 };
 
@@ -39,7 +40,9 @@ static int require(long result, const char *action, const char *path)
     if (result >= 0)
         return (int)result;
     error_set(failure, -errno, "can't %s %s: %s%s", action, path, strerror(errno),
-              kernel_is_from(5, 13) ? "" : " (images need Linux 5.13, or --virtual)");
+              kernel_is_from(5, 13)
+                  ? ""
+                  : " (images need Linux 5.13" IF_VIRTUAL_TIME(", or --virtual") ")");
     _exit(1);
 }
 

@@ -4,6 +4,7 @@
 
 #include "chaos/cluster/internal.h"
 #include "chaos/cluster/local/standby.h"
+#include "proxy/base/platform.h"
 
 struct cluster_sidecar { /* a process that runs beside a node's command */
     struct process process;
@@ -92,6 +93,6 @@ void cluster_find_outside_file(const struct real_cluster *cluster, size_t node, 
                                struct text *path);
 
 /* This ends an error about something that the host does not allow, but a guest does. */
-#define CLUSTER_VIRTUAL_ADVICE "; sever run --virtual needs no such permission"
+#define CLUSTER_VIRTUAL_ADVICE IF_VIRTUAL_TIME("; sever run --virtual needs no such permission")
 
 #endif

@@ -28,6 +28,7 @@
 #include "proxy/base/json_text.h"
 #include "proxy/base/monotonic.h"
 #include "proxy/base/plain.h"
+#include "proxy/base/platform.h"
 
 #define SECOND_RUN "second-run"         /* This subdirectory is kept only if its history differs. */
 #define STALLED_RUN "with+stalls"       /* No node can have the name of this subdirectory. */
@@ -90,7 +91,7 @@ int run_virtual_check(const struct experiment *experiment, const struct run_opti
         return error_set_at(error, -EINVAL, "--virtual",
                             "the file adopts its nodes, which already run in real time: omit this "
                             "option, or let Sever start them with 'nodes' and 'command'");
-    if (run->hold)
+    if (run->hold && PLATFORM_HAS_VIRTUAL_TIME)
         return error_set_at(error, -EINVAL, "--hold",
                             "a cluster in virtual time can't be reached from outside: inspect it "
                             "afterwards with sever debug");

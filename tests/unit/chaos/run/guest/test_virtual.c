@@ -2,6 +2,7 @@
 #include <string.h>
 
 #include "chaos/run/guest/virtual.h"
+#include "proxy/base/platform.h"
 #include "tests/lib/test.h"
 
 static void assert_refused(const struct run_context *context, const char *advice)
@@ -20,9 +21,9 @@ static void each_refusal_says_what_to_do(void **state)
     context.options.virtual.memory_bytes = 1 << 30;
     assert_refused(&context, "needs --virtual");
     context.options.mode = CLUSTER_MODE_VIRTUAL;
-    assert_refused(&context, "run 'make virtual'");
+    assert_refused(&context, PLATFORM_HAS_VIRTUAL_TIME ? "run 'make virtual'" : "run in real time");
     context.options.hold = true;
-    assert_refused(&context, "sever debug");
+    assert_refused(&context, PLATFORM_HAS_VIRTUAL_TIME ? "sever debug" : "run in real time");
     context.experiment.cluster.network = EXPERIMENT_KUBERNETES;
     assert_refused(&context, "adopts its nodes");
 }
