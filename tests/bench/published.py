@@ -12,11 +12,13 @@ Each file tests/bench/published/NAME.toml describes one search:
       evidence   a shell command that succeeds in the directory of a failed run that shows this
                  bug; $BENCH is the directory of these files
       fixed      the system, packages and perhaps options of a version without the bug
-      miss       why the bug is not found; without `evidence`, it is only listed
+      miss       why the bug is not found; without `evidence`, it is only listed. A bug without
+                 this key is listed as found.
 
 A bug that the first search misses is not searched for again. The fixed version gets as many seeds
-as the searches needed together, and at least ten. The exit status is 1 if it shows the bug too, or
-if a search could not run. It keeps the first run of each bug, and all other failed runs."""
+as the searches needed together, and at least ten. The exit status is 1 if any search misses a bug
+that is listed as found, if the fixed version shows the bug too, or if a search could not run.
+The script keeps the first run of each bug, and all other failed runs."""
 import argparse
 import collections
 import itertools
@@ -57,6 +59,7 @@ class Benchmark:
             starts, budget_s, has_controls, out)
         self.others: dict[tuple[str, str], list[str]] = collections.defaultdict(list)
         self.is_valid = True
+        self.regressions: list[str] = []
 
     def note_other_failure(self, subject: Table, result: Table) -> None:
         failed = next(each for each in result["expectations"] if each["verdict"] == "fail")
@@ -125,6 +128,8 @@ class Benchmark:
         for start in self.starts:
             if bugs:
                 searches.append(self.search(subject, bugs, itertools.count(start)))
+                self.regressions += [f"{bug['name']} from seed {start}" for bug in bugs
+                                     if "miss" not in bug and bug["name"] not in searches[-1].found]
                 bugs = [bug for bug in bugs if bug["name"] in searches[0].found]
         controls = self.control(
             subject, [bug for bug in bugs if self.has_controls and "fixed" in bug], searches)
@@ -150,6 +155,9 @@ class Benchmark:
         for (system, expectation), runs in self.others.items():
             print(f"\nIn {len(runs)} other runs, {system} failed '{expectation}':", *runs,
                   sep="\n    ")
+        if self.regressions:
+            print("\nThese bugs are listed as found, but the searches missed them:",
+                  *self.regressions, sep="\n    ")
 
 
 def shows(bug: Table, directory: str) -> bool:
@@ -185,7 +193,7 @@ def main() -> int:
         return 130
     finally:
         print(f"The failed runs are in {out}.", file=sys.stderr)
-    return 0 if benchmark.is_valid else 1
+    return 0 if benchmark.is_valid and not benchmark.regressions else 1
 
 
 if __name__ == "__main__":
