@@ -120,9 +120,6 @@ static void study_periods(struct audit *audit)
 {
     const struct experiment_cluster *cluster = &audit->experiment->cluster;
     const struct check_period *last = &audit->setup.periods[audit->setup.period_count - 1];
-    for (const struct check_period *period = audit->setup.periods; period <= last; period++)
-        if (period->faulty && !period->only_restarting)
-            audit->faults_end_ns = period->end_ns;
     for (size_t node = 0; node < audit->experiment->cluster.node_count; node++) {
         bool runs = node_set_has(last->alive | last->restarting, node);
         if (runs && last->membership[node] != CHECK_NO_MEMBER)
@@ -212,6 +209,7 @@ int audit_run(const struct audit_setup *setup, struct check_audit *findings, str
     findings->ended_ns = audit_now_ns(&audit);
     if (!sends_requests && !findings->service_is_expected)
         audit_readiness(&audit);
+    audit_free_baseline(&audit);
     workload_client_free(&audit.writer.client);
     txn_history_free(&audit.writer.txns);
     for (size_t node = 0; node < experiment->cluster.node_count; node++) {

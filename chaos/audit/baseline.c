@@ -2,58 +2,31 @@
  *
  * Roles may have moved, so a node that has stopped providing a service is excused if another one
  * has begun to. If all nodes provided it, each of them therefore has to do so again. Nodes that
- * were left down, were removed or have exited owe nothing.
+ * were left down, were removed or have exited owe nothing. rate.c then compares the rates.
  *
  * The baseline of writes comes from the load, because a write of our own would change the data. */
 #include <stdio.h>
-#include <string.h>
+#include <stdlib.h>
 
 #include "chaos/audit/internal.h"
 #include "chaos/check/liveness/progress.h"
 #include "chaos/experiment/type.h"
 
-/* The services from SERVICE_PROBES on are the probes, in their order. */
-enum { SERVICE_RESPONSES, SERVICE_READS, SERVICE_WRITES, SERVICE_PROBES };
-
-/* The nodes whose last request within some time succeeded, and those whose last one failed. */
+/* The nodes whose last request after the faults succeeded, and those whose last one failed. */
 struct outcomes {
     node_set served, failed;
 };
 
-static bool is_request_of(const struct audit *audit, size_t service,
-                          const struct history_operation *operation)
+static struct outcomes find_outcomes(const struct audit *audit, const struct audit_service *service)
 {
-    const struct history *history = audit->setup.history;
-    if (service >= SERVICE_PROBES)
-        return !strcmp(operation->key,
-                       audit->experiment->probes[service - SERVICE_PROBES].workload.probe);
-    if (history_only_reads(history, operation))
-        return service == SERVICE_READS;
-    /* A replica may answer a comparison that has nothing to write, and a leader may refuse one. */
-    bool compares = operation_type_of(operation->function)->is_conditional &&
-                    !operation_takes(operation->function, OPERATION_TAKES_OWNER);
-    return service == SERVICE_WRITES &&
-           (history_is_answered(operation) ? history_is_acknowledged_write(history, operation)
-                                           : !compares);
-}
-
-/* A fault can take effect just before its period begins, so the last failures do not count. */
-static struct outcomes find_outcomes(const struct audit *audit, size_t service, uint64_t from_ns,
-                                     uint64_t until_ns)
-{
-    const struct history *history =
-        service < SERVICE_PROBES ? audit->setup.history : audit->setup.probes;
+    const struct account *account = &service->account;
     struct outcomes last = {0};
-    for (size_t i = history->count; i-- > 0 && history->operations[i].invoke_ns >= from_ns;) {
-        const struct history_operation *operation = &history->operations[i];
-        bool is_served = history_is_answered(operation);
-        if (operation->settled_ns + (is_served ? 0 : PROGRESS_MARGIN_NS) >= until_ns ||
-            !is_request_of(audit, service, operation))
+    for (size_t i = account_find(account, audit->faults_end_ns); i < account->count; i++) {
+        const struct account_request *request = &account->requests[i];
+        if (request->node == ACCOUNT_NO_NODE || !account_tests(request, service->duty.kind))
             continue;
-        for (size_t node = 0; node < audit->experiment->cluster.node_count; node++)
-            if (!node_set_has(last.served | last.failed, node) &&
-                strcmp(operation->node, audit_node_name(audit, node)) == 0)
-                node_set_put(is_served ? &last.served : &last.failed, node, true);
+        node_set_put(&last.served, request->node, request->is_answered);
+        node_set_put(&last.failed, request->node, !request->is_answered);
     }
     return last;
 }
@@ -75,31 +48,59 @@ node_set audit_find_readable(const struct audit_setup *setup, node_set nodes)
 }
 
 /* The load may show more nodes than were found before it, or that a role has moved. */
-static void update(const struct audit *audit, size_t service, node_set *nodes)
+static void add_service(struct audit *audit, size_t index, node_set *nodes, struct rate *rates)
 {
-    struct outcomes last = find_outcomes(audit, service, 0, audit->findings->baseline.end_ns);
-    node_set later = (*nodes | last.served) & ~last.failed;
-    if (node_set_count(later) >= node_set_count(*nodes))
-        *nodes = later;
+    struct audit_service *service = &audit->services[index];
+    const char *probe = index < AUDIT_PROBES
+                            ? NULL
+                            : audit->experiment->probes[index - AUDIT_PROBES].workload.probe;
+    service->index = index;
+    service->probe = probe;
+    service->account =
+        account_create(probe ? audit->setup.probes : audit->setup.history, &audit->timeline, probe);
+    duty_find(&service->account, index == AUDIT_WRITES ? ACCOUNT_WRITES : ACCOUNT_READS, *nodes,
+              &service->duty);
+    *nodes = service->duty.serving;
+    for (size_t node = 0; node < audit->timeline.node_count; node++) {
+        rates[node] = service->duty.rates[node];
+        rates[node].failed += rates[node].answered ? 0 : service->duty.refusals[node];
+    }
 }
 
 void audit_complete_baseline(struct audit *audit)
 {
+    const struct experiment *experiment = audit->experiment;
     struct check_baseline *baseline = &audit->findings->baseline;
     if (audit->setup.baseline)
         *baseline = *audit->setup.baseline;
-    baseline->has_leader = audit->experiment->cluster.leader_line; /* The load waited for one. */
-    baseline->end_ns = UINT64_MAX;
-    for (size_t i = audit->setup.period_count; i-- > 0;)
-        if (audit->setup.periods[i].faulty)
-            baseline->end_ns = audit->setup.periods[i].begin_ns;
+    audit->timeline =
+        (struct check_timeline){.periods = (struct check_period *)(uintptr_t)audit->setup.periods,
+                                .count = audit->setup.period_count,
+                                .nodes = (const char(*)[RULESET_NAME_MAX])experiment->cluster.nodes,
+                                .node_count = experiment->cluster.node_count,
+                                .servers = CHECK_SERVERS_UNKNOWN};
+    struct progress_faults faults = progress_find_faults(&audit->timeline);
+    baseline->has_leader = experiment->cluster.leader_line; /* The load waited for one. */
+    baseline->end_ns = faults.exist ? faults.begin_ns : UINT64_MAX;
     baseline->reads_own_write = writes_were_read(audit->setup.history, baseline->end_ns);
-    update(audit, SERVICE_READS, &baseline->reads);
-    update(audit, SERVICE_WRITES, &baseline->writes);
-    for (size_t i = 0; i < audit->experiment->probe_count; i++) {
-        update(audit, SERVICE_PROBES + i, &baseline->probes[i]);
+    for (size_t i = 0; i < audit->timeline.count; i++)
+        if (!progress_is_quiet(&faults, &audit->timeline.periods[i]))
+            audit->faults_end_ns = audit->timeline.periods[i].end_ns;
+    audit->services =
+        memory_allocate_zeroed(AUDIT_PROBES + experiment->probe_count, sizeof(*audit->services));
+    add_service(audit, AUDIT_READS, &baseline->reads, baseline->read_rates);
+    add_service(audit, AUDIT_WRITES, &baseline->writes, baseline->write_rates);
+    for (size_t i = 0; i < experiment->probe_count; i++) {
+        add_service(audit, AUDIT_PROBES + i, &baseline->probes[i], baseline->probe_rates[i]);
         audit->has_served |= baseline->probes[i] != 0;
     }
+}
+
+void audit_free_baseline(struct audit *audit)
+{
+    for (size_t i = 0; i < AUDIT_PROBES + audit->experiment->probe_count; i++)
+        account_free(&audit->services[i].account);
+    free(audit->services);
 }
 
 /* ---- after them ------------------------------------------------------------------------------ */
@@ -113,14 +114,14 @@ static node_set find_obliged(const struct audit *audit)
     return nodes & audit->up & ~audit->down;
 }
 
-static bool try_service(struct audit *audit, size_t service, size_t node,
-                        struct history_operation *outcome)
+bool audit_try_service(struct audit *audit, size_t service, size_t node,
+                       struct history_operation *outcome)
 {
-    if (service >= SERVICE_PROBES)
-        return audit_try_probe(audit, service - SERVICE_PROBES, node, outcome);
-    if (service == SERVICE_RESPONSES)
+    if (service >= AUDIT_PROBES)
+        return audit_try_probe(audit, service - AUDIT_PROBES, node, outcome);
+    if (service == AUDIT_RESPONSES)
         return audit->setup.operations->responds(audit->setup.context, node, outcome);
-    if (service == SERVICE_READS)
+    if (service == AUDIT_READS)
         return audit_try_read(audit, node, outcome);
     return workload_type_of(audit->experiment->workload.kind)->data == WORKLOAD_DATA_LOCKS
                ? audit_try_lock(audit, node, outcome)
@@ -133,20 +134,20 @@ static void describe(const struct audit *audit, size_t service, node_set nodes, 
     static const char *const verbs[] = {"responded", "served reads", "accepted writes"};
     text_clear(out);
     audit_append_names(audit, nodes, out);
-    if (service < SERVICE_PROBES)
+    if (service < AUDIT_PROBES)
         text_append(out, " had %s", verbs[service]);
     else
         text_append(out, " had answered the probe %s",
-                    audit->experiment->probes[service - SERVICE_PROBES].workload.probe);
+                    audit->experiment->probes[service - AUDIT_PROBES].workload.probe);
     text_append(out, " before the faults, but did not do so again%s%s", *error ? ": " : "", error);
 }
 
 /* A request is sent only to nodes for which the load and the audit have shown nothing yet. */
 static void await_service(struct audit *audit, size_t service, node_set before, node_set candidates)
 {
-    node_set now = find_outcomes(audit, service, audit->faults_end_ns, UINT64_MAX).served;
+    node_set now = find_outcomes(audit, &audit->services[service]).served;
     struct text reason = {0};
-    if (service == SERVICE_READS && audit->findings->read)
+    if (service == AUDIT_READS && audit->findings->read)
         now = audit->findings->read;
     while (audit->findings->service == CHECK_SERVICE_RESUMED) {
         node_set obliged = find_obliged(audit), owing = before & obliged;
@@ -158,7 +159,7 @@ static void await_service(struct audit *audit, size_t service, node_set before, 
             struct history_operation outcome = {0};
             if (!node_set_has((before | candidates) & obliged & ~now, node))
                 continue;
-            if (try_service(audit, service, node, &outcome))
+            if (audit_try_service(audit, service, node, &outcome))
                 now |= node_set_of(node);
             else if (node_set_has(owing, node) && !example.reason[0])
                 example = outcome;
@@ -170,6 +171,9 @@ static void await_service(struct audit *audit, size_t service, node_set before, 
             audit_report_outage(audit, text_get(&reason));
     }
     text_free(&reason);
+    for (size_t node = 0; node < audit->experiment->cluster.node_count; node++)
+        if (node_set_has(now, node) && audit->findings->service == CHECK_SERVICE_RESUMED)
+            audit_await_rate(audit, &audit->services[service], node);
 }
 
 /* A cluster with nodes that are down may be unable to replace its leader. The time for an election
@@ -199,8 +203,11 @@ void audit_await_settled_roles(struct audit *audit)
         if (audit_find_leaders(audit, &leaders, &reason) || node_set_count(leaders) < 2)
             return;
     } while (audit_retry(audit, audit->deadline_ns, reason.message));
-    snprintf(findings->warning, sizeof(findings->warning),
-             "several nodes still led at the end: expect 'at most one leader' if that is an error");
+    struct text names = {0};
+    audit_append_names(audit, leaders, &names);
+    text_append(&names, " all led, although only one node did before the faults");
+    audit_report_outage(audit, text_get(&names));
+    text_free(&names);
 }
 
 /* Without a baseline, a node that refuses writes may be a replica, or may be broken. It gets the
@@ -210,29 +217,21 @@ static void await_unknown_writers(struct audit *audit)
 {
     const struct experiment_cluster *cluster = &audit->experiment->cluster;
     struct check_audit *findings = audit->findings;
-    struct outcomes before = find_outcomes(audit, SERVICE_WRITES, 0, findings->baseline.end_ns);
-    struct outcomes after = find_outcomes(audit, SERVICE_WRITES, audit->faults_end_ns, UINT64_MAX);
-    node_set unknown = after.failed & ~(before.served | before.failed) & find_obliged(audit);
+    const struct duty *before = &audit->services[AUDIT_WRITES].duty;
+    struct outcomes after = find_outcomes(audit, &audit->services[AUDIT_WRITES]);
+    node_set unknown = after.failed & ~(before->serving | before->refusing) & find_obliged(audit);
     bool has_one_writer = findings->baseline.has_leader && node_set_count(after.served) < 2 &&
-                          (before.served || !system_type_of(cluster->system)->answers_by_program);
+                          (before->serving || !system_type_of(cluster->system)->answers_by_program);
     if (!unknown || has_one_writer || findings->service != CHECK_SERVICE_RESUMED ||
-        findings->baseline.end_ns == UINT64_MAX || (before.served && before.failed))
+        findings->baseline.end_ns == UINT64_MAX || before->refusing ||
+        !findings->service_is_expected)
         return;
-    if (cluster_type_of(cluster->network)->adopts_nodes || !findings->service_is_expected) {
-        if (!findings->warning[0])
-            snprintf(findings->warning, sizeof(findings->warning),
-                     "%s did not accept writes at the end: begin the faults later, so that Sever "
-                     "can tell "
-                     "whether it did before them",
-                     audit_node_name(audit, node_set_first(unknown)));
-        return;
-    }
     do {
         struct history_operation outcome;
         for (size_t node = 0; node < cluster->node_count; node++)
             if (node_set_has(find_obliged(audit) & ~after.served, node))
                 node_set_put(&after.served, node,
-                             try_service(audit, SERVICE_WRITES, node, &outcome));
+                             audit_try_service(audit, AUDIT_WRITES, node, &outcome));
         if (!(unknown & find_obliged(audit) & ~after.served))
             return;
     } while (
@@ -240,6 +239,16 @@ static void await_unknown_writers(struct audit *audit)
                     "some nodes refuse writes, and the faults began too early for a baseline"));
     findings->accepting = find_obliged(audit) & after.served;
     findings->refusing = find_obliged(audit) & ~after.served;
+    struct text reason = {0};
+    audit_append_names(audit, findings->refusing, &reason);
+    text_append(&reason, " did not accept writes after the faults");
+    audit_add_shortfall(audit,
+                        &(struct check_shortfall){.writes = true,
+                                                  .is_violation = true,
+                                                  .candidates = find_obliged(audit),
+                                                  .servers = node_set_count(findings->accepting)},
+                        text_get(&reason));
+    text_free(&reason);
 }
 
 void audit_compare_with_baseline(struct audit *audit)
@@ -252,12 +261,12 @@ void audit_compare_with_baseline(struct audit *audit)
         audit_report_outage(audit, "");
     if ((experiment->workload.is_absent || experiment->cluster.is_stack) &&
         audit->setup.operations->responds)
-        await_service(audit, SERVICE_RESPONSES, audit->up, 0);
-    await_service(audit, SERVICE_READS, baseline->reads,
+        await_service(audit, AUDIT_RESPONSES, audit->up, 0);
+    await_service(audit, AUDIT_READS, baseline->reads,
                   audit->running & ~experiment->cluster.clientless);
-    await_service(audit, SERVICE_WRITES, baseline->writes, audit->running);
+    await_service(audit, AUDIT_WRITES, baseline->writes, audit->running);
     for (size_t i = 0; i < experiment->probe_count; i++)
-        await_service(audit, SERVICE_PROBES + i, baseline->probes[i],
+        await_service(audit, AUDIT_PROBES + i, baseline->probes[i],
                       ~experiment->probes[i].workload.skipped_nodes);
     if (baseline->has_leader)
         await_leader(audit);

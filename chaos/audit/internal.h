@@ -4,6 +4,7 @@
 
 #include "chaos/audit/audit.h"
 #include "chaos/check/data/writes.h"
+#include "chaos/check/liveness/duty.h"
 #include "proxy/base/monotonic.h"
 
 /* The result of the latest attempt to read all data of one node. */
@@ -15,10 +16,21 @@ struct audit_copy {
     struct writes_values elements;   /* the contents of the set, or of the key that was read last */
 };
 
+/* The services from AUDIT_PROBES on are the probes, in their order. */
+enum { AUDIT_RESPONSES, AUDIT_READS, AUDIT_WRITES, AUDIT_PROBES };
+struct audit_service {
+    size_t index;
+    const char *probe; /* its name, if it is a probe */
+    struct account account;
+    struct duty duty;
+};
+
 struct audit {
     struct audit_setup setup;
     const struct experiment *experiment;
     struct check_audit *findings;
+    struct check_timeline timeline; /* It has only the periods and the nodes. */
+    struct audit_service *services;
     struct writes writes;
     struct audit_copy copies[EXPERIMENT_NODES_MAX];
     node_set up;                /* the possible members that are running or starting */
@@ -79,6 +91,8 @@ bool audit_try_write(struct audit *audit, size_t node, struct history_operation 
 bool audit_try_lock(struct audit *audit, size_t node, struct history_operation *outcome);
 bool audit_try_probe(struct audit *audit, size_t probe, size_t node,
                      struct history_operation *outcome);
+bool audit_try_service(struct audit *audit, size_t service, size_t node,
+                       struct history_operation *outcome);
 /* Returns whether partial service is acceptable. A timeline may cause it on purpose, for example by
  * leaving a store read-only. */
 bool audit_may_serve_in_part(const struct audit *audit);
@@ -86,10 +100,15 @@ void audit_append_names(const struct audit *audit, node_set nodes, struct text *
 
 /* Completes the baseline with what the clients saw before the first fault. */
 void audit_complete_baseline(struct audit *audit);
+void audit_free_baseline(struct audit *audit);
 /* Waits until former leaders have stepped down, because they may serve only until then. */
 void audit_await_settled_roles(struct audit *audit);
 /* Waits until the cluster serves as it did then, and reports an outage if that takes too long. */
 void audit_compare_with_baseline(struct audit *audit);
+/* Does the same for the rate of success of a node that serves. */
+void audit_await_rate(struct audit *audit, const struct audit_service *service, size_t node);
+void audit_add_shortfall(struct audit *audit, const struct check_shortfall *shortfall,
+                         const char *summary);
 
 /* Returns whether the operation began after the faults and just before the end of the load. */
 bool audit_is_recent(const struct audit *audit, const struct history_operation *operation);

@@ -7,7 +7,7 @@ void checker_serves_again(struct checker *checker)
     const struct check_audit *audit = checker->timeline->audit;
     switch (audit ? audit->service : CHECK_SERVICE_NOT_AUDITED) {
     case CHECK_SERVICE_RESUMED:
-        checker->result->needs_baseline = audit->refusing != 0;
+        checker->result->shortfalls = audit->shortfalls;
         if (audit->found_garbage)
             checker_untested(checker, CAUSE_NO_SERVICE, "%s", audit->violation);
         else

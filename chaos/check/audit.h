@@ -5,6 +5,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "chaos/check/shortfall.h"
 #include "chaos/experiment/limits.h"
 #include "chaos/experiment/node_set.h"
 
@@ -23,6 +24,8 @@ struct check_baseline {
     uint64_t start_ns[EXPERIMENT_NODES_MAX]; /* how long each node took to become ready */
     node_set reads, writes;                  /* the nodes that served them */
     node_set probes[EXPERIMENT_PROBES_MAX];
+    struct rate read_rates[EXPERIMENT_NODES_MAX], write_rates[EXPERIMENT_NODES_MAX];
+    struct rate probe_rates[EXPERIMENT_PROBES_MAX][EXPERIMENT_NODES_MAX];
     bool has_leader, has_single_leader;
     bool reads_own_write;
     uint64_t end_ns; /* when the first fault began, or UINT64_MAX */
@@ -40,6 +43,7 @@ struct check_audit {
     /* These are the nodes that accepted and refused writes at the end, if the baseline cannot tell
      * whether that is normal. */
     node_set accepting, refusing;
+    struct check_shortfalls shortfalls;
     /* Each of these sentences is empty if there is nothing to report. */
     char outage[CHECK_AUDIT_TEXT_MAX];    /* why the service has not resumed */
     char violation[CHECK_AUDIT_TEXT_MAX]; /* lost or damaged data that fails the run */

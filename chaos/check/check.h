@@ -112,7 +112,11 @@ struct check_period { /* an interval in which neither the rules nor the live nod
     /* The period is faulty only because restarted nodes do not respond yet. */
     bool only_restarting;
     node_set restarting; /* those nodes; they are not alive */
-    bool degraded;       /* a link fault or a clock offset is active, or a node is being stopped */
+    /* This many link faults, such as delays, have been active since time 0. If `only_initial` is
+     * set, the period is faulty only because of them and of restarting nodes. */
+    unsigned initial_faults;
+    bool only_initial;
+    bool degraded; /* a link fault or a clock offset is active, or a node is being stopped */
     /* Nothing is degraded, and a majority of the nodes is alive and fully connected. Every link
      * between them and another live node is cut in both directions. */
     bool undisturbed;
@@ -182,6 +186,8 @@ struct check_command {
         traffic_ns; /* It sent something between each of these times and the next change of the faults. */
     size_t traffic_count;
 };
+/* What is known in advance about the nodes that serve the clients. */
+enum check_servers { CHECK_ALL_SERVE, CHECK_LEADER_WRITES, CHECK_SERVERS_UNKNOWN };
 struct check_timeline {
     const struct check_audit *audit;     /* NULL unless the run is complete */
     const struct check_command *command; /* NULL unless the workload is a command that has ended */
@@ -190,6 +196,9 @@ struct check_timeline {
     const char (*nodes)[RULESET_NAME_MAX];
     size_t node_count;
     node_set clientless; /* These nodes get no requests, and are not required to serve. */
+    enum check_servers servers;
+    node_set readable;       /* These nodes have answered a read or the probe before the load. */
+    node_set always_serving; /* Random faults never excuse these nodes. */
     const struct check_role *roles; /* in time order; the first ones may be before the workload */
     size_t role_count;
     const struct check_role_span *role_spans; /* Those of each node are in time order. */

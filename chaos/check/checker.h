@@ -64,8 +64,6 @@ size_t checker_end_of_stay(const struct check_timeline *timeline, size_t node, s
 uint64_t checker_last_heal_ns(const struct checker *checker);
 /* Returns how often a leader was lost in the way that the expectation describes. */
 size_t checker_count_lost_leaders(const struct checker *checker);
-/* Whether an availability or latency expectation counts the operation. */
-bool checker_is_in_share(const struct checker *checker, const struct history_operation *operation);
 /* Changes the result according to the audit and to any garbage in the history. */
 void checker_apply_audit(const struct checker *checker, struct check_result *result);
 /* Returns how long before its recorded start a period's state may have begun. */

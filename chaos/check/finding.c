@@ -1,5 +1,6 @@
 /* Chooses the checker for each kind of history and of expectation, and converts its result. */
 #include "chaos/check/finding.h"
+#include "chaos/check/liveness/share.h"
 
 #include <string.h>
 
@@ -334,8 +335,8 @@ static void describe_violation(const struct checker *checker, struct check_resul
             history_is_answered(operation) ? operation->return_ns : operation->invoke_ns;
         violation->at_ns = at_ns > violation->at_ns ? at_ns : violation->at_ns;
     }
-    for (size_t i = 0; expectation_is_share(checker->expectation) && i < history->count; i++)
-        violation->sample += checker_is_in_share(checker, &history->operations[i]);
+    if (expectation_is_share(checker->expectation))
+        violation->sample = share_count(checker).sent;
 }
 
 void check_evaluate(const struct experiment_expectation *expectation, const struct check_run *run,

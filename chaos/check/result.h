@@ -3,6 +3,7 @@
 #ifndef SEVER_CHAOS_CHECK_RESULT_H
 #define SEVER_CHAOS_CHECK_RESULT_H
 
+#include "chaos/check/shortfall.h"
 #include "chaos/history/history.h"
 #include "proxy/base/text.h"
 
@@ -77,10 +78,11 @@ struct check_result {
     struct check_log_place log_place;
     struct check_violation violation;
     struct check_conditions conditions;
-    bool needs_baseline; /* It holds only if no more nodes accept writes without the faults. */
-    bool is_waived;      /* It passes untested, because the expectation is optional. */
-    bool doubts_client;  /* It would be a failure, had the client ever been seen to work. */
-    bool is_cut_short;   /* With thread stalls, the violation was not seen to end in time. */
+    struct check_shortfalls shortfalls; /* It holds only if these occur without the faults too. */
+    bool is_warning;                    /* It passes, but its summary is a warning. */
+    bool is_waived;     /* It passes untested, because the expectation is optional. */
+    bool doubts_client; /* It would be a failure, had the client ever been seen to work. */
+    bool is_cut_short;  /* With thread stalls, the violation was not seen to end in time. */
 
     /* The checkers of whole histories also say what they have checked. */
     const char *counted; /* This is "operations" or "transactions". */

@@ -22,7 +22,7 @@
  * because a process that may still have an operation in flight can't invoke another.
  *
  * A client's program may need seconds to restart after a timeout. An operation that is due in that
- * time is not sent, and it is recorded neither in the history nor as a missed slot. */
+ * time is not sent, and its missed slot has a cause of its own. */
 #include "chaos/driver/threads.h"
 
 #include <errno.h>
@@ -53,6 +53,7 @@ struct client_thread {
     _Atomic size_t node;
     bool has_failed;                          /* Its last operation was not answered. */
     uint64_t waited_from_ns, waited_until_ns; /* its last operation, with all attempts */
+    uint64_t served_until_ns; /* This is later if the client then waited for its own program. */
     /* The node's watchdog reads since when the client has been busy, which is 0 if it is idle, and
      * how long its latest response took. */
     _Atomic uint64_t busy_since_ns, latency_ns;
@@ -248,6 +249,15 @@ static bool wait_until(struct threads *workload, uint64_t due_ns)
     }
 }
 
+static void record_missed(struct client_thread *self, uint64_t due_ns,
+                          enum history_missed_cause cause)
+{
+    struct history_missed missed = {.due_ns = due_ns, .cause = cause, .client = self->client.index};
+    snprintf(missed.node, sizeof(missed.node), "%s", self->workload->setup.nodes[self->node]);
+    missed.blocked_ns = self->has_failed ? HISTORY_NEVER : atomic_load(&self->latency_ns);
+    history_add_missed(&self->history, &missed);
+}
+
 /* Performs the slot's operation. With `retry`, it repeats that until there is a response. */
 static void serve_slot(struct client_thread *self, uint32_t *process, uint64_t slot)
 {
@@ -272,24 +282,30 @@ static void serve_slot(struct client_thread *self, uint32_t *process, uint64_t s
     struct history_operation deferred;
     if (workload_take_deferred(&self->client, &deferred))
         record(self, process, &deferred);
-    self->waited_until_ns = unsent_ns ? unsent_ns : monotonic_now_ns();
+    self->served_until_ns = monotonic_now_ns();
+    self->waited_until_ns = unsent_ns ?: self->served_until_ns;
+    if (result == ATTEMPT_NOT_SENT && attempt.number == 1)
+        record_missed(self, unsent_ns, HISTORY_MISSED_NO_PROGRAM);
     if (result != ATTEMPT_NOT_SENT)
         atomic_store(&self->busy_since_ns, 0);
 }
 
-/* Records a slot that passed while the client was waiting for a response. */
+/* Records a slot that has passed without an operation. */
 static void record_missed_slot(struct client_thread *self, uint64_t due_ns)
 {
     struct threads *workload = self->workload;
-    struct history_missed missed = {.due_ns = due_ns};
-    if (due_ns < self->waited_from_ns || due_ns >= self->waited_until_ns ||
-        due_ns >= atomic_load(&workload->stopped_ns))
-        return; /* The client was not waiting: its thread was late, or the load had ended. */
-    if (workload->parameters.probes_in_flight == 1 && !self->has_failed)
-        return; /* A health check may take longer than its interval. */
-    snprintf(missed.node, sizeof(missed.node), "%s", workload->setup.nodes[self->node]);
-    missed.blocked_ns = self->has_failed ? HISTORY_NEVER : atomic_load(&self->latency_ns);
-    history_add_missed(&self->history, &missed);
+    unsigned probes_in_flight = workload->parameters.probes_in_flight;
+    if (due_ns >= atomic_load(&workload->stopped_ns))
+        return;
+    if (due_ns < self->waited_from_ns || due_ns >= self->served_until_ns)
+        record_missed(self, due_ns, HISTORY_MISSED_CLIENT_LATE);
+    else if (due_ns >= self->waited_until_ns)
+        record_missed(self, due_ns, HISTORY_MISSED_NO_PROGRAM);
+    else if (!probes_in_flight)
+        record_missed(self, due_ns, HISTORY_MISSED_BLOCKED);
+    else if (probes_in_flight > 1 ||
+             self->has_failed) /* A health check may outlast its interval. */
+        record_missed(self, due_ns, HISTORY_MISSED_PROBES_PENDING);
 }
 
 /* Reports that the client is ready, and waits for the others. */

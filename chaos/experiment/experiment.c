@@ -71,9 +71,10 @@ static int read_head(const struct reader *reader, const struct document_node *ro
     if (!result && (node = document_get(root, "duration")))
         result = reader_duration(reader, node, "duration", 100 * NS_PER_MS, 24 * 3600 * NS_PER_S,
                                  &experiment->duration_ns);
-    if (!result)
-        result =
-            reader_flag(reader, document_get(root, "replay"), "replay", &experiment->random_faults);
+    if (!result && (node = document_get(root, "replay")) && node->kind == DOCUMENT_MAP)
+        experiment->random_faults = true;
+    else if (!result)
+        result = reader_flag(reader, node, "replay", &experiment->random_faults);
     if (!result && (node = document_get(root, "paths")))
         result = read_paths(reader, node);
     if (!result && (node = document_get(root, "arguments")))
@@ -150,6 +151,8 @@ static int read_sections(const struct reader *reader, const struct document_node
         result = read_startup(reader, node);
     if (!result && (node = document_get(root, "nemesis")))
         result = experiment_read_nemesis(reader, node);
+    else if (!result && (node = document_get(root, "replay")) && node->kind == DOCUMENT_MAP)
+        result = experiment_read_replay(reader, node);
     format_infer(reader->experiment);
     node = document_get(root, "workload");
     if (!result && experiment_lacks_clients(root))

@@ -86,6 +86,7 @@ struct experiment {
     struct experiment_words assignments;  /* "NAME=VALUE" from --set, the matrix or the seed */
     bool duration_given;                  /* The duration comes from --duration. */
     bool random_faults;        /* They are random, or replay random ones. See policy.h. */
+    node_set always_serving;   /* Random faults spare these nodes, and they need no quorum. */
     bool has_default_deadline; /* Sever may adapt that of the first expectation (defaults.h). */
     bool has_triggers;         /* A step or the random nemesis waits for log lines. */
 };

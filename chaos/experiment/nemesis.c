@@ -220,6 +220,34 @@ static int read_kind(const struct reader *reader, const struct document_node *no
                   : 0;
 }
 
+static bool runs_program_of(const struct experiment_cluster *cluster, size_t node, node_set others)
+{
+    const struct experiment_words *own = &cluster->launches[node].command;
+    for (; own->count && others; others &= others - 1) {
+        const struct experiment_words *other = &cluster->launches[node_set_first(others)].command;
+        if (other->count && strcmp(own->items[0], other->items[0]) == 0)
+            return true;
+    }
+    return false;
+}
+
+/* Returns the spared nodes that need no quorum. A node may need one if it has a role, or if it is
+ * given its peers and some of them run the same program. */
+static node_set find_always_serving(const struct experiment *experiment)
+{
+    const struct experiment_cluster *cluster = &experiment->cluster;
+    node_set spared = experiment->nemesis.spared;
+    node_set nodes = spared & (cluster->non_voters | cluster->unqueried);
+    if (cluster->leader_line ||
+        (cluster->has_system && system_type_of(cluster->system)->any_voter_leads))
+        return nodes;
+    for (size_t node = 0; node < cluster->node_count; node++)
+        if (!cluster->peer_template || !cluster->launches ||
+            !runs_program_of(cluster, node, node_set_all(cluster->node_count) & ~spared))
+            nodes |= spared & node_set_of(node);
+    return nodes;
+}
+
 static int read_spared(const struct reader *reader, const struct document_node *node)
 {
     const struct experiment_cluster *cluster = &reader->experiment->cluster;
@@ -378,6 +406,7 @@ int experiment_read_nemesis(const struct reader *reader, const struct document_n
     int result = node->kind == DOCUMENT_MAP ? read_options(reader, node) : 0;
     if (result)
         return result;
+    experiment->always_serving = find_always_serving(experiment);
     for (unsigned kind = 0; !nemesis->kinds_are_listed && kind < NEMESIS_KINDS; kind++)
         if (step_type_of(kinds[kind].action)->family != STEP_DISK &&
             kinds[kind].need != NEMESIS_NEEDS_CONNECTIONS && !why_unavailable(reader, kind))
@@ -397,6 +426,18 @@ int experiment_read_nemesis(const struct reader *reader, const struct document_n
                              units_format_duration(nemesis->quiet_ns, quiet),
                              units_format_duration(least_ns, least));
     return 0;
+}
+
+int experiment_read_replay(const struct reader *reader, const struct document_node *node)
+{
+    static const char *const keys[] = {"spare"};
+    struct experiment *experiment = reader->experiment;
+    int result = reader_check_map(reader, node, "replay", keys, 1, 1);
+    if (!result)
+        result = read_each(reader, document_get(node, "spare"), "spare", read_spared);
+    experiment->always_serving = find_always_serving(experiment);
+    experiment->nemesis = (struct experiment_nemesis){0};
+    return result;
 }
 
 /* ---- default sections ------------------------------------------------------------------------ */

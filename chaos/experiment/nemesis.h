@@ -105,6 +105,9 @@ int experiment_nemesis_check_kinds(struct experiment *experiment, nemesis_check_
 /* Reads the section after the cluster. It sets the default duration if the file has none. */
 int experiment_read_nemesis(const struct reader *reader, const struct document_node *node);
 
+/* Reads the map form of `replay`, which names the nodes that have to serve throughout. */
+int experiment_read_replay(const struct reader *reader, const struct document_node *node);
+
 /* These return the sections that an experiment with a nemesis has if its file leaves them out. The
  * document owns the result. The expectations depend on the workload. */
 const struct document_node *experiment_nemesis_default_workload(const struct experiment *experiment,

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "chaos/experiment/document.h"
+#include "chaos/experiment/expect/type.h"
 #include "chaos/experiment/experiment.h"
 #include "chaos/experiment/image.h"
 #include "chaos/experiment/step/step.h"
@@ -94,14 +95,29 @@ static void append_invocation(const struct experiment *experiment, struct text *
     text_append(out, "}\n");
 }
 
+/* The spared nodes matter only to the expectations about a share of the requests. */
+static void append_replay(struct text *out, const struct experiment *experiment)
+{
+    node_set nodes = 0;
+    for (size_t i = 0; i < experiment->expectation_count; i++)
+        if (expectation_is_share(&experiment->expectations[i]))
+            nodes = experiment->always_serving;
+    text_append(out, nodes ? "replay: {spare: [" : "replay: true\n");
+    for (; nodes; nodes &= nodes - 1) {
+        append_string(out, experiment->cluster.nodes[node_set_first(nodes)]);
+        text_append(out, nodes & (nodes - 1) ? ", " : "]}\n");
+    }
+}
+
 static void append_head(struct text *out, const struct experiment *experiment)
 {
     char duration[UNITS_TEXT_MAX];
     text_append(out, "format: %u\nname: ", experiment->format);
     append_string(out, experiment->name);
-    text_append(out, "\nseed: %" PRIu64 "\nduration: %s\n%s", experiment->seed,
-                units_format_duration(experiment->duration_ns, duration),
-                experiment->random_faults ? "replay: true\n" : "");
+    text_append(out, "\nseed: %" PRIu64 "\nduration: %s\n", experiment->seed,
+                units_format_duration(experiment->duration_ns, duration));
+    if (experiment->random_faults)
+        append_replay(out, experiment);
     if (experiment->startup_ns)
         text_append(out, "startup: %s\n", units_format_duration(experiment->startup_ns, duration));
     append_invocation(experiment, out);

@@ -80,6 +80,15 @@ void history_add(struct history *history, const struct history_operation *operat
     ARRAY_PUSH(history->operations, history->count, history->capacity, *operation);
 }
 
+size_t history_count_blocked(const struct history *history)
+{
+    size_t count = 0;
+    for (size_t i = 0; i < history->missed_count; i++)
+        count += history->missed[i].cause == HISTORY_MISSED_BLOCKED ||
+                 history->missed[i].cause == HISTORY_MISSED_PROBES_PENDING;
+    return count;
+}
+
 void history_add_missed(struct history *history, const struct history_missed *missed)
 {
     ARRAY_PUSH(history->missed, history->missed_count, history->missed_capacity, *missed);

@@ -108,12 +108,22 @@ enum { HISTORY_PIECE_MAX = 24 };
  * concatenation can be split again. */
 void history_piece(int64_t value, char piece[HISTORY_PIECE_MAX]);
 
-/* An operation that was due and never begun, because its client was still waiting for the answer to
- * the one before. */
+/* Why an operation that was due was never sent. */
+enum history_missed_cause {
+    HISTORY_MISSED_BLOCKED,        /* Its client was still waiting for the previous response. */
+    HISTORY_MISSED_NO_PROGRAM,     /* Its client's program was restarting. */
+    HISTORY_MISSED_PROBES_PENDING, /* Too many earlier probes were still waiting. */
+    HISTORY_MISSED_CLIENT_LATE,    /* The machine did not run its client in time. */
+    HISTORY_MISSED_LOCK_BUSY,      /* Its client was waiting for a lock that another one held. */
+};
+
 struct history_missed {
     uint64_t due_ns;
     char node[HISTORY_NODE_MAX]; /* the node to which it would have been sent */
-    unsigned probe;              /* In a history of probes, this is the index of the probe. */
+    char probe[HISTORY_KEY_MAX]; /* In a history of probes, this is the name of the probe. */
+    enum history_missed_cause cause;
+    uint32_t client;
+    bool writes; /* It would not have been a read. */
     /* The latency of the operation that blocked the client, or HISTORY_NEVER if it failed. */
     uint64_t blocked_ns;
 };
@@ -167,6 +177,8 @@ void history_free(struct history *history);
  * later. */
 void history_add(struct history *history, const struct history_operation *operation);
 void history_add_missed(struct history *history, const struct history_missed *missed);
+/* Counts the operations that were not sent because their client was still waiting. */
+size_t history_count_blocked(const struct history *history);
 /* Stores the list that an operation returned, and returns its `list_index`. A poll has two numbers
  * for each message: its offset and its value. A read of a set may be stored as a difference, which
  * history_list refuses; reads.h has the functions for those. */

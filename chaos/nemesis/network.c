@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "chaos/experiment/experiment.h"
+#include "chaos/experiment/step/step.h"
 #include "chaos/nemesis/internal.h"
 
 const struct cluster_rule *nemesis_rule(const struct nemesis *nemesis, size_t index, size_t *record)
@@ -36,7 +37,7 @@ void nemesis_derive_cuts(struct nemesis *nemesis)
     const struct experiment_cluster *cluster = &nemesis->setup.experiment->cluster;
     struct periods_state *state = &nemesis->state;
     memset(state->cut, 0, state->count * state->count);
-    state->faults = 0;
+    state->faults = state->initial_faults = 0;
     for (size_t i = 0; i < nemesis->rule_count; i++) {
         const struct ruleset_partition *partition = &nemesis->rules[i].rule.partition;
         bool divides = false;
@@ -50,6 +51,9 @@ void nemesis_derive_cuts(struct nemesis *nemesis)
                 mark_cuts(state, nodes[partition->links[k].from], nodes[partition->links[k].to]);
         free(nodes);
         state->faults += !divides;
+        const struct experiment_step *step = nemesis->records[nemesis->rules[i].record].step;
+        state->initial_faults += nemesis->rules[i].rule.fault_count && !step_has_trigger(step) &&
+                                 step->at_ns <= nemesis->setup.experiment->startup_ns;
     }
 }
 

@@ -79,10 +79,12 @@ static struct check_period describe(uint64_t at_ns, const struct periods_state *
     period.changing = state->changing;
     period.degraded = state->faults > 0 || state->changing || state->incomplete;
     period.incomplete = state->incomplete;
-    period.faulty = period.partitioned || period.degraded;
     period.alive = state->alive & ~state->joining;
     period.restarting = (state->restarting | state->alive) & ~period.alive;
-    bool restarting = period.restarting != 0, otherwise = period.faulty;
+    period.initial_faults = state->initial_faults;
+    bool restarting = period.restarting != 0;
+    bool otherwise = period.partitioned || state->faults > state->initial_faults ||
+                     state->changing || state->incomplete;
     for (size_t i = 0; i < state->count; i++) {
         period.exit[i] = state->exit[i];
         period.membership[i] = state->membership[i];
@@ -92,8 +94,9 @@ static struct check_period describe(uint64_t at_ns, const struct periods_state *
         otherwise |=
             (down && state->exit[i] != CHECK_EXIT_SHUTDOWN) || node_set_has(state->shifted, i);
     }
-    period.faulty = otherwise || restarting;
-    period.only_restarting = restarting && !otherwise;
+    period.faulty = otherwise || restarting || period.initial_faults;
+    period.only_restarting = restarting && !otherwise && !period.initial_faults;
+    period.only_initial = period.initial_faults && !otherwise;
     periods_state_sides(state, period.side);
     if (period.partitioned)
         period.cut_off = find_cut_off(state);
@@ -104,6 +107,7 @@ static struct check_period describe(uint64_t at_ns, const struct periods_state *
 static bool looks_the_same(const struct check_period *a, const struct check_period *b)
 {
     return a->faulty == b->faulty && a->only_restarting == b->only_restarting &&
+           a->initial_faults == b->initial_faults && a->only_initial == b->only_initial &&
            a->changing == b->changing && a->degraded == b->degraded &&
            a->undisturbed == b->undisturbed && a->restarting == b->restarting &&
            a->partitioned == b->partitioned && memcmp(a->side, b->side, sizeof(a->side)) == 0 &&
@@ -122,7 +126,7 @@ static void extend_fault_to_restart(struct periods *periods, const struct period
         for (size_t i = periods->count;
              i-- > 0 && periods->items[i].exit[node] == CHECK_EXIT_SHUTDOWN;) {
             periods->items[i].faulty = true;
-            periods->items[i].only_restarting = false;
+            periods->items[i].only_restarting = periods->items[i].only_initial = false;
         }
     }
 }

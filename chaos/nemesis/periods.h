@@ -19,8 +19,9 @@ struct periods_state {
     node_set quit;                                   /* see periods_state_sides */
     uint8_t exit[RULESET_NODES_MAX];                 /* as in struct check_period */
     uint8_t membership[RULESET_NODES_MAX];           /* as in struct check_period */
-    unsigned faults; /* the number of active faults, such as delays */
-    bool changing;   /* as in struct check_period */
+    unsigned faults;         /* the number of active faults, such as delays */
+    unsigned initial_faults; /* those of them that are link faults and began at time 0 */
+    bool changing;           /* as in struct check_period */
 };
 
 /* Computes each node's side of the partition, or all zeros if no link is cut. A node may exit when

@@ -7,6 +7,7 @@
 #include "chaos/report/report.h"
 #include "chaos/verdict/failover.h"
 #include "chaos/verdict/input.h"
+#include "chaos/verdict/shortfalls.h"
 #include "chaos/verdict/stalls.h"
 #include "proxy/base/array.h"
 #include "proxy/base/plain.h"
@@ -32,10 +33,10 @@ static void append_counts(const struct report *report, struct text *out)
         text_append(
             out, "%zu of them were sent by extra clients, to a node whose own clients were %s\n",
             watchdogs, report->experiment->workload.fails_over ? "waiting or gone" : "all waiting");
-    if (history->missed_count)
+    if (history_count_blocked(history))
         text_append(out,
                     "%zu more were due but never started, because their client was still waiting\n",
-                    history->missed_count);
+                    history_count_blocked(history));
 }
 
 static void append_probe_counts(const struct report *report, struct text *out)
@@ -185,7 +186,8 @@ static struct result_expectation describe_expectation(const struct report *repor
     item.subject = judge_subject(&report->experiment->expectations[index], &report->observed);
     item.dependencies = judge_dependencies(&report->experiment->expectations[index]);
     item.is_cut_short = found->is_cut_short;
-    item.needs_baseline = found->needs_baseline && found->verdict == CHECK_PASS;
+    item.needs_baseline = found->shortfalls.count > 0;
+    item.shortfalls = item.needs_baseline ? shortfalls_encode(report->experiment, found) : NULL;
     item.is_waived = found->is_waived;
     item.doubts_client = found->doubts_client;
     item.verdict = found->verdict;
@@ -211,11 +213,12 @@ static json_t *encode_baseline(const struct report *report, const struct check_b
         for (size_t k = 0; k < experiment->probe_count; k++)
             if (node_set_has(baseline->probes[k], i))
                 json_array_append_new(probes, json_string(experiment->probes[k].workload.probe));
-        json_object_set_new(nodes, experiment->cluster.nodes[i],
-                            json_pack("{s:I, s:b, s:b, s:o}", "start_ns",
-                                      (json_int_t)baseline->start_ns[i], "reads",
-                                      node_set_has(baseline->reads, i), "writes",
-                                      node_set_has(baseline->writes, i), "probes", probes));
+        json_object_set_new(
+            nodes, experiment->cluster.nodes[i],
+            json_pack("{s:I, s:b, s:b, s:o, s:o}", "start_ns", (json_int_t)baseline->start_ns[i],
+                      "reads", node_set_has(baseline->reads, i), "writes",
+                      node_set_has(baseline->writes, i), "probes", probes, "requests",
+                      shortfalls_encode_rates(experiment, baseline, i)));
     }
     return json_pack("{s:b, s:b, s:o}", "leader", baseline->has_leader, "reads_own_write",
                      baseline->reads_own_write, "nodes", nodes);
@@ -282,7 +285,7 @@ struct run_result report_result(const struct report *report)
         .is_virtual = cluster_mode_of(report->options.mode)->runs_in_guest,
         .expectation_count = report->experiment->expectation_count,
         .operations = observed->history ? observed->history->count : 0,
-        .operations_never_begun = observed->history ? observed->history->missed_count : 0,
+        .operations_never_begun = observed->history ? history_count_blocked(observed->history) : 0,
         .faults_without_effect = report_count_unproved(report),
         .leader_changes = count_leader_changes(report),
         .duration_ns =

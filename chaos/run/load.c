@@ -286,11 +286,8 @@ static void collect_probe(struct load *load, size_t index, const struct history 
         operation.process = (uint32_t)(operation.process * load->experiment->probe_count + index);
         history_add(&load->probe_history, &operation);
     }
-    for (size_t i = 0; i < own->missed_count; i++) {
-        struct history_missed missed = own->missed[i];
-        missed.probe = (unsigned)index;
-        history_add_missed(&load->probe_history, &missed);
-    }
+    for (size_t i = 0; i < own->missed_count; i++)
+        history_add_missed(&load->probe_history, &own->missed[i]);
     if (succeeded || !failed || !report)
         return;
     error_set(&error, -EINVAL, "the probe %s never succeeded; on %s it failed with '%s'",

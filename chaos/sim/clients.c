@@ -112,7 +112,7 @@ static bool note(struct sim_client *client)
 /* Records a slot that passed while the client was waiting for a response. */
 static void miss(struct sim_client *client, uint64_t due_ns)
 {
-    struct history_missed missed = {.due_ns = due_ns};
+    struct history_missed missed = {.due_ns = due_ns, .client = client->choice.index};
     if (due_ns < client->waited_from_ns || due_ns >= client->waited_until_ns ||
         due_ns >= client->world->clients->stopped_ns)
         return;

@@ -1,4 +1,5 @@
 /* Compares a run with its control run, and discounts the failures of a broken test. */
+#include "chaos/verdict/shortfalls.h"
 #include "chaos/verdict/verdict.h"
 #include "proxy/base/plain.h"
 
@@ -97,44 +98,6 @@ bool verdict_needs_baseline(const struct run_result *result)
     return false;
 }
 
-/* Returns a node that has stopped accepting writes without another one taking over, or NULL. */
-static const char *find_lost_writer(const struct run_result *result,
-                                    const struct run_result *control)
-{
-    const json_t *nodes = json_object_get(control->baseline, "nodes");
-    const char *name, *lost = NULL;
-    json_t *accepts;
-    int balance = 0;
-    json_object_foreach(result->final_writers, name, accepts)
-    {
-        bool should = json_is_true(json_object_get(json_object_get(nodes, name), "writes"));
-        balance += json_is_true(accepts) - should;
-        if (should && !json_is_true(accepts))
-            lost = lost ?: name;
-    }
-    return balance < 0 ? lost : NULL;
-}
-
-/* A run whose faults began at once takes its baseline from the control. */
-static void compare_writers(struct run_result *result, const struct run_result *control,
-                            bool has_finished)
-{
-    const char *lost = find_lost_writer(result, control);
-    for (size_t i = 0; i < result->expectation_count; i++) {
-        struct result_expectation *item = &result->expectations[i];
-        if (!item->needs_baseline || (has_finished && !lost))
-            continue;
-        text_clear(&item->summary);
-        if (lost)
-            text_append(&item->summary,
-                        "%s accepts writes without the faults, but did not do so after them", lost);
-        else
-            text_append(&item->summary,
-                        "not checked: some nodes refuse writes, and there is no baseline");
-        change(item, lost ? CAUSE_VIOLATION : CAUSE_ABORTED, "");
-    }
-}
-
 bool verdict_apply_control(struct run_result *result, const struct run_result *control,
                            const struct run_result *bare)
 {
@@ -152,7 +115,9 @@ bool verdict_apply_control(struct run_result *result, const struct run_result *c
         if (suspect->is_doubtful)
             plain_append_line(&result->warnings, "%s", text_get(&suspect->reason));
     }
-    compare_writers(result, control, has_finished);
+    for (size_t i = 0; has_finished && i < result->expectation_count; i++)
+        if (result->expectations[i].needs_baseline)
+            shortfalls_decide(&result->expectations[i], control->baseline);
     const char *outcome = has_failed ? "fail" : has_finished ? "pass" : "cannot run";
     result->control = json_pack("{s:s, s:s?}", "verdict", outcome, "directory",
                                 has_failed ? text_get(&control->directory) : NULL);

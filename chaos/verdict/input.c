@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "chaos/experiment/type.h"
 #include "proxy/base/array.h"
 
 bool verdict_is_leader(const struct experiment_cluster *cluster, const char *role)
@@ -77,6 +78,7 @@ struct verdict_input verdict_input_create(const struct experiment_cluster *clust
                                           const struct observations *observed)
 {
     const struct periods *periods = observed->periods;
+    const struct system_type *system = system_type_of(cluster->system);
     size_t crash_count;
     struct check_role *roles = convert_roles(cluster, observed->roles, observed->role_count);
     struct check_crash *crashes = find_crashes(observed->exits, observed->exit_count, &crash_count);
@@ -86,6 +88,10 @@ struct verdict_input verdict_input_create(const struct experiment_cluster *clust
         .nodes = (const char(*)[RULESET_NAME_MAX])cluster->nodes,
         .node_count = cluster->node_count,
         .clientless = cluster->clientless,
+        .servers = system->has_standbys         ? CHECK_LEADER_WRITES
+                   : system->answers_by_program ? CHECK_SERVERS_UNKNOWN
+                                                : CHECK_ALL_SERVE,
+        .readable = observed->audit ? observed->audit->baseline.reads : 0,
         .roles = roles,
         .role_count = observed->role_count,
         .role_spans = observed->role_spans,

@@ -212,6 +212,15 @@ void judge_qualify(const struct judge *judge, const struct experiment_expectatio
     }
     if (expectation_is_optional(expectation))
         waive_coverage(observed->audit, result);
+    if (result->verdict != CHECK_PASS)
+        result->shortfalls.count = 0;
+    if (result->shortfalls.count)
+        check_result_set(result,
+                         fault_policy_of(experiment)->seed_draws_faults ? CAUSE_DRAWN_FAULTS
+                                                                        : CAUSE_EXPERIMENT,
+                         "not tested: %s, and too little is known about the time before the "
+                         "faults; begin them later",
+                         result->shortfalls.summary);
 }
 
 static void evaluate(const struct judge *judge, size_t index, struct check_timeline timeline,
@@ -226,6 +235,7 @@ static void evaluate(const struct judge *judge, size_t index, struct check_timel
         judge->search_logs(judge->context, expectation->pattern, &search);
         timeline.log_search = &search;
     }
+    timeline.always_serving = judge->experiment->always_serving;
     if (expectation->of_probes)
         probe_verdicts_evaluate(judge, expectation, &timeline, settings, result);
     else
@@ -237,6 +247,9 @@ static void evaluate(const struct judge *judge, size_t index, struct check_timel
     if (result->explanation.length && judge->findings->explanation.length == 0)
         explain(judge, !expectation->model[0], result);
     judge_qualify(judge, expectation, result);
+    if (result->is_warning && result->verdict == CHECK_PASS)
+        text_append(&judge->findings->warnings, "the default '%s' was missed: %s\n",
+                    expectation->text, result->summary);
     log_search_free(&search);
 }
 

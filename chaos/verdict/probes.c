@@ -1,6 +1,7 @@
 /* The probes are checked one at a time, because one that works must not hide one that fails. */
 #include "chaos/verdict/probes.h"
 
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -18,6 +19,9 @@ static size_t *select_probe(const struct history *all, const char *name, struct 
         indexes[own->count] = i;
         history_copy(own, all, i);
     }
+    for (size_t i = 0; i < all->missed_count; i++)
+        if (strcmp(all->missed[i].probe, name) == 0)
+            history_add_missed(own, &all->missed[i]);
     return indexes;
 }
 
@@ -46,29 +50,6 @@ static struct check_period *hide_nodes(const struct experiment_expectation *expe
     return periods;
 }
 
-/* Skipped probes do not cause a failure. However, probes are skipped exactly when the service
- * hangs, so a pass must also hold if they count like the failed or slow probes that blocked
- * them. */
-static void doubt_skipped(const struct history *all, size_t probe, struct history *own,
-                          const struct experiment_expectation *expectation,
-                          const struct check_run *run, struct check_result *finding)
-{
-    struct check_result worst = {0};
-    for (size_t i = 0; i < all->missed_count; i++)
-        if (all->missed[i].probe == probe &&
-            all->missed[i].blocked_ns > (expectation->within_ns ?: HISTORY_NEVER - 1))
-            history_add_missed(own, &all->missed[i]);
-    if (own->missed_count == 0 || finding->verdict == CHECK_UNKNOWN)
-        return;
-    check_evaluate(expectation, run, CHECK_RUN_COMPLETE, &(struct check_settings){0}, &worst);
-    if (worst.verdict != finding->verdict)
-        check_result_set(finding, CAUSE_EXPERIMENT,
-                         "not tested: the result depends on %zu probes that were skipped because "
-                         "too many were in flight; raise 'every', or lower 'timeout'",
-                         own->missed_count);
-    check_result_free(&worst);
-}
-
 static void evaluate_probe(const struct judge *judge, size_t probe,
                            const struct experiment_expectation *expectation,
                            struct check_timeline timeline, const struct check_settings *settings,
@@ -78,12 +59,13 @@ static void evaluate_probe(const struct judge *judge, size_t probe,
     struct history own = {0};
     size_t *indexes = select_probe(judge->observed->probes, workload->probe, &own);
     timeline.clientless &= workload->skipped_nodes;
+    timeline.servers = CHECK_SERVERS_UNKNOWN;
+    timeline.readable = timeline.audit ? timeline.audit->baseline.probes[probe] : 0;
     timeline.periods = hide_nodes(expectation, &timeline, workload->skipped_nodes);
     const struct check_run run = {workload, &own, &timeline};
     check_evaluate(expectation, &run,
                    judge->observed->periods ? CHECK_RUN_COMPLETE : CHECK_RUN_ABORTED, settings,
                    finding);
-    doubt_skipped(judge->observed->probes, probe, &own, expectation, &run, finding);
     if (judge->observed->probes != judge->observed->history)
         finding->evidence_count = 0;
     for (size_t i = 0; i < finding->evidence_count; i++)
@@ -102,12 +84,30 @@ static bool applies(const struct experiment *experiment, size_t probe,
            (nodes & ~experiment->probes[probe].workload.skipped_nodes);
 }
 
+/* The checker does not know the probe's name, but the audit has named those that it has found. */
+static void add_shortfalls(struct check_shortfalls *all, const struct check_shortfalls *own,
+                           const char *probe)
+{
+    if (own->count && !all->count)
+        snprintf(all->summary, sizeof(all->summary), "%s (probe %s)", own->summary,
+                 own->items[0].probe[0] ? own->items[0].probe : probe);
+    all->has_more |= own->has_more;
+    for (size_t i = 0; i < own->count; i++) {
+        struct check_shortfall shortfall = own->items[i];
+        if (!shortfall.probe[0])
+            snprintf(shortfall.probe, sizeof(shortfall.probe), "%s", probe);
+        check_shortfalls_add(all, &shortfall);
+    }
+}
+
 void probe_verdicts_evaluate(const struct judge *judge,
                              const struct experiment_expectation *expectation,
                              const struct check_timeline *timeline,
                              const struct check_settings *settings, struct check_result *finding)
 {
     struct text summary = {0};
+    struct check_shortfalls shortfalls = {0};
+    bool is_warning = false;
     *finding = (struct check_result){0};
     check_result_set(finding, CAUSE_EXPERIMENT, "not tested: no probe is sent to that node");
     for (size_t i = 0; judge->observed->probes && i < judge->experiment->probe_count; i++) {
@@ -115,6 +115,8 @@ void probe_verdicts_evaluate(const struct judge *judge,
         if (!applies(judge->experiment, i, expectation))
             continue;
         evaluate_probe(judge, i, expectation, *timeline, settings, &next);
+        add_shortfalls(&shortfalls, &next.shortfalls, judge->experiment->probes[i].workload.probe);
+        is_warning |= next.is_warning;
         bool is_worse = !summary.length || next.cause > finding->cause;
         if (is_worse)
             text_clear(&summary);
@@ -127,5 +129,7 @@ void probe_verdicts_evaluate(const struct judge *judge,
     }
     if (summary.length)
         check_result_set(finding, finding->cause, "%s", text_get(&summary));
+    finding->shortfalls = shortfalls;
+    finding->is_warning = is_warning;
     text_free(&summary);
 }

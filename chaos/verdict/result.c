@@ -111,6 +111,7 @@ static const struct field expectation_detail_fields[] = {
     {"dependencies", AT(dependencies), TYPE_NUMBER, EMPTY_OMITTED},
     {"cut_short", AT(is_cut_short), TYPE_FLAG, EMPTY_OMITTED},
     {"needs_baseline", AT(needs_baseline), TYPE_FLAG, EMPTY_OMITTED},
+    {"shortfalls", AT(shortfalls), TYPE_JSON, EMPTY_OMITTED},
     {"waived", AT(is_waived), TYPE_FLAG, EMPTY_OMITTED},
     {"doubts_client", AT(doubts_client), TYPE_FLAG, EMPTY_OMITTED},
     {0}};

@@ -27,7 +27,8 @@ struct result_expectation {
     struct text summary, log;
     bool has_violation; /* Only a failure has one, unless an early release recorded it. */
     struct result_violation violation;
-    json_t *evidence; /* These are indexes into the history. */
+    json_t *shortfalls; /* A control run can decide these (shortfalls.h), unless this is NULL. */
+    json_t *evidence;   /* These are indexes into the history. */
     bool is_explained;
     uint64_t subject;      /* an enum expectation_subject */
     uint64_t dependencies; /* the parts of the test that must work for a failure to count */

@@ -10,7 +10,8 @@
  *     conditions. chaos/experiment/policy.h says what differs under random faults.
  *  2. A pass becomes unknown if the power losses missed the data, or if a trigger or the startup
  *     never got its random fault. A cluster that starts only without faults has not recovered.
- *     If the faults began too early for a baseline of writes, a control run provides it.
+ *     If the baseline cannot tell whether a lack of service is normal, the expectation is unknown
+ *     until a control run decides it (shortfalls.h).
  *
  * A broken test (suspect.c, control.c)
  *  3. These are suspects: a failed check or command, an interrupted `run` step, an operation or

@@ -1,4 +1,6 @@
 /* This file stores results in each client's history, and merges those histories into one. */
+#include <string.h>
+
 #include "chaos/experiment/type.h"
 #include "chaos/history/reads.h"
 #include "chaos/workload/workload.h"
@@ -20,6 +22,31 @@ static void gather_txns(const struct history *const *histories, struct history *
     }
 }
 
+/* The client never chose the operations that it missed, so a stand-in draws them from its mix. */
+static void gather_missed(const struct experiment_workload *workload, const struct history *own,
+                          struct history *history)
+{
+    struct workload_client client;
+    struct txn_history txns = {0};
+    const struct history drawn = {.txns = own->txns ? &txns : NULL};
+    if (own->missed_count == 0)
+        return;
+    workload_client_init(&client, own->missed[0].client, 0, workload->keys);
+    client.txns = drawn.txns;
+    for (size_t i = 0; i < own->missed_count; i++) {
+        struct history_missed missed = own->missed[i];
+        struct history_operation operation = {0};
+        unsigned key;
+        workload_choose(&client, workload, &operation, &key);
+        missed.writes = !history_only_reads(&drawn, &operation);
+        if (workload->probes_in_flight)
+            memcpy(missed.probe, operation.key, sizeof(missed.probe));
+        history_add_missed(history, &missed);
+    }
+    workload_client_free(&client);
+    txn_history_free(&txns);
+}
+
 void workload_gather(const struct experiment_workload *workload,
                      const struct history *const *histories, size_t count, struct history *history)
 {
@@ -30,8 +57,7 @@ void workload_gather(const struct experiment_workload *workload,
     for (size_t i = 0; i < count; i++) {
         for (size_t k = 0; k < histories[i]->count; k++)
             history_copy(history, histories[i], k);
-        for (size_t k = 0; k < histories[i]->missed_count; k++)
-            history_add_missed(history, &histories[i]->missed[k]);
+        gather_missed(workload, histories[i], history);
     }
     history_sort(history);
     if (workload_type_of(workload->kind)->transactions)

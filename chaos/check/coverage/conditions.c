@@ -3,6 +3,7 @@
 
 #include <string.h>
 
+#include "chaos/check/liveness/share.h"
 #include "chaos/experiment/type.h"
 #include "chaos/history/txn.h"
 #include "proxy/base/random.h"
@@ -334,23 +335,11 @@ bool coverage_service_was_resumed(struct coverage *coverage)
 bool coverage_share_has_a_sample(struct coverage *coverage)
 {
     const struct checker *checker = &coverage->checker;
-    node_set asked = 0;
-    size_t sent = 0, nodes = 0;
-    uint64_t waited_ns = 0;
-    for (size_t i = 0; i < checker->history->count; i++) {
-        const struct history_operation *operation = &checker->history->operations[i];
-        size_t node = checker_node_index(checker, operation->node);
-        if (node == CHECKER_NO_NODE || !checker_is_in_share(checker, operation))
-            continue;
-        sent++;
-        nodes += !node_set_has(asked, node);
-        asked |= node_set_of(node);
-        if (!history_is_answered(operation) && operation->settled_ns != HISTORY_NEVER)
-            waited_ns += operation->settled_ns - operation->invoke_ns;
-    }
+    struct share share = share_count(checker);
+    size_t sent = share.sent, nodes = node_set_count(share.asked);
     bool at_most = checker->expectation->at_most;
     bool always_holds = checker->expectation->share_ppb == (at_most ? RANDOM_PPB_ONE : 0);
-    if (sent < (always_holds ? 1 : SAMPLE_MIN) && !(at_most && waited_ns >= SAMPLE_WAIT_NS))
+    if (sent < (always_holds ? 1 : SAMPLE_MIN) && !(at_most && share.waited_ns >= SAMPLE_WAIT_NS))
         return coverage_missing(coverage, CAUSE_DRAWN_FAULTS,
                                 "%zu such operation%s sent on that side and in that phase, but a "
                                 "percentage needs at least %d; check that the timeline has them "

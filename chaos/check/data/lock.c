@@ -149,15 +149,14 @@ void lock_excuse_waiting(struct history *history)
     }
     qsort(begins, holds.count, sizeof(*begins), sorted_compare_uint64);
     qsort(ends, holds.count, sizeof(*ends), sorted_compare_uint64);
-    size_t kept = 0;
     for (size_t i = 0; i < history->missed_count; i++) {
-        const struct history_missed missed = history->missed[i];
-        size_t begun = SORTED_SEARCH(j, 0, holds.count, begins[j] <= missed.due_ns);
-        bool is_held = begun && ends[begun - 1] > missed.due_ns;
-        if (!is_held || missed.blocked_ns == HISTORY_NEVER)
-            history->missed[kept++] = missed;
+        struct history_missed *missed = &history->missed[i];
+        size_t begun = SORTED_SEARCH(j, 0, holds.count, begins[j] <= missed->due_ns);
+        bool is_held = begun && ends[begun - 1] > missed->due_ns;
+        if (is_held && missed->cause == HISTORY_MISSED_BLOCKED &&
+            missed->blocked_ns != HISTORY_NEVER)
+            missed->cause = HISTORY_MISSED_LOCK_BUSY;
     }
-    history->missed_count = kept;
     free(begins);
     free(holds.items);
 }

@@ -25,7 +25,7 @@ struct lock_holds lock_find_holds(const struct history *history, bool within_lea
 size_t lock_count_contention(const struct history *history, const struct lock_holds *holds,
                              uint64_t after_ns, uint64_t before_ns);
 
-/* Waiting for a lock is no outage. This removes the slots that a client missed while some lock was
+/* Waiting for a lock is no outage. This marks the slots that a client missed while some lock was
  * held, if its request then got a response. Histories of other workloads stay unchanged. */
 void lock_excuse_waiting(struct history *history);
 

@@ -6,6 +6,44 @@
 
 enum { OVERLOAD_STALLS = 3, OVERLOAD_PERCENT = 4 };
 
+static bool has_only_lasting_faults(const struct progress_faults *faults,
+                                    const struct check_period *period)
+{
+    return faults->lasting && period->only_initial && period->initial_faults <= faults->lasting;
+}
+
+bool progress_has_fault(const struct progress_faults *faults, const struct check_period *period)
+{
+    return period->faulty && (period->restarting || !has_only_lasting_faults(faults, period));
+}
+
+bool progress_is_quiet(const struct progress_faults *faults, const struct check_period *period)
+{
+    return !period->faulty || period->only_restarting || has_only_lasting_faults(faults, period);
+}
+
+static struct progress_faults find_faults(const struct check_timeline *timeline, unsigned lasting)
+{
+    struct progress_faults faults = {.lasting = lasting};
+    for (size_t i = 0; i < timeline->count; i++) {
+        const struct check_period *period = &timeline->periods[i];
+        if (!progress_has_fault(&faults, period))
+            continue;
+        if (!faults.exist)
+            faults.begin_ns = period->begin_ns;
+        faults.end_ns = period->end_ns;
+        faults.exist = true;
+    }
+    return faults;
+}
+
+struct progress_faults progress_find_faults(const struct check_timeline *timeline)
+{
+    struct progress_faults faults = find_faults(
+        timeline, timeline->count ? timeline->periods[timeline->count - 1].initial_faults : 0);
+    return faults.exist ? faults : find_faults(timeline, 0);
+}
+
 bool progress_is_in_majority(const struct check_period *period, size_t node)
 {
     return period->undisturbed && node_set_has(period->alive, node) &&

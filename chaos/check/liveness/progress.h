@@ -10,6 +10,18 @@
 /* Availability is required only after the cluster has had this long to elect a leader. */
 #define PROGRESS_SETTLING_NS (2 * NS_PER_S)
 
+/* The faults of a run. Link faults that last for the whole run, such as the delay between two
+ * regions, belong to the baseline instead, unless the run has no other fault. */
+struct progress_faults {
+    bool exist;
+    uint64_t begin_ns, end_ns; /* The first began and the last ended at these times. */
+    unsigned lasting;          /* This many link faults belong to the baseline. */
+};
+struct progress_faults progress_find_faults(const struct check_timeline *timeline);
+bool progress_has_fault(const struct progress_faults *faults, const struct check_period *period);
+/* Returns whether all faults have ended, although restarted nodes may not respond yet. */
+bool progress_is_quiet(const struct progress_faults *faults, const struct check_period *period);
+
 /* A window is a maximal sequence of periods with the same requirement. */
 struct progress_window {
     const struct check_period *first;

@@ -1,410 +1,369 @@
 /* The expectation "recovers within DURATION".
  *
- * A node has recovered when it acknowledges a write again. A node that is never sent a write only
- * has to answer. In a cluster with read-only replicas, each node has to answer and some node has to
- * acknowledge a write, because a failover may move the writable role.
+ * After every heal that leaves no fault active, the cluster must provide each service as it did
+ * before the faults (duty.h), without an outage that is longer than DURATION (outage.h). The last
+ * heal decides whether the expectation was tested. An earlier one can only fail, and only if the
+ * next fault came later than the deadline.
  *
- * Writes can also be rare. A node that was sent none in time, and let none fail or hang, is
- * treated like a replica.
- *
- * The cluster has to recover after every heal that leaves no fault active. The last heal decides
- * whether the expectation was tested. An earlier one can only fail, and only if the next fault
- * came later than the deadline.
- *
- * The cluster is blamed only for operations that were sent to it. If the deadline passed while no
- * operation was in flight, for example while a client's program restarted, the verdict is unknown.
- */
+ * If the result depends on something that the baseline does not show, it is unknown, and lists the
+ * shortfalls that a control run can decide. */
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "chaos/check/data/collections.h"
+#include "chaos/check/liveness/duty.h"
+#include "chaos/check/liveness/outage.h"
 #include "chaos/check/liveness/progress.h"
-#include "chaos/experiment/limits.h"
+#include "proxy/base/array.h"
 
-enum { REPLICA_REFUSALS_MIN = 3 };
-
-struct service {      /* what is expected to recover */
-    const char *node; /* NULL stands for any node. */
-    bool writes;      /* Only acknowledged writes count, rather than any response. */
-};
-
-struct calm { /* a time without faults that follows a heal */
-    uint64_t healed_ns, end_ns;
-    const struct check_period *last;
-    bool is_final;
-    char name[40]; /* such as "the last heal" */
-};
+#define LAST_REPORT_NS NS_PER_S /* A role that was reported this recently still holds. */
 
 struct recovery {
-    struct service service;
-    size_t failed;     /* operations after the heal that did not succeed */
-    size_t refused;    /* those of them that certainly had no effect */
-    size_t tried;      /* operations that began after the heal */
-    uint64_t first_ns; /* when the first one succeeded, or HISTORY_NEVER */
-    uint64_t last_ns;  /* when the latest one did */
-    uint64_t failing_from_ns,
-        failing_until_ns; /* the failures since last_ns; 0 if there are none */
-    /* The worst relapse: a gap between two successes that was longer than allowed and had failures
-     * in it. It is proven if the failures alone span more than the allowed time. */
-    uint64_t gap_ns, gap_from_ns;
-    bool gap_proven;
-    bool may_be_standby; /* It refused writes, which may be correct, and was sent no reads. */
-    bool overdue; /* before the first success, an operation waited or failed past the deadline */
+    struct checker *checker;
+    struct account account;
+    struct duty reads, writes;
+    struct check_shortfalls shortfalls;
+    struct outage unclear; /* the worst of the outages behind the shortfalls */
+    struct quiet_time unclear_time;
 };
 
-static bool is_attempt(const struct checker *checker, struct service service,
-                       const struct history_operation *operation)
+/* What has become of all servers of one or more services. */
+struct finding {
+    struct outage worst, unclear;
+    uint64_t slowest_ns; /* The last server, `slowest`, had its first success at this time. */
+    size_t slowest;
+    bool is_exercised;  /* Some server was sent enough requests. */
+    bool has_all_nodes; /* Each live node had to serve. */
+};
+
+static bool is_worse(const struct outage *a, const struct outage *b)
 {
-    if (service.node && strcmp(operation->node, service.node) != 0)
-        return false;
-    /* A comparison that found another value is neither an acknowledged write nor a failure.
- * A busy lock is a success, however, because a client may have to wait long for its turn. */
-    return !service.writes || operation_takes(operation->function, OPERATION_TAKES_OWNER) ||
-           history_is_acknowledged_write(checker->history, operation) ||
-           (!history_only_reads(checker->history, operation) && !history_is_answered(operation));
+    return a->kind != b->kind ? a->kind > b->kind : a->first_ns > b->first_ns;
 }
 
-static void note_success(struct recovery *recovery, uint64_t now_ns, uint64_t within_ns)
+static void merge(struct finding *all, const struct finding *part)
 {
-    uint64_t gap_ns = now_ns > recovery->last_ns ? now_ns - recovery->last_ns : 0;
-    bool proven = recovery->failing_until_ns - recovery->failing_from_ns > within_ns;
-    if (recovery->last_ns && recovery->failing_from_ns && gap_ns > within_ns &&
-        (proven == recovery->gap_proven ? gap_ns > recovery->gap_ns : proven)) {
-        recovery->gap_ns = gap_ns;
-        recovery->gap_from_ns = recovery->last_ns;
-        recovery->gap_proven = proven;
+    if (is_worse(&part->worst, &all->worst))
+        all->worst = part->worst;
+    if (is_worse(&part->unclear, &all->unclear))
+        all->unclear = part->unclear;
+    if (part->slowest_ns >= all->slowest_ns) {
+        all->slowest_ns = part->slowest_ns;
+        all->slowest = part->slowest;
     }
-    recovery->failing_from_ns = recovery->failing_until_ns = 0;
-    recovery->last_ns += gap_ns;
+    all->is_exercised |= part->is_exercised;
 }
 
-static void note_failure(struct recovery *recovery, const struct history_operation *operation,
-                         uint64_t end_ns)
+/* ---- the servers of one service -------------------------------------------------------------- */
+
+struct servers {
+    struct server items[EXPERIMENT_NODES_MAX];
+    size_t capacity[EXPERIMENT_NODES_MAX];
+    uint64_t served_ns[EXPERIMENT_NODES_MAX]; /* when each has last succeeded */
+    size_t count;
+};
+
+/* Returns the server that a request belongs to, or servers->count. A node that succeeds takes over
+ * from the one that has not done so for the longest time. */
+static size_t assign(struct servers *servers, const struct account_request *request)
 {
-    uint64_t settled_ns = operation->settled_ns < end_ns ? operation->settled_ns : end_ns;
-    if (operation->invoke_ns <= recovery->last_ns || operation->invoke_ns > end_ns)
+    size_t stalest = 0, found = servers->count;
+    for (size_t i = 0; i < servers->count; i++) {
+        found = servers->items[i].node == request->node ? i : found;
+        stalest = servers->served_ns[i] < servers->served_ns[stalest] ? i : stalest;
+    }
+    if (!request->is_answered)
+        return found;
+    if (found == servers->count)
+        servers->items[found = stalest].node = request->node;
+    servers->served_ns[found] = request->due_ns;
+    return found;
+}
+
+static void collect_requests(const struct recovery *recovery, const struct quiet_time *quiet,
+                             node_set nodes, struct servers *servers)
+{
+    const struct account *account = &recovery->account;
+    enum account_kind kind = servers->items[0].kind;
+    size_t first = account_find(account, quiet->healed_ns);
+    size_t end = quiet->is_final ? account->count : account_find(account, quiet->end_ns);
+    uint64_t deadline_ns = quiet->healed_ns + recovery->checker->expectation->within_ns;
+    for (size_t i = quiet->is_final ? 0 : first; i < end; i++) {
+        const struct account_request *request = &account->requests[i];
+        if (request->node == ACCOUNT_NO_NODE || !node_set_has(nodes, request->node) ||
+            !(account_is_blocked(request) ? request->kinds & kind : account_tests(request, kind)) ||
+            (i < first && (request->is_answered || request->settled_ns <= deadline_ns)))
+            continue;
+        size_t place = assign(servers, request);
+        if (place == servers->count)
+            continue;
+        struct server *server = &servers->items[place];
+        if (i < first)
+            server->is_hanging = true;
+        else
+            ARRAY_PUSH(server->requests, server->count, servers->capacity[place], request);
+    }
+}
+
+/* Requires `count` of the nodes to serve. Those that did so before the faults are the first. */
+static struct finding examine(const struct recovery *recovery, const struct quiet_time *quiet,
+                              const struct duty *duty, node_set nodes, size_t count,
+                              bool excuses_rare)
+{
+    struct servers servers = {0};
+    struct finding finding = {0};
+    bool may_move = count < node_set_count(nodes);
+    for (node_set left = nodes; servers.count < count;) {
+        size_t node = node_set_first(left & duty->serving ?: left & ~duty->refusing ?: left);
+        left &= ~node_set_of(node);
+        servers.items[servers.count++] = (struct server){.kind = duty->kind,
+                                                         .node = node,
+                                                         .may_move = may_move,
+                                                         .is_only_service = !recovery->writes.asked,
+                                                         .baseline = duty_rate(duty, node),
+                                                         .blocked = duty->blocked[node]};
+    }
+    if (count)
+        collect_requests(recovery, quiet, nodes, &servers);
+    for (size_t i = 0; i < count; i++) {
+        struct finding own = {0};
+        own.worst = outage_find(recovery->checker, quiet, &servers.items[i], &own.unclear);
+        free(servers.items[i].requests);
+        /* One kind of request may be rare. The node then shows its recovery with the other kind. */
+        bool is_rare =
+            own.worst.is_unexercised || (duty->kind == ACCOUNT_READS && !own.worst.ends_failing &&
+                                         outage_cause(&own.worst) == CAUSE_DRAWN_FAULTS);
+        if (is_rare && excuses_rare && !may_move)
+            continue;
+        own.is_exercised = true;
+        own.slowest = own.worst.node;
+        own.slowest_ns = own.worst.first_ns;
+        merge(&finding, &own);
+    }
+    return finding;
+}
+
+static void note_unclear(struct recovery *recovery, const struct quiet_time *quiet,
+                         const struct outage *outage, struct check_shortfall shortfall)
+{
+    if (outage->kind == OUTAGE_NONE ||
+        (!quiet->is_final && outage_cause(outage) != CAUSE_VIOLATION))
         return;
-    if (!recovery->failing_from_ns)
-        recovery->failing_from_ns = operation->invoke_ns;
-    if (settled_ns > recovery->failing_until_ns)
-        recovery->failing_until_ns = settled_ns;
-}
-
-static struct recovery find_recovery(const struct checker *checker, struct service service,
-                                     const struct calm *calm)
-{
-    uint64_t healed_ns = calm->healed_ns, end_ns = calm->end_ns;
-    uint64_t within_ns = checker->expectation->within_ns, deadline_ns = healed_ns + within_ns;
-    struct recovery recovery = {.service = service, .first_ns = HISTORY_NEVER};
-    for (size_t i = 0; i < checker->history->count; i++) {
-        const struct history_operation *operation = &checker->history->operations[i];
-        if (operation->invoke_ns < healed_ns || !is_attempt(checker, service, operation))
-            continue;
-        /* The next fault may have hit the operation, unless it had already waited for long. */
-        bool is_cut_short = !calm->is_final && operation->settled_ns > end_ns;
-        if (is_cut_short && operation->invoke_ns + within_ns / 2 > end_ns)
-            continue;
-        bool succeeded = history_is_answered(operation) && !is_cut_short;
-        recovery.tried++;
-        recovery.overdue |= operation->invoke_ns < recovery.first_ns &&
-                            operation->settled_ns > deadline_ns &&
-                            (!succeeded || operation->invoke_ns <= deadline_ns);
-        if (!succeeded) {
-            recovery.failed++;
-            recovery.refused += operation->outcome == HISTORY_FAIL;
-            note_failure(&recovery, operation, end_ns);
-            continue;
-        }
-        if (operation->return_ns < recovery.first_ns)
-            recovery.first_ns = operation->return_ns;
-        note_success(&recovery, operation->return_ns, within_ns);
+    shortfall.node = outage->node;
+    shortfall.writes = outage->service == ACCOUNT_WRITES;
+    shortfall.is_violation = outage_cause(outage) == CAUSE_VIOLATION;
+    shortfall.sample = outage->sample;
+    check_shortfalls_add(&recovery->shortfalls, &shortfall);
+    if (is_worse(outage, &recovery->unclear)) {
+        recovery->unclear = *outage;
+        recovery->unclear_time = *quiet;
     }
-    note_success(&recovery, end_ns, within_ns);
-    return recovery;
 }
 
-/* ---- what has to recover --------------------------------------------------------------------- */
-
-struct node_writes {
-    size_t sent, ever_acknowledged;        /* in the whole run */
-    size_t answered, acknowledged, failed; /* before the first fault */
-    bool has_just_read;                    /* Its latest operation was an answered read. */
-    size_t refusals; /* writes that failed right after such a read, before it acknowledged any */
-};
-
-/* Random faults can begin before a replica has received any request. It then shows itself by
- * refusing writes between the reads that it answers. */
-static void note_refusal(struct node_writes *node, const struct history_operation *operation,
-                         bool writes)
+/* Nodes that the baseline says nothing about are first assumed to owe the service. If that shows an
+ * outage, the question remains how many of them really do. Sets *all to the nodes if each has to
+ * serve. */
+static struct finding examine_service(struct recovery *recovery, const struct quiet_time *quiet,
+                                      const struct duty *duty, node_set live, node_set *all)
 {
-    bool is_answered = history_is_answered(operation);
-    node->refusals += node->has_just_read && writes && !is_answered &&
-                      operation->outcome == HISTORY_FAIL && !node->ever_acknowledged;
-    node->has_just_read = !writes && is_answered;
+    node_set nodes = live & duty->asked;
+    size_t most = node_set_count(nodes & ~duty->refusing);
+    size_t least = node_set_count(nodes & duty->serving);
+    least = least ?: nodes != 0;
+    size_t count = most > least ? most : least;
+    struct finding finding = examine(recovery, quiet, duty, nodes, count, true);
+    struct outage strictest = finding.worst;
+    while (finding.worst.kind != OUTAGE_NONE && count > least) {
+        strictest = finding.worst;
+        finding = examine(recovery, quiet, duty, nodes, --count, true);
+    }
+    if (count < most && finding.worst.kind == OUTAGE_NONE)
+        note_unclear(recovery, quiet, &strictest,
+                     (struct check_shortfall){.candidates = nodes, .servers = count});
+    note_unclear(recovery, quiet, &finding.unclear, (struct check_shortfall){0});
+    *all |= count == node_set_count(nodes) ? nodes : 0;
+    return finding;
 }
 
-/* Returns how many services it filled in: one for each live member, and perhaps one for the
- * cluster. */
-static size_t list_services(const struct checker *checker, const struct calm *calm,
-                            struct service *services, size_t *live)
+/* ---- one quiet time -------------------------------------------------------------------------- */
+
+static node_set find_live_nodes(const struct check_timeline *timeline,
+                                const struct quiet_time *quiet)
+{
+    node_set live = (quiet->last->alive | quiet->last->restarting) & ~timeline->clientless;
+    for (size_t node = 0; node < timeline->node_count; node++)
+        if (!progress_is_member(timeline, node, quiet->healed_ns, quiet->end_ns))
+            live &= ~node_set_of(node);
+    return live;
+}
+
+/* A node that hangs on one kind of request keeps its clients from sending the other. Each node that
+ * owes a service must therefore also answer something, and so must one that was never asked. */
+static struct finding examine_services(struct recovery *recovery, const struct quiet_time *quiet,
+                                       node_set live)
+{
+    node_set all = live & ~(recovery->reads.asked | recovery->writes.asked);
+    struct finding finding = examine_service(recovery, quiet, &recovery->writes, live, &all);
+    node_set writers = live & recovery->writes.asked;
+    if (writers && !finding.is_exercised) /* However rare writes are, one has to succeed in time. */
+        finding = examine(recovery, quiet, &recovery->writes, writers, 1, false);
+    struct finding reads = examine_service(recovery, quiet, &recovery->reads, live, &all);
+    struct finding answers = examine(recovery, quiet, &(struct duty){.kind = ACCOUNT_ANY}, all,
+                                     node_set_count(all), false);
+    reads.slowest_ns = finding.is_exercised ? 0 : reads.slowest_ns;
+    if (outage_cause(&finding.worst) == CAUSE_VIOLATION)
+        return finding;
+    if (outage_cause(&answers.worst) == CAUSE_VIOLATION && recovery->writes.asked)
+        return answers;
+    merge(&answers, &reads);
+    if (outage_cause(&answers.worst) <= outage_cause(&finding.worst))
+        answers.worst = (struct outage){0};
+    merge(&finding, &answers);
+    finding.has_all_nodes = all == live;
+    return finding;
+}
+
+static uint64_t clamp(uint64_t time_ns, const struct quiet_time *quiet)
+{
+    return time_ns < quiet->healed_ns ? quiet->healed_ns
+           : time_ns > quiet->end_ns  ? quiet->end_ns
+                                      : time_ns;
+}
+
+/* Concludes and returns true if two nodes went on leading although one did before the faults. */
+static bool find_two_leaders(struct checker *checker, const struct quiet_time *quiet)
 {
     const struct check_timeline *timeline = checker->timeline;
-    struct node_writes nodes[EXPERIMENT_NODES_MAX] = {0};
-    bool has_replica = false;
-    for (size_t i = 0; i < checker->history->count; i++) {
-        const struct history_operation *operation = &checker->history->operations[i];
-        size_t node = checker_node_index(checker, operation->node);
-        if (node == CHECKER_NO_NODE)
-            continue;
-        bool writes = !history_only_reads(checker->history, operation);
-        nodes[node].sent += writes;
-        note_refusal(&nodes[node], operation, writes);
-        has_replica |= fault_policy_of(checker->expectation)->faults_overlap &&
-                       nodes[node].refusals >= REPLICA_REFUSALS_MIN;
-        nodes[node].ever_acknowledged += history_is_acknowledged_write(checker->history, operation);
-        if (operation->settled_ns >= checker->begin_ns)
-            continue;
-        nodes[node].answered += history_is_answered(operation);
-        nodes[node].acknowledged += history_is_acknowledged_write(checker->history, operation);
-        nodes[node].failed += writes && !history_is_answered(operation);
+    const struct check_role_span *spans = timeline->role_spans;
+    if (!timeline->audit || !timeline->audit->baseline.has_single_leader)
+        return false;
+    for (size_t i = 0; i < timeline->role_span_count; i++) {
+        for (size_t k = 0; spans[i].leads && k < i; k++) {
+            uint64_t from_ns =
+                clamp(spans[spans[i].begin_ns > spans[k].begin_ns ? i : k].begin_ns, quiet);
+            uint64_t until_ns =
+                clamp(spans[spans[i].end_ns < spans[k].end_ns ? i : k].end_ns, quiet);
+            if (!spans[k].leads || spans[k].node == spans[i].node || until_ns <= from_ns)
+                continue;
+            bool is_late = until_ns - from_ns > checker->expectation->within_ns &&
+                           !progress_stalls_explain(checker, from_ns, until_ns);
+            bool lasts = quiet->is_final && until_ns + LAST_REPORT_NS > quiet->end_ns &&
+                         until_ns - from_ns > LAST_REPORT_NS;
+            if (!is_late && !lasts)
+                continue;
+            checker_conclude(checker, is_late ? CAUSE_VIOLATION : CAUSE_NO_SERVICE,
+                             "%s%s and %s both led from %.2f s to %.2f s after %s, although one "
+                             "node did before the faults%s",
+                             is_late ? "" : "not tested: ", timeline->nodes[spans[k].node],
+                             timeline->nodes[spans[i].node],
+                             checker_seconds(from_ns - quiet->healed_ns),
+                             checker_seconds(until_ns - quiet->healed_ns), quiet->name,
+                             is_late ? "" : "; make the 'duration' longer");
+            checker_classify(checker, "two-leaders")->result->violation.at_ns = from_ns;
+            return true;
+        }
     }
-    for (size_t node = 0; node < timeline->node_count; node++)
-        has_replica |=
-            nodes[node].answered > 0 && nodes[node].acknowledged == 0 &&
-            nodes[node].failed >= (nodes[node].ever_acknowledged ? REPLICA_REFUSALS_MIN : 1);
-    *live = 0;
-    for (size_t node = 0; node < timeline->node_count; node++)
-        if ((node_set_has(calm->last->alive, node) || node_set_has(calm->last->restarting, node)) &&
-            !node_set_has(timeline->clientless, node) &&
-            progress_is_member(timeline, node, calm->healed_ns, calm->end_ns))
-            services[(*live)++] = (struct service){.node = timeline->nodes[node],
-                                                   .writes = !has_replica && nodes[node].sent > 0};
-    services[*live] = (struct service){.writes = true};
-    return *live + has_replica;
+    return false;
 }
 
-/* Whether the workload only writes, and some node refused its writes from the beginning. No read
- * then shows whether a node that refuses writes is a healthy standby or is broken. */
-static bool may_have_unread_standby(const struct checker *checker)
+/* Returns whether the node has served again by itself after an outage, before any restart. */
+static bool recovers_later(const struct recovery *recovery, const struct quiet_time *quiet,
+                           const struct outage *outage)
 {
-    struct node_writes nodes[EXPERIMENT_NODES_MAX] = {0};
-    for (size_t i = 0; i < checker->history->count; i++) {
-        const struct history_operation *operation = &checker->history->operations[i];
-        size_t node = checker_node_index(checker, operation->node);
-        if (node == CHECKER_NO_NODE || operation->replaces_write)
-            continue;
-        if (history_only_reads(checker->history, operation))
-            return false;
-        bool is_early = operation->settled_ns < checker->begin_ns;
-        nodes[node].ever_acknowledged += history_is_answered(operation);
-        nodes[node].acknowledged += is_early && history_is_answered(operation);
-        nodes[node].failed += is_early && operation->outcome == HISTORY_FAIL;
-        nodes[node].refusals += operation->outcome == HISTORY_FAIL;
-    }
-    for (size_t i = 0; i < checker->timeline->node_count; i++) {
-        const struct node_writes *node = &nodes[i];
-        size_t refusals =
-            fault_policy_of(checker->expectation)->faults_overlap ? node->refusals : node->failed;
-        if (node->ever_acknowledged ? !node->acknowledged && node->failed >= REPLICA_REFUSALS_MIN
-                                    : refusals > 0)
+    const struct account *account = &recovery->account;
+    const struct check_period *end = account->timeline->periods + account->timeline->count;
+    const struct check_period *restart = quiet->last + 1;
+    while (restart < end && !node_set_has(restart->restarting, outage->node))
+        restart++;
+    if (restart == end || outage->ends_well)
+        return true; /* The audit has the last word. */
+    size_t last = outage->kind >= OUTAGE_RELAPSE ? account_find(account, restart->begin_ns) : 0;
+    for (size_t i = account_find(account, outage->from_ns); i < last; i++) {
+        const struct account_request *request = &account->requests[i];
+        if (request->is_answered && request->settled_ns >= outage->until_ns &&
+            account_tests(request, outage->service) &&
+            (outage->may_move || request->node == outage->node))
             return true;
     }
     return false;
 }
 
-/* Whether the node missed the deadline only because it was sent no write in time. That excuse does
- * not hold if a write hung there from before the heal until past the deadline, and none
- * succeeded. */
-static bool had_rare_writes(const struct checker *checker, const struct recovery *recovery,
-                            uint64_t healed_ns)
+/* Sever has only guessed a default deadline. A cluster that misses it passes with a warning if it
+ * recovers later, which the audit must confirm. A relapse after the deadline is not a late
+ * recovery. If a restart has come first, nobody knows whether the node would have recovered. */
+static void reconsider_default(struct recovery *recovery, const struct quiet_time *quiet,
+                               const struct outage *outage)
 {
-    uint64_t deadline_ns = healed_ns + checker->expectation->within_ns;
-    for (size_t i = 0; recovery->first_ns == HISTORY_NEVER && i < checker->history->count; i++) {
-        const struct history_operation *operation = &checker->history->operations[i];
-        if (operation->invoke_ns < healed_ns && operation->settled_ns > deadline_ns &&
-            is_attempt(checker, recovery->service, operation))
-            return false;
-    }
-    return !recovery->failed && !recovery->overdue && recovery->first_ns > deadline_ns;
-}
-
-/* ---- the verdict ----------------------------------------------------------------------------- */
-
-static const char *name_of(const struct recovery *recovery)
-{
-    return recovery->service.node ? recovery->service.node : "the cluster";
-}
-
-static void add_failures(struct checker *checker, struct service service, uint64_t from_ns,
-                         uint64_t for_ns)
-{
-    for (size_t i = 0; i < checker->history->count; i++) {
-        const struct history_operation *operation = &checker->history->operations[i];
-        if (operation->invoke_ns >= from_ns && operation->invoke_ns - from_ns < for_ns &&
-            !history_is_answered(operation) && is_attempt(checker, service, operation))
-            checker_add_example(checker, i);
+    struct checker *checker = recovery->checker;
+    const struct check_audit *audit = checker->timeline->audit;
+    if (!checker->expectation->has_default_deadline || !audit ||
+        audit->service != CHECK_SERVICE_RESUMED ||
+        (outage->kind == OUTAGE_SLOW && quiet->is_final) ||
+        (outage->kind == OUTAGE_RELAPSE &&
+         outage->from_ns > quiet->healed_ns + checker->expectation->within_ns))
+        return;
+    checker->result->evidence_count = 0;
+    if (recovers_later(recovery, quiet, outage)) {
+        check_result_set(checker->result, CAUSE_NONE,
+                         "%s; it recovered later, and 'expect' can set the deadline",
+                         checker->result->summary);
+        checker->result->is_warning = true;
+    } else {
+        check_result_set(checker->result, CAUSE_DRAWN_FAULTS,
+                         "not tested: %s; it may have been slow, but a fault then restarted it",
+                         checker->result->summary);
     }
 }
 
-/* Concludes with a failure and returns true if the run proves one. */
-static bool blame(struct checker *checker, const struct recovery *recovery, const struct calm *calm)
+/* Sets the checker's result for this quiet time alone. Returns whether it has found an outage that
+ * is longer than allowed. */
+static bool check_quiet_time(struct recovery *recovery, const struct quiet_time *quiet)
 {
-    if (recovery->may_be_standby)
-        return false;
-    uint64_t within_ns = checker->expectation->within_ns;
-    uint64_t healed_ns = calm->healed_ns, end_ns = calm->end_ns;
-    bool writes = recovery->service.writes, never = recovery->first_ns == HISTORY_NEVER;
-    bool overdue =
-        recovery->overdue &&
-        !progress_stalls_explain(checker, healed_ns, never ? end_ns : recovery->first_ns);
-    const char *served = writes ? "acknowledged writes" : "served";
-    if (overdue && never) {
-        add_failures(checker, recovery->service, healed_ns, end_ns - healed_ns);
-        checker_conclude(checker, CAUSE_VIOLATION, "%s %s in the %.2f s after %s",
-                         name_of(recovery), writes ? "acknowledged no write" : "served nothing",
-                         checker_seconds(end_ns - healed_ns), calm->name);
-    } else if (overdue && recovery->first_ns - healed_ns > within_ns) {
-        add_failures(checker, recovery->service, healed_ns, recovery->first_ns - healed_ns);
-        checker_conclude(checker, CAUSE_VIOLATION, "%s %s again %.2f s after %s (%.3g s allowed)",
-                         name_of(recovery), served, checker_seconds(recovery->first_ns - healed_ns),
-                         calm->name, checker_seconds(within_ns));
-    } else if (recovery->gap_proven &&
-               !progress_stalls_explain(checker, recovery->gap_from_ns,
-                                        recovery->gap_from_ns + recovery->gap_ns)) {
-        add_failures(checker, recovery->service, recovery->gap_from_ns, recovery->gap_ns);
-        checker_conclude(
-            checker, CAUSE_VIOLATION,
-            "%s %s again, but then stopped for %.2f s, beginning %.2f s after %s (%.3g s allowed)",
-            name_of(recovery), served, checker_seconds(recovery->gap_ns),
-            checker_seconds(recovery->gap_from_ns - healed_ns), calm->name,
-            checker_seconds(within_ns));
-    }
-    return checker->result->verdict == CHECK_FAIL;
-}
-
-/* A node that hangs keeps its clients waiting for reads, so it may be sent too few writes. */
-static bool blame_reads(struct checker *checker, const struct recovery *writes,
-                        const struct calm *calm)
-{
-    if (!writes->service.writes || writes->may_be_standby)
-        return false;
-    struct recovery all =
-        find_recovery(checker, (struct service){.node = writes->service.node}, calm);
-    return all.gap_proven && blame(checker, &all, calm);
-}
-
-/* Concludes with unknown and returns true unless the run proves a recovery. */
-static bool doubt(struct checker *checker, const struct recovery *recovery, uint64_t healed_ns,
-                  uint64_t end_ns)
-{
-    uint64_t within_ns = checker->expectation->within_ns;
-    const char *kind = recovery->service.writes ? "write" : "operation";
-    static const char advice[] = "raise the workload's 'rate' or shorten its 'timeout'";
-    if (recovery->first_ns == HISTORY_NEVER && end_ns - healed_ns <= within_ns)
-        checker_untested(checker, CAUSE_NO_SERVICE,
-                         "%s had not recovered when the run ended %.2f s after the last "
-                         "heal; make the 'duration' longer",
-                         name_of(recovery), checker_seconds(end_ns - healed_ns));
-    else if (recovery->may_be_standby &&
-             (recovery->first_ns - healed_ns > within_ns || recovery->gap_ns))
-        checker_untested(checker, CAUSE_NO_SERVICE,
-                         "%s refused writes after the heal, but it may be a healthy standby; "
-                         "use a workload that also reads",
-                         name_of(recovery));
-    else if (recovery->tried == 0)
-        checker_untested(checker, CAUSE_DRAWN_FAULTS,
-                         "no %s was sent to %s after the heal; give every node a client, "
-                         "%s",
-                         kind, name_of(recovery), advice);
-    else if (recovery->first_ns - healed_ns > within_ns)
-        checker_untested(
-            checker, recovery->first_ns == HISTORY_NEVER ? CAUSE_NO_SERVICE : CAUSE_DRAWN_FAULTS,
-            "%s may have recovered in time, but no %s was pending there "
-            "when the %.3g s ran out; %s",
-            name_of(recovery), kind, checker_seconds(within_ns), advice);
-    else if (recovery->gap_ns)
-        checker_untested(checker, CAUSE_DRAWN_FAULTS,
-                         "no %s succeeded on %s for %.2f s after it had recovered, but "
-                         "too few were sent to blame it; %s",
-                         kind, name_of(recovery), checker_seconds(recovery->gap_ns), advice);
-    else
-        return false;
-    return true;
-}
-
-/* Only live nodes are checked, so the summary names the others. */
-static void name_absent_nodes(struct checker *checker)
-{
-    const struct check_timeline *timeline = checker->timeline;
-    const struct check_period *last = &timeline->periods[timeline->count - 1];
-    struct text names = {0};
-    size_t count = 0, length = strlen(checker->result->summary);
-    for (size_t node = 0; node < timeline->node_count; node++)
-        if (last->exit[node] == CHECK_EXIT_SHUTDOWN && last->membership[node] == CHECK_MEMBER)
-            text_append(&names, "%s%s", count++ ? ", " : "", timeline->nodes[node]);
-    if (count > 0)
-        snprintf(checker->result->summary + length, sizeof(checker->result->summary) - length,
-                 "; %s shut down and %s never restarted", text_get(&names),
-                 count == 1 ? "was" : "were");
-    text_free(&names);
-}
-
-static void check_services(struct checker *checker, const struct calm *calm)
-{
-    uint64_t healed_ns = calm->healed_ns, end_ns = calm->end_ns;
-    struct service services[EXPERIMENT_NODES_MAX + 1];
-    struct recovery recoveries[EXPERIMENT_NODES_MAX + 1] = {0};
-    size_t live, count = list_services(checker, calm, services, &live), slowest = 0;
-    if (live == 0) {
+    struct checker *checker = recovery->checker;
+    node_set live = find_live_nodes(checker->timeline, quiet);
+    *checker->result = (struct check_result){0};
+    checker->examples = checker->halved = 0;
+    if (!live) {
         checker_untested(checker, CAUSE_NO_SERVICE,
                          "no node was running at the end; add a 'restart' step");
-        return;
+        return false;
     }
-    bool has_standby = may_have_unread_standby(checker);
-    for (size_t i = 0; i < count; i++) {
-        recoveries[i] = find_recovery(checker, services[i], calm);
-        if (i < live && services[i].writes && had_rare_writes(checker, &recoveries[i], healed_ns)) {
-            services[i].writes = false;
-            recoveries[i] = find_recovery(checker, services[i], calm);
-            count = live + 1; /* Some node must acknowledge a write instead. */
-        }
-        if (i < live && has_standby && recoveries[i].refused > 0) {
-            recoveries[i].may_be_standby = true;
-            count = live + 1;
-        }
-        if (recoveries[i].first_ns >= recoveries[slowest].first_ns)
-            slowest = i;
+    struct finding finding = examine_services(recovery, quiet, live);
+    bool is_late = outage_cause(&finding.worst) == CAUSE_VIOLATION;
+    if (is_late) {
+        outage_conclude(checker, &recovery->account, quiet, &finding.worst);
+        reconsider_default(recovery, quiet, &finding.worst);
     }
-    if (blame(checker, &recoveries[slowest], calm))
-        return;
-    for (size_t i = 0; i < count; i++)
-        if (blame(checker, &recoveries[i], calm) || blame_reads(checker, &recoveries[i], calm))
-            return;
-    /* A definite failure of one node takes precedence over an unknown result for another. */
-    for (size_t i = 0; i < count; i++)
-        if (doubt(checker, &recoveries[i], healed_ns, end_ns) &&
-            checker->result->cause == CAUSE_NO_SERVICE)
-            return;
-    for (size_t i = 0; i < count; i++)
-        if (doubt(checker, &recoveries[i], healed_ns, end_ns))
-            return;
-    checker_conclude(checker, CAUSE_NONE,
-                     "all %zu live nodes served again within %.2f s, %s last (%.3g s allowed)",
-                     live, checker_seconds(recoveries[slowest].first_ns - healed_ns),
-                     services[slowest].node ? services[slowest].node : "writes",
-                     checker_seconds(checker->expectation->within_ns));
+    if (checker->result->verdict == CHECK_FAIL || find_two_leaders(checker, quiet) || is_late)
+        return is_late || checker->result->verdict == CHECK_FAIL;
+    if (finding.worst.kind != OUTAGE_NONE)
+        outage_conclude(checker, &recovery->account, quiet, &finding.worst);
+    else if (!finding.has_all_nodes)
+        checker_conclude(
+            checker, CAUSE_NONE,
+            "the cluster served as before the faults within %.2f s, %s last (%.3g s allowed)",
+            checker_seconds(finding.slowest_ns - quiet->healed_ns),
+            checker->timeline->nodes[finding.slowest],
+            checker_seconds(checker->expectation->within_ns));
+    else
+        checker_conclude(checker, CAUSE_NONE,
+                         "all %zu live nodes served again within %.2f s, %s last (%.3g s allowed)",
+                         node_set_count(live),
+                         checker_seconds(finding.slowest_ns - quiet->healed_ns),
+                         checker->timeline->nodes[finding.slowest],
+                         checker_seconds(checker->expectation->within_ns));
+    return false;
 }
 
-static bool is_calm(const struct check_period *period)
-{
-    return !period->faulty || period->only_restarting;
-}
+/* ---- the whole run --------------------------------------------------------------------------- */
 
 uint64_t checker_last_heal_ns(const struct checker *checker)
 {
     const struct check_timeline *timeline = checker->timeline;
+    struct progress_faults faults = progress_find_faults(timeline);
     size_t after = timeline->count; /* the first period after the last faulty one */
-    while (after > 0 && is_calm(&timeline->periods[after - 1]))
+    while (after > 0 && progress_is_quiet(&faults, &timeline->periods[after - 1]))
         after--;
     return after == 0                 ? 0
            : after == timeline->count ? HISTORY_NEVER
@@ -412,50 +371,67 @@ uint64_t checker_last_heal_ns(const struct checker *checker)
 }
 
 /* Returns when the cluster first served, or HISTORY_NEVER. Recovery is not required before then. */
-static uint64_t first_service_ns(const struct checker *checker)
+static uint64_t first_service_ns(const struct recovery *recovery)
 {
-    uint64_t answered_ns = HISTORY_NEVER;
-    bool has_writes = false;
-    for (size_t i = 0; i < checker->history->count; i++) {
-        const struct history_operation *operation = &checker->history->operations[i];
-        if (history_is_acknowledged_write(checker->history, operation))
-            return operation->return_ns;
-        has_writes |= !history_only_reads(checker->history, operation);
-        if (history_is_answered(operation) && answered_ns == HISTORY_NEVER)
-            answered_ns = operation->return_ns;
+    enum account_kind kind = recovery->writes.asked ? ACCOUNT_WRITES : ACCOUNT_READS;
+    for (size_t i = 0; i < recovery->account.count; i++) {
+        const struct account_request *request = &recovery->account.requests[i];
+        if (request->is_answered && account_tests(request, kind))
+            return request->settled_ns;
     }
-    return has_writes ? HISTORY_NEVER : answered_ns;
+    return HISTORY_NEVER;
 }
 
-/* Stops at the first failure. Returns how often the cluster had recovered in time until then. */
-static size_t check_earlier_heals(struct checker *checker)
+/* Sets *worst to the worst result of those with an outage, and stops at the first failure. Returns
+ * how often the cluster had recovered in time until then. */
+static size_t check_earlier_heals(struct recovery *recovery, struct check_result *worst)
 {
+    struct checker *checker = recovery->checker;
     const struct check_timeline *timeline = checker->timeline;
-    uint64_t served_ns = first_service_ns(checker), healed_ns = 0;
+    struct progress_faults faults = progress_find_faults(timeline);
+    uint64_t served_ns = first_service_ns(recovery), healed_ns = 0;
     size_t recoveries = 0;
-    for (size_t i = 1; i < timeline->count && checker->result->verdict != CHECK_FAIL; i++) {
+    for (size_t i = 1; i < timeline->count && worst->verdict != CHECK_FAIL; i++) {
         const struct check_period *period = &timeline->periods[i], *before = period - 1;
-        if (is_calm(period) && !is_calm(before))
+        bool is_quiet = progress_is_quiet(&faults, period);
+        bool was_quiet = progress_is_quiet(&faults, before);
+        if (is_quiet && !was_quiet)
             healed_ns = period->begin_ns;
-        if (is_calm(period) || !is_calm(before) || healed_ns <= served_ns ||
+        if (is_quiet || !was_quiet || healed_ns <= served_ns ||
             period->begin_ns <= healed_ns + checker->expectation->within_ns + PROGRESS_MARGIN_NS)
             continue;
-        struct calm calm = {healed_ns, period->begin_ns - PROGRESS_MARGIN_NS, .last = before};
-        snprintf(calm.name, sizeof(calm.name), "the heal at %.2f s",
+        struct quiet_time quiet = {healed_ns, period->begin_ns - PROGRESS_MARGIN_NS,
+                                   .last = before};
+        snprintf(quiet.name, sizeof(quiet.name), "the heal at %.2f s",
                  checker_time(checker, healed_ns));
-        check_services(checker, &calm);
-        recoveries += checker->result->verdict == CHECK_PASS;
+        if (!check_quiet_time(recovery, &quiet))
+            recoveries += checker->result->verdict == CHECK_PASS;
+        else if (checker->result->cause >= worst->cause)
+            *worst = *checker->result;
     }
     return recoveries;
 }
 
-void checker_recovers(struct checker *checker)
+/* Only live nodes are checked, so the summary names the others. */
+static void name_absent_nodes(struct checker *checker)
 {
-    struct check_result *result = checker->result;
+    const struct check_timeline *timeline = checker->timeline;
+    const struct check_period *last = &timeline->periods[timeline->count - 1];
+    size_t count = 0;
+    for (size_t node = 0; node < timeline->node_count; node++)
+        if (last->exit[node] == CHECK_EXIT_SHUTDOWN && last->membership[node] == CHECK_MEMBER)
+            check_result_append(checker->result, "%s%s", count++ ? ", " : "; ",
+                                timeline->nodes[node]);
+    if (count > 0)
+        check_result_append(checker->result, " shut down and %s never restarted",
+                            count == 1 ? "was" : "were");
+}
+
+static void check_last_heal(struct recovery *recovery)
+{
+    struct checker *checker = recovery->checker;
     uint64_t healed_ns = checker_last_heal_ns(checker);
-    size_t earlier = check_earlier_heals(checker);
-    if (result->verdict == CHECK_FAIL)
-        return;
+    *checker->result = (struct check_result){0};
     if (healed_ns == 0) {
         checker_untested(checker, CAUSE_DRAWN_FAULTS,
                          "the run had no fault; add one to the timeline");
@@ -465,12 +441,47 @@ void checker_recovers(struct checker *checker)
                          "'heal', 'clear', 'resume' or 'restart'");
     } else {
         const struct check_period *last = &checker->timeline->periods[checker->timeline->count - 1];
-        check_services(checker,
-                       &(struct calm){healed_ns, last->end_ns, last, true, "the last heal"});
+        check_quiet_time(
+            recovery, &(struct quiet_time){healed_ns, last->end_ns, last, true, "the last heal"});
         name_absent_nodes(checker);
     }
-    size_t length = strlen(result->summary);
-    if (result->verdict == CHECK_PASS && earlier > 0)
-        snprintf(result->summary + length, sizeof(result->summary) - length,
-                 "; they also recovered after %zu earlier heal%s", CHECK_PLURAL(earlier));
+}
+
+/* The result still passes here, so that its coverage is checked. */
+static void describe_shortfalls(struct recovery *recovery)
+{
+    struct check_result *result = recovery->checker->result;
+    struct text text = {0};
+    outage_describe(recovery->checker, &recovery->unclear_time, &recovery->unclear, &text);
+    result->shortfalls = recovery->shortfalls;
+    snprintf(result->shortfalls.summary, sizeof(result->shortfalls.summary), "%s", text_get(&text));
+    text_free(&text);
+}
+
+void checker_recovers(struct checker *checker)
+{
+    struct check_result *result = checker->result, earlier = {0};
+    struct recovery *recovery = memory_allocate_zeroed(1, sizeof(*recovery));
+    recovery->checker = checker;
+    recovery->account = account_create(checker->history, checker->timeline, NULL);
+    duty_find(&recovery->account, ACCOUNT_READS, checker->timeline->readable, &recovery->reads);
+    duty_find(&recovery->account, ACCOUNT_WRITES, 0, &recovery->writes);
+    size_t recoveries = check_earlier_heals(recovery, &earlier);
+    if (earlier.verdict != CHECK_FAIL)
+        check_last_heal(recovery);
+    if (earlier.verdict == CHECK_FAIL || earlier.cause > result->cause ||
+        (earlier.is_warning && result->verdict == CHECK_PASS && !result->is_warning))
+        *result = earlier;
+    else if (result->verdict == CHECK_PASS && recoveries > 0)
+        check_result_append(result, "; they also recovered after %zu earlier heal%s",
+                            CHECK_PLURAL(recoveries));
+    /* If a default deadline is missed, only the end counts, about which the audit decides. */
+    if (result->verdict == CHECK_PASS && recovery->shortfalls.count &&
+        !(checker->expectation->has_default_deadline && checker->timeline->audit))
+        describe_shortfalls(recovery);
+    if (result->verdict == CHECK_PASS && checker->expectation->has_default_deadline &&
+        checker->timeline->audit && checker->timeline->audit->shortfalls.count)
+        result->shortfalls = checker->timeline->audit->shortfalls;
+    account_free(&recovery->account);
+    free(recovery);
 }

@@ -69,7 +69,8 @@ struct experiment_expectation {
     bool is_first_format;                  /* See format.h. */
     char *pattern;                         /* the regular expression of "logs never match" */
     bool in_simulation;                    /* A real run leaves this expectation out. */
-    bool of_probes; /* It is checked for each probe, and not for the workload. */
+    bool has_default_deadline; /* Sever has chosen it, so a later recovery is only a warning. */
+    bool of_probes;            /* It is checked for each probe, and not for the workload. */
     unsigned line, column;
 };
 

@@ -67,7 +67,7 @@ static struct scenario scenarios[] = {
     {"writable node left down", SERVES, .readable = ALL, .down = N2, .read_only = N2 | N3},
     {"probe that one node fails", SERVES PROBE("n1, n2, n3"), .probed = ALL, .silent = N3,
      .silent_s = NEVER, .outage = "n3 had answered the probe up"},
-    {"former leader that stays", SERVES, .also_leading = N2, .warning = "several nodes still led"},
+    {"former leader that stays", SERVES, .also_leading = N2, .outage = "n1,n2 all led"},
     {"no leader", SERVES, .is_leaderless = true, .outage = "no node was the leader"},
     {"hung node without a load", "workload: {}\nexpect: [serves again]\n", .silent = N2,
      .outage = "n2 had responded"},

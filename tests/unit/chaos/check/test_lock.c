@@ -116,8 +116,8 @@ static void waiting_for_a_held_lock_is_no_outage(void **state)
         &history, &(struct history_missed){.due_ns = 60 * NS_PER_MS, .blocked_ns = HISTORY_NEVER});
     history_add_missed(&history, &(struct history_missed){.due_ns = 300 * NS_PER_MS});
     lock_excuse_waiting(&history);
-    assert_int_equal(history.missed_count, 3);
-    assert_int_equal(history.missed[1].due_ns, 60 * NS_PER_MS);
+    assert_int_equal(history_count_blocked(&history), 3);
+    assert_int_equal(history.missed[1].cause, HISTORY_MISSED_LOCK_BUSY);
     history_free(&history);
 }
 

@@ -279,7 +279,7 @@ static void reads_do_not_hide_a_write_that_still_hangs(void **state)
                        CHECK_UNKNOWN, "no write was sent to n1 after the heal");
 }
 
-static void one_refusal_shows_a_replica_that_never_accepts_writes(void **state)
+static void one_refusal_does_not_make_a_node_a_replica(void **state)
 {
     (void)state;
     struct played played;
@@ -294,7 +294,7 @@ static void one_refusal_shows_a_replica_that_never_accepts_writes(void **state)
     }
     assert_compare(early, >, 0);
     refuse(&played, (struct selection){"n2", WRITES, 0, 6});
-    assert_verdict(&played, CHECK_PASS, "all 3");
+    assert_verdict(&played, CHECK_FAIL, "n2 acknowledged no write");
     forget(&played);
 }
 
@@ -307,27 +307,27 @@ static void a_standby_is_not_blamed_if_the_workload_only_writes(void **state)
     refuse(&played, (struct selection){"n2", WRITES, 1, 60});
     assert_verdict(&played, CHECK_FAIL, "n2 acknowledged no write");
     refuse(&played, (struct selection){"n2", WRITES, 0, 60});
-    assert_verdict(&played, CHECK_UNKNOWN, "n2 refused writes");
-    /* A failover can turn another node into a standby, but a standby does not hang. */
+    assert_verdict(&played, CHECK_PASS, "as before the faults");
+    /* Two nodes accepted writes before the faults, so one is not enough. */
     refuse(&played, (struct selection){"n1", WRITES, 2, 60});
-    assert_verdict(&played, CHECK_UNKNOWN, "refused writes");
+    assert_verdict(&played, CHECK_FAIL, "no other node took over");
     time_out(&played, (struct selection){"n1", WRITES, 2, 60});
     assert_verdict(&played, CHECK_FAIL, "n1 acknowledged no write");
     refuse(&played, (struct selection){NULL, WRITES, 2, 60});
-    assert_verdict(&played, CHECK_FAIL, "the cluster acknowledged no write");
+    assert_verdict(&played, CHECK_FAIL, "acknowledged no write");
     forget(&played);
 }
 
-static void a_replica_is_recognized_although_random_faults_begin_at_once(void **state)
+static void a_node_without_a_baseline_owes_what_its_role_served(void **state)
 {
     (void)state;
     struct played played;
     play(RAFTKV REGISTER SPLIT RECOVERS, 1, &played);
-    played.experiment.expectations[0].random_faults = true;
-    refuse(&played, (struct selection){"n2", WRITES, 1, 60});
-    assert_verdict(&played, CHECK_FAIL, "n2 acknowledged no write");
-    never_send(&played, (struct selection){"n2", ALL, 0, 1});
-    assert_verdict(&played, CHECK_PASS, "all 3");
+    played.experiment.cluster.system = EXPERIMENT_CLIENT;
+    refuse(&played, (struct selection){"n3", WRITES, 1, 60});
+    assert_verdict(&played, CHECK_FAIL, "n3 acknowledged no write");
+    never_send(&played, (struct selection){"n3", ALL, 0, 1});
+    assert_verdict(&played, CHECK_FAIL, "n3 acknowledged no write");
     forget(&played);
 }
 
@@ -684,9 +684,9 @@ int main(void)
         cmocka_unit_test(recovery_means_that_writes_are_acknowledged),
         cmocka_unit_test(the_cluster_is_not_blamed_for_a_client_restart),
         cmocka_unit_test(reads_do_not_hide_a_write_that_still_hangs),
-        cmocka_unit_test(a_replica_is_recognized_although_random_faults_begin_at_once),
+        cmocka_unit_test(a_node_without_a_baseline_owes_what_its_role_served),
         cmocka_unit_test(a_standby_is_not_blamed_if_the_workload_only_writes),
-        cmocka_unit_test(one_refusal_shows_a_replica_that_never_accepts_writes),
+        cmocka_unit_test(one_refusal_does_not_make_a_node_a_replica),
         cmocka_unit_test(clients_on_the_majority_side_lose_an_isolated_node),
         cmocka_unit_test(clients_fail_over_but_watchdogs_keep_their_nodes),
         cmocka_unit_test(readers_do_not_keep_the_watchdog_idle),

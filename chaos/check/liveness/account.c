@@ -1,0 +1,100 @@
+#include "chaos/check/liveness/account.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "proxy/base/sorted.h"
+
+static size_t find_node(const struct check_timeline *timeline, const char *name)
+{
+    for (size_t i = 0; i < timeline->node_count; i++)
+        if (strcmp(timeline->nodes[i], name) == 0)
+            return i;
+    return ACCOUNT_NO_NODE;
+}
+
+static struct account_request describe_sent(const struct history *history,
+                                            const struct history_operation *operation)
+{
+    bool reads = history_only_reads(history, operation);
+    struct account_request request = {.name = operation->node,
+                                      .due_ns = operation->invoke_ns,
+                                      .settled_ns = operation->settled_ns,
+                                      .operation = operation,
+                                      .kinds = reads ? ACCOUNT_READS : ACCOUNT_WRITES,
+                                      .is_answered = history_is_answered(operation)};
+    if (operation->replaces_write && !request.is_answered)
+        request.kinds |= ACCOUNT_WRITES;
+    /* A client may have to wait long for its turn at a lock, so a busy lock is a success. */
+    request.wrote_nothing = !reads && request.is_answered &&
+                            !history_is_acknowledged_write(history, operation) &&
+                            !operation_takes(operation->function, OPERATION_TAKES_OWNER);
+    return request;
+}
+
+static int compare_requests(const void *first, const void *second)
+{
+    const struct account_request *a = first, *b = second;
+    if (a->due_ns != b->due_ns)
+        return a->due_ns < b->due_ns ? -1 : 1;
+    if (a->operation && b->operation)
+        return a->operation < b->operation ? -1 : 1;
+    if (a->missed && b->missed)
+        return a->missed < b->missed ? -1 : 1;
+    return a->operation ? -1 : 1;
+}
+
+struct account account_create(const struct history *history, const struct check_timeline *timeline,
+                              const char *probe)
+{
+    struct account account = {.history = history, .timeline = timeline};
+    struct account_request *requests =
+        memory_allocate_zeroed(history->count + history->missed_count + 1, sizeof(*requests));
+    bool is_sorted = true;
+    for (size_t i = 0; i < history->count; i++)
+        if (!probe || strcmp(history->operations[i].key, probe) == 0)
+            requests[account.count++] = describe_sent(history, &history->operations[i]);
+    for (size_t i = 0; i < history->missed_count; i++) {
+        const struct history_missed *missed = &history->missed[i];
+        if (!probe || strcmp(missed->probe, probe) == 0)
+            requests[account.count++] =
+                (struct account_request){.name = missed->node,
+                                         .due_ns = missed->due_ns,
+                                         .settled_ns = missed->due_ns,
+                                         .missed = missed,
+                                         .kinds = missed->writes ? ACCOUNT_WRITES : ACCOUNT_READS};
+    }
+    for (size_t i = 0; i < account.count; i++) {
+        requests[i].node = find_node(timeline, requests[i].name);
+        is_sorted &= i == 0 || requests[i - 1].due_ns <= requests[i].due_ns;
+    }
+    if (!is_sorted)
+        qsort(requests, account.count, sizeof(*requests), compare_requests);
+    account.requests = requests;
+    return account;
+}
+
+void account_free(struct account *account)
+{
+    free(account->requests);
+    *account = (struct account){0};
+}
+
+size_t account_find(const struct account *account, uint64_t time_ns)
+{
+    return SORTED_SEARCH(at, 0, account->count, account->requests[at].due_ns < time_ns);
+}
+
+bool account_tests(const struct account_request *request, enum account_kind kind)
+{
+    if (!request->operation || kind == ACCOUNT_ANY)
+        return request->operation != NULL;
+    /* A read that failed in place of a write has tested only reads. */
+    return request->kinds & ACCOUNT_READS ? kind == ACCOUNT_READS
+                                          : kind == ACCOUNT_WRITES && !request->wrote_nothing;
+}
+
+bool account_is_blocked(const struct account_request *request)
+{
+    return request->missed && request->missed->cause == HISTORY_MISSED_BLOCKED;
+}

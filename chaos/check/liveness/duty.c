@@ -1,0 +1,93 @@
+#include "chaos/check/liveness/duty.h"
+
+#include "chaos/check/liveness/progress.h"
+
+/* Fewer failures may be chance, unless the node's role explains them. */
+enum { REFUSALS_MIN = 3 };
+
+/* The roles at the end of the baseline. */
+struct roles {
+    node_set leaders, followers;
+};
+
+static struct roles find_roles(const struct check_timeline *timeline, uint64_t until_ns)
+{
+    struct roles roles = {0};
+    for (size_t i = 0; i < timeline->role_count && timeline->roles[i].at_ns < until_ns; i++) {
+        const struct check_role *role = &timeline->roles[i];
+        node_set_put(&roles.leaders, role->node, role->leads);
+        node_set_put(&roles.followers, role->node, !role->leads);
+    }
+    return roles;
+}
+
+/* A failure shows that a node refuses the service only once another node has provided it. A fault
+ * can take effect just before its period begins, so the last failures show nothing. */
+static void measure(const struct account *account, const struct roles *roles, uint64_t until_ns,
+                    struct duty *duty)
+{
+    node_set failing = 0, overtaken = 0; /* Since their last success, another node had its first. */
+    size_t end = account_find(account, until_ns);
+    for (size_t i = 0; i < end; i++) {
+        const struct account_request *request = &account->requests[i];
+        size_t node = request->node;
+        if (node == ACCOUNT_NO_NODE || request->settled_ns >= until_ns ||
+            (!request->is_answered && until_ns - request->settled_ns <= PROGRESS_MARGIN_NS))
+            continue;
+        duty->blocked[node] += account_is_blocked(request) && request->kinds & duty->kind;
+        if (!account_tests(request, duty->kind))
+            continue;
+        if (request->is_answered && !node_set_has(duty->serving, node))
+            overtaken = duty->serving;
+        overtaken &= ~(request->is_answered ? node_set_of(node) : 0);
+        node_set_put(&failing, node, !request->is_answered);
+        if (request->is_answered || node_set_has(duty->serving, node)) {
+            duty->serving |= node_set_of(node);
+            rate_add(&duty->rates[node], request->is_answered);
+            rate_add(&duty->total, request->is_answered);
+        } else if (duty->serving) {
+            bool is_follower =
+                node_set_has(roles->followers, node) && duty->serving == roles->leaders;
+            node_set_put(&duty->refusing, node,
+                         ++duty->refusals[node] >= (is_follower ? 1 : REFUSALS_MIN));
+        }
+    }
+    duty->refusing &= ~duty->serving;
+    duty->serving &= ~(failing & overtaken); /* The duty may have moved during the baseline. */
+}
+
+static void follow_peers(node_set peers, struct duty *duty)
+{
+    bool some_serve = peers & duty->serving, some_refuse = peers & duty->refusing;
+    if (some_serve && !some_refuse)
+        duty->serving |= peers;
+    if (some_refuse && !some_serve)
+        duty->refusing |= peers;
+}
+
+void duty_find(const struct account *account, enum account_kind kind, node_set answered,
+               struct duty *duty)
+{
+    const struct check_timeline *timeline = account->timeline;
+    struct progress_faults faults = progress_find_faults(timeline);
+    uint64_t until_ns = faults.exist ? faults.begin_ns : HISTORY_NEVER;
+    struct roles roles = find_roles(timeline, until_ns);
+    *duty = (struct duty){.kind = kind, .serving = answered};
+    for (size_t i = 0; i < account->count; i++)
+        if (account->requests[i].node != ACCOUNT_NO_NODE &&
+            account_tests(&account->requests[i], kind))
+            duty->asked |= node_set_of(account->requests[i].node);
+    measure(account, &roles, until_ns, duty);
+    if (timeline->servers == CHECK_ALL_SERVE)
+        duty->serving = node_set_all(timeline->node_count) & ~duty->refusing;
+    if (timeline->servers == CHECK_LEADER_WRITES && kind == ACCOUNT_WRITES) {
+        duty->refusing |= roles.followers & ~duty->serving;
+        duty->serving |= roles.leaders & ~duty->refusing;
+    }
+    follow_peers(roles.followers, duty);
+}
+
+struct rate duty_rate(const struct duty *duty, size_t node)
+{
+    return duty->rates[node].answered ? duty->rates[node] : duty->total;
+}

@@ -1,0 +1,33 @@
+/* A shortfall is a lack of service after the faults, about which the run's own baseline says too
+ * little. A control run without faults shows whether it is normal (chaos/verdict/shortfalls.h). */
+#ifndef SEVER_CHAOS_CHECK_SHORTFALL_H
+#define SEVER_CHAOS_CHECK_SHORTFALL_H
+
+#include "chaos/check/rate.h"
+#include "chaos/experiment/node_set.h"
+#include "chaos/history/history.h"
+
+struct check_shortfall {
+    char probe[HISTORY_KEY_MAX]; /* It is empty if the service is the clients' reads or writes. */
+    bool writes;
+    bool is_violation; /* Otherwise the run has ended too early to prove one. */
+    /* Either only `servers` of the candidates have provided the service, ... */
+    node_set candidates;
+    size_t servers;
+    /* ... or there are no candidates, and this node has provided it at a low rate. */
+    size_t node;
+    struct rate sample;
+};
+
+enum { CHECK_SHORTFALLS_MAX = 8, CHECK_SHORTFALL_TEXT_MAX = 320 };
+struct check_shortfalls {
+    struct check_shortfall items[CHECK_SHORTFALLS_MAX];
+    size_t count;
+    bool has_more; /* There was no room for some, so no control run can clear them all. */
+    char summary[CHECK_SHORTFALL_TEXT_MAX]; /* It describes the worst one. */
+};
+
+/* Keeps only the worse one of two that ask the same question. */
+void check_shortfalls_add(struct check_shortfalls *all, const struct check_shortfall *shortfall);
+
+#endif

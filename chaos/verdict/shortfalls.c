@@ -1,0 +1,131 @@
+#include "chaos/verdict/shortfalls.h"
+
+/* Fewer requests of the control run cannot clear a node. */
+enum { REQUESTS_MIN = 3 };
+
+static json_t *encode_rate(struct rate rate)
+{
+    return json_pack("{s:I, s:I}", "answered", (json_int_t)rate.answered, "failed",
+                     (json_int_t)rate.failed);
+}
+
+static struct rate decode_rate(const json_t *rate)
+{
+    return (struct rate){(uint64_t)json_integer_value(json_object_get(rate, "answered")),
+                         (uint64_t)json_integer_value(json_object_get(rate, "failed"))};
+}
+
+json_t *shortfalls_encode_rates(const struct experiment *experiment,
+                                const struct check_baseline *baseline, size_t node)
+{
+    json_t *probes = json_object();
+    for (size_t i = 0; i < experiment->probe_count; i++)
+        json_object_set_new(probes, experiment->probes[i].workload.probe,
+                            encode_rate(baseline->probe_rates[i][node]));
+    return json_pack("{s:o, s:o, s:o}", "reads", encode_rate(baseline->read_rates[node]), "writes",
+                     encode_rate(baseline->write_rates[node]), "probes", probes);
+}
+
+json_t *shortfalls_encode(const struct experiment *experiment, const struct check_result *result)
+{
+    const struct check_shortfalls *all = &result->shortfalls;
+    json_t *items = json_array();
+    for (const struct check_shortfall *item = all->items; item < all->items + all->count; item++) {
+        json_t *nodes = json_array();
+        for (size_t node = 0; node < experiment->cluster.node_count; node++)
+            if (item->candidates ? node_set_has(item->candidates, node) : node == item->node)
+                json_array_append_new(nodes, json_string(experiment->cluster.nodes[node]));
+        json_array_append_new(items,
+                              json_pack("{s:s, s:s*, s:b, s:o, s:o}", "kind",
+                                        item->probe[0] ? "probes"
+                                        : item->writes ? "writes"
+                                                       : "reads",
+                                        "probe", item->probe[0] ? item->probe : NULL,
+                                        "is_violation", item->is_violation, "nodes", nodes,
+                                        item->candidates ? "servers" : "sample",
+                                        item->candidates ? json_integer((json_int_t)item->servers)
+                                                         : encode_rate(item->sample)));
+    }
+    return json_pack("{s:o, s:b, s:o}", "items", items, "has_more", all->has_more, "summary",
+                     json_string(all->summary) ?: json_string("some nodes served too little"));
+}
+
+static struct rate find_rate(const json_t *shortfall, const json_t *node)
+{
+    const char *probe = json_string_value(json_object_get(shortfall, "probe"));
+    const json_t *rate =
+        json_object_get(json_object_get(node, "requests"),
+                        json_string_value(json_object_get(shortfall, "kind")) ?: "");
+    return decode_rate(probe ? json_object_get(rate, probe) : rate);
+}
+
+static enum check_verdict count_servers(const json_t *shortfall, const json_t *nodes)
+{
+    json_int_t serving = 0, unknown = 0;
+    const json_t *name;
+    size_t i;
+    json_array_foreach(json_object_get(shortfall, "nodes"), i, name)
+    {
+        struct rate rate =
+            find_rate(shortfall, json_object_get(nodes, json_string_value(name) ?: ""));
+        serving += rate.answered > 0;
+        unknown += !rate.answered && rate.failed < REQUESTS_MIN;
+    }
+    json_int_t servers = json_integer_value(json_object_get(shortfall, "servers"));
+    return serving > servers             ? CHECK_FAIL
+           : serving + unknown > servers ? CHECK_UNKNOWN
+                                         : CHECK_PASS;
+}
+
+/* A node that has taken over a service is compared with those that provide it in the control. */
+static enum check_verdict compare_rates(const json_t *shortfall, json_t *nodes)
+{
+    const char *name = json_string_value(json_array_get(json_object_get(shortfall, "nodes"), 0));
+    struct rate usual = find_rate(shortfall, json_object_get(nodes, name ?: "")), others = {0};
+    json_t *node;
+    json_object_foreach(nodes, name, node)
+    {
+        struct rate rate = find_rate(shortfall, node);
+        others.answered += rate.answered;
+        others.failed += rate.answered ? rate.failed : 0;
+    }
+    enum rate_comparison comparison = rate_compare(
+        usual.answered ? usual : others, decode_rate(json_object_get(shortfall, "sample")));
+    return comparison == RATE_SAME    ? CHECK_PASS
+           : comparison == RATE_LOWER ? CHECK_FAIL
+                                      : CHECK_UNKNOWN;
+}
+
+void shortfalls_decide(struct result_expectation *item, const json_t *baseline)
+{
+    json_t *nodes = json_object_get(baseline, "nodes"), *shortfall;
+    const char *summary = json_string_value(json_object_get(item->shortfalls, "summary")) ?: "";
+    enum check_verdict verdict =
+        json_is_true(json_object_get(item->shortfalls, "has_more")) ? CHECK_UNKNOWN : CHECK_PASS;
+    size_t i;
+    json_array_foreach(json_object_get(item->shortfalls, "items"), i, shortfall)
+    {
+        enum check_verdict own = json_object_get(shortfall, "servers")
+                                     ? count_servers(shortfall, nodes)
+                                     : compare_rates(shortfall, nodes);
+        if (own == CHECK_FAIL && !json_is_true(json_object_get(shortfall, "is_violation")))
+            own = CHECK_UNKNOWN;
+        verdict = check_worse(verdict, own);
+    }
+    text_clear(&item->summary);
+    if (verdict == CHECK_PASS)
+        text_append(&item->summary, "the cluster served in time as it does in a control run");
+    else if (verdict == CHECK_FAIL)
+        text_append(&item->summary, "%s; a control run without faults served better", summary);
+    else
+        text_append(&item->summary,
+                    "not tested: %s; a control run did not show whether that is normal, so make "
+                    "the 'duration' longer, or send more requests",
+                    summary);
+    item->verdict = verdict;
+    item->has_violation = verdict == CHECK_FAIL;
+    item->violation.is_covered = item->has_violation;
+    item->cause = verdict == CHECK_PASS   ? CAUSE_NONE
+                  : verdict == CHECK_FAIL ? CAUSE_VIOLATION
+                                          : CAUSE_NO_SERVICE;
+}

@@ -1,0 +1,206 @@
+/* Tests that `recovers` compares each node with what it served before the faults. */
+#include "tests/lib/test.h"
+
+#include <string.h>
+
+#include "tests/unit/chaos/check/lib_service.h"
+
+enum { END_MS = 18000, HEAL = HEAL_MS, FOREVER = 99000 };
+
+struct failures {
+    node_set nodes;
+    unsigned kinds;
+    uint64_t from_ms, until_ms;
+    unsigned failing, cycle; /* All fail if these are 0. */
+};
+
+/* Each must recover within 3 s. */
+static const struct scenario {
+    const char *name;
+    enum check_verdict verdict;
+    const char *summary;
+    struct failures failures[4];
+    uint64_t fault_ms, end_ms;
+    size_t shortfalls;
+    bool has_default_deadline;
+} scenarios[] = {
+    {"healthy", CHECK_PASS, "all 3 live nodes", .failures = {{N1, BOTH, 4000, HEAL + 1000}}},
+    {"a pool that stays mostly broken", CHECK_FAIL, "n2 answered only",
+     .failures = {{N2, BOTH, HEAL, FOREVER, 3, 4}}},
+    {"a pool with one broken connection", CHECK_FAIL, "reads (40 of 40 before the faults)",
+     .failures = {{N2, READS, HEAL, FOREVER, 1, 2}}},
+    {"a pool that heals in time", CHECK_PASS, "all 3",
+     .failures = {{N2, BOTH, HEAL, HEAL + 2900, 3, 4}}},
+    {"a pool that heals late", CHECK_FAIL, "n2 answered only",
+     .failures = {{N2, BOTH, HEAL, HEAL + 5000, 3, 4}}},
+    {"a pool that is broken when the run ends early", CHECK_UNKNOWN, "make the 'duration' longer",
+     .failures = {{N2, BOTH, HEAL, FOREVER, 7, 8}}, .end_ms = HEAL + 2400},
+    {"a few failures that may be chance", CHECK_PASS, "all 3",
+     .failures = {{N2, READS, HEAL, FOREVER, 1, 8}}, .shortfalls = 1},
+    {"a node that always fails some", CHECK_PASS, "all 3",
+     .failures = {{N2, BOTH, 200, FOREVER, 1, 4}}},
+    {"a second election", CHECK_PASS, "all 3",
+     .failures = {{ALL_NODES, BOTH, HEAL, HEAL + 1000},
+                  {ALL_NODES, BOTH, HEAL + 5000, HEAL + 7000}}},
+    {"elections without end", CHECK_FAIL, "answered only",
+     .failures = {{ALL_NODES, BOTH, HEAL, FOREVER, 20, 25}}},
+    {"only the leader serves", CHECK_PASS, "as before the faults",
+     .failures = {{N2 | N3, BOTH, 0, FOREVER}}},
+    {"another leader serves", CHECK_PASS, "n3 last",
+     .failures = {{N2, BOTH, 0, FOREVER}, {N3, BOTH, 0, 6000}, {N1, BOTH, 4000, FOREVER}}},
+    {"the leader moves in the quiet time", CHECK_PASS, "as before the faults",
+     .failures = {{N2, BOTH, 0, FOREVER}, {N3, BOTH, 0, 14500}, {N1, BOTH, 14000, FOREVER}}},
+    {"the leader moves before the faults", CHECK_PASS, "as before the faults",
+     .failures = {{N2, BOTH, 0, FOREVER}, {N3, BOTH, 0, 1000}, {N1, BOTH, 1000, FOREVER}},
+     .shortfalls = 2},
+    {"no leader serves", CHECK_FAIL, "no other node took over",
+     .failures = {{N2 | N3, BOTH, 0, FOREVER}, {N1, BOTH, 4000, FOREVER}}},
+    {"the new leader fails most writes", CHECK_FAIL, "n3 answered only",
+     .failures = {{N2, WRITES, 0, FOREVER},
+                  {N3, WRITES, 0, 6000},
+                  {N1, WRITES, 4000, FOREVER},
+                  {N3, WRITES, HEAL, FOREVER, 3, 4}}},
+    {"a replica stops serving reads", CHECK_FAIL, "n2 served nothing",
+     .failures = {{N2 | N3, WRITES, 0, FOREVER}, {N2, READS, 4000, FOREVER}}},
+    {"one of two replicas is lost", CHECK_FAIL, "no other node took over",
+     .failures = {{N1, BOTH, 0, FOREVER}, {N2, BOTH, 4000, FOREVER}}},
+    {"a node stops serving only reads", CHECK_FAIL, "n2 served",
+     .failures = {{N2, READS, 4000, FOREVER}}},
+    {"no baseline, and all serve", CHECK_PASS, "all 3", .fault_ms = 1},
+    {"no baseline, and some refuse", CHECK_PASS, "all 3",
+     .failures = {{N2 | N3, WRITES, 0, FOREVER}}, .fault_ms = 1, .shortfalls = 1},
+    {"no baseline, and none serves", CHECK_FAIL, "acknowledged no write",
+     .failures = {{ALL_NODES, WRITES, HEAL, FOREVER}}, .fault_ms = 1},
+    {"late for a default", CHECK_PASS, "it recovered later",
+     .failures = {{N1, BOTH, 4000, HEAL + 6000}}, .has_default_deadline = true},
+    {"a relapse is not merely late", CHECK_FAIL, "but then stopped",
+     .failures = {{N1, BOTH, HEAL + 4000, HEAL + 8000}}, .has_default_deadline = true},
+};
+
+static const struct experiment_expectation recovers = {.kind = EXPECT_RECOVERS,
+                                                       .within_ns = 3 * NS_PER_S};
+
+static void expect(struct service_run *run, const struct experiment_expectation *expectation,
+                   enum check_verdict verdict, const char *summary)
+{
+    if (service_check(run, expectation) != verdict || !strstr(run->result.summary, summary))
+        fail_msg("expected '%s', but got %s: %s", summary, check_verdict_name(run->result.verdict),
+                 run->result.summary);
+}
+
+static void each_node_owes_what_was_served_before_the_faults(void **state)
+{
+    (void)state;
+    for (size_t i = 0; i < sizeof(scenarios) / sizeof(scenarios[0]); i++) {
+        const struct scenario *scenario = &scenarios[i];
+        struct experiment_expectation expectation = recovers;
+        struct service_run run;
+        service_begin(&run, scenario->fault_ms ?: 4000, scenario->end_ms ?: END_MS);
+        for (const struct failures *f = scenario->failures; f < scenario->failures + 4; f++)
+            service_fail(&run, f->nodes, f->kinds, f->from_ms, f->until_ms, f->failing ?: 1,
+                         f->cycle ?: 1);
+        expectation.has_default_deadline = scenario->has_default_deadline;
+        if (service_check(&run, &expectation) != scenario->verdict ||
+            !strstr(run.result.summary, scenario->summary) ||
+            run.result.shortfalls.count != scenario->shortfalls)
+            fail_msg("%s: %s with %zu shortfalls: %s", scenario->name,
+                     check_verdict_name(run.result.verdict), run.result.shortfalls.count,
+                     run.result.summary);
+        history_free(&run.history);
+    }
+}
+
+static void a_default_deadline_fails_if_the_audit_finds_no_recovery(void **state)
+{
+    (void)state;
+    struct experiment_expectation expectation = recovers;
+    struct service_run run;
+    service_begin(&run, 4000, END_MS);
+    service_fail(&run, N1, BOTH, 4000, FOREVER, 1, 1);
+    expectation.has_default_deadline = true;
+    expect(&run, &expectation, CHECK_PASS, "it recovered later");
+    assert_true(run.result.is_warning);
+    run.audit.service = CHECK_SERVICE_LOST;
+    expect(&run, &expectation, CHECK_FAIL, "n1 acknowledged no write");
+    history_free(&run.history);
+}
+
+static void roles_stand_in_for_a_missing_baseline(void **state)
+{
+    (void)state;
+    const struct check_role roles[] = {{.node = 0, .leads = true}, {.node = 1}, {.node = 2}};
+    struct service_run run;
+    service_begin(&run, 1, END_MS);
+    service_fail(&run, N2 | N3, WRITES, 0, FOREVER, 1, 1);
+    run.timeline.roles = roles;
+    run.timeline.role_count = 3;
+    run.timeline.servers = CHECK_LEADER_WRITES;
+    expect(&run, &recovers, CHECK_PASS, "all 3");
+    assert_int_equal(run.result.shortfalls.count, 0);
+    run.timeline.servers = CHECK_ALL_SERVE;
+    expect(&run, &recovers, CHECK_FAIL, "acknowledged no write");
+    history_free(&run.history);
+}
+
+static void a_node_that_lets_few_requests_through_has_not_recovered(void **state)
+{
+    (void)state;
+    struct service_run run;
+    service_begin(&run, 4000, END_MS);
+    for (size_t i = run.history.count; i-- > HEAL / 100 * 6;)
+        if (i % 3 == 0 && i / 6 % 8)
+            service_withhold(&run, i, HISTORY_MISSED_BLOCKED);
+    expect(&run, &recovers, CHECK_FAIL, "n1 answered only 9 of 70 writes that were due");
+    history_free(&run.history);
+}
+
+static void two_lasting_leaders_have_not_recovered(void **state)
+{
+    (void)state;
+    struct check_role_span spans[] = {{0, END_MS * NS_PER_MS, .node = 0, .leads = true},
+                                      {6 * NS_PER_S, 10 * NS_PER_S, .node = 1, .leads = true}};
+    struct service_run run;
+    service_begin(&run, 4000, END_MS);
+    run.timeline.role_spans = spans;
+    run.timeline.role_span_count = 2;
+    run.audit.baseline.has_single_leader = true;
+    expect(&run, &recovers, CHECK_PASS, "all 3");
+    spans[1].end_ns = END_MS * NS_PER_MS;
+    expect(&run, &recovers, CHECK_FAIL, "n1 and n2 both led from 0.00 s to 10.00 s");
+    spans[1].begin_ns = 16 * NS_PER_S;
+    expect(&run, &recovers, CHECK_UNKNOWN, "make the 'duration' longer");
+    run.audit.baseline.has_single_leader = false;
+    expect(&run, &recovers, CHECK_PASS, "all 3");
+    history_free(&run.history);
+}
+
+static void a_delay_that_lasts_the_whole_run_belongs_to_the_baseline(void **state)
+{
+    (void)state;
+    struct service_run run;
+    service_begin(&run, 4000, END_MS);
+    for (size_t i = 0; i < 3; i++) {
+        run.periods[i].initial_faults = 1;
+        run.periods[i].only_initial = !run.periods[i].faulty;
+        run.periods[i].faulty = true;
+    }
+    expect(&run, &recovers, CHECK_PASS, "all 3");
+    service_fail(&run, N2, BOTH, HEAL, FOREVER, 3, 4);
+    expect(&run, &recovers, CHECK_FAIL, "before the faults");
+    run.periods[1].only_initial = true;
+    expect(&run, &recovers, CHECK_UNKNOWN, "faults were active until the end");
+    history_free(&run.history);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(each_node_owes_what_was_served_before_the_faults),
+        cmocka_unit_test(a_default_deadline_fails_if_the_audit_finds_no_recovery),
+        cmocka_unit_test(roles_stand_in_for_a_missing_baseline),
+        cmocka_unit_test(a_node_that_lets_few_requests_through_has_not_recovered),
+        cmocka_unit_test(two_lasting_leaders_have_not_recovered),
+        cmocka_unit_test(a_delay_that_lasts_the_whole_run_belongs_to_the_baseline),
+    };
+    return cmocka_run_group_tests_name("recovery", tests, NULL, NULL);
+}
