@@ -40,7 +40,8 @@ def faults_end_s(cell):
 
 
 def duration_s(cell):
-    return faults_end_s(cell) + QUIET_S
+    # A lower rate takes more requests to prove than a total outage does.
+    return faults_end_s(cell) + QUIET_S * (3 if cell.behaviour == 'errors-mostly' else 1)
 
 
 def port(mistake):

@@ -3,7 +3,7 @@ from types import SimpleNamespace
 
 import experiment
 import record
-from table import DEAD, EXPECTATIONS, FAULTS, GAPS, GARBLING
+from table import DEAD, EXPECTATIONS, FAULTS, GAPS, GARBLING, LEADER_ONLY
 
 
 class Run:
@@ -104,7 +104,8 @@ class Run:
                     and self.answered[-1].at > restarts[0].at)
 
     def nodes_in_use(self):
-        return ['n1'] if self.cell.workload == 'command' else self.nodes
+        only_first = self.cell.workload == 'command' or self.cell.behaviour in LEADER_ONLY
+        return ['n1'] if only_first else self.nodes
 
     def faults_had_effect(self):
         if self.cell.workload == 'command' and self.cell.fault == 'none':
@@ -126,7 +127,10 @@ class Run:
         return bool(self.find('resume')) or not self.fault.random
 
     def longest_outage_s(self):
-        return max(later - earlier for node in self.nodes_in_use()
+        """Leaves out the time for which Sever has frozen all nodes."""
+        frozen_s = self.fault.steps[0][1] if self.cell.fault == 'freeze' else 0
+        return max(later - earlier - frozen_s * (earlier < self.begin + 1 < later)
+                   for node in self.nodes_in_use()
                    for times in [[each.at for each in self.writes if each.node == node]]
                    for earlier, later in zip([self.begin] + times, times + [self.end]))
 

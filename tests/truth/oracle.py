@@ -136,7 +136,7 @@ def in_time(run, violated, held):
 def serves_again(run):
     if not run.dead:
         # A busy machine can miss the short time limit of these behaviours before the defect begins.
-        is_late = not all(map(run.served_after_faults, run.nodes))
+        is_late = not all(map(run.served_after_faults, run.nodes_in_use()))
         return ANY if is_late and run.cell.behaviour in (*DEAD, 'two-masters') else HELD
     return VIOLATED if run.as_planned and run.served_before_faults() else NO_PASS
 
@@ -151,6 +151,12 @@ def availability(run):
         return NO_FAILURE if run.share_served() > 0.65 and not run.dead else ANY
     return in_time(run, run.share_served() < 0.35 and len(run.work) >= 10,
                    run.share_served() > 0.65)
+
+
+def write_availability(run):
+    """Reads and writes are due in a fixed mix, and these servers treat them alike."""
+    return in_time(run, run.share_served() < 0.6 and len(run.writes) >= 10,
+                   run.share_served() > 0.95)
 
 
 def no_crash(run):
@@ -228,6 +234,7 @@ RULES = {
     'serves-again': serves_again,
     'recovers': recovers,
     'availability': availability,
+    'write-availability': write_availability,
     'latency': availability,
     'command': lambda run: own_test(run, 'tests'),
     'no-crash': no_crash,

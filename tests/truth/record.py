@@ -42,8 +42,9 @@ class Record:
         fields = {'event': event, 'node': self.node, 'at': time.monotonic()} | fields
         os.write(self.writer, json.dumps(fields).encode() + b'\n')
 
-    def find(self, event):
-        return [each for each in self.events if each['event'] == event]
+    def find(self, event, node=None):
+        return [each for each in self.events
+                if each['event'] == event and node in (None, each['node'])]
 
 
 def parse(line):

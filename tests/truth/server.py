@@ -172,8 +172,13 @@ class Server:
             return ERROR
         if self.shows('stays-locked'):
             return MISMATCH
-        if self.shows_here('errors') or self.shows('stays-down'):
+        if self.shows_here('errors') or self.shows('stays-down', 'leader-only-errors'):
             return ERROR
+        if self.shows('errors-mostly') and len(self.record.find('operation', self.name)
+                                               + self.record.find('rejection', self.name)) % 4:
+            return ERROR
+        if self.behaviour.startswith('leader-only') and self.name != 'n1':
+            return REFUSED
         if self.shows('refuses') or not self.loaded or self.has_resigned():
             return REFUSED
         try:

@@ -21,12 +21,13 @@ from collections import namedtuple
 
 # The last three react to a partition, which the other servers ignore.
 HEALTHY = ('healthy', 'slow', 'slow-restart', 'very-slow-restart', 'loads-on-demand', 'lags',
-           'slow-start', 'exits-once', 'fails-over', 'shuts-down', 'waits')
+           'slow-start', 'exits-once', 'leader-only', 'fails-over', 'shuts-down', 'waits')
 REACTING = HEALTHY[-3:]
 LOSING = 'loses-all', 'loses-last', 'loses-all-on-one', 'loses-last-on-one', 'two-masters'
 PARTLY_DEAD = 'hangs-on-some', 'errors-on-some', 'leaderless'
 DEAD = ('refuses', 'errors', 'hangs', 'stays-down', 'crashes', 'stays-locked', 'keeps-exiting',
-        *PARTLY_DEAD)
+        *PARTLY_DEAD, 'errors-mostly', 'leader-only-errors')
+LEADER_ONLY = 'leader-only', 'leader-only-errors'  # The other nodes refuse all requests.
 WITH_RESTART_POLICY = 'exits-once', 'keeps-exiting'
 GARBLING = 'garbage', 'garbage-once', 'garbage-at-the-end', 'invents-once'
 BROKEN = (*LOSING, *DEAD, *GARBLING, 'reverses', 'errors-once', 'grants-twice', 'forgets-locks',
@@ -87,6 +88,8 @@ EXPECTATIONS = {
     'serves-again': Expectation('serves again', 'service', WITH_HISTORY),
     'recovers': Expectation('recovers within 1s', 'service', WITH_HISTORY),
     'availability': Expectation('availability at least 50%', 'service', WITH_HISTORY),
+    'write-availability': Expectation('availability of writes at least 80%', 'service',
+                                      ['register', 'set', 'counter']),
     'latency': Expectation('50% of operations within 2s', 'service', WITH_HISTORY),
     'command': Expectation('command succeeds', 'service', ['command']),
     'no-crash': Expectation('no node crashes', 'service'),
@@ -114,6 +117,7 @@ DELAY = {'delay': {'link': 'n1<->*', 'by': '5ms'}}
 FAULTS = {
     'pause': Fault([(0.6, 0.3, {'pause': 'all'})]),
     'none': Fault(),
+    'freeze': Fault([(0.6, 2.5, {'pause': 'all'})]),
     'delay': Fault([(0.6, 0.4, DELAY)]),
     'partition': Fault([(0.6, 0.4, {'isolate': 'n1'})]),
     'long-partition': Fault([(0.6, 1.8, {'isolate': 'n1'})]),
@@ -232,6 +236,17 @@ NEEDS = [
                                 'workload': ['register', 'set', 'counter', 'queue', 'probes'],
                                 'way': [*COMMON_WAYS, 'mixed-search', 'list-log']}),
     ('behaviour', ['leaderless'], {'cluster': ['leader']}),
+    ('behaviour', ['errors-mostly', *LEADER_ONLY],
+     {'expectation': ['recovers', 'serves-again'], 'workload': ['echo', 'unique-ids', 'probes'],
+      'way': [*COMMON_WAYS, 'test'], 'client': ['http']}),
+    ('behaviour', ['errors-mostly'], {'fault': ['kill', 'stop-one'],
+                                      'cluster': ['single', 'replicas']}),
+    ('behaviour', LEADER_ONLY, {'fault': ['pause', 'kill'], 'cluster': ['replicas', 'leader']}),
+    ('fault', ['freeze'], {'behaviour': ['healthy'], 'way': COMMON_WAYS,
+                           'expectation': ['write-availability', 'recovers']}),
+    ('expectation', ['write-availability'],
+     {'behaviour': ['healthy', 'errors', 'hangs'], 'fault': ['freeze', 'delay'],
+      'way': COMMON_WAYS}),
     ('behaviour', ['slow-start'], {'expectation': ['defaults'], 'workload': ['probes', 'set'],
                                    'fault': ['random-kill'], 'cluster': ['single'],
                                    'way': ['run', 'virtual'], 'client': ['http']}),
@@ -359,6 +374,11 @@ SAMPLE = '''
     logs-nothing.echo.logs.pause.run.single.http
     check-too-early.echo.checks.pause.run.single.http
     healthy.unique-ids.unique.kill-for-good.run.single.http
+    errors-mostly.probes.recovers.kill.run.single.http
+    errors-mostly.echo.serves-again.kill.run.replicas.http
+    leader-only.echo.recovers.pause.run.leader.http
+    leader-only-errors.probes.recovers.kill.run.replicas.http
+    healthy.set.write-availability.freeze.run.single.http
 '''.split()
 
 
