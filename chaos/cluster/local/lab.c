@@ -222,7 +222,7 @@ static int request_lab(struct real_cluster *cluster, json_t **response, struct e
     /* The kernel's refusal is a server error. Its limit on namespaces is a client error that names
      * no place in the request. */
     if (code == -EIO || (code == -EINVAL && !error->place[0]))
-        error_append_details(error, CLUSTER_VIRTUAL_ADVICE);
+        error_append_details(error, "%s", CLUSTER_VIRTUAL_ADVICE);
     return code;
 }
 

@@ -56,10 +56,10 @@ int64_t server_nanoseconds(struct timespec moment)
 
 struct stat server_status(const struct disk_file *file)
 {
-    nlink_t links = file->links + (file->links && S_ISDIR(file->mode)) + file->subdirectory_count;
+    size_t links = file->links + (file->links && S_ISDIR(file->mode)) + file->subdirectory_count;
     return (struct stat){.st_ino = file->number,
                          .st_mode = file->mode,
-                         .st_nlink = links,
+                         .st_nlink = (nlink_t)links,
                          .st_uid = file->uid,
                          .st_gid = file->gid,
                          .st_rdev = file->device,
