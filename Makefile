@@ -76,8 +76,12 @@ endif
 $(shell mv $(STAMP).new $(STAMP))
 endif
 
-pkg_cflags = $(if $(1),$(shell $(PKG_CONFIG) --cflags $(1) 2>/dev/null))
-pkg_libs = $(if $(1),$(shell $(PKG_CONFIG) --libs $(1) 2>/dev/null))
+# make starts no job while it waits for pkg-config, so each answer is kept in a variable.
+pkg_key = PKG_ANSWER_$(subst $() ,_,$(strip $(1)))
+pkg_config = $(if $(filter undefined,$(origin $(pkg_key))),$(eval \
+    $(pkg_key) := $$(shell $(PKG_CONFIG) $(1) 2>/dev/null)))$($(pkg_key))
+pkg_cflags = $(if $(1),$(call pkg_config,--cflags $(1)))
+pkg_libs = $(if $(1),$(call pkg_config,--libs $(1)))
 archive = $(BUILD)/lib/$(subst /,-,$(1)).a
 # The closure of some modules also contains everything that they may use, directly or not.
 closure = $(if $(1),$(sort $(1) $(call closure,$(sort $(foreach m,$(1),$(DEPS_$(m)))))))
@@ -183,7 +187,9 @@ $(BUILD)/obj/%.o: %.c $(STAMP)
 $(BUILD)/lib/%.a:
 	$(call say,AR,$@)mkdir -p $(@D) && rm -f $@ && $(AR) rcsD $@ $(filter %.o,$^)
 
-link = mkdir -p $(@D) && $(CC) $(ALL_LDFLAGS) $(EXTRA_LINK) $(1) $(filter %.o,$^) -Wl,--start-group \
+# A program with AddressSanitizer starts faster if the loader need not relocate its many tables.
+FIXED_ADDRESS := $(if $(filter asan,$(CONFIG)),-no-pie)
+link = mkdir -p $(@D) && $(CC) $(ALL_LDFLAGS) $(FIXED_ADDRESS) $(EXTRA_LINK) $(1) $(filter %.o,$^) -Wl,--start-group \
     $(filter %.a,$^) -Wl,--end-group $(call pkg_libs,$(call all_pkgs,$(MODULE)) $(EXTRA_PKGS)) -lm $(LDLIBS) -o $@
 
 # --version names this commit. In a source archive, Git has written it into .ci/commit.
@@ -195,7 +201,7 @@ $(BUILD)/commit.o: proxy/base/version.c proxy/base/version.h $(BUILD)/.commit $(
 
 $(PROGRAMS): $(BUILD)/commit.o
 	$(call say,LINK,$@)$(call link)
-$(unit_ALL) $(sim_ALL) $(conformance_ALL) $(integration_ALL) $(platform_ALL):
+$(unit_ALL) $(sim_ALL) $(conformance_ALL) $(filter-out %.py,$(integration_ALL)) $(platform_ALL):
 	$(call say,LINK,$@)$(call link,$(TEST_LINKER))
 $(FUZZERS):
 	$(call say,LINK,$@)$(call link,-fsanitize=fuzzer)

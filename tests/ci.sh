@@ -1,12 +1,15 @@
 #!/bin/bash
-# `make ci`: runs `make test`, then lint, then the tests of each sanitizer build that is named.
+# `make ci`: runs `make test`, the guest tests, lint, and the tests of each sanitizer build that is named.
 #   usage: tests/ci.sh CONFIG...
-# Most tests wait for timers and for each other. Meanwhile the later builds and clang-tidy run in
-# the background at idle priority, which takes no processor time from a test.
+# The later builds and clang-tidy run in the background at idle priority, so they use only the
+# processor time that the tests leave.
 set -u
-# All C files of this commit have passed lint. When lint gets slow, move it to a later commit that
-# has passed CI. After an upgrade of the linters, check every file with "make lint".
-export LINT_SINCE=${LINT_SINCE-e124bdee9cd3}
+# This commit has passed every check, so lint and the slower sanitized tests cover only what has
+# changed since then. When CI gets slow, move it to a later commit that has passed. ALL=1 checks
+# everything, as the weekly workflow does, and so does a clone that lacks the commit.
+passed=31709560
+[ "${ALL-}" != 1 ] || passed=
+export LINT_SINCE=${LINT_SINCE-$passed} TEST_SINCE=${TEST_SINCE-$passed} STRICT=${STRICT-1}
 jobs=$(nproc)
 work=$(mktemp -d)
 later= # the process groups in the background
@@ -25,7 +28,7 @@ begin_later() { # NAME COMMAND...
     set -m # its own process group, so that all of it can be stopped at once
     (
         [ -z "$before" ] || tail --pid="${before#-}" -f /dev/null
-        chrt -i 0 "$@" >"$work/$name.log" 2>&1
+        nice -n 19 chrt -i 0 "$@" >"$work/$name.log" 2>&1
         echo $? >"$work/$name.status"
     ) &
     set +m
@@ -42,7 +45,7 @@ await_later() { # NAME
 # The builds share some files, such as npm's packages, so the first one finishes before the others.
 make --no-print-directory -j"$jobs" build-all || exit 1
 for config in "$@"; do
-    begin_later "$config" make --no-print-directory -j"$jobs" CONFIG="$config" build-all
+    begin_later "$config" make --no-print-directory -j"$jobs" CONFIG="$config" build-tests
 done
 begin_later clang-tidy tests/lint/run.sh clang-tidy
 make --no-print-directory test || exit 1
@@ -53,5 +56,3 @@ for config in "$@"; do
 done
 await_later clang-tidy
 echo "make ci: all checks passed (release, lint, $*)"
-[ ! -f build/node/skipped ] ||
-    echo "make ci: tests/browser and the lint of TypeScript were SKIPPED: $(cat build/node/skipped)"

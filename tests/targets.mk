@@ -3,7 +3,9 @@
 UNIT_JOBS ?= $(shell nproc)
 RUN_ENV := SEVER_BIN_DIR=$(abspath $(BUILD))/bin SEVER_SOURCE_DIR=$(CURDIR)
 ifeq ($(CONFIG),asan)
-RUN_ENV += ASAN_OPTIONS=detect_leaks=1:verify_asan_link_order=0 UBSAN_OPTIONS=print_stacktrace=1
+# On arm64, the LeakSanitizer of clang 14 takes seconds at every exit (google/sanitizers issue 703).
+DETECT_LEAKS := $(if $(filter aarch64,$(shell uname -m)),0,1)
+RUN_ENV += ASAN_OPTIONS=detect_leaks=$(DETECT_LEAKS):verify_asan_link_order=0 UBSAN_OPTIONS=print_stacktrace=1
 endif
 ifeq ($(CONFIG),tsan)
 # ThreadSanitizer's shadow memory needs a fixed address layout, so randomization is turned off.
@@ -16,8 +18,8 @@ ifneq ($(filter asan tsan,$(CONFIG)),)
 RUN_ENV += SEVER_SIM_SEEDS=$${SEVER_SIM_SEEDS:-15}
 endif
 
-.PHONY: help deps deps-build deps-lint install uninstall page dist deb image debug clang asan tsan coverage fuzz-build check check-unit \
-    check-integration check-fuzz test ci valgrind demo lint oracles fuzz kernel soak soak-connections bench bench-labs
+.PHONY: help deps deps-build deps-lint install uninstall page dist deb image debug clang asan tsan coverage fuzz-build check \
+    check-fuzz test ci valgrind demo lint oracles fuzz kernel soak soak-connections bench bench-labs
 
 help: ## print this list
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "  make %-16s %s\n", $$1, $$2 }' \
@@ -25,6 +27,7 @@ help: ## print this list
 	@echo '  CONFIG=debug|clang|asan|tsan|coverage|fuzz selects the build, and V=1 prints the commands'
 	@echo '  WERROR=1 makes warnings errors, which is the default for make ci and for every CONFIG but release'
 	@echo '  ONLY=stream/test_cut selects tests by any part of their path, and TIMES=50 repeats them'
+	@echo '  JOBS=1 runs one test at a time, and STRICT=1 fails on a skip or repetition that is not expected'
 
 deps: ## install all dependencies on Debian 12 (as root), or list the missing ones
 	@.ci/deps build page dist image test lint
@@ -97,14 +100,14 @@ endif
 # so test_dist and the kernel's build are omitted too. ONLY=integration runs them all.
 ifeq ($(CONFIG)$(ONLY),asan)
 RELEASE_ONLY := clusters clusters_postgres clusters_redis documents durability equivalence lessons truth dist kernel_build
-integration_ALL := $(filter-out $(addprefix %/test_,$(RELEASE_ONLY)),$(integration_ALL))
+integration_ALL := $(filter-out $(foreach name,$(RELEASE_ONLY),%/test_$(name) %/test_$(name).py),$(integration_ALL))
 endif
 
 # ONLY selects the tests whose source path contains one of its words.
 ifdef ONLY
 TEST_KINDS := sim platform unit conformance integration browser
 TESTS_THERE := $(foreach kind,$(TEST_KINDS),$($(kind)_ALL))
-having = $(strip $(foreach test,$(2),$(if $(findstring $(1),$(test:$(BUILD)/%=%.c) $(test:$(BUILD)/%=%.py)),$(test))))
+having = $(strip $(foreach test,$(2),$(if $(findstring $(1),$(test:$(BUILD)/%=%.c)),$(test))))
 UNKNOWN := $(strip $(foreach part,$(ONLY),$(if $(call having,$(part),$(TESTS_THERE)),,$(part))))
 ifneq ($(UNKNOWN),)
 $(foreach directory,$(sort $(dir $(TESTS_THERE))),$(info $(directory:$(BUILD)/%=%) \
@@ -114,33 +117,24 @@ endif
 $(foreach kind,$(TEST_KINDS),$(eval \
     $(kind)_ALL := $(sort $(foreach part,$(ONLY),$(call having,$(part),$($(kind)_ALL))))))
 endif
-# The slowest programs start first, so that none of them runs alone at the end.
-SLOW_TESTS := documents truth run_kubernetes clusters clients lab clusters_redis run run_lab clock_vdso workloads lessons routed maelstrom \
-    replay shrink sweep inputs control stacks image_nodes \
-    clusters_postgres run_adopt lab_cleanup adopt wrap severctl with scene live filters filter ends apkv_sim faults raft_sim
-slow_first = $(foreach name,$(SLOW_TESTS),$(filter %/test_$(name),$(1))) \
-    $(filter-out $(addprefix %/test_,$(SLOW_TESTS)),$(1))
-# $(call run_tests,JOBS,SECONDS,LABEL,PROGRAMS) runs each program TIMES (1) times.
-run_tests = $(if $(strip $(4)),$(RUN_ENV) tests/run.sh -n $(or $(TIMES),1) -j $(1) -t $(2) \
-    -l '$(3) ($(CONFIG))' $(call slow_first,$(4)),:)
 
-# Most tests spend their time waiting, so more of them run at once than there are cores.
-# glibc fills new memory with garbage, because AddressSanitizer does so only for its first 4 KiB.
-check-unit: $(sim_ALL) $(platform_ALL) $(unit_ALL)
-	@export MALLOC_PERTURB_=85; $(call run_tests,$$((3 * $(UNIT_JOBS))),300,unit,$^)
-INTEGRATION_JOBS ?= $(if $(filter asan tsan,$(CONFIG)),4,6)
-check-integration: $(if $(conformance_ALL)$(integration_ALL)$(browser_ALL),$(PROGRAMS) $(EXTRA_OUTPUTS)) \
-    $(conformance_ALL) $(integration_ALL) $(browser_ALL)
-	@$(call run_tests,$(INTEGRATION_JOBS),600,integration,$(conformance_ALL) $(integration_ALL))
-	@if [ -n '$(browser_ALL)' ] && [ -f build/node/skipped ]; then \
-	    echo "browser ($(CONFIG)): SKIPPED: $$(cat build/node/skipped)"; \
-	else $(call run_tests,2,600,browser,$(browser_ALL)); fi
-check: ## run the unit, simulation and integration tests of this CONFIG
-	@$(MAKE) --no-print-directory check-unit
-	@$(MAKE) --no-print-directory check-integration
+# $(call run_tests,LABEL,PROGRAMS,OPTIONS) passes TIMES, JOBS and STRICT on to the runner.
+run_tests = $(RUN_ENV) tests/run.sh -l $(1) $(addprefix -n ,$(TIMES)) $(addprefix -j ,$(JOBS)) \
+    $(if $(filter 1,$(STRICT)),-s) $(3) $(2)
+PROGRAM_TESTS = $(strip $(conformance_ALL) $(integration_ALL) $(browser_ALL))
+TESTS = $(strip $(sim_ALL) $(platform_ALL) $(unit_ALL) $(PROGRAM_TESTS))
+ifneq ($(and $(TEST_SINCE),$(filter asan tsan,$(CONFIG)$(ONLY))),)
+include tests/affected.mk
+endif
+
+.PHONY: build-tests
+build-tests: $(if $(PROGRAM_TESTS),$(PROGRAMS) $(EXTRA_OUTPUTS)) $(TESTS)
+check: build-tests ## run the unit, simulation, integration and browser tests of this CONFIG
+	$(if $(UNAFFECTED),@echo '$(CONFIG): $(words $(UNAFFECTED)) test files are left out. Their modules have not changed since $(TEST_SINCE).')
+	$(if $(TESTS),@$(call run_tests,$(CONFIG),$(TESTS),$(if $(ONLY),,-d $(BUILD)/durations.txt)))
 ifeq ($(CONFIG)$(ONLY),asan)
 	@$(MAKE) --no-print-directory check-fuzz
-build-all: $(FUZZERS)
+build-tests: $(FUZZERS)
 endif
 check-fuzz: $(FUZZERS)
 	@rm -rf $(BUILD)/fuzz/work-* && tests/fuzz/run.sh $(BUILD)/fuzz -seed=1 -reload=0 \
@@ -150,15 +144,13 @@ test: ## build and run the unit, simulation and integration tests
 	@.ci/deps build page dist image test
 	@$(MAKE) --no-print-directory -j$(UNIT_JOBS) build-all
 	@$(MAKE) --no-print-directory check
-	@echo 'make test: all tests passed'
-	@[ ! -f build/node/skipped ] || echo "make test: tests/browser was SKIPPED: $$(cat build/node/skipped)"
 
 SANITIZERS ?= asan tsan
-ci: deps ## run make test, make lint, the tests under the sanitizers, and the fuzzers
+ci: deps ## run make test, the guest tests, lint, the sanitizers and the fuzzers; ALL=1 includes unchanged modules
 	@WERROR=$(WERROR) tests/ci.sh $(SANITIZERS)
 
 .PHONY: build-all
-build-all: all $(platform_ALL) $(unit_ALL) $(sim_ALL) $(conformance_ALL) $(integration_ALL) $(browser_ALL)
+build-all: all build-tests
 
 lint: deps-lint ## check formatting, includes, banned calls and sizes, and run clang-tidy and cppcheck
 	@tests/lint/run.sh
@@ -176,7 +168,7 @@ FUZZ_SECONDS ?= 60
 ORACLE_HISTORIES ?= 100000
 ORACLE_TESTS = $(strip $(foreach test,$(unit_ALL),$(if $(findstring /test_oracle_,$(test)),$(test))))
 oracles: $(ORACLE_TESTS) ## compare each checker with its brute-force oracle on ORACLE_HISTORIES (100000) histories
-	@export SEVER_ORACLE_HISTORIES=$(ORACLE_HISTORIES); $(call run_tests,$(UNIT_JOBS),3600,oracles,$^)
+	@export SEVER_ORACLE_HISTORIES=$(ORACLE_HISTORIES); $(call run_tests,oracles,$^,-j $(UNIT_JOBS) -t 3600)
 fuzz: oracles ## run make oracles, then every fuzzer for FUZZ_SECONDS (60) from the corpus in tests/fuzz/corpus
 	@$(MAKE) --no-print-directory -j$(UNIT_JOBS) CONFIG=fuzz fuzz-build
 	@tests/fuzz/run.sh build/fuzz/fuzz -max_total_time=$(FUZZ_SECONDS)

@@ -1,8 +1,8 @@
 // Tests in headless Chromium, with real mouse and keyboard events. A file names its tests with
-// test(); they run in that order and report as cmocka's do, which is what tests/run.sh counts.
+// test(); they run in that order and report as cmocka's do, which is what the runner counts.
 // An error in a page's script fails the test, and so does a request that would leave the machine.
 import assert from 'node:assert/strict';
-import {mkdtempSync, rmSync} from 'node:fs';
+import {existsSync, mkdtempSync, readFileSync, rmSync} from 'node:fs';
 import {createRequire} from 'node:module';
 import {tmpdir} from 'node:os';
 import {join, resolve} from 'node:path';
@@ -112,8 +112,18 @@ async function passes(name: string, body: () => Promise<void> | void): Promise<b
   }
 }
 
+/** Skips the test if tests/npm-install.sh has left a reason, and returns whether it has. */
+function skips(name: string): boolean {
+  const file = join(source, 'build/node/skipped');
+  if (!existsSync(file)) return false;
+  const reason = readFileSync(file, 'utf8').trim();
+  console.log(`[ RUN      ] ${name}\n[  REASON  ] ${reason}\n[  SKIPPED ] ${name}`);
+  return true;
+}
+
 async function runAll(): Promise<void> {
-  const chosen = [...tests].filter(([name]) => name.includes(process.env.CMOCKA_TEST_FILTER ?? ''));
+  const filter = process.env.CMOCKA_TEST_FILTER ?? '';
+  const chosen = [...tests].filter(([name]) => name.includes(filter) && !skips(name));
   const failed: string[] = [];
   for (const [name, body] of chosen) if (!await passes(name, body)) failed.push(name);
   await browser?.close();

@@ -9,4 +9,4 @@ $(BUILD)/tests/conformance/test_node_client: | $(CONFORMANCE_NODE)/.tried
 
 .PHONY: conformance
 conformance: $(PROGRAMS) $(conformance_ALL) ## test compatibility with Toxiproxy's clients
-	@$(RUN_ENV) tests/run.sh -j 1 -t 300 -l 'conformance ($(CONFIG))' $(conformance_ALL)
+	@$(call run_tests,conformance,$(conformance_ALL))

@@ -43,10 +43,8 @@ static void every_node_client_operation_works(void **state)
     struct text output = {0};
     char directory[PATH_MAX], script[PATH_MAX + 32], skipped[256];
     find_client(directory, sizeof(directory), skipped, sizeof(skipped));
-    if (skipped[0]) {
-        printf("skipped, the public client could not be installed: %s\n", skipped);
-        skip();
-    }
+    if (skipped[0])
+        skip_because("the public client could not be installed: %s", skipped);
     snprintf(script, sizeof(script), "%s/drive.js", directory);
     server_start(&server, NULL, NULL);
     const char *const argv[] = {"node", script, server.url, NULL};

@@ -191,7 +191,7 @@ static void packet_loss_causes_retransmissions(void **state)
     if (!strstr(response.body, "\"loss\":{\"tcp\":true")) {
         server_stop(&server);
         close(upstream);
-        skip(); /* The next test covers this case. */
+        skip_because("this kernel cannot drop the packets of a TCP route");
     }
     int client = connect_to(server_add_proxy(&server, "p", port)), served = accept_from(upstream);
     expect_toxic(

@@ -4,16 +4,8 @@ $(foreach directory,$(filter-out workload,$(patsubst tests/integration/%/,%,$(wi
     $(eval $(call tests,integration,$(directory),$(INTEGRATION_MODULES),)))
 $(eval $(call tests,integration,workload,chaos/driver chaos/process,))
 
-# Each test_NAME.py gets a program test_NAME that runs its cases.
-PYTHON_TESTS := $(patsubst %.py,$(BUILD)/%,$(wildcard tests/integration/*/test_*.py))
-PYTHON_LAUNCHER := tests/integration/lib/python_cases
-integration_ALL += $(PYTHON_TESTS)
-OBJECTS += $(BUILD)/obj/$(PYTHON_LAUNCHER).o
-$(BUILD)/obj/$(PYTHON_LAUNCHER).o: PKG_CFLAGS = $(call pkg_cflags,cmocka jansson)
-$(PYTHON_TESTS): MODULE = $(INTEGRATION_MODULES)
-$(PYTHON_TESTS): EXTRA_PKGS = cmocka
-$(PYTHON_TESTS): $(BUILD)/obj/$(PYTHON_LAUNCHER).o $(call fixtures,$(PYTHON_LAUNCHER)) \
-    $$(call all_archives,$(INTEGRATION_MODULES))
+# pytest runs these from the source tree.
+integration_ALL += $(wildcard tests/integration/*/test_*.py)
 
 # This preload library makes calls fail for test_torture. It is built without a sanitizer, and it
 # leaves allocations to the sanitizer if the program has one.

@@ -7,6 +7,7 @@ BEGIN {
     ban["alloca"] = "a fixed size"; ban["system"] = ban["popen"] = "fork and exec"
     ban["signal"] = "sigaction"; ban["clock_gettime"] = ban["gettimeofday"] = ban["time"] = "loop_now_ns or proxy/base/monotonic.h"
     ban["usleep"] = ban["sleep"] = ban["nanosleep"] = "wait for a condition"
+    ban["skip"] = "skip_because"
 }
 FNR == 1 { in_comment = 0 }
 {
@@ -21,7 +22,7 @@ FNR == 1 { in_comment = 0 }
     while (match(rest, /[A-Za-z_][A-Za-z_0-9]*[ ]*\(/)) {
         name = substr(rest, RSTART, RLENGTH); sub(/[ ]*\($/, "", name)
         before = RSTART > 1 ? substr(rest, RSTART - 1, 1) : ""
-        if ((name in ban) && before !~ /[.>]/ &&
+        if ((name in ban) && before !~ /[.>]/ && (name != "skip" || FILENAME ~ /^tests\//) &&
             !(clock_file && (name == "clock_gettime" || name == "gettimeofday" || name == "time" || name == "nanosleep")))
             print FILENAME ":" FNR ": " name "() is banned: use " ban[name]
         rest = substr(rest, RSTART + RLENGTH)

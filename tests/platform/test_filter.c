@@ -33,16 +33,14 @@ static const char *const form_names[] = {"classic", "loaded"};
 static int forms_or_skip(void)
 {
     int allowed = filter_allowed();
-    if (allowed) {
-        print_message("SKIPPED: socket filters are refused here: %s\n", strerror(-allowed));
-        skip();
-    }
+    if (allowed)
+        skip_because("socket filters are refused here: %s", strerror(-allowed));
     struct filter_program program;
     filter_compile(&(struct filter_spec){.cut = true}, &program);
     int loaded = filter_load(&program);
     filter_free(&program);
     if (loaded)
-        print_message("NOT TRIED with loaded programs: bpf(2): %s\n", strerror(-loaded));
+        note_omission("bpf(2) cannot load a program: %s", strerror(-loaded));
     return loaded ? 1 : 2;
 }
 
@@ -172,7 +170,8 @@ static void a_listener_ignores_syns_during_a_partition(void **state)
             struct address bound, target;
             listeners[i] = listen_on(addresses[i], &bound);
             if (listeners[i] < 0) {
-                print_message("NOT TRIED: %s: %s\n", addresses[i], strerror(-listeners[i]));
+                note_omission("nothing can listen on %s: %s", addresses[i],
+                              strerror(-listeners[i]));
                 continue;
             }
             parse("127.0.0.1:0", &target);
@@ -355,10 +354,8 @@ static void a_dual_stack_listener_filter_selects_hosts_by_address(void **state)
     for (int form = 0; form < forms; form++) {
         struct address bound, ip4, ip6;
         int listener = listen_on("[::]:0", &bound);
-        if (listener < 0) {
-            print_message("SKIPPED: no IPv6: %s\n", strerror(-listener));
-            skip();
-        }
+        if (listener < 0)
+            skip_because("no IPv6: %s", strerror(-listener));
         parse("127.0.0.1:0", &ip4);
         parse("[::1]:0", &ip6);
         address_set_port(&ip4, address_port(&bound));
@@ -645,7 +642,7 @@ static void refused_filters_give_permission_errors(void **state)
     static const char *const users[] = {"this process", "ordinary user", "own user namespace"};
     for (int i = 0; i < 3; i++) {
         if (results[i][0] == -ENOSYS) {
-            print_message("%-18s  NOT TRIED: can't become that here\n", users[i]);
+            note_omission("the test cannot run as %s here", users[i]);
             continue;
         }
         print_message("%-18s  filters %s; loading %s\n", users[i], outcome(results[i][0]),

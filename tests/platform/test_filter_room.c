@@ -68,10 +68,8 @@ static void two_filters_for_128_hosts_fit_into_optmem(void **state)
     (void)state;
     static const size_t counts[] = {1, 128, 256, HOSTS_MAX};
     static const char *const prefixes[] = {"nothing", "32 bits", "64 bits", "96 bits"};
-    if (filter_allowed() < 0) {
-        print_message("SKIPPED: socket filters are refused here\n");
-        skip();
-    }
+    if (filter_allowed() < 0)
+        skip_because("socket filters are refused here");
     for (int load = 0; load < 2; load++)
         for (size_t prefix_words = 4; prefix_words-- > 0;)
             for (size_t i = 0; i < 4; i++) {

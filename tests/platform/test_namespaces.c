@@ -203,7 +203,7 @@ static void setns_accepts_a_pidfd(void **state)
 {
     (void)state;
 #ifdef __SANITIZE_THREAD__
-    skip(); /* Under TSan, children have two threads and cannot enter a user namespace. */
+    skip_because("ThreadSanitizer's thread keeps a process out of a user namespace");
 #endif
     assert_int_equal(run(enter_by_pidfd), 0);
 }

@@ -81,10 +81,8 @@ static int look_for_ipv6(void **state)
 static void the_owner_of_a_tcp_peer_is_identified(void **state)
 {
     (void)state;
-    if (peer_at(hosts[0], geteuid(), false) == API_PEER_UNKNOWN) {
-        print_message("skipped: this kernel has no tcp_diag, so severd uses the /proc fallback\n");
-        skip();
-    }
+    if (peer_at(hosts[0], geteuid(), false) == API_PEER_UNKNOWN)
+        skip_because("this kernel has no tcp_diag, so severd uses the /proc fallback");
     for (size_t i = 0; i < host_count; i++) {
         assert_int_equal(peer_at(hosts[i], geteuid(), false), API_PEER_OWN);
         if (getuid() == 0)
@@ -170,7 +168,7 @@ static void a_unix_peer_in_another_network_namespace_is_detected(void **state)
         }
         assert_int_equal(waitpid(child, &status, 0), child);
         if (status) {
-            print_message("skipped: no network namespace here\n");
+            note_omission("this user cannot create a network namespace");
             break;
         }
         int server = socket_accept(listener, NULL);

@@ -173,7 +173,7 @@ def run_cell(cell, attempts=ATTEMPTS):
     load average confirms that the machine is too busy."""
     name = '.'.join(cell)
     if cell.way == 'virtual' and not has_kernel():
-        return SKIPPED, f'skip  {name}: it needs the kernel of "make virtual"'
+        return SKIPPED, f'[ OMITTED  ] {name} needs the kernel of "make virtual"'
     trial = Trial(cell)
     try:
         right = trial.check()
@@ -183,8 +183,9 @@ def run_cell(cell, attempts=ATTEMPTS):
         if isinstance(error, Overloaded) and (attempts > 1 or is_busy):
             shutil.rmtree(trial.directory)
             if attempts > 1:
+                print(f'[  REPEAT  ] the machine stalled {name}', flush=True)
                 return run_cell(cell, attempts - 1)
-            return SKIPPED, f'skip  {name}: the machine stalled it {ATTEMPTS} times'
+            return SKIPPED, f'[ OMITTED  ] the machine stalled {name} {ATTEMPTS} times'
         lines = [f'WRONG {name}: {error}', *trial.output.splitlines()[:25],
                  f'The files are in {trial.directory}. To repeat: make truth CELLS={name}']
         return None, '\n    | '.join(lines)

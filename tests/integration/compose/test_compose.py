@@ -3,20 +3,19 @@
 Debian 12 lacks Compose 2, so a stand-in prints the file, which is written as Compose would print
 it. tests/images uses the real program.
 """
-# requires: namespaces skopeo umoci busybox
 
 import json
 import os
 import socket
 import subprocess
-import sys
 import time
 from contextlib import suppress
 from pathlib import Path
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "lib"))
-import oci  # noqa: E402
+import oci
+from harness import CANNOT_RUN, FAIL, PASS, sever
 
+REQUIRES = ["namespaces", "skopeo", "umoci", "busybox"]
 SECRET = "canary-{name}-7f3a"
 STAND_IN = """#!/bin/sh
 [ "$2" = --help ] && exec echo --format
@@ -45,39 +44,41 @@ def write_stack(script=SERVER, **keys):
     Path("compose.yaml").write_text(json.dumps({"services": services}))
 
 
-def sever(*arguments, status=0):
-    result = subprocess.run(["sever", *arguments], stdout=subprocess.PIPE,
-                            stderr=subprocess.STDOUT, text=True, timeout=120)
-    assert result.returncode == status, result.stdout
-    return result.stdout
+def setup_function():
+    os.mkdir("bin")
+    write_program("docker-compose", STAND_IN)
+    write_program("docker", "#!/bin/sh\nexit 1\n")
+    Path(".env").write_text(f"PASSWORD={SECRET}\n")
+    os.environ.update(PATH=f"{os.getcwd()}/bin:{os.environ['PATH']}", SEVER_IMAGE_TOOL="skopeo",
+                      SEVER_IMAGE_CACHE=f"{os.getcwd()}/cache")
 
 
 def test_init_writes_a_valid_experiment_and_keeps_an_existing_one():
     write_stack(mem_limit="1000")
-    assert "sever run chaos.yaml" in sever("init", "compose.yaml")
-    assert "already exists" in sever("init", "compose.yaml", status=2)
-    assert "not a Compose file" in sever("init", "chaos.yaml", status=2)
+    assert "sever run chaos.yaml" in sever(PASS, "init", "compose.yaml")
+    assert "already exists" in sever(CANNOT_RUN, "init", "compose.yaml")
+    assert "not a Compose file" in sever(CANNOT_RUN, "init", "chaos.yaml")
     Path("compose.override.yml").write_text("services: {}")
-    sever("init", "compose.yaml", "--out", "tests")
+    sever(PASS, "init", "compose.yaml", "--out", "tests")
     assert '["../compose.yaml", "../compose.override.yml"]' in Path("tests/chaos.yaml").read_text()
-    output = sever("validate", "chaos.yaml", "tests", "compose.yaml")
+    output = sever(PASS, "validate", "chaos.yaml", "tests", "compose.yaml")
     assert "3 valid" in output and "no effect in a lab: mem_limit" in output, output
 
 
 def test_every_command_names_a_refused_key():
     write_stack(privileged=True)
     for command in "init", "wrap", "run", "validate", "test":
-        assert "compose.yaml: services.web.privileged" in sever(command, "compose.yaml", status=2)
+        assert "compose.yaml: services.web.privileged" in sever(CANNOT_RUN, command, "compose.yaml")
     assert not Path("chaos.yaml").exists()
 
 
 def test_a_missing_or_failing_program_is_explained():
     write_stack()
     Path(".env").write_text("echo line 3 is wrong >&2; exit 1")
-    output = sever("run", "compose.yaml", status=2)
+    output = sever(CANNOT_RUN, "run", "compose.yaml")
     assert "line 3 is wrong" in output and "docker compose config" in output, output
     write_program("docker-compose", "#!/bin/sh\necho This is version 1.\n")
-    assert "version 2 or later" in sever("run", "compose.yaml", status=2)
+    assert "version 2 or later" in sever(CANNOT_RUN, "run", "compose.yaml")
 
 
 def await_greeting(address):
@@ -113,20 +114,10 @@ def test_a_failure_is_found_and_replayed_without_revealing_a_secret():
     Path("chaos.yaml").write_text(
         "name: stale lock\nduration: 2s\ncluster: {compose: compose.yaml}\n"
         "timeline: [{at: 500ms, kill: web, for: 100ms}]\nexpect: [no node crashes]\n")
-    output = sever("run", "chaos.yaml", "--search", "1", "--out", "out", status=1)
+    output = sever(FAIL, "run", "chaos.yaml", "--search", "1", "--out", "out")
     assert Path("calls").read_text() == "\n", "a search must read the Compose file only once"
-    output += sever("run", "out/seed-1/replay.yaml", "--out", "out/again", status=1)
+    output += sever(FAIL, "run", "out/seed-1/replay.yaml", "--out", "out/again")
     assert f"password {'*' * len(SECRET)}\n" in Path("out/again/web/log").read_text()
     assert "canary" not in output
     for path in Path("out").rglob("*"):
         assert not path.is_file() or b"canary" not in path.read_bytes(), path
-
-
-os.chdir(sys.argv[2])
-os.mkdir("bin")
-write_program("docker-compose", STAND_IN)
-write_program("docker", "#!/bin/sh\nexit 1\n")
-Path(".env").write_text(f"PASSWORD={SECRET}\n")
-os.environ.update(PATH=f"{os.getcwd()}/bin:{os.environ['PATH']}", SEVER_IMAGE_TOOL="skopeo",
-                  SEVER_IMAGE_CACHE=f"{os.getcwd()}/cache")
-globals()[sys.argv[1]]()

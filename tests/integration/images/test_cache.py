@@ -1,22 +1,22 @@
 """Tests how images are fetched and cached, and who owns their files."""
-# requires: namespaces skopeo umoci busybox newuidmap
 import contextlib
 import json
 import os
 import shutil
 import signal
 import subprocess
-import sys
 import tarfile
 import time
 from pathlib import Path
 
-HERE = Path(__file__).resolve().parent
-sys.path.insert(0, str(HERE.parents[1] / 'lib'))
-import oci  # noqa: E402
+import pytest
 
-NOBODY = 65534
-UNKNOWN = 3  # These runs have no faults, so this is their best exit status.
+import namespaces
+import oci
+from harness import NOBODY, UNKNOWN, run_sever, wait_until
+
+REQUIRES = ['root', 'namespaces', 'skopeo', 'umoci', 'busybox', 'newuidmap']
+HERE = Path(__file__).resolve().parent
 USER = {}  # These arguments of subprocess choose who runs Sever.
 LIST_OWNERS = 'stat -c "%u:%g:%a" /srv /srv/*; cat /srv/secret'
 OWNERS = ['999:999:2750', '0:0:555', '999:999:644', '0:50:2755', '0:50:2755', '999:0:0', 'hidden']
@@ -70,19 +70,20 @@ def start(*words, **environment):
             process.kill()
 
 
-def sever(*words, status=0, **environment):
-    with start(*words, '--json', **environment) as process:
-        output, errors = process.communicate()
-    assert process.returncode == status, output + errors
-    return output or errors
+def ask(*words, status=0, **environment):
+    """Returns the JSON text, or the error."""
+    done = run_sever(*words, '--json', stderr=subprocess.PIPE, **USER, **environment)
+    assert done.returncode == status, done.stderr
+    return done.stdout or done.stderr
 
 
 def run(*words, file='test.yaml', **options):
-    return json.loads(sever('run', file, *words, status=UNKNOWN, **options))
+    """These runs have no faults, so their best verdict is unknown."""
+    return json.loads(ask('run', file, *words, status=UNKNOWN, **options))
 
 
 def refusal(**environment):
-    return sever('run', 'test.yaml', status=2, **environment)
+    return ask('run', 'test.yaml', status=2, **environment)
 
 
 def printed(result):
@@ -95,14 +96,7 @@ def check_owners(result):
 
 
 def cached():
-    return [image['digest'] for image in json.loads(sever('images'))['images']]
-
-
-def wait_until(condition):
-    deadline = time.monotonic() + 30
-    while not condition():
-        assert time.monotonic() < deadline
-        time.sleep(0.02)
+    return [image['digest'] for image in json.loads(ask('images'))['images']]
 
 
 def mount_overlay(lower, path):
@@ -121,13 +115,22 @@ def become_nobody(ranges):
     for name in 'subuid', 'subgid':
         Path('/etc', name).write_text('other:200000:70000\n' + ranges)
     probe = ['unshare', '-Urn', *(['--map-auto'] if ranges else []), 'test', '-x']
-    if 'TSAN_OPTIONS' in os.environ or subprocess.call([*probe, shutil.which('sever')], **USER):
-        sys.exit(77)
+    if 'TSAN_OPTIONS' in os.environ:
+        pytest.skip("ThreadSanitizer's thread keeps a process out of a user namespace")
+    if subprocess.call([*probe, shutil.which('sever')], **USER):
+        pytest.skip('an ordinary user cannot create namespaces or reach the build')
     os.chown('.', NOBODY, NOBODY)
 
 
 def doctor_accepts(name):
-    return next(row['ok'] for row in json.loads(sever('doctor'))['checks'] if row['name'] == name)
+    return next(row['ok'] for row in json.loads(ask('doctor'))['checks'] if row['name'] == name)
+
+
+def setup_function():
+    namespaces.enter_network_and_mounts()
+    os.umask(0o022)
+    os.environ.update(HOME=os.getcwd(), XDG_RUNTIME_DIR=os.getcwd(), SEVER_IMAGE_TOOL='skopeo',
+                      SEVER_IMAGE_CACHE=os.path.abspath('cache'))
 
 
 def test_a_cached_layout_needs_no_tool_and_a_replay_notices_another_image():
@@ -166,7 +169,7 @@ def test_a_suite_builds_once_and_a_failed_build_is_not_quoted():
     install_engine()
     put_version('remote', '1')
     experiment({'build': {'context': 'app', 'dockerfile': 'File', 'args': {'KEY': 'canary'}}})
-    sever('test', 'test.yaml', '--seeds', '2', status=UNKNOWN)
+    ask('test', 'test.yaml', '--seeds', '2', status=UNKNOWN)
     [build] = calls('build')
     assert '--file app/File --build-arg KEY=canary' in build and build.endswith(' app'), build
     Path('engine/build.fails').touch()
@@ -186,7 +189,7 @@ def test_a_waiting_job_takes_over_from_an_interrupted_one():
         with start(*words) as second, start(*words) as third:
             for job in second, third:
                 assert any('image app: waiting for another job' in line for line in job.stderr)
-            assert 'another sever is using' in sever('images', '--clear', status=2)
+            assert 'another sever is using' in ask('images', '--clear', status=2)
             os.remove('engine/export.hangs')
             first.send_signal(signal.SIGTERM)
             assert first.wait() == -signal.SIGTERM
@@ -195,7 +198,7 @@ def test_a_waiting_job_takes_over_from_an_interrupted_one():
     assert len(calls('create')) == len(calls('rm')) == 2
     assert not list(Path('cache').glob('partial/*/*'))
     Path('cache/images/mine').touch()
-    sever('images', '--clear')
+    ask('images', '--clear')
     assert list(Path('cache').glob('*/*')) == [Path('cache/images/mine')]
 
 
@@ -258,7 +261,7 @@ def test_many_owned_files_get_their_owners_in_the_cache_and_can_be_cleared():
     experiment(write_layout(layer), LIST_OWNERS)
     check_owners(run())
     assert [path.stat().st_uid for path in Path('cache').glob('owned/*/many')] == [300998]
-    sever('images', '--clear')
+    ask('images', '--clear')
     assert not list(Path('cache').glob('*/*'))
 
 
@@ -282,15 +285,3 @@ def test_the_cache_may_be_on_overlayfs():
     mount_overlay('cache', 'cache')
     experiment('app', LIST_OWNERS)
     check_owners(run())
-
-
-if os.geteuid() != 0:
-    sys.exit(77)
-if sys.argv[-1] != 'inside':
-    os.execvp('unshare', ['unshare', '--net', '--mount', sys.executable, '-B', *sys.argv, 'inside'])
-os.chdir(sys.argv[2])
-os.umask(0o022)
-os.environ.update(HOME=os.getcwd(), XDG_RUNTIME_DIR=os.getcwd(), SEVER_IMAGE_TOOL='skopeo',
-                  SEVER_IMAGE_CACHE=os.path.abspath('cache'))
-subprocess.check_call(['ip', 'link', 'set', 'lo', 'up'])
-globals()[sys.argv[1]]()

@@ -14,7 +14,7 @@ static void clock_skew_reorders_ledger_entries(void **state)
         "exec \"$0\" run \"$2.yaml\" --out \"$2\" -- --clock wall"};
     char file[512], out[256];
     if (SHORT)
-        skip();
+        skip_because("a sanitizer would disturb the timing");
     become_ordinary();
     example("ledger/clocks.yaml", file, sizeof(file));
     path_of(out, sizeof(out), "wall", "");
@@ -31,7 +31,7 @@ static void cache_staleness_stays_within_its_bound(void **state)
 {
     (void)state;
     if (SHORT)
-        skip();
+        skip_because("a sanitizer would disturb the timing");
     child_needs("python3");
     become_ordinary();
     run_example("clients/cache.yaml", "cache", NULL, FAIL);
@@ -49,7 +49,7 @@ static void a_consistent_cart_becomes_unavailable(void **state)
 {
     (void)state;
     if (SHORT)
-        skip();
+        skip_because("a sanitizer would disturb the timing");
     become_ordinary();
     run_example("cap/cart.yaml", "closed", NULL, FAIL);
     expect_verdict("closed", "no acknowledged write lost", "pass");

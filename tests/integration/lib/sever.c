@@ -229,15 +229,15 @@ void become_as_asked(void **state)
     struct child child;
     as_nobody = *state != NULL;
     if (as_nobody && geteuid() != 0)
-        skip(); /* The other variant already runs as an ordinary user. */
+        skip_because("the other variant already runs as an ordinary user");
 #ifdef __SANITIZE_THREAD__
     if (as_nobody || geteuid() != 0)
-        skip(); /* The sanitizer's thread keeps a process out of a user namespace. */
+        skip_because("ThreadSanitizer's thread keeps a process out of a user namespace");
 #endif
     start_program(&child, as_nobody || geteuid() != 0 ? namespaces : network);
     bool possible = child_finish(&child, NULL) == 0;
     const char *const reach[] = {"test", "-x", sever, NULL};
     start_program(&child, reach);
     if (child_finish(&child, NULL) != 0 || !possible)
-        skip();
+        skip_because("this user cannot create a network namespace or reach the build");
 }

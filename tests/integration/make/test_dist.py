@@ -1,19 +1,17 @@
 """Tests the archive, the images and the scripts of the GitHub action.
 
-`make test-dist` tests the archive more thoroughly, on systems that lack its libraries.
-
-usage: test_dist.py CASE DIRECTORY
-"""
-# requires: patchelf dpkg-query
+`make test-dist` tests the archive more thoroughly, on systems that lack its libraries."""
 import json
 import os
 import re
 import signal
 import subprocess
-import sys
 import tarfile
 from pathlib import Path
 
+from harness import note_omission
+
+REQUIRES = ["patchelf", "dpkg-query"]
 TOP = Path(__file__).resolve().parents[3]
 ACTION = TOP / ".github/actions/sever"
 BUILD = Path(os.environ["SEVER_BIN_DIR"]).parent
@@ -50,10 +48,20 @@ def run_action(args, status, **variables):
     return log, annotations, Path("summary").read_text(), sorted(files)
 
 
+def setup_function():
+    here = Path.cwd()
+    for directory in "mocks", "runner":
+        os.mkdir(directory)
+    os.environ.update(PATH=f"{here}/mocks:{os.environ['PATH']}", RUNNER_TEMP=f"{here}/runner",
+                      GITHUB_JOB="job", GITHUB_OUTPUT=f"{here}/output", GITHUB_PATH=f"{here}/path",
+                      GITHUB_STEP_SUMMARY=f"{here}/summary")
+
+
 def test_the_archive_runs_with_its_own_libraries():
     if re.search(r"GLIBC_2\.(3[6-9]|[4-9]\d)", run("readelf", "-V", BUILD / "bin/sever")):
         assert os.confstr("CS_GNU_LIBC_VERSION") != "glibc 2.36", "sever must run with glibc 2.35"
         assert "build it on Debian 12" in run(TOP / ".ci/dist", link_build(), status=1)
+        note_omission("the archive can be built only on Debian 12")
         return
     archive = run(TOP / ".ci/dist", link_build()).strip()
     run(ACTION / "install.sh", "unpack", INPUT_ARCHIVE=archive)
@@ -214,14 +222,3 @@ def test_only_a_disposable_runner_has_its_restriction_lifted():
         "sudo -n sysctl -w kernel.apparmor_restrict_unprivileged_userns=0\n"
     assert allow("1", "self-hosted").startswith("::warning::")
     assert allow("0", "github-hosted") == ""
-
-
-if __name__ == "__main__":
-    os.chdir(sys.argv[2])
-    here = Path.cwd()
-    for directory in "mocks", "runner":
-        os.mkdir(directory)
-    os.environ.update(PATH=f"{here}/mocks:{os.environ['PATH']}", RUNNER_TEMP=f"{here}/runner",
-                      GITHUB_JOB="job", GITHUB_OUTPUT=f"{here}/output", GITHUB_PATH=f"{here}/path",
-                      GITHUB_STEP_SUMMARY=f"{here}/summary")
-    globals()[sys.argv[1]]()

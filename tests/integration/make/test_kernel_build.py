@@ -1,14 +1,12 @@
-"""Tests chaos/virtual/kernel on a miniature source tree.
-
-usage: test_kernel_build.py CASE DIRECTORY
-"""
+"""Tests chaos/virtual/kernel on a miniature source tree."""
 import os
 import shutil
 import subprocess
-import sys
 import threading
 from http.server import HTTPServer, SimpleHTTPRequestHandler
 from pathlib import Path
+
+import pytest
 
 TOP = Path(__file__).resolve().parents[3]
 SOURCE = """int first(void);
@@ -112,7 +110,7 @@ def publish(site, version):
 
 def test_only_the_pinned_package_is_accepted_from_the_mirror_or_the_snapshot():
     if not os.path.exists("/usr/lib/apt/apt-helper"):
-        sys.exit(77)
+        pytest.skip("this needs apt")
     server = HTTPServer(("127.0.0.1", 0), SimpleHTTPRequestHandler)
     threading.Thread(target=server.serve_forever, daemon=True).start()
     site = f"http://127.0.0.1:{server.server_port}"
@@ -163,7 +161,9 @@ def test_the_separate_source_rebuilds_the_kernel():
     assert run("find", "root", "-type", "f") == ""
 
 
-def set_up():
+def setup_function():
+    if os.uname().machine != "x86_64":
+        pytest.skip("it needs x86-64")
     shutil.copytree(TOP / "chaos/virtual/kernel", "kernel", ignore=shutil.ignore_patterns("*.txt"))
     Path("kernel/patches/1.txt").write_text("@@ main.c first start\npatched\n")
     for directory in "scratch", "linux/arch/um/sever", "linux/LICENSES/preferred":
@@ -171,11 +171,3 @@ def set_up():
     Path("linux/COPYING").touch()
     Path("linux/LICENSES/preferred/GPL-2.0").touch()
     Path("linux/main.c").write_text(SOURCE)
-
-
-if __name__ == "__main__":
-    if os.uname().machine != "x86_64":
-        sys.exit(77)
-    os.chdir(sys.argv[2])
-    set_up()
-    globals()[sys.argv[1]]()

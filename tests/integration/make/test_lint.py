@@ -1,19 +1,16 @@
-"""Tests which files lint reads with LINT_SINCE.
-
-usage: test_lint.py CASE DIRECTORY
-"""
-# requires: git
+"""Tests which files lint reads with LINT_SINCE."""
 import os
 import subprocess
 import sys
 from pathlib import Path
 
+REQUIRES = ["git"]
 SCRIPT = Path(__file__).resolve().parents[2] / "lint/affected.py"
 FILES = {"a/base.h": "", "a/middle.h": '#include "base.h"\n', "a/other.c": "",
          "a/user.c": '#include "a/middle.h"\n'}
 
 
-def set_up():
+def setup_function():
     os.mkdir("a")
     for name, text in FILES.items():
         Path(name).write_text(text)
@@ -38,9 +35,3 @@ def test_an_unknown_commit_and_new_settings_affect_all_files():
     assert affected("0123abcd") == list(FILES)
     Path(".clang-tidy").touch()
     assert affected() == list(FILES)
-
-
-if __name__ == "__main__":
-    os.chdir(sys.argv[2])
-    set_up()
-    globals()[sys.argv[1]]()

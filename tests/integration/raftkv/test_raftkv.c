@@ -255,7 +255,7 @@ static void redis_tools_work_as_clients(void **state)
     const char *cli[] = {"redis-cli", "-e", "-h", cluster.host[1], "set", "from", "cli", NULL};
     int code = run_tool(cli);
     if (code < 0)
-        skip();
+        skip_because("redis-cli is not installed");
     assert_int_equal(code, 0);
     await_reply(2, "GET from", "cli");
     for (unsigned i = 0; i < NODES; i++) {

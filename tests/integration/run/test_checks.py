@@ -1,21 +1,12 @@
 """Tests `check` steps and leaders on real nodes."""
-# requires: namespaces
 import json
-import os
-import subprocess
-import sys
 from pathlib import Path
 
-PASS, FAIL, CANNOT_RUN, UNKNOWN = range(4)
+from harness import CANNOT_RUN, FAIL, PASS, sever
+
+REQUIRES = ['namespaces']
 CLUSTER = {'nodes': 2, 'command': 'sleep 600',
            'ports': {'client': 7000}, 'system': 'client', 'client': {'role': 'echo leader'}}
-
-
-def sever(status, *words):
-    done = subprocess.run(['sever', *words], text=True, stdout=subprocess.PIPE,
-                          stderr=subprocess.STDOUT)
-    assert done.returncode == status, done.stdout
-    return done.stdout
 
 
 def run(status, *timeline, out='out', **keys):
@@ -99,7 +90,3 @@ def test_two_leaders_fail_and_are_drawn():
     output = run(FAIL, duration='3s', expect=['at most one leader'])
     assert 'n1 and n2 led at the same time' in output
     assert 'class="bad overlap"' in Path('out/report.html').read_text()
-
-
-os.chdir(sys.argv[2])
-globals()[sys.argv[1]]()

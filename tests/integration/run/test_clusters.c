@@ -7,7 +7,7 @@ static void a_leader_of_etcd_is_isolated(void **state)
 {
     (void)state;
     if (SHORT)
-        skip();
+        skip_because("a sanitizer would disturb the timing");
     become_ordinary();
     run_example("etcd/leader-isolated.yaml", "isolated", NULL, PASS);
 }
@@ -17,7 +17,7 @@ static void a_link_to_an_etcd_follower_is_cut(void **state)
     (void)state;
     static const char *const without[] = {"--", "--pre-vote=false", NULL};
     if (SHORT)
-        skip();
+        skip_because("a sanitizer would disturb the timing");
     become_ordinary();
     run_example("etcd/one-way.yaml", "one-way", NULL, PASS);
     run_example("etcd/one-way.yaml", "storm", without, FAIL);
@@ -29,7 +29,7 @@ static void etcd_transactions_are_serializable(void **state)
 {
     (void)state;
     if (SHORT)
-        skip();
+        skip_because("a sanitizer would disturb the timing");
     become_ordinary();
     run_example("etcd/transactions.yaml", "transactions", NULL, PASS);
 }
@@ -38,7 +38,7 @@ static void an_etcd_lock_has_two_holders_after_its_lease(void **state)
 {
     (void)state;
     if (SHORT)
-        skip();
+        skip_because("a sanitizer would disturb the timing");
     become_ordinary();
     run_example("etcd/lock-expires.yaml", "expires", NULL, FAIL);
     expect_verdict("expires", "mutual exclusion", "fail");
@@ -50,7 +50,7 @@ static void the_http_client_works_with_etcd(void **state)
 {
     (void)state;
     if (SHORT)
-        skip();
+        skip_because("a sanitizer would disturb the timing");
     child_needs("curl");
     become_ordinary();
     run_example("clients/requests.yaml", "requests", NULL, PASS);

@@ -6,7 +6,7 @@ static void redis_loses_writes_and_min_replicas_limits_the_loss(void **state)
     (void)state;
     struct child unlimited, limited;
     if (SHORT)
-        skip();
+        skip_because("a sanitizer would disturb the timing");
     become_ordinary();
     start_example(&unlimited, "redis/sentinel.yaml", "unlimited", NULL);
     start_example(&limited, "redis/min-replicas.yaml", "min-replicas", NULL);
@@ -53,39 +53,51 @@ static void redis_cluster_loses_the_writes_of_an_isolated_master(void **state)
 {
     (void)state;
     if (SHORT)
-        skip();
+        skip_because("a sanitizer would disturb the timing");
     become_ordinary();
     run_example("redis/cluster.yaml", "cluster", NULL, PASS);
 }
 
-/* The power may fail right after a sync, and a busy machine may need longer for the restart. Such a
- * run is repeated with more time, but a loss of writes ends the attempts at once. */
-static int cut_power(const char *setting, int expected)
+/* Returns why a run with the wrong verdict may be repeated, or NULL if it may not. */
+static const char *reason_to_repeat(int code)
 {
-    int code = -1;
-    for (int seconds = 2; seconds <= 32 && code != expected && code != FAIL; seconds *= 2) {
-        char duration[16], out[64];
+    if (code == PASS)
+        return "the power failed right after a sync, so no write could be lost";
+    if (code == UNKNOWN)
+        return "the run ended without a verdict, and gets more time for the restart";
+    return NULL;
+}
+
+static void cut_power(const char *setting, int expected)
+{
+    enum { SECONDS_MAX = 32 };
+    char duration[16], out[64];
+    struct text output = {0};
+    int code;
+    for (int seconds = 2;; seconds *= 2) {
         struct child child;
         snprintf(duration, sizeof(duration), "%ds", seconds);
         snprintf(out, sizeof(out), "%s-%s", strchr(setting, '=') + 1, duration);
         start_example(&child, "redis/power-loss.yaml", out,
                       (const char *const[]){"--set", setting, "--duration", duration, NULL});
-        code = child_finish(&child, NULL);
-        if (code == FAIL)
-            expect_verdict(out, "no acknowledged write lost", "fail");
+        code = child_finish(&child, &output);
+        if (code == expected || !reason_to_repeat(code) || seconds == SECONDS_MAX)
+            break;
+        note_repetition("%s", reason_to_repeat(code));
     }
-    return code;
+    expect_code(code, expected, &output);
+    if (code == FAIL)
+        expect_verdict(out, "no acknowledged write lost", "fail");
+    text_free(&output);
 }
 
 static void a_power_loss_loses_writes_unless_redis_syncs_each_one(void **state)
 {
-    if (access("/dev/fuse", R_OK | W_OK) != 0) {
-        print_message("skipped, because this needs permission to open /dev/fuse\n");
-        skip();
-    }
+    if (access("/dev/fuse", R_OK | W_OK) != 0)
+        skip_because("this needs permission to open /dev/fuse");
     become_as_asked(state);
-    assert_int_equal(cut_power("appendfsync=everysec", FAIL), FAIL);
-    assert_int_equal(cut_power("appendfsync=always", PASS), PASS);
+    cut_power("appendfsync=everysec", FAIL);
+    cut_power("appendfsync=always", PASS);
 }
 
 int main(void)

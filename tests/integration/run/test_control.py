@@ -1,5 +1,4 @@
 """Tests that a verdict compares a run with its baseline and with a run without faults."""
-# requires: namespaces
 import json
 import os
 import shutil
@@ -9,7 +8,9 @@ import sys
 import tempfile
 from pathlib import Path
 
-PASS, FAIL, CANNOT_RUN, UNKNOWN = 0, 1, 2, 3
+from harness import CANNOT_RUN, FAIL, PASS, UNKNOWN, sever
+
+REQUIRES = ['namespaces']
 RAFTKV = ('raftkv --id {name} --bind {address} --peer-port 16379 --peers {name}={address}:16379 '
           '--data {dir}/kv --election-timeout 100ms --heartbeat 20ms')
 KILL = {'at': '300ms', 'kill': 'n1', 'for': '100ms'}
@@ -33,55 +34,51 @@ def check(line, **keys):
     return {'at': 'end', 'check': command(line, **keys)}
 
 
-def sever(status, *words, before=(), **options):
+def result_of(status, *words, **options):
     shutil.rmtree('out', ignore_errors=True)
-    done = subprocess.run([*before, 'sever', *(words or ['run']), 'e.yaml', '--json', '--out',
-                           'out'], text=True, stdout=subprocess.PIPE, **options)
-    print(done.stdout)
-    assert done.returncode == status, done.returncode
-    return json.loads(done.stdout)
+    return sever(status, *(words or ['run']), 'e.yaml', '--json', '--out', 'out', **options)
 
 
 def test_a_check_that_only_the_fault_breaks_fails():
     write(KILL, check(STARTED_ONCE))
-    assert sever(FAIL)['control'] == {'verdict': 'pass', 'directory': None}
+    assert result_of(FAIL)['control'] == {'verdict': 'pass', 'directory': None}
     assert not Path('out/control').exists()
 
 
 def test_every_report_shows_a_broken_check():
     write(KILL, check('false'), expected='fail')
-    result = sever(CANNOT_RUN)
+    result = result_of(CANNOT_RUN)
     assert result['obstacle_cause'] == 'broken-test'
     assert Path(result['control']['directory'], 'n1/data/starts').read_text() == '\n'
     for name in 'report.txt', 'report.html', 'junit.xml', 'journal.json':
         assert 'fails without any fault too' in Path('out', name).read_text(), name
     assert '<failure' not in Path('out/junit.xml').read_text()
-    assert sever(CANNOT_RUN, 'test')['tests'][0]['result'] == 'cannot run'
+    assert result_of(CANNOT_RUN, 'test')['tests'][0]['result'] == 'cannot run'
 
 
 def test_a_control_works_in_a_directory_with_a_long_path():
     os.mkdir('d' * 120)
     os.chdir('d' * 120)
     write(KILL, check('false'))
-    assert sever(CANNOT_RUN)['control']['verdict'] == 'fail'
+    assert result_of(CANNOT_RUN)['control']['verdict'] == 'fail'
 
 
 def test_another_exit_status_is_another_failure():
     write(KILL, check('exit $((10 + $(wc -l <{dir}/starts)))'))
-    sever(FAIL)
+    result_of(FAIL)
 
 
 def test_some_checks_get_no_control():
     during = [KILL | {'for': '500ms'}, {'at': '400ms', 'check': 'false'}]
     for steps in [check('false')], [KILL, check('false', needs_fault=True)], during:
         write(*steps)
-        assert 'control' not in sever(FAIL)
+        assert 'control' not in result_of(FAIL)
 
 
 def test_a_mistake_in_a_check_during_a_fault_is_no_known_failure():
     mistake = {'at': '400ms', 'check': [sys.executable, '-c', 'import nosuch']}
     write(KILL | {'for': '500ms'}, mistake, expected='fail checks pass')
-    test = sever(UNKNOWN, 'test')['tests'][0]
+    test = result_of(UNKNOWN, 'test')['tests'][0]
     assert 'fails without any fault too' in str(test)
 
 
@@ -92,18 +89,18 @@ def test_a_control_provides_the_baseline_after_a_fault_at_the_start():
         write(KILL | {'at': '0s'}, cluster={'nodes': 2, 'system': 'client', 'client': client},
               workload={'kind': 'set', 'clients': 2, 'rate': 20, 'timeout': '10s'},
               duration='3s', expect=['serves again'], audit={'within': '1s'})
-        result = sever(status)
+        result = result_of(status)
         assert status == PASS or result['expectations'][0]['summary'].startswith('n1 ')
 
 
 def test_a_run_step_may_be_the_fault():
     write({'at': '0s', 'run': command('touch {dir}/damage')}, KILL, check('! ls {dir}/damage'))
-    sever(FAIL)
+    result_of(FAIL)
 
 
 def test_a_run_step_may_prepare_a_broken_check():
     write({'at': '0s', 'run': command('touch {dir}/dump')}, KILL, check('grep typo {dir}/dump'))
-    sever(CANNOT_RUN)
+    result_of(CANNOT_RUN)
 
 
 def test_an_unprivileged_user_gets_a_control():
@@ -115,7 +112,7 @@ def test_an_unprivileged_user_gets_a_control():
         os.chown(directory, user.get('user', -1), -1)
         os.environ['PATH'] = directory + ':' + os.defpath
         write(KILL, check('false'))
-        assert sever(CANNOT_RUN, **user)['control']['verdict'] == 'fail'
+        assert result_of(CANNOT_RUN, **user)['control']['verdict'] == 'fail'
 
 
 def test_an_interrupted_control_leaves_the_failure_and_no_process():
@@ -134,7 +131,7 @@ def test_a_crash_on_a_full_disk_of_the_host_is_no_failure():
     write(KILL, before=STARTED_ONCE + ' || cat /dev/zero >{dir}/filler &&',
           cluster={'ready': {'within': '5s'}})
     mount = 'mkdir out && mount -t tmpfs -o size=8m,mode=755 tmpfs out && exec "$@"'
-    result = sever(CANNOT_RUN, before=['unshare', '-rm', 'sh', '-c', mount, 'sh'])
+    result = result_of(CANNOT_RUN, before=['unshare', '-rm', 'sh', '-c', mount, 'sh'])
     assert result['obstacle_cause'] == 'broken-test' and 'full' in result['obstacle']
 
 
@@ -142,19 +139,15 @@ def test_a_node_must_serve_what_it_served_before():
     keys = {'cluster': {'nodes': 2}, 'expect': ['serves again'], 'audit': {'within': '1s'}}
     probe = {'shell': STARTED_ONCE, 'on_node': True, 'timeout': '10s'}
     write(KILL, probes={'up': probe}, **keys)
-    result = sever(FAIL)
+    result = result_of(FAIL)
     assert result['baseline']['nodes']['n1']['probes'] == ['up']
     assert 'n1 had answered the probe up' in result['expectations'][0]['summary']
     write(KILL, probes={'up': probe | {'shell': 'test {name} = n2'}}, **keys)
-    assert sever(PASS)['baseline']['nodes']['n1']['probes'] == []
+    assert result_of(PASS)['baseline']['nodes']['n1']['probes'] == []
 
 
 def test_a_suite_keeps_the_data_of_one_passing_seed():
     write(KILL)
-    runs = sever(PASS, 'test', '--seeds', '2')['tests'][0]['runs']
+    runs = result_of(PASS, 'test', '--seeds', '2')['tests'][0]['runs']
     assert [Path(run['directory'], 'n1/data/starts').exists() for run in runs] == [True, False]
     assert all(Path(run['directory'], 'n1/log').exists() for run in runs)
-
-
-os.chdir(sys.argv[2])
-globals()[sys.argv[1]]()

@@ -1,5 +1,4 @@
 """Tests power loss and disk faults on real nodes."""
-# requires: namespaces fuse
 import contextlib
 import json
 import os
@@ -9,10 +8,14 @@ import shutil
 import signal
 import stat
 import subprocess
-import sys
-import time
 from pathlib import Path
 
+import pytest
+
+import namespaces
+from harness import note_repetition, wait_until
+
+REQUIRES = ['root', 'namespaces', 'fuse']
 CAPTURE = {'stdout': subprocess.PIPE, 'stderr': subprocess.STDOUT, 'text': True}
 USER = {}  # These arguments of subprocess choose who runs Sever.
 
@@ -56,11 +59,6 @@ def experiment(out, at=300, **changes):
     return 'sever', 'run', 'disks.yaml', '--out', out
 
 
-def await_true(condition):
-    while not condition():
-        time.sleep(0.01)
-
-
 def descendants(pid):
     """Returns the name of each process below this one, by its PID."""
     found = {}
@@ -97,8 +95,17 @@ def on(node, script):
     output = Path(f'{node}.out')
     output.unlink(missing_ok=True)
     Path(node).write_text(script)
-    await_true(output.exists)
+    wait_until(output.exists)
     return output.read_text()
+
+
+def setup_function():
+    signal.signal(signal.SIGALRM, lambda *_: pytest.fail('timed out'))
+    signal.alarm(80)
+    os.umask(0)
+    namespaces.enter_network_and_mounts()  # A case may replace /dev/fuse.
+    os.chmod('.', 0o777)
+    os.environ['XDG_RUNTIME_DIR'] = os.getcwd()
 
 
 def test_a_run_loses_only_what_is_not_synced():
@@ -127,7 +134,8 @@ def run_until(is_expected, out, **changes):
         output = run(*experiment(f'{out}{at}', at, **changes), otherwise=3)
         if is_expected(output):
             return output
-    sys.exit(output)
+        note_repetition('the power may have failed before the first write')
+    pytest.fail(output)
 
 
 def test_data_outside_the_disk_does_not_pass():
@@ -159,8 +167,9 @@ def test_a_second_power_loss_keeps_the_evidence():
                 end=3200 * scale, data=os.path.abspath(f'{name}{scale}.data')), otherwise=3)
             if ('verdict: pass' if name == 'lazy' else 'read back') in output:
                 break
+            note_repetition('the node may have needed more time between the steps')
         else:
-            sys.exit(output)
+            pytest.fail(output)
 
 
 def test_only_damage_that_is_read_has_an_effect():
@@ -176,7 +185,7 @@ def test_only_damage_that_is_read_has_an_effect():
 def test_a_dead_server_is_a_run_error():
     words = experiment('out', check=f'touch {os.getcwd()}/reached; sleep 600')
     with subprocess.Popen(words, **CAPTURE) as sever:
-        await_true(lambda: Path('reached').exists() or sever.poll() is not None)
+        wait_until(lambda: Path('reached').exists() or sever.poll() is not None)
         kill_one(descendants(sever.pid), 'sever-disk')
         output = sever.communicate()[0]
     assert sever.returncode == 2 and 'the disk of n1, failed: killed by signal 9' in output, output
@@ -199,11 +208,11 @@ def test_severctl_does_every_step():
         assert 'No space left' in on('lab.b', 'cp synced copy && cp synced copy.wal')
         assert 'b has full' in run('severctl', 'disk')
         run('severctl', 'disk', 'b', 'write-error', '--for', '10ms')
-        await_true(lambda: 'b has no disk fault' in run('severctl', 'disk'))
+        wait_until(lambda: 'b has no disk fault' in run('severctl', 'disk'))
         # The power loss does not wait for a delayed fsync, and does not complete it.
         run('severctl', 'disk', 'a', 'slow-fsync', '10m')
         Path('lab.a').write_text('echo three > waiting; sync waiting')
-        await_true(lambda: '(1 operation' in run('severctl', 'disk'))
+        wait_until(lambda: '(1 operation' in run('severctl', 'disk'))
         assert '6 bytes of waiting' in run('severctl', 'power-off', 'a')
 
 
@@ -323,14 +332,14 @@ def test_a_power_loss_needs_no_data_and_fails_no_check():
 
 def test_an_ordinary_user_needs_only_dev_fuse():
     if 'TSAN_OPTIONS' in os.environ:
-        sys.exit(77)  # The sanitizer's thread keeps a process out of a user namespace.
+        pytest.skip("ThreadSanitizer's thread keeps a process out of a user namespace")
     os.mkdir('devices')
     run('mount', '-t', 'tmpfs', 'none', 'devices')
     os.mknod('devices/fuse', stat.S_IFCHR | 0o600, os.stat('/dev/fuse').st_rdev)
     run('mount', '--bind', 'devices/fuse', '/dev/fuse')
     USER.update(user='nobody', group=65534, extra_groups=[])
     if subprocess.run(['unshare', '-Urn', 'test', '-x', shutil.which('sever')], **USER).returncode:
-        sys.exit(77)
+        pytest.skip('an ordinary user cannot create namespaces or reach the build')
 
     def doctor():
         words = ['severd', '--workers', '1', '--ready-fd', '1', '--listen', 'unix:doctor.sock']
@@ -352,16 +361,3 @@ def test_an_ordinary_user_needs_only_dev_fuse():
         assert '4 bytes of file' in run('severctl', 'power-off', 'a', '--for', '10ms')
         assert on('lab.a', 'cat file') == 'one\n'
     test_a_node_without_power_is_silent_and_reboots()
-
-
-signal.signal(signal.SIGALRM, lambda *_: sys.exit('timed out'))
-signal.alarm(80)
-os.umask(0)
-# Each case has its own network and mount namespaces, in which it may replace /dev/fuse.
-if sys.argv[-1] != 'inside':
-    os.execvp('unshare', ['unshare', '--net', '--mount', sys.executable, *sys.argv, 'inside'])
-os.chdir(sys.argv[2])
-os.chmod('.', 0o777)
-os.environ['XDG_RUNTIME_DIR'] = os.getcwd()
-run('ip', 'link', 'set', 'lo', 'up')
-globals()[sys.argv[1]]()

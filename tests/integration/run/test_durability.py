@@ -1,9 +1,6 @@
 """Checks that power losses expose each mistake of durability_stores.py, and blame no twin.
 
-    test_durability.py test_NAME DIRECTORY   runs a case
-    test_durability.py search DIRECTORY      tries ten seeds of random faults, for make bench-power
-"""
-# requires: namespaces fuse
+`test_durability.py DIRECTORY` tries ten seeds of random faults instead, for make bench-power."""
 import os
 import re
 import subprocess
@@ -11,9 +8,9 @@ import sys
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
-sys.dont_write_bytecode = True
-import durability_stores  # noqa: E402
+import durability_stores
 
+REQUIRES = ['root', 'namespaces', 'fuse']
 STORES = durability_stores.STORES
 PROGRAM = Path(durability_stores.__file__).resolve()
 SEEDS = range(1, 11)
@@ -197,5 +194,5 @@ def search():
 
 
 if __name__ == '__main__':
-    os.chdir(sys.argv[2])
-    globals()[sys.argv[1]]()
+    os.chdir(sys.argv[1])
+    search()

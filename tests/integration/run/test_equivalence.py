@@ -1,14 +1,13 @@
 """Checks that the verdict depends on the system, and not on how its experiment is run."""
-# requires: namespaces fuse
 import json
 import os
 import shutil
-import subprocess
-import sys
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
-PASS, FAIL, CANNOT_RUN, UNKNOWN = range(4)
+from harness import CANNOT_RUN, FAIL, PASS, UNKNOWN, note_omission, note_repetition, run_sever
+
+REQUIRES = ['root', 'namespaces', 'fuse']
 RAFTKV = ('raftkv --id {name} --bind {address} --peer-port 16379 --peers {name}={address}:16379 '
           '--data {dir} --election-timeout 100ms --heartbeat 20ms')
 
@@ -22,13 +21,13 @@ def experiment(server=RAFTKV):
             'audit': {'catch_up': '300ms'}, 'expect': ['no acknowledged write lost']}
 
 
-def sever(directory, *arguments):
-    """Returns the exit status. It repeats a run that a stall has left without a verdict."""
-    for _ in range(3):
+def verdict_of(directory, *arguments):
+    """Returns the exit status. It repeats a run that an overload has left without a verdict."""
+    for attempt in range(3):
+        if attempt:
+            note_repetition('an overload of the machine left the run without a verdict')
         shutil.rmtree(directory, ignore_errors=True)
-        done = subprocess.run(['sever', *arguments, '--out', directory], text=True,
-                              stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
-        print(*arguments, done.stdout)
+        done = run_sever(*arguments, '--out', directory)
         if done.returncode != UNKNOWN or 'overload' not in done.stdout:
             break
     return done.returncode
@@ -45,9 +44,11 @@ def expect_everywhere(verdict, keys):
     second = {'replay': ['run', 'run/replay.yaml'], 'unrelated-keys': ['run', 'decorated.yaml']}
     if (Path(shutil.which('sever')).parent.parent / 'lib/sever-linux').exists():
         second['virtual'] = ['run', 'plain.yaml', '--virtual']
+    else:
+        note_omission('--virtual needs the kernel of "make virtual"')
     with ThreadPoolExecutor() as pool:
         for ways in first, second:
-            verdicts = dict(zip(ways, pool.map(lambda way: sever(way, *ways[way]), ways)))
+            verdicts = dict(zip(ways, pool.map(lambda way: verdict_of(way, *ways[way]), ways)))
             assert set(verdicts.values()) == {verdict}, verdicts
 
 
@@ -69,7 +70,3 @@ def test_a_check_that_fails_without_faults_is_always_a_broken_test():
     broken = {'at': 'end', 'check': {'node': 'n1', 'command': 'false'}}
     keys = experiment()
     expect_everywhere(CANNOT_RUN, keys | {'timeline': [*keys['timeline'], broken]})
-
-
-os.chdir(sys.argv[2])
-globals()[sys.argv[1]]()

@@ -1,24 +1,20 @@
 """Tests nodes that run in container images: their processes, files, volumes and disks."""
-# requires: namespaces fuse skopeo umoci busybox tini
 import json
 import os
 import shutil
 import signal
 import socket
 import subprocess
-import sys
 from pathlib import Path
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[2] / 'lib'))
-import oci  # noqa: E402
+import pytest
 
+import oci
+from harness import also_as_nobody, sever
+
+REQUIRES = ['root', 'namespaces', 'fuse', 'skopeo', 'umoci', 'busybox', 'tini']
 SERVE = 'exec httpd -f -p 80'
 RESTART = {'at': '300ms', 'restart': 'a'}
-
-
-def also_as_nobody(case):
-    """Marks a case for python_cases.c, which starts it a second time as an ordinary user."""
-    return case
 
 
 def shell(script):
@@ -52,10 +48,7 @@ def write(cluster, timeline=(), **keys):
 def run(*arguments, **keys):
     write(*arguments, **keys)
     shutil.rmtree('out', ignore_errors=True)
-    output = subprocess.run(['sever', 'run', 'e.yaml', '--out', 'out'], text=True,
-                            stdout=subprocess.PIPE, stderr=subprocess.STDOUT).stdout
-    print(output)
-    return ' '.join(output.split())
+    return ' '.join(sever(None, 'run e.yaml --out out').split())
 
 
 def log(name='a/log'):
@@ -70,9 +63,13 @@ def starts(*scripts):
                  f'else {scripts[1]}; fi; {SERVE}')
 
 
+def setup_function():
+    os.environ.update(SEVER_IMAGE_CACHE=os.path.abspath('cache'), SEVER_IMAGE_TOOL='skopeo')
+
+
 def test_the_configuration_applies_and_the_host_does_not_leak():
     if os.geteuid():
-        sys.exit(77)
+        pytest.skip('this needs root')
     script = ('#!/bin/sh\necho "$@" $(id -u) $(id -G) $PWD $HOME $A $B ${LEAK:-none} >/dev/stdout\n'
               'trap "echo stopped; exit" USR1; httpd -f -p 80 & wait')
     name = build(oci.Layer().file('/opt/start', script, 0o755), Entrypoint=['start'], Cmd=['cmd'],
@@ -295,8 +292,3 @@ def test_what_cannot_work_is_refused_with_its_reason():
     assert 'only in a lab' in run({'image': name, 'network': 'routes'})
     assert '{history} is not in' in run({'image': name}, [
         {'at': 'end', 'check': {'node': 'a', 'command': shell('! grep fail {history}')}}])
-
-
-os.chdir(sys.argv[2])
-os.environ.update(SEVER_IMAGE_CACHE=os.path.abspath('cache'), SEVER_IMAGE_TOOL='skopeo')
-globals()[sys.argv[1]]()

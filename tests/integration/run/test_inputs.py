@@ -1,13 +1,13 @@
 """Tests what a run takes from its surroundings: secrets, its directory, logs and commands."""
-# requires: namespaces
 import json
 import os
 import shutil
-import subprocess
 import sys
 from pathlib import Path
 
-PASS, FAIL, CANNOT_RUN = 0, 1, 2
+from harness import CANNOT_RUN, FAIL, PASS, sever
+
+REQUIRES = ['namespaces']
 TOKEN = 'canary/+&= "canary'
 SERVER = Path(__file__).with_name('token_server.py')
 WEB = {'nodes': 1, 'ports': {'client': 8080}, 'ready': {'within': '30s'},
@@ -23,14 +23,9 @@ def write(directory='.', cluster=(), **keys):
         'expect': ['no node crashes'], **keys}))
 
 
-def sever(status, *words, before=(), cwd=None, **environment):
+def run(status, *words, **options):
     shutil.rmtree('out', ignore_errors=True)
-    done = subprocess.run([*before, 'sever', *(words or ['run', 'e.yaml', '--out', 'out'])],
-                          env={**os.environ, **environment}, cwd=cwd, text=True,
-                          stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
-    print(done.stdout)
-    assert status in (None, done.returncode), done.returncode
-    return done.stdout
+    return sever(status, *(words or ['run e.yaml --out out']), **options)
 
 
 def request(status):
@@ -47,7 +42,7 @@ def assert_no_canary(output):
 def test_a_secret_reaches_the_server_but_no_result():
     write(probes={'good': request(200), 'bad': request(500)}, timeline=[PAUSE])
     for _ in 'original', 'replay':
-        assert_no_canary(sever(None, TOKEN=TOKEN))
+        assert_no_canary(run(None, TOKEN=TOKEN))
         log = Path('out/n1/log').read_text()
         assert 'accepted ****' in log and 'rejected' not in log
         shutil.copy('out/replay.yaml', 'e.yaml')
@@ -61,7 +56,7 @@ def test_errors_do_not_show_a_secret():
                                  (request(200), '', 'unset, empty')]:
         write(cluster={'system': 'client', 'ready': {'within': '6s'}, 'client': {'read': read}},
               workload={'kind': 'register', 'clients': 1, 'keys': 1})
-        output = sever(CANNOT_RUN, TOKEN=token)
+        output = run(CANNOT_RUN, TOKEN=token)
         assert message in output
         assert_no_canary(output)
 
@@ -89,10 +84,10 @@ def test_every_command_finds_the_experiment_in_any_checkout():
         (first / name).mkdir()
     shutil.copytree(first, second)
     names = {'probe', 'init', 'once', 'also', 'run', 'check'}
-    sever(None, 'run', 'tests/e.yaml', '--out', 'out', cwd=first)
+    run(None, 'run', 'tests/e.yaml', '--out', 'out', cwd=first)
     assert set(os.listdir(first / 'tests/seen')) == names
     shutil.copy(first / 'out/replay.yaml', second / 'bug.yaml')
-    sever(None, 'test', 'bug.yaml', '--out', 'out', cwd=second)
+    run(None, 'test', 'bug.yaml', '--out', 'out', cwd=second)
     assert set(os.listdir(second / 'tests/seen')) == names | {'requires'}
 
 
@@ -114,7 +109,7 @@ def test_a_coloured_line_in_a_flood_is_matched():
                     {'when': {'logs': '^ERROR lost', 'within': '60s'}, 'run': 'touch triggered'},
                     {'at': 'end', 'check': {'command': 'test -e n1/data/over', 'retry': '60s'}}],
           expect=['logs never match "^ERROR lost"', 'logs never match "exceeded|31m"'])
-    output = sever(FAIL)
+    output = run(FAIL)
     assert b'ERROR' not in Path('out/n1/flood.log').read_bytes()
     assert '1 line matched, first n1/flood.log.matches:1: ERROR lost a write' in output
     assert 'no line matched' in output and Path('out/triggered').exists()
@@ -132,7 +127,7 @@ def test_a_history_that_will_be_too_long_is_announced():
             output = sever(PASS, 'validate', 'e.yaml')
             assert (warning in output) == (is_limited and duration == '3600s')
     for words in ['run'], ['run', '--search', '2'], ['test']:
-        output = sever(CANNOT_RUN, *words, 'e.yaml', '--out', 'out')
+        output = run(CANNOT_RUN, *words, 'e.yaml', '--out', 'out')
         assert warning in output.splitlines()[0] and output.count(warning) == 1
 
 
@@ -141,7 +136,7 @@ def maintain(status, script, fault_at='200ms'):
         {'at': '0s', 'run': {'node': 'n1', 'command': ['sh', '-c', script]}},
         {'at': fault_at, 'kill': 'n1', 'for': '100ms'}],
         cluster={'command': ['sh', '-c', 'echo >>starts; exec ' + WEB['command']]})
-    return sever(status, TOKEN=TOKEN)
+    return run(status, TOKEN=TOKEN)
 
 
 def test_a_command_that_a_fault_interrupts_is_no_error():
@@ -159,10 +154,6 @@ def test_a_command_that_fails_by_itself_is_an_error():
 def test_a_namespace_limit_suggests_virtual_time():
     limit = 'ip link set lo up; echo 0 >/proc/sys/user/max_net_namespaces; exec "$@"'
     write(cluster={'network': 'lab'})
-    assert '--virtual' in sever(CANNOT_RUN, before=['unshare', '-Urn', 'sh', '-c', limit, 'sh'])
+    assert '--virtual' in run(CANNOT_RUN, before=['unshare', '-Urn', 'sh', '-c', limit, 'sh'])
     write(cluster={'network': 'lab', 'nodes': 9, 'subnet': '10.9.0.0/29'})
-    assert '--virtual' not in sever(CANNOT_RUN)
-
-
-os.chdir(sys.argv[2])
-globals()[sys.argv[1]]()
+    assert '--virtual' not in run(CANNOT_RUN)

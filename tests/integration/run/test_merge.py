@@ -1,28 +1,22 @@
 """Tests how `sever report` merges the parts of a search."""
-# requires: namespaces
 import json
 import os
 import re
 import shutil
 import signal
 import subprocess
-import sys
 import time
 from pathlib import Path
 from urllib.parse import unquote
 from xml.etree import ElementTree
 
-PASS, FAIL, CANNOT_RUN, UNKNOWN = range(4)
+from harness import CANNOT_RUN, FAIL, PASS, UNKNOWN, sever
+
+REQUIRES = ['namespaces']
 CLUSTER = {'nodes': 3, 'ports': {'client': 6379, 'peer': 16379}, 'ready': {'within': '30s'},
            'peers': '{name}={address}:{port.peer}',
            'command': 'raftkv --id {name} --bind {address} -p {port.client} '
                       '--peer-port {port.peer} --peers {peers} --data {dir}/db'}
-
-
-def sever(status, *words):
-    done = subprocess.run(['sever', *map(str, words)], capture_output=True, text=True)
-    assert status in (None, done.returncode), done.stdout + done.stderr
-    return json.loads(done.stdout) if '--json' in words else done.stdout
 
 
 def write(**sections):
@@ -79,10 +73,10 @@ def test_the_parts_add_up_to_the_undivided_search():
     assert_same(merged, simulate('whole', 1, 16))
     assert merged['searched']['causes'][0]['shared_values'] == {'action': 'refuse'}
     assert merged['directory'] + '/report.html' in linked_reports()
-    assert 'they all drew action=refuse' in sever(FAIL, 'report', 'a', 'b', 'c', '--parts', 3)
+    assert 'they all drew action=refuse' in sever(FAIL, 'report a b c --parts 3', stderr=None)
     assert 'absent' in merge(FAIL, 'b', 'absent')['obstacle']
     assert merge(FAIL, 'b', 'whole')['searched']['causes'] == merged['searched']['causes']
-    assert sever(PASS, 'report', 'b', 'whole') == 'b/report.html\nwhole/report.html\n'
+    assert sever(PASS, 'report b whole', stderr=None) == 'b/report.html\nwhole/report.html\n'
 
 
 def test_one_part_provides_the_coverage_that_another_lacks():
@@ -109,7 +103,8 @@ def test_an_omitted_or_repeated_part_prevents_a_pass():
         merge(PASS, *parts)
         for omitted in parts:
             assert_refused('but 2 directories', *parts - {omitted}, count=3)
-            assert '--parts' in sever(UNKNOWN, 'report', *parts - {omitted}, '--verbose')
+            assert '--parts' in sever(UNKNOWN, 'report', *parts - {omitted}, '--verbose',
+                                      stderr=None)
     assert_refused('but 3 directories', *parts, count=2)
     assert_refused('No such file', 'part-*')
     assert_refused('no seeds.jsonl', 'count-1', 'empty')
@@ -201,7 +196,3 @@ def test_programs_that_only_later_seeds_draw_are_compared():
     Path('old.sh').write_text('exec raftkv "$@" # This is another build.')
     assert search('b', 3)['old']['fail'] == 1
     assert merge(FAIL, 'a', 'b')['obstacle'].endswith('/old.sh')
-
-
-os.chdir(sys.argv[2])
-globals()[sys.argv[1]]()

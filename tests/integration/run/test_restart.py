@@ -1,11 +1,12 @@
 """Tests the restart policy on real nodes."""
-# requires: namespaces
 import json
 import os
 import subprocess
-import sys
 from pathlib import Path
 
+from harness import sever
+
+REQUIRES = ['namespaces']
 SERVER = ('raftkv --id n1 --bind {address} --peer-port 16379 --peers n1={address}:16379 '
           '--data {dir}')
 EXPERIMENT = '''
@@ -28,9 +29,7 @@ UNTIL_BROKEN = SERVER + ' & until test -e broken; do sleep .02; done; '
 def run(script, policy, timeline=BREAK):
     """Returns the output and the exits. On a busy machine, a pass can become unknown."""
     Path('restart.yaml').write_text(EXPERIMENT % (script, policy, timeline))
-    output = subprocess.run(['sever', 'run', 'restart.yaml', '--out', 'out'], text=True,
-                            stdout=subprocess.PIPE, stderr=subprocess.STDOUT).stdout
-    print(output)
+    output = sever(None, 'run restart.yaml --out out')
     return output, json.loads(Path('out/journal.json').read_text())['exits']
 
 
@@ -78,7 +77,3 @@ def test_steps_apply_to_a_node_that_awaits_its_restart():
     steps = BREAK + ', {at: 900ms, pause: n1, for: 100ms}, {at: 1200ms, kill: n1, for: 100ms}'
     output, exits = run(UNTIL_BROKEN + 'rm broken; exit 12', '{when: 12, delay: 10s}', steps)
     assert all(each['excused'] for each in exits) and 'restart n1' in output
-
-
-os.chdir(sys.argv[2])
-globals()[sys.argv[1]]()

@@ -36,7 +36,7 @@ static void start_cluster(const char *options)
 {
     static unsigned count;
     if (!inside)
-        skip();
+        skip_because("this user cannot create PID and network namespaces");
     child_needs("ip");
     child_needs("redis-cli");
     shell(count ? "for n in 1 2 3; do podman container kill -- $n; done"

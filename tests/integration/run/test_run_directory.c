@@ -104,7 +104,7 @@ static void another_user_cannot_borrow_private_files(void **state)
 {
     (void)state;
     if (geteuid() != 0)
-        skip();
+        skip_because("this needs root");
     expect_on_run("chown -R 65532 run; rm -r run/n1; cp -a private run/n1; sever report run",
                   CANNOT_RUN, "is private to a user");
     expect_on_run("ln -s run theirs; chown -h 65532 theirs; sever report theirs", CANNOT_RUN,
@@ -126,7 +126,7 @@ static void a_simulation_without_memory_has_a_verdict(void **state)
 {
     (void)state;
 #if defined(__SANITIZE_ADDRESS__) || defined(__SANITIZE_THREAD__)
-    skip(); /* A sanitizer cannot start under a memory limit. */
+    skip_because("a sanitizer cannot start under a memory limit");
 #endif
 #define SIMULATE "ulimit -d 20000; sever sim example/*.yaml --duration 1h "
     expect_on_run(SIMULATE "--out single", 2, "ran out of memory");

@@ -146,7 +146,7 @@ static void a_private_directory_does_not_hide_the_experiment_silently(void **sta
     static const char client[] = LONG_READY SLEEPS "  network: lab\n  client: {read: sh read.sh}\n";
     struct text cluster = {0};
     if (strncmp(sever, "/tmp/", 5) == 0)
-        skip(); /* sever itself would be hidden */
+        skip_because("the build is in /tmp, which the test would hide");
     write_experiment("read.sh", "true\n", "");
     text_append(&cluster, "%s  private: [/tmp]\n", client);
     free(play("below", text_get(&cluster), PASS));

@@ -1,5 +1,5 @@
 """Runs `sever run` against the mock API server, a fake kubectl and a simulated host.
- *
+
 
 The fake kubectl records what it is asked, and its `attach` runs the pod's program on this machine.
 That program talks to the mock API server, where a thread reports for the only host."""
@@ -9,13 +9,11 @@ import pathlib
 import signal
 import socket
 import subprocess
-import sys
 import tempfile
 import threading
-import time
 
-sys.path.insert(0, os.path.join(os.path.dirname(__file__), '..', '..', 'lib'))
-import kubernetes_mock  # noqa: E402
+import kubernetes_mock
+from harness import wait_until
 
 KUBECTL = '''#!/bin/sh
 cd "$(dirname "$0")"
@@ -49,13 +47,6 @@ expect: [echoes match]
 '''
 DELETED = {'deletionTimestamp': '2030-01-01T00:00:00Z'}
 CUT = '{at: 0s, isolate: db-0}'
-
-
-def await_true(condition):
-    deadline = time.monotonic() + 60
-    while not condition():
-        assert time.monotonic() < deadline, 'a condition did not become true'
-        time.sleep(0.02)
 
 
 class Cluster:
@@ -105,7 +96,7 @@ class Cluster:
         return path.read_text().split('\n')[:-1] if path.exists() else []
 
     def serve(self):
-        await_true(lambda: len(self.lines('manifests')) == 2)
+        wait_until(lambda: len(self.lines('manifests')) == 2)
         ruleset = json.loads(self.lines('manifests')[1])['items'][-1]
         self.key = ('rulesets', 'shop', ruleset['metadata']['name'])
         self.store.put(self.key, ruleset)
@@ -151,7 +142,7 @@ class Cluster:
 def await_answers(cluster, spec, _):
     """Delays a partition until the clients have had answers, without which no run passes."""
     if spec.get('partitions'):
-        await_true(lambda: len(cluster.lines('addresses')) > 4)
+        wait_until(lambda: len(cluster.lines('addresses')) > 4)
 
 
 def test_a_run_passes_and_follows_a_replaced_pod():
@@ -159,7 +150,7 @@ def test_a_run_passes_and_follows_a_replaced_pod():
         """The host confirms the first and the last step only when the clients have caught up."""
         await_answers(cluster, spec, report)
         if spec.get('paused'):
-            await_true(lambda: '127.0.0.12' in cluster.lines('addresses'))
+            wait_until(lambda: '127.0.0.12' in cluster.lines('addresses'))
         if spec.get('killed') and report['pods'][1]['uid'] == '127.0.0.11':
             cluster.put_pod('db-1', '127.0.0.12')
 
@@ -196,7 +187,7 @@ def test_clients_can_use_services():
     def await_clients(cluster, spec, report):
         await_answers(cluster, spec, report)
         if spec.get('partitions'):
-            await_true(lambda: len(set(cluster.lines('addresses'))) > 1)
+            wait_until(lambda: len(set(cluster.lines('addresses'))) > 1)
 
     for number, status, text in (0, 2, 'there is no Service db-1'), (1, 0, 'verdict: pass'):
         os.environ[f'DB_{number}_SERVICE_HOST'] = f'127.0.0.2{number}'
@@ -251,12 +242,12 @@ def test_the_job_is_deleted_however_the_run_ends():
     ]:
         cluster = Cluster(duration='10m')
         outer = cluster.start('run', 'e.yaml', '--out', 'out')
-        await_true(lambda cluster=cluster: cluster.lines('addresses'))
+        wait_until(lambda cluster=cluster: cluster.lines('addresses'))
         inner = cluster.lines('inner')[0]
         run = subprocess.check_output(['pgrep', '-P', inner], text=True).split()[0]
         os.kill(int([outer.pid, inner, run][victim]), number)
         cluster.expect(status, text, process=outer)
-        await_true(lambda cluster=cluster, run=run:
+        wait_until(lambda cluster=cluster, run=run:
                    'job' in cluster.lines('deleted') and is_gone(run))
         assert (cluster.path / 'out/history.jsonl').exists() == (number == signal.SIGINT)
 
@@ -343,7 +334,7 @@ class Deployment(Cluster):
             self.store.put(self.OLD, None)
         for partition in spec.get('partitions', []):
             self.links.update(partition['links'])
-            await_true(lambda: self.OLD in objects or '127.0.0.21' in self.lines('addresses'))
+            wait_until(lambda: self.OLD in objects or '127.0.0.21' in self.lines('addresses'))
 
 
 def test_a_node_follows_its_pod_to_a_new_name():
@@ -359,7 +350,7 @@ def test_probes_in_flight_survive_the_move_to_a_new_pod():
     def await_probe(cluster, spec, report):
         objects, count = cluster.store.objects, len(cluster.lines('probes'))
         if cluster.OLD in objects and 'template' in objects[cluster.KEY]['spec']:
-            await_true(lambda: len(cluster.lines('probes')) > count + 1)
+            wait_until(lambda: len(cluster.lines('probes')) > count + 1)
         cluster.control(spec, report)
 
     cluster = Deployment('{at: 300ms, rollout: deployment/api}')
@@ -398,7 +389,7 @@ def test_the_pod_adapts_to_the_namespace_and_a_refusal_is_reported():
         {'spec': {'limits': [{'default': {'cpu': '50m'}, 'defaultRequest': {'cpu': '50m'}}]}},
     ])[1:-1])
     process = cluster.start('run', 'e.yaml')
-    await_true(lambda: cluster.lines('manifests'))
+    wait_until(lambda: cluster.lines('manifests'))
     job = json.loads(cluster.lines('manifests')[0])
     (cluster.path / 'events.json').write_text(json.dumps([
         {'involvedObject': job['metadata'], 'reason': 'FailedCreate', 'message': message}
@@ -658,6 +649,3 @@ def test_a_stalled_watch_of_the_pods_hides_no_crash():
         cluster.store.stalled_kinds = {'pods'}
         cluster.edit('echoes match', 'no node crashes')
         cluster.expect(status, text)
-
-
-globals()[sys.argv[1]]()

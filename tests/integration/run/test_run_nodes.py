@@ -1,12 +1,13 @@
 """Tests nodes without clients, clients on their node, and steps that signal one process."""
-# requires: namespaces redis-server
 import json
+import os
 import pathlib
 import subprocess
-import sys
 import tempfile
 
-PASS, FAIL, CANNOT_RUN, UNKNOWN = range(4)
+from harness import CANNOT_RUN, FAIL, PASS, UNKNOWN
+
+REQUIRES = ['namespaces', 'redis-server']
 REDIS = ('redis-server --dir {dir} --protected-mode no --repl-diskless-sync-delay 0 '
          '--appendonly yes --appendfsync no')
 SET = {'kind': 'set', 'clients': 2, 'rate': 20, 'mix': {'add': 1, 'read': 1}}
@@ -16,7 +17,7 @@ class Run:
     """Starts an experiment. Runs mostly wait, so a case starts all of them before it checks one."""
 
     def __init__(self, cluster, timeline, expect, command='run', **more):
-        self.directory = pathlib.Path(tempfile.mkdtemp(dir=sys.argv[2]))
+        self.directory = pathlib.Path(tempfile.mkdtemp(dir=os.getcwd()))
         cluster = {'network': 'lab', 'ready': {'within': '20s'}, **cluster}
         experiment = {'name': 'nodes', 'duration': '5s', 'cluster': cluster, 'timeline': timeline,
                       'expect': expect, **more}
@@ -156,6 +157,3 @@ def test_a_supervisor_has_to_replace_a_killed_child():
     assert 'process: "redis-server"' in neglected.ends(FAIL).read('replay.yaml')
     helped.ends(PASS, 'with its whole node')
     wrapped.ends(PASS, 'exit status 137')
-
-
-globals()[sys.argv[1]]()

@@ -1,23 +1,15 @@
 """Tests what a seed draws besides its faults: the values of variables, and the user's commands."""
-# requires: namespaces
 import json
-import os
-import subprocess
-import sys
 from pathlib import Path
 
-PASS, FAIL, CANNOT_RUN = range(3)
+from harness import CANNOT_RUN, FAIL, PASS, sever
+
+REQUIRES = ['namespaces']
 CLUSTER = {'nodes': 1, 'ports': {'client': 6379, 'peer': 16379}, 'ready': {'within': '30s'},
            'peers': '{name}={address}:{port.peer}',
            'command': 'raftkv --id {name} --bind {address} -p {port.client} '
                       '--peer-port {port.peer} --peers {peers} --data {dir}/db'}
 PAUSES = {'faults': ['pause'], 'interval': '100ms', 'quiet': '700ms'}
-
-
-def sever(status, *words):
-    done = subprocess.run(['sever', *words], capture_output=True, text=True)
-    assert done.returncode == status, done.stdout + done.stderr
-    return json.loads(done.stdout) if '--json' in words else done.stdout + done.stderr
 
 
 def write(**sections):
@@ -108,7 +100,3 @@ def test_a_fault_that_has_ended_excuses_no_command():
     write(timeline=[{'at': '100ms', 'pause': 'n1'}, {'at': '200ms', 'resume': 'n1'},
                     {'at': '1s', 'name': 'a', 'run': {'node': 'n1', 'command': 'false'}}])
     assert 'interrupt' not in sever(CANNOT_RUN, 'run', 'test.yaml')
-
-
-os.chdir(sys.argv[2])
-globals()[sys.argv[1]]()

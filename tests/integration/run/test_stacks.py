@@ -1,15 +1,14 @@
 """Tests clusters whose nodes differ: start order, jobs, names, health checks and services."""
-# requires: namespaces redis-server redis-cli busybox skopeo umoci
 import json
 import os
 import shutil
 import subprocess
-import sys
 from pathlib import Path
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[2] / 'lib'))
-import oci  # noqa: E402
+import oci
+from harness import sever
 
+REQUIRES = ['namespaces', 'redis-server', 'redis-cli', 'busybox', 'skopeo', 'umoci']
 REDIS = 'redis-server --protected-mode no'
 IDLE = 'sleep 1000'
 KILL = [{'at': '300ms', 'kill': 'db', 'for': '200ms'}]
@@ -27,17 +26,14 @@ def write(nodes, cluster=None, **keys):
          **keys}))
 
 
-def sever(*arguments):
-    output = subprocess.run(['sever', *arguments], text=True, stdout=subprocess.PIPE,
-                            stderr=subprocess.STDOUT).stdout
-    print(output)
-    return ' '.join(output.split())
+def output_of(*words):
+    return ' '.join(sever(None, *words).split())
 
 
 def run(nodes, cluster=None, **keys):
     write(nodes, cluster, **keys)
     shutil.rmtree('out', ignore_errors=True)
-    return sever('run', 'stack.yaml', '--out', 'out')
+    return output_of('run', 'stack.yaml', '--out', 'out')
 
 
 def database(**keys):
@@ -238,9 +234,5 @@ def test_mistakes_are_refused():
             ({'aliases': ['two words']}, {}, {}, 'not a valid host name'),
             ({'address': '10.77.0.9'}, {'address': '10.77.0.9'}, {}, 'a already has this')]:
         write({'a': database(**a), 'b': database(**b)}, **keys)
-        assert message in sever('validate', 'stack.yaml')
+        assert message in output_of('validate', 'stack.yaml')
     assert "in the lab's subnet" in run({'db': database(address='10.78.0.1')})
-
-
-os.chdir(sys.argv[2])
-globals()[sys.argv[1]]()

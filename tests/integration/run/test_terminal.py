@@ -1,5 +1,4 @@
 """Tests the short form on a pseudo-terminal, and the summaries of crashes and lost writes."""
-# requires: namespaces
 import contextlib
 import fcntl
 import json
@@ -9,11 +8,12 @@ import resource
 import shlex
 import struct
 import subprocess
-import sys
 import termios
 from pathlib import Path
 
-PASS, FAIL, CANNOT_RUN = 0, 1, 2
+from harness import CANNOT_RUN, FAIL, PASS
+
+REQUIRES = ['namespaces']
 WIDTH = 80
 RAFTKV = ('raftkv --id {name} --bind {address} --peer-port 16379 --peers {name}={address}:16379 '
           '--data {dir}/kv --election-timeout 100ms --heartbeat 20ms')
@@ -170,7 +170,3 @@ def test_the_verdict_does_not_repeat_a_crash_in_a_restart():
                workload={'kind': 'register', 'clients': 1, 'rate': 20})
     screen = on_terminal('sever run e.yaml --out out', FAIL)
     assert 'FAIL     no node crashes' in screen and '\nNO EFFECT' not in screen
-
-
-os.chdir(sys.argv[2])
-globals()[sys.argv[1]]()

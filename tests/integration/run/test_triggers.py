@@ -1,25 +1,16 @@
 """Tests log triggers and startup faults on real nodes."""
-# requires: namespaces
 import json
-import os
-import subprocess
-import sys
 from pathlib import Path
 
-PASS, FAIL, CANNOT_RUN, UNKNOWN = range(4)
+from harness import CANNOT_RUN, FAIL, PASS, UNKNOWN, sever
+
+REQUIRES = ['namespaces']
 SERVER = ('exec raftkv --id {name} --bind {address} -p {port.client} --peer-port {port.peer} '
           '--peers {peers} --data {dir}/db')
 # Only the rehearsal completes this bootstrap, so a fault can't come too late for it.
 BOOTSTRAP = ('if [ -e begun ]; then %s; else touch begun; echo creating; '
              'pwd | grep -q /rehearsal/ || exec sleep 600; fi')
 INTERRUPT = {'when': '^creating$', 'kill': 'writer', 'for': '10ms'}
-
-
-def sever(status, *words):
-    done = subprocess.run(['sever', *words], stdout=subprocess.PIPE, stderr=subprocess.STDOUT,
-                          text=True)
-    assert done.returncode == status, done.stdout
-    return done.stdout
 
 
 def run(status, out, script='true', cluster=(), **sections):
@@ -82,7 +73,3 @@ def test_a_cluster_that_never_starts_is_not_a_finding():
     output = run(CANNOT_RUN, 'out', 'echo creating; exit 7', startup='300ms', timeline=[INTERRUPT])
     assert 'FAIL' not in output, output
     assert Path('out/rehearsal/n1/log').read_text() == 'creating\n'
-
-
-os.chdir(sys.argv[2])
-globals()[sys.argv[1]]()

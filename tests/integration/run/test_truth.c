@@ -13,6 +13,7 @@ static void run_table(const char *arguments)
     child_needs("python3");
     start_program(&child, (const char *const[]){"sh", "-c", script, arguments, NULL});
     expect_code(child_finish(&child, &output), 0, &output);
+    fputs(text_get(&output), stdout); /* The runner lists the skipped and the repeated cells. */
     text_free(&output);
 }
 
@@ -37,10 +38,8 @@ static void every_workload_and_expectation_has_rows(void **state)
 static void the_sample_gets_the_right_verdicts(void **state)
 {
     int device = open("/dev/fuse", O_RDWR | O_CLOEXEC);
-    if (device < 0 || close(device) < 0) {
-        print_message("skipped, because this needs /dev/fuse\n");
-        skip();
-    }
+    if (device < 0 || close(device) < 0)
+        skip_because("this needs permission to open /dev/fuse");
     become_as_asked(state);
 #ifdef __SANITIZE_ADDRESS__
     run_table("garbage-at-the-end.set.lost.pause.run.single.http "

@@ -44,8 +44,7 @@ static void need_fuse(void)
 {
     if (!unavailable)
         return;
-    print_message("skipped: cannot mount a FUSE file system: %s\n", strerror(unavailable));
-    skip();
+    skip_because("cannot mount a FUSE file system: %s", strerror(unavailable));
 }
 
 static void start(const char *names)
@@ -279,7 +278,7 @@ static void closing_a_mapped_file_does_not_write_it(void **state)
 {
     (void)state;
     if (!kernel_is_from(5, 16))
-        skip();
+        skip_because("this needs Linux 5.16");
     put("host/shared", "old", 0);
     start("ext4");
     int fd = open("disk/shared", O_RDWR);

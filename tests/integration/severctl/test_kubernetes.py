@@ -1,21 +1,16 @@
-"""Runs `severctl --kube` against a mock API server and mock hosts.
-
-The first argument names a case, and the second is an empty directory.
-"""
-# requires: openssl
+"""Runs `severctl --kube` against a mock API server and mock hosts."""
 import json
 import os
-import select
 import shutil
 import ssl
 import subprocess
-import sys
 import threading
 import time
 
-sys.path.insert(0, os.path.join(os.path.dirname(__file__), "..", "..", "lib"))
-import kubernetes_mock  # noqa: E402
+import kubernetes_mock
+from harness import wait_until
 
+REQUIRES = ["openssl"]
 KEY = ("rulesets", "shop", "severctl")
 SEVERCTL = shutil.which("severctl")
 store = kubernetes_mock.Store()
@@ -84,13 +79,6 @@ def names(key):
 def fail(match, status):
     with store.changed:
         store.control("fail", {"match": match, "status": status})
-
-
-def await_true(condition):
-    deadline = time.monotonic() + 30
-    while not condition():
-        assert time.monotonic() < deadline
-        select.select([], [], [], 0.005)
 
 
 def test_an_adoption_names_a_group_and_ports_of_the_hosts():
@@ -251,13 +239,13 @@ def test_kubectl_gets_its_options_and_does_not_outlive_severctl():
     for context in ("slow", "ready"):  # severctl is killed while kubectl starts, and afterwards.
         os.remove("pid")
         with start(f"watch --context {context}") as process:
-            await_true(lambda: os.path.exists("pid"))
+            wait_until(lambda: os.path.exists("pid"))
             if context == "ready":
                 process.stdout.readline()
             process.kill()
         with open("pid") as file:
             pid = int(file.read())
-        await_true(lambda: not is_running(pid) and not os.listdir("tmp"))
+        wait_until(lambda: not is_running(pid) and not os.listdir("tmp"))
 
 
 def write(name, text):
@@ -297,8 +285,7 @@ def test_a_pod_uses_its_service_account_and_follows_its_token():
     ctl("status", "certificate", status=3, env=pod)
 
 
-def main():
-    os.chdir(sys.argv[2])
+def setup_function():
     os.mkdir("tmp")
     write("kubectl", KUBECTL)
     os.chmod("kubectl", 0o755)
@@ -312,8 +299,7 @@ def main():
         "matchLabels": {"app": "db"},
         "matchExpressions": [{"key": "app", "operator": "In", "values": ["db", "x"]}]}}})
     threading.Thread(target=play_hosts, daemon=True).start()
-    globals()[sys.argv[1]]()
+
+
+def teardown_function():
     assert not os.listdir("tmp")
-
-
-main()

@@ -3,12 +3,6 @@
 struct severd severd;
 struct lapses_state lapses;
 
-void skip_because(const char *reason)
-{
-    print_message("skipped: %s\n", reason);
-    skip();
-}
-
 /* --- severd --- */
 
 /* Becomes the owner of the namespaces, but stays outside them and has no capabilities. */
@@ -138,6 +132,7 @@ void require_fail_open(const char *what)
     lapses.seen = count_lapses();
     lapses.over_ns = monotonic_now_ns() + 2 * NS_PER_S;
     assert_compare(++lapses.excuses, <=, EXCUSES_MAX);
+    note_repetition("severd stalled, and reported that packets bypassed it");
 }
 
 /* --- sockets --- */

@@ -31,8 +31,6 @@ extern struct lapses_state lapses;
         if (monotonic_now_ns() > end_ns_)                                                          \
     fail_msg("in vain: %s", #condition)
 
-void skip_because(const char *reason);
-
 /* --- severd --- */
 
 void start_severd(const char *const *options);

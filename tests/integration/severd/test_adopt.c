@@ -610,7 +610,7 @@ int main(int argc, char **argv)
     if (network.root && kernel_is_from(6, 6))
         failed += run("ebpf", false);
     else
-        print_message("skipped: eBPF needs root and Linux 6.6\n");
+        note_omission("eBPF needs root and Linux 6.6");
     if (!sanitized) /* The next run covers the same code under the sanitizers. */
         failed += run("nftables", false);
     failed += run("nftables", true);

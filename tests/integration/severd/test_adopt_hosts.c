@@ -193,6 +193,7 @@ static bool is_cut_once(enum place from, enum place to, struct pair pair)
         print_message("%s failed: is there a lapse?\n", #condition);                               \
         await(sum_lapses() > seen_);                                                               \
         assert_compare(++tries_, <=, EXCUSES_MAX);                                                 \
+        note_repetition("severd stalled, and reported that packets bypassed it");                  \
     }
 
 /* --- tests --- */

@@ -22,7 +22,7 @@ static void expect_output(struct fixture *fixture, const char *script, const cha
     struct line line;
     char programs[PATH_MAX];
     if (!MACHINE_ARCHITECTURE)
-        skip();
+        skip_because("it needs x86-64");
     files_find_built("probes", programs, sizeof(programs));
     text_append(&whole,
                 "programs=$(realpath '%s')\n"
@@ -176,7 +176,7 @@ static void a_run_that_misses_a_static_program_names_the_remedy(void **state)
 static void a_failed_exec_interrupts_nothing(void **state)
 {
     if (!clock_filter_holds_calls())
-        skip();
+        skip_because("this kernel cannot hold system calls for a clock");
     expect_output(*state, "n1 dynamic fail; echo $?", "0\n");
 }
 
@@ -225,7 +225,7 @@ static void a_wait_under_the_thread_sanitizer_is_converted(void **state)
 static void a_program_with_file_capabilities_is_shifted_only_with_its_waits(void **state)
 {
     if (geteuid() != 0)
-        skip();
+        skip_because("this needs root");
     expect_output(
         *state,
         "chmod 711 .; cp $programs/{dynamic,static} .; PATH=$PATH:/usr/sbin\n"
@@ -241,7 +241,7 @@ static void a_program_with_file_capabilities_is_shifted_only_with_its_waits(void
 static void a_user_who_cannot_read_the_library_keeps_true_time(void **state)
 {
     if (geteuid() != 0)
-        skip();
+        skip_because("this needs root");
     expect_output(*state,
                   "chmod 711 .; mkdir -m 700 bin lib; cp $(command -v severctl) bin\n"
                   "cp $programs/../lib/libsever-clock.so lib; cp $programs/dynamic .\n"
@@ -255,7 +255,7 @@ static void a_user_who_cannot_read_the_library_keeps_true_time(void **state)
 static void the_caller_of_a_set_id_program_cannot_choose_its_clock(void **state)
 {
     if (geteuid() != 0)
-        skip();
+        skip_because("this needs root");
     expect_output(*state,
                   "chmod 711 .; quietly clock n2 -2h; own=$(n1 printenv SEVER_CLOCK_PAGE)\n"
                   "install -m 644 ${own%/*}/n2.clock other; cp $programs/{dynamic,static} .\n"

@@ -465,7 +465,7 @@ static const char oldest_source[] =
 static void an_older_glibc_is_asked_for_the_current_functions(void **state)
 {
 #ifndef __x86_64__
-    skip();
+    skip_because("it needs x86-64");
 #endif
     expect_compiled_wait(*state, "gcc", "gcc", "c", oldest_source, 10);
 }

@@ -406,10 +406,8 @@ static void segments_that_a_cut_drops_are_counted(void **state)
     struct severd severd;
     int port;
     char buffer[16];
-    if (filter_allowed() < 0) {
-        print_message("socket filters are refused here: skipped\n");
-        skip();
-    }
+    if (filter_allowed() < 0)
+        skip_because("socket filters are refused here");
     severd_start(&severd, "1", NULL);
     severd_add_node(&severd, "n1");
     severd_add_node(&severd, "n2");

@@ -292,10 +292,8 @@ static void startup_fails_without_a_run_directory(void **state)
     struct text printed = {0};
     severd_launch(&severd, "1", NULL, run_on_read_only);
     int code = await_refusal(&severd, &printed);
-    if (code == EXIT_SUCCESS) {
-        print_message("nothing may be mounted here: skipped\n");
-        skip();
-    }
+    if (code == EXIT_SUCCESS)
+        skip_because("nothing may be mounted here");
     assert_int_equal(code, EXIT_FAILURE);
     assert_non_null(strstr(text_get(&printed), "--run-dir"));
     assert_non_null(strstr(text_get(&printed), "Read-only file system"));
@@ -317,10 +315,8 @@ static void adding_a_node_fails_on_a_full_disk(void **state)
     severd_launch(&severd, "1", extra, run_on_full_disk);
     int code = await_refusal(&severd, &printed);
     unlink(ruleset);
-    if (code == EXIT_SUCCESS) {
-        print_message("nothing may be mounted here: skipped\n");
-        skip();
-    }
+    if (code == EXIT_SUCCESS)
+        skip_because("nothing may be mounted here");
     if (code != EXIT_FAILURE || !strstr(text_get(&printed), "No space left on device"))
         fail_msg("%d: %s", code, text_get(&printed));
     text_free(&printed);

@@ -351,7 +351,7 @@ static void a_machine_without_ipv6_has_labs(void **state)
     struct fixture *fixture = *state;
     struct text output = {0};
     if (geteuid() != 0)
-        skip();
+        skip_because("this needs root");
     severd_stop(&fixture->severd);
     launch(fixture, fixture->as_nobody ? become_nobody_without_ipv6 : become_one_without_ipv6);
     assert_int_equal(ctl(fixture, &output, "lab up 2 --subnet6 fd01::/64"), 1);

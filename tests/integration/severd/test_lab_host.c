@@ -282,7 +282,7 @@ static void only_one_lab_gets_the_host_and_the_other_gets_advice(void **state)
     void *labs[2] = {*state};
     struct child asking[2];
     if (geteuid() != 0)
-        skip();
+        skip_because("this needs root");
     set_up(&labs[1]);
     for (int i = 0; i < 2; i++)
         begin(labs[i], &asking[i], "lab up 1 --host");
@@ -302,7 +302,7 @@ static void only_one_lab_gets_the_host_and_the_other_gets_advice(void **state)
 static void suggested_subnets_are_free(void **state)
 {
     if (geteuid() != 0)
-        skip();
+        skip_because("this needs root");
     shell("for to in 10.0.0.0/8 fd77::/48 fd78::5; do ip route add $to dev lo proto 77; done");
     expect(
         *state, 1,

@@ -41,7 +41,7 @@ static void a_node_can_change_its_network_sysctls(void **state)
     struct fixture *fixture = *state;
     struct text output = {0};
     if (access("/proc/sys/net/ipv4/ip_forward", W_OK))
-        skip(); /* Sysctls are read-only in a container. */
+        skip_because("/proc/sys is read-only here, as in many containers");
     child_needs("ip");
     must(fixture, "lab up 2");
     assert_int_equal(sh(fixture, "n1", "", "echo\t1\t>/proc/sys/net/ipv4/ip_forward", &output), 0);
@@ -56,7 +56,7 @@ static void sysfs_shows_the_nodes_devices(void **state)
     struct fixture *fixture = *state;
     struct text output = {0};
     if (access("/proc/sys/net/ipv4/ip_forward", W_OK))
-        skip(); /* a container, which allows no new sysfs either */
+        skip_because("/proc/sys is read-only here, as in many containers");
     child_needs("ip");
     must(fixture, "lab up 2");
     must(fixture, "lab exec n1 -- ip link add br0 mtu 1234 type bridge");
@@ -91,7 +91,7 @@ static void programs_with_file_capabilities_start(void **state)
     struct text output = {0};
     char command[600], directory[] = "/tmp/sever-test-XXXXXX";
     if (geteuid() != 0)
-        skip(); /* Only root can set file capabilities. */
+        skip_because("this needs root");
     child_needs("setcap");
     assert_non_null(mkdtemp(directory));
     assert_int_equal(chmod(directory, 0755), 0);
@@ -159,7 +159,7 @@ static void the_host_is_in_the_lab(void **state)
         "[ $(ip -br link | wc -l) = 1 ] && ! grep 10.77 seen && echo left alone; rm -r $PWD";
     struct text output = {0};
     if (geteuid() != 0 || fixture->as_nobody)
-        skip();
+        skip_because("this variant does not run as root");
     child_needs("ip");
     const char *words[] = {"timeout", "100",          "unshare",         "--net",       "--pid",
                            "--fork",  "--kill-child", "--mount-proc",    "sh",          "-c",
@@ -188,7 +188,7 @@ static void nodes_do_not_use_the_hosts_nscd(void **state)
     struct fixture *fixture = *state;
     struct text output = {0};
     if (geteuid() != 0 || fixture->as_nobody)
-        skip();
+        skip_because("this variant does not run as root");
     severd_stop(&fixture->severd);
     launch(fixture, become_one_with_nscd);
     must(fixture, "lab up 2");

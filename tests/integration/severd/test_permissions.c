@@ -30,12 +30,6 @@ static int tear_down(void **state)
     return files_end(directory);
 }
 
-static void skip_because(const char *reason)
-{
-    print_message("skipped: %s\n", reason);
-    skip();
-}
-
 /* Starts severd as this user. If `inside` is set, it runs in a user namespace in which every user
  * appears as nobody. */
 static void start_in(uid_t user, bool inside, const char *const extra[],

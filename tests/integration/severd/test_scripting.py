@@ -11,9 +11,10 @@ import subprocess
 import sys
 import termios
 
+import pytest
+
 SOURCE = os.path.abspath(os.path.dirname(__file__) + '/../../..')
 CLONE_NEWNET = 0x40000000
-SKIPPED = 77
 
 
 def run(*words, status=0):
@@ -42,9 +43,14 @@ def wrap(name):
                    'sleep', '600')
 
 
+def setup_function():
+    os.environ['XDG_RUNTIME_DIR'] = os.getcwd()
+    os.environ.pop('SEVER_URL', None)
+
+
 def test_the_api_answers_a_namespace_limit_with_400():
     if subprocess.run(['unshare', '-Ur', 'true']).returncode:
-        sys.exit(SKIPPED)
+        pytest.skip('this user cannot create a user namespace')
     with started('unshare', '-Ur', 'sh', '-c', 'echo 0 >/proc/sys/user/max_net_namespaces; '
                  'exec severd --die-with-parent --ready-fd 1 --listen unix:$PWD/api'):
         api = http.client.HTTPConnection('localhost')
@@ -58,7 +64,7 @@ def test_the_api_answers_a_namespace_limit_with_400():
 
 def test_doctor_says_that_the_loopback_device_is_down():
     if ctypes.CDLL(None).unshare(CLONE_NEWNET) != 0:
-        sys.exit(SKIPPED)
+        pytest.skip('this needs root')
     done = subprocess.run(['sever', 'doctor'], text=True, capture_output=True)
     assert done.returncode == 2 and 'ip link set lo up' in done.stderr, done
 
@@ -66,7 +72,7 @@ def test_doctor_says_that_the_loopback_device_is_down():
 def test_severctl_finds_the_only_wrap():
     """This needs a network namespace, because it uses severd's default address."""
     if ctypes.CDLL(None).unshare(CLONE_NEWNET) != 0:
-        sys.exit(SKIPPED)
+        pytest.skip('this needs root')
     run('ip', 'link', 'set', 'lo', 'up')
     with wrap('one') as (process, one):
         assert (one['pid'], one['directory']) == (process.pid, os.path.realpath('one'))
@@ -127,7 +133,7 @@ def run_in_source(*words):
 
 def test_every_response_matches_the_openapi_description():
     if subprocess.run(['unshare', '-Urn' if os.geteuid() else '-n', 'true']).returncode != 0:
-        sys.exit(SKIPPED)  # Some operations need a lab.
+        pytest.skip('this user cannot create a network namespace')
     run_in_source(sys.executable, 'tests/integration/severd/openapi.py')
 
 
@@ -137,9 +143,3 @@ def test_the_pytest_example_passes():
 
 def test_the_node_example_passes():
     run_in_source('node', 'examples/fixtures/example.test.mjs')
-
-
-os.chdir(sys.argv[2])
-os.environ['XDG_RUNTIME_DIR'] = os.getcwd()
-os.environ.pop('SEVER_URL', None)
-globals()[sys.argv[1]]()

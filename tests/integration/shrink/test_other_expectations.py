@@ -1,11 +1,8 @@
 """A shrunk file keeps the expectations that did not fail, but does not need to test them."""
-import json
-import os
-import subprocess
-import sys
 from pathlib import Path
 
-PASS, FAIL, CANNOT_RUN, UNKNOWN = range(4)
+from harness import CANNOT_RUN, FAIL, PASS, UNKNOWN, sever
+
 HEAD = """name: test
 duration: 20s
 cluster:
@@ -22,12 +19,6 @@ expect:
 
 def write_experiment(*expectations):
     Path('test.yaml').write_text(HEAD + ''.join(f'  - {text}\n' for text in expectations))
-
-
-def sever(status, words):
-    done = subprocess.run(['sever', *words.split()], text=True, capture_output=True)
-    assert done.returncode == status, done.stdout + done.stderr
-    return json.loads(done.stdout) if '--json' in words else done.stdout + done.stderr
 
 
 def test_one_bug_cannot_be_traded_for_another():
@@ -53,7 +44,3 @@ def test_one_expectation_has_to_be_tested():
     assert 'only sever sim' in sever(CANNOT_RUN, 'run test.yaml')
     write_experiment('if tested, linearizable', 'minority stops within 9s')
     sever(UNKNOWN, 'sim test.yaml')
-
-
-os.chdir(sys.argv[2])
-globals()[sys.argv[1]]()

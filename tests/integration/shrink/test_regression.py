@@ -1,14 +1,13 @@
 """A replay of a failure that passes is followed by variations, here in real time."""
 import json
-import os
 import shutil
 import signal
 import subprocess
-import sys
 import time
 from pathlib import Path
 
-PASS, FAIL, CANNOT_RUN, UNKNOWN = range(4)
+from harness import FAIL, PASS, UNKNOWN, sever
+
 LOSS = 'no acknowledged write lost'
 STORED = Path(__file__).resolve().parent / 'replays'
 # Each restart takes the next line of the plan as a command.
@@ -37,22 +36,25 @@ def set_plan(*restarts):
     shutil.rmtree('out', ignore_errors=True)
 
 
-def sever(status, words, *restarts):
+def follow_plan(status, words, *restarts):
     set_plan(*restarts)
-    done = subprocess.run(['sever', *words.split(), '--out', 'out'], text=True,
-                          stdout=subprocess.PIPE)
-    assert done.returncode == status, done.stdout
-    return json.loads(done.stdout) if '--json' in words else done.stdout
+    return sever(status, f'{words} --out out', stderr=None)
 
 
 def record_failure():
-    sever(FAIL, 'run test.yaml', LOSE)
+    follow_plan(FAIL, 'run test.yaml', LOSE)
     shutil.copy('out/replay.yaml', 'bug.yaml')
+
+
+def setup_function():
+    Path('test.yaml').write_text(EXPERIMENT)
+    Path('server').write_text(SERVER)
+    Path('server').chmod(0o755)
 
 
 def test_a_lucky_run_does_not_pass():
     record_failure()
-    result = sever(FAIL, 'run bug.yaml --variations 5 --jobs 1 --json', WORK, WORK, LOSE)
+    result = follow_plan(FAIL, 'run bug.yaml --variations 5 --jobs 1 --json', WORK, WORK, LOSE)
     assert (result['seed'], result['directory']) == (1, 'out') and 'different_failure' not in result
     assert result['variations']['directory'] == 'out/variation-2', result
     assert sorted(path.name for path in Path('out').glob('var*')) == [
@@ -61,7 +63,7 @@ def test_a_lucky_run_does_not_pass():
     for name in 'report.txt', 'report.html', 'junit.xml':
         assert 'in variation 2' in Path('out', name).read_text(), name
     assert 'shrink out/variation-2 instead' in subprocess.getoutput('sever shrink out')
-    assert 'variations' not in sever(PASS, 'run bug.yaml --seed 1 --json', WORK, LOSE)
+    assert 'variations' not in follow_plan(PASS, 'run bug.yaml --seed 1 --json', WORK, LOSE)
 
 
 def test_a_suite_reports_a_fix_and_a_different_failure():
@@ -69,22 +71,22 @@ def test_a_suite_reports_a_fix_and_a_different_failure():
     bug = Path('bug.yaml')
     bug.write_text(bug.read_text().replace('failure: {',
                                            'failure: {failures: 3, runs: 10, variations: 2, '))
-    output = sever(PASS, 'test bug.yaml')
+    output = follow_plan(PASS, 'test bug.yaml')
     assert '0 of 2 runs failed; 3 in 10 did before' in output and 'may have missed' in output
-    assert 'a different failure' in sever(FAIL, 'test bug.yaml --jobs 1', WORK, 'echo BUG')
+    assert 'a different failure' in follow_plan(FAIL, 'test bug.yaml --jobs 1', WORK, 'echo BUG')
 
 
 def test_a_server_that_stays_down_is_no_fix():
     record_failure()
-    output = sever(UNKNOWN, 'run bug.yaml --variations 2 --jobs 1', WORK, 'exit 1')
+    output = follow_plan(UNKNOWN, 'run bug.yaml --variations 2 --jobs 1', WORK, 'exit 1')
     assert 'variation 1 has no verdict' in output and Path('out/variation-1/n1/log').exists()
 
 
 def test_a_replay_of_the_last_release_gets_variations():
     shutil.copy(STORED / '3d6919b-real-replay.yaml', 'bug.yaml')
-    assert 'in variation 1' in sever(FAIL, 'test bug.yaml --jobs 1', WORK, LOSE)
+    assert 'in variation 1' in follow_plan(FAIL, 'test bug.yaml --jobs 1', WORK, LOSE)
     shutil.copy('out/1-bug-1/replay.yaml', 'bug.yaml')
-    assert 'in variation 1' in sever(FAIL, 'test bug.yaml --jobs 1', WORK, LOSE)
+    assert 'in variation 1' in follow_plan(FAIL, 'test bug.yaml --jobs 1', WORK, LOSE)
 
 
 def test_interrupted_variations_are_no_pass():
@@ -96,10 +98,3 @@ def test_interrupted_variations_are_no_pass():
     run.terminate()
     assert json.loads(run.communicate()[0])['verdict'] == 'cannot run'
     assert run.returncode == -signal.SIGTERM and not list(Path('out').glob('variation-*'))
-
-
-os.chdir(sys.argv[2])
-Path('test.yaml').write_text(EXPERIMENT)
-Path('server').write_text(SERVER)
-Path('server').chmod(0o755)
-globals()[sys.argv[1]]()

@@ -1,24 +1,16 @@
 """Tests replays and shrinking across checkouts."""
-# requires: namespaces
 import json
 import os
 import re
 import shutil
-import subprocess
-import sys
 from pathlib import Path
 
-PASS, FAIL, CANNOT_RUN, UNKNOWN = range(4)
+from harness import CANNOT_RUN, FAIL, PASS, sever
+
+REQUIRES = ['namespaces']
 SERVER = 'raftkv --id {name} --bind {address} -p {port.client} --data {dir}/db'
 CLUSTER = {'nodes': 1, 'command': SERVER,
            'ports': {'client': 7000}, 'system': 'client', 'client': {'role': 'echo leader'}}
-
-
-def sever(status, words, cwd='.'):
-    done = subprocess.run(['sever', *words.split()], text=True, stdout=subprocess.PIPE,
-                          stderr=subprocess.STDOUT, cwd=cwd)
-    assert done.returncode == status, done.stdout
-    return done.stdout
 
 
 def write(name, text):
@@ -47,14 +39,14 @@ def make_checkouts(in_git):
 
 def test_a_committed_file_tests_its_own_checkout():
     make_checkouts(in_git=False)
-    sever(PASS, 'run chaos/e.yaml --out run', 'first')
+    sever(PASS, 'run chaos/e.yaml --out run', cwd='first')
     replay = Path('first/run/replay.yaml').read_text()
     assert os.getcwd() not in replay
     write('second/tests/old/bug.yaml', replay)
-    sever(FAIL, 'run ../second/tests/old/bug.yaml', 'first')
-    sever(FAIL, 'test ../tests --out ../../out', 'second/bin')
+    sever(FAIL, 'run ../second/tests/old/bug.yaml', cwd='first')
+    sever(FAIL, 'test ../tests --out ../../out', cwd='second/bin')
     write('downloads/bug.yaml', replay)
-    sever(FAIL, 'run ../../downloads/bug.yaml --out again', 'second/bin')
+    sever(FAIL, 'run ../../downloads/bug.yaml --out again', cwd='second/bin')
     assert 'which checkout' in sever(CANNOT_RUN, 'run downloads/bug.yaml')
 
 
@@ -62,20 +54,20 @@ def test_absolute_paths_follow_the_checkout():
     make_checkouts(in_git=True)
     sever(PASS, f'run first/chaos/e.yaml --out run --set program={os.getcwd()}/first/bin/verify')
     sever(PASS, 'run run/replay.yaml')
-    sever(FAIL, 'run ../run/replay.yaml --out again', 'second')
+    sever(FAIL, 'run ../run/replay.yaml --out again', cwd='second')
     shutil.copy('second/again/replay.yaml', 'first/back.yaml')
     sever(PASS, 'run first/back.yaml')
     os.rename('second', 'with space')
-    assert 'quoting' in sever(CANNOT_RUN, 'run again/replay.yaml', 'with space')
+    assert 'quoting' in sever(CANNOT_RUN, 'run again/replay.yaml', cwd='with space')
 
 
 def test_a_nested_checkout_never_uses_the_outer_one():
     make_checkouts(in_git=True)
-    sever(PASS, 'run chaos/e.yaml --out run', 'first')
+    sever(PASS, 'run chaos/e.yaml --out run', cwd='first')
     shutil.copy('first/run/replay.yaml', 'second')
     os.remove('second/chaos/e.yaml')
     os.rename('second', 'first/nested')
-    assert 'which checkout' in sever(CANNOT_RUN, 'test nested/replay.yaml', 'first')
+    assert 'which checkout' in sever(CANNOT_RUN, 'test nested/replay.yaml', cwd='first')
 
 
 def test_an_ambiguous_copy_is_refused():
@@ -87,12 +79,12 @@ def test_an_ambiguous_copy_is_refused():
 
 def test_a_file_without_a_marker_keeps_its_directories():
     make_checkouts(in_git=False)
-    sever(PASS, 'run chaos/e.yaml --out run', 'first')
+    sever(PASS, 'run chaos/e.yaml --out run', cwd='first')
     paths = f'paths: {{files: {os.getcwd()}/first/chaos, programs: {os.getcwd()}/first}}'
     write('second/old.yaml', re.sub('paths: .*', paths, Path('first/run/replay.yaml').read_text()))
-    sever(PASS, 'run old.yaml', 'second')
+    sever(PASS, 'run old.yaml', cwd='second')
     os.rename('first', 'gone')
-    assert 'first/chaos is missing' in sever(CANNOT_RUN, 'run old.yaml', 'second')
+    assert 'first/chaos is missing' in sever(CANNOT_RUN, 'run old.yaml', cwd='second')
 
 
 def test_the_command_line_replaces_stored_arguments():
@@ -102,7 +94,7 @@ def test_the_command_line_replaces_stored_arguments():
     sever(FAIL, 'run e.yaml --out run -- bug')
     sever(FAIL, 'test run/replay.yaml --out out')
     sever(FAIL, 'run run/replay.yaml -- bug')
-    fixed = json.loads(sever(PASS, 'run run/replay.yaml --json --seed 1 --'))
+    fixed = sever(PASS, 'run run/replay.yaml --json --seed 1 --')
     assert fixed['again'].endswith(' --')
 
 
@@ -115,10 +107,10 @@ def test_another_status_is_another_cause():
     write_experiment('ci/e.yaml', cluster=cluster, timeline=[
         {'at': '0s', 'kill': 'n1'}, {'at': '0s', 'kill': 'n2'},
         {'at': 'end', 'check': {'command': ['bash', '-c', script]}}])
-    verdict = json.loads(sever(FAIL, 'run e.yaml --out run --json', 'ci'))
+    verdict = sever(FAIL, 'run e.yaml --out run --json', cwd='ci')
     assert verdict['expectations'][0]['violation']['status'] == 2
     os.rename('ci', 'pc')
-    assert json.loads(sever(PASS, 'shrink pc/run --json --jobs 2'))['after']['faults'] == 2
+    assert sever(PASS, 'shrink pc/run --json --jobs 2')['after']['faults'] == 2
 
 
 def test_a_writer_check_has_a_control():
@@ -137,10 +129,6 @@ def test_a_command_keeps_its_time_and_restart():
                      workload={'command': ['bash', '-c', script]},
                      timeline=[{'at': '700ms', 'kill': 'n1'}, {'at': '30700ms', 'restart': 'n1'}])
     sever(FAIL, 'run e.yaml --out run')
-    summary = json.loads(sever(PASS, 'shrink run --json --jobs 3'))
+    summary = sever(PASS, 'shrink run --json --jobs 3')
     assert summary['after']['duration_ns'] >= 600e9 and summary['failures'] > 0, summary
     assert 'for: 30s' in summary['timeline'][0], summary
-
-
-os.chdir(sys.argv[2])
-globals()[sys.argv[1]]()

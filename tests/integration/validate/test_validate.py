@@ -1,18 +1,12 @@
 """Tests `sever validate` and `sever doctor`."""
-# requires: namespaces
 import json
 import os
-import subprocess
-import sys
 from pathlib import Path
 
+from harness import CANNOT_RUN, PASS, sever
+
+REQUIRES = ['namespaces']
 CLUSTER = {'nodes': 1, 'command': 'touch started', 'ports': {'client': 7000}}
-
-
-def sever(status, *words, **options):
-    done = subprocess.run(['sever', *words, '--json'], text=True, capture_output=True, **options)
-    assert done.returncode == status, done.stdout + done.stderr
-    return json.loads(done.stdout)
 
 
 def write(**keys):
@@ -23,7 +17,7 @@ def write(**keys):
 
 def test_validation_starts_and_writes_nothing():
     write(requires=['touch required'])
-    assert [test['result'] for test in sever(0, 'validate', '.')['tests']] == ['valid']
+    assert [test['result'] for test in sever(PASS, 'validate . --json')['tests']] == ['valid']
     assert os.listdir() == ['e.yaml']
 
 
@@ -38,27 +32,24 @@ def test_each_missing_program_or_file_is_named():
             {'timeline': [{'at': '0s', 'run': {'command': 'absent'}}]},
             {'timeline': [{'at': '0s', 'kill': 'absent'}]}]:
         write(**keys)
-        [test] = sever(2, 'validate', 'e.yaml')['tests']
+        [test] = sever(CANNOT_RUN, 'validate e.yaml --json')['tests']
         assert test['result'] == 'invalid' and 'absent' in test['reason'], (keys, test)
 
 
 def test_every_combination_of_a_matrix_is_validated():
     write(matrix={'program': ['touch', 'absent']}, cluster=CLUSTER | {'command': ['{var.program}']})
-    assert [test['result'] for test in sever(2, 'validate', '.')['tests']] == ['valid', 'invalid']
-    sever(0, 'validate', '.', '--set', 'program=touch')
+    tests = sever(CANNOT_RUN, 'validate . --json')['tests']
+    assert [test['result'] for test in tests] == ['valid', 'invalid']
+    sever(PASS, 'validate . --set program=touch --json')
 
 
 def test_a_directory_without_experiments_is_an_error():
     Path('other.yaml').write_text('services: {}')
-    assert sever(2, 'validate', '.')['tests'][0]['result'] == 'ignored'
+    assert sever(CANNOT_RUN, 'validate . --json')['tests'][0]['result'] == 'ignored'
 
 
 def test_doctor_uses_its_own_severd_and_leaves_no_files():
     environment = os.environ | {'SEVER_URL': 'unix:absent', 'TMPDIR': os.getcwd()}
-    checks = sever(0, 'doctor', env=environment)['checks']
+    checks = sever(PASS, 'doctor --json', env=environment)['checks']
     assert 'open files' in [check['name'] for check in checks]
     assert not os.listdir()
-
-
-os.chdir(sys.argv[2])
-globals()[sys.argv[1]]()

@@ -1,8 +1,7 @@
 """Tests faults that begin at a request, with real TCP, TLS and DTLS.
 
-The cases start this file again as a client: test_requests.py client CODE
+The cases start this file again as a client: test_requests.py CODE
 """
-# requires: namespaces openssl
 
 import contextlib
 import json
@@ -16,6 +15,9 @@ import threading
 import time
 import urllib.request
 
+from harness import sever
+
+REQUIRES = ['namespaces', 'openssl']
 TIMEOUT_S = 60
 SCRIPT = os.path.abspath(__file__)
 NETWORKS = 'lab', 'routes'
@@ -145,11 +147,8 @@ def shake_hands_over_dtls():
 
 # ---- for the cases -------------------------------------------------------------------------------
 
-def sever(options, code, status=0):
-    result = subprocess.run(['sever', 'with', *options.split(), '--', sys.executable, SCRIPT,
-                             'client', code], capture_output=True, text=True, timeout=TIMEOUT_S)
-    assert result.returncode == status, result
-    return result.stderr
+def run_client(options, code, status=0):
+    sever(status, 'with', *options.split(), '--', sys.executable, SCRIPT, code, timeout=TIMEOUT_S)
 
 
 def run(options, code, status=0, tls=None):
@@ -157,7 +156,7 @@ def run(options, code, status=0, tls=None):
     with socketserver.ThreadingTCPServer(('127.0.0.1', 0), Lines) as server:
         server.executed, server.tls = [], tls
         threading.Thread(target=server.serve_forever, args=[0.02], daemon=True).start()
-        sever(f'--port db={server.server_address[1]} {options}', code, status)
+        run_client(f'--port db={server.server_address[1]} {options}', code, status)
         server.shutdown()
     return server.executed
 
@@ -214,8 +213,8 @@ def test_dtls_survives_one_lost_datagram():
                               text=True) as server:
             try:
                 port = int(next(line for line in server.stdout if 'ACCEPT' in line).split(':')[1])
-                sever(f'--network {network} --port db={port}/udp --loss {link},100%,request=2',
-                      'shake_hands_over_dtls()')
+                run_client(f'--network {network} --port db={port}/udp --loss {link},100%,request=2',
+                           'shake_hands_over_dtls()')
             finally:
                 server.kill()
 
@@ -227,8 +226,5 @@ def test_the_simulator_refuses_a_request():
     assert result.returncode == 2 and 'requests apart' in result.stderr, result
 
 
-if sys.argv[1] == 'client':
-    exec(sys.argv[2])
-else:
-    os.chdir(sys.argv[2])
-    globals()[sys.argv[1]]()
+if __name__ == '__main__':
+    exec(sys.argv[1])

@@ -2,7 +2,6 @@
 
 Most clients are Bash scripts on routes, because a sweep starts its command many times.
 """
-# requires: namespaces openssl
 
 import contextlib
 import json
@@ -16,6 +15,9 @@ import threading
 import time
 from xml.etree import ElementTree
 
+from harness import also_as_nobody
+
+REQUIRES = ['namespaces', 'openssl']
 TIMEOUT_S = 120
 EXAMPLE = pathlib.Path(__file__).resolve().parents[3] / 'examples/payment'
 PRELUDE = '''connect() { exec 3<>/dev/tcp/127.0.0.1/$1; }
@@ -25,11 +27,6 @@ connect $SEVER_PORT_DB
 LOST_REPLY = 'db,reply-lost,connection=1,request=1,offset=0,bytes=4,reply=4'
 # The server does not answer this request, so no run has to wait for a timeout.
 NOTIFY = 'echo notify >&3'
-
-
-def also_as_nobody(case):
-    """Marks a case for python_cases.c, which starts it a second time as an ordinary user."""
-    return case
 
 
 class Echo(socketserver.StreamRequestHandler):
@@ -181,7 +178,3 @@ def test_options_that_do_not_fit_are_refused():
                              ('--sweep --only db,silence', 'not a point'),
                              (f'--sweep --only x{LOST_REPLY}', 'no --port')):
         assert message in run(2, f'sever with --port db {options} -- true'.split()).stderr
-
-
-os.chdir(sys.argv[2])
-globals()[sys.argv[1]]()

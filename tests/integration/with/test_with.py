@@ -1,9 +1,7 @@
 """Runs `sever with` against echo servers on free ports.
 
-    test_with.py CASE              runs one case
-    test_with.py client CODE       runs CODE as the command, with this file's functions
+The cases start this file again as the command. `test_with.py CODE` runs CODE with its functions.
 """
-# requires: namespaces
 
 import contextlib
 import json
@@ -22,18 +20,11 @@ import threading
 import time
 import urllib.request
 
+from harness import also_as_nobody, note_omission, only_as_nobody, skip
+
+REQUIRES = ['namespaces']
 TIMEOUT_S = 60
 TOO_SLOW = 77  # A command exits with this if a busy machine has made it miss its moment.
-
-
-def also_as_nobody(case):
-    """Marks a case for python_cases.c, which starts it a second time as an ordinary user."""
-    return case
-
-
-def only_as_nobody(case):
-    """Marks a case for python_cases.c, which never starts it as root."""
-    return case
 
 
 class Echo(socketserver.BaseRequestHandler):
@@ -113,7 +104,7 @@ def call_api(method, path):
 # ---- for the cases -------------------------------------------------------------------------------
 
 def client(code):
-    return [sys.executable, __file__, 'client', code]
+    return [sys.executable, __file__, code]
 
 
 def start(options, command, before=(), **settings):
@@ -127,6 +118,12 @@ def finish(process, status, *parts, given=None):
     for part in parts:
         assert part in output, f'{part!r} is missing from: {output}'
     return output
+
+
+def was_in_time(process):
+    if process.wait(TIMEOUT_S) == TOO_SLOW:
+        note_omission('the command missed its moment on a busy machine')
+    return process.returncode != TOO_SLOW
 
 
 def descendants(pid):
@@ -146,6 +143,8 @@ def test_faults_act_on_packets():
     hosts = ['127.0.0.1', 'localhost'] + ['::1'] * has_ipv6()
     if has_ipv6():
         start_server(Ipv6Server(('::1', db), Echo))
+    else:
+        note_omission('this machine has no IPv6')
     ports = f'--network lab --port db={db} --port cache={cache}'
     delayed = start(f'{ports} --delay db,40ms --slice cache->app,1', client(
         f'for host in {hosts}: assert echo({db}, host) >= 0.16\n'
@@ -319,7 +318,7 @@ def test_traffic_that_missed_the_fault_proves_nothing():
     runs = [start(f'--network {network} --port db={options}', client(code))
             for network in ('lab', 'routes') for options, code in cases]
     for run in runs:
-        if run.wait(TIMEOUT_S) != TOO_SLOW:
+        if was_in_time(run):
             finish(run, 2, 'had no effect')
 
 
@@ -347,7 +346,7 @@ def test_a_service_must_be_live_during_the_fault():
             with server.accept()[0] as connection:
                 server.close()
                 connection.send(connection.recv(1))
-    if run.wait(TIMEOUT_S) != TOO_SLOW:
+    if was_in_time(run):
         finish(run, 2, 'a service that is down')
 
 
@@ -358,7 +357,7 @@ def test_a_fin_proves_nothing_but_data_does():
             for network in ('lab', 'routes') for fault in ('--cut @3s', '--delay 1ms,@3s')
             for data in (b'', b'x')]
     for run, status in runs:
-        if run.wait(TIMEOUT_S) != TOO_SLOW:
+        if was_in_time(run):
             finish(run, status, 'had no effect' if status else 'took effect')
 
 
@@ -542,8 +541,10 @@ def test_only_the_users_toxiproxy_clients_need_no_token():
 
 def test_ssh_accepts_roots_configuration():
     """Only root can set this up, by mounting another configuration in a private namespace."""
-    if os.getuid() != 0 or not shutil.which('ssh'):
-        return
+    if os.getuid() != 0:
+        skip('this needs root')
+    if not shutil.which('ssh'):
+        skip('ssh is not installed')
     script = ('mount -t tmpfs -o mode=755 none /etc/ssh; cd /etc/ssh; umask 022\n'
               f'cp {shutil.which("sever")} {shutil.which("severd")} .\n'
               'echo "Include *.conf" >ssh_config; echo "Include /etc/ssh/inner" >outer.conf\n'
@@ -574,7 +575,7 @@ def in_own_namespaces(case):
     user = [] if os.getuid() == 0 and case != 'without_namespaces' else ['--map-root-user']
     subprocess.run(['unshare', *user, '--net', '--mount', 'sh', '-ec',
                     'ip link set lo up; ip address add 192.0.2.1/32 dev lo; exec "$@"', 'sh',
-                    sys.executable, __file__, case], check=True)
+                    sys.executable, __file__, f'{case}()'], check=True)
 
 
 def with_other_machines():
@@ -634,7 +635,5 @@ def test_a_node_of_wrap_uses_the_users_token():
     shutil.rmtree(directory)
 
 
-if sys.argv[1] == 'client':
-    exec(sys.argv[2])
-else:
-    globals()[sys.argv[1]]()
+if __name__ == '__main__':
+    exec(sys.argv[1])

@@ -1,7 +1,6 @@
 """Small socket programs run plainly, in a lab and on routes,
 and must give the same results. The host is a private network namespace.
 """
-# requires: namespaces
 
 import contextlib
 import errno
@@ -13,15 +12,13 @@ import subprocess
 import sys
 import threading
 
+from harness import also_as_nobody
+
+REQUIRES = ['namespaces']
 TIMEOUT_S = 20
 MACHINE = '192.0.2.1'  # the address of the host's network device
 SERVICE, DEAD_SERVICE, OWN_SERVICE, RESTARTED, OTHER, CLOSED = range(7001, 7007)
 TCP, UDP = socket.SOCK_STREAM, socket.SOCK_DGRAM
-
-
-def also_as_nobody(case):
-    """Marks a case for python_cases.c, which starts it a second time as an ordinary user."""
-    return case
 
 
 def background(function, *arguments):
@@ -208,4 +205,5 @@ def test_the_command_cannot_tell_the_difference():
                     sys.executable, __file__, 'compare'], check=True)
 
 
-globals()[sys.argv[1]]()
+if __name__ == '__main__':
+    {'compare': compare, 'run_programs': run_programs}[sys.argv[1]]()

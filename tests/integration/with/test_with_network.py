@@ -3,7 +3,6 @@
 Each case runs in a network namespace of its own, which stands for the host. Its command executes
 the statements that the case sends, with this file's functions.
 """
-# requires: namespaces
 
 import contextlib
 import errno
@@ -19,14 +18,13 @@ import tempfile
 import threading
 import time
 
+import namespaces
+from harness import also_as_nobody, skip, wait_until
+
+REQUIRES = ['namespaces']
 TIMEOUT_S = 30
 MACHINE = '192.0.2.1'
 REMOTE = '203.0.113.0/24'  # The host accepts these addresses, but no device has them.
-
-
-def also_as_nobody(case):
-    """Marks a case for python_cases.c, which starts it a second time as an ordinary user."""
-    return case
 
 
 def shell(line):
@@ -45,13 +43,6 @@ def in_background(function, *arguments):
         with contextlib.suppress(OSError):
             function(*arguments)
     threading.Thread(target=run, daemon=True).start()
-
-
-def wait_until(condition):
-    deadline = time.monotonic() + TIMEOUT_S
-    while not condition():
-        assert time.monotonic() < deadline
-        time.sleep(0.01)
 
 
 def serve(port, host=''):
@@ -116,12 +107,19 @@ def sever_with(options, message='', network='lab'):
 
     with subprocess.Popen(
             ['setpriv', '--inh-caps=-all', '--ambient-caps=-all', 'sever', 'with', '--network',
-             network, *options.split(), '--', sys.executable, __file__, 'command'], text=True,
+             network, *options.split(), '--', sys.executable, __file__], text=True,
             stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=subprocess.PIPE) as process:
         inside('pass')
         yield inside
         output = process.communicate(timeout=TIMEOUT_S)[1]
     assert process.returncode == 0 and message in output, output
+
+
+def setup_function():
+    socket.setdefaulttimeout(TIMEOUT_S)
+    namespaces.enter_network_and_mounts()
+    shell(f'ip link add lan type veth && ip link set lan up && '
+          f'ip address add {MACHINE}/24 dev lan && ip route add local {REMOTE} dev lo')
 
 
 @also_as_nobody
@@ -206,7 +204,7 @@ def test_all_covers_every_destination_except_the_api():
 
 def test_a_rejection_costs_one_request_of_a_client_with_two_addresses():
     if '::1' not in shell('ip address show lo'):
-        return
+        skip('this machine has no IPv6')
     with socket.create_server(('', 7000), family=socket.AF_INET6, dualstack_ipv6=True):
         for hosts in ('127.0.0.1', '::1'), ('::1', '127.0.0.1'):
             attempts = f'[failure(socket.create_connection, (host, 7000)) for host in {hosts}]'
@@ -288,7 +286,7 @@ def connect_once(port):
 def test_routes_reply_to_the_first_syn():
     """Only root may open the raw socket that sends a refusal."""
     if os.getuid() != 0:
-        return
+        skip('this needs root')
     serve(7000)
     with sever_with('--port db=7000 --port own=7001 --reject db', network='routes') as inside:
         inside('db, own = (int(os.environ[f"SEVER_PORT_{port}"]) for port in (7000, 7001))',
@@ -299,7 +297,7 @@ def test_routes_reply_to_the_first_syn():
 def test_a_route_reports_a_closed_udp_port():
     """Only root may send ICMP errors."""
     if os.getuid() != 0:
-        return
+        skip('this needs root')
     with sever_with('--port stats=7000/udp', network='routes') as inside:
         inside('udp = dial(int(os.environ["SEVER_PORT_STATS"]), udp=True)',
                'assert failure(echo, udp) == "ECONNREFUSED"', 'serve(7000); echo(udp)')
@@ -320,7 +318,7 @@ def test_the_server_sees_a_cut_on_a_route():
 
 def test_a_route_reaches_a_server_whose_port_is_translated():
     if not shutil.which('nft'):
-        return
+        skip('nft is not in PATH')
     serve(7001)
     shell('nft "table ip t { chain c { type nat hook output priority -100; '
           'tcp dport 7000 redirect to 7001; }; }"')
@@ -373,16 +371,8 @@ def test_the_last_data_arrives_after_the_command_has_ended():
     assert listener.accept()[0].recv(9) == b'stream' and udp.recv(9) == b'datagram'
 
 
-socket.setdefaulttimeout(TIMEOUT_S)
-if sys.argv[1] == 'command':
+if __name__ == '__main__':
+    socket.setdefaulttimeout(TIMEOUT_S)
     for line in sys.stdin:
         exec(line)
         print('done', flush=True)
-elif sys.argv[1] == 'host':
-    shell(f'ip link set lo up && ip link add lan type veth && ip link set lan up && '
-          f'ip address add {MACHINE}/24 dev lan && ip route add local {REMOTE} dev lo')
-    globals()[sys.argv[2]]()
-else:
-    user = ['--map-current-user', '--keep-caps'] if os.getuid() else []
-    os.execvp('unshare', ['unshare', *user, '--net', '--mount', sys.executable, __file__, 'host',
-                          sys.argv[1]])

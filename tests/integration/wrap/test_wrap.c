@@ -393,7 +393,7 @@ static void an_inaccessible_directory_is_reported(void **state)
     char closed[256], out[256], file[256];
     as_nobody = false;
     if (geteuid() != 0)
-        skip();
+        skip_because("this needs root");
     assert_int_equal(mkdir(path_of(closed, sizeof(closed), "closed", ""), 0700), 0);
     write_experiment("closed.yaml",
                      "name: x\nduration: 1s\nexpect: [linearizable]\n"

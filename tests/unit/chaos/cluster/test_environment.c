@@ -37,10 +37,8 @@ static void another_user_gets_only_login_variables(void **state)
     char **words = NULL, init_pid[512];
     const struct passwd *user = getpwnam("nobody");
     (void)state;
-    if (!user) {
-        print_message("skipped: there is no user nobody\n");
-        skip();
-    }
+    if (!user)
+        skip_because("there is no user nobody");
     snprintf(init_pid, sizeof(init_pid), "HOME=%s", user->pw_dir);
     setenv("SECRET", "s3cret", 1);
     setenv("HOME", "/root", 1);

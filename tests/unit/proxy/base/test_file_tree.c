@@ -47,7 +47,7 @@ static void bind_mounts_of_the_same_file_system_are_kept(void **state)
 {
     (void)state;
     if (unshare(CLONE_NEWNS) || mount(NULL, "/", NULL, MS_REC | MS_PRIVATE, NULL))
-        skip(); /* This needs root. */
+        skip_because("this needs root");
     assert_false(mkdir("run/mount", 0755) || touch("run/file") || touch("run/other"));
     assert_false(mount("user", "run/mount", NULL, MS_BIND, NULL) ||
                  mount("user/sub/file", "run/file", NULL, MS_BIND, NULL));

@@ -121,7 +121,7 @@ static void another_users_symlink_is_not_followed(void **state)
     struct error error;
     (void)state;
     if (geteuid() != 0)
-        skip();
+        skip_because("this needs root");
     assert_int_equal(symlink("folder", "link") || lchown("link", OTHER, OTHER), 0);
     assert_int_equal(make_directory("link", &made, &error), -EPERM);
     assert_non_null(strstr(error.message, "another user's symbolic link"));
@@ -134,7 +134,7 @@ static void another_users_directory_is_refused(void **state)
     struct error error;
     (void)state;
     if (geteuid() != 0)
-        skip();
+        skip_because("this needs root");
     assert_int_equal(chown("folder", OTHER, OTHER), 0);
     assert_int_equal(open_directory("folder", &error), -EPERM);
     assert_non_null(strstr(error.message, "belongs to user 65534"));
@@ -145,7 +145,7 @@ static void only_the_owners_private_group_may_have_write_access(void **state)
     struct error error;
     (void)state;
     if (geteuid() != 0)
-        skip();
+        skip_because("this needs root");
     assert_int_equal(chmod("folder", 0775), 0);
     assert_int_equal(open_directory("folder", &error), 0);
     assert_int_equal(chown("folder", 0, OWN_GROUP), 0);
@@ -181,7 +181,7 @@ static void a_file_owned_by_root_is_accepted_for_any_user(void **state)
 {
     (void)state;
     if (geteuid() != 0)
-        skip();
+        skip_because("this needs root");
     make_file();
     assert_int_equal(chmod(top, 0755), 0);
     assert_int_equal(seteuid(OTHER), 0);

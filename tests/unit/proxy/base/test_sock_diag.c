@@ -68,7 +68,7 @@ static void list_and_find(const char *listen_on, const char *connect_to)
     assert_int_equal(address_parse(connect_to, &target, NULL), 0);
     int listener = socket(own.storage.ss_family, SOCK_STREAM, 0);
     if (listener < 0 || bind(listener, (struct sockaddr *)&own.storage, own.length))
-        skip(); /* This machine has no IPv6. */
+        skip_because("this machine has no IPv6");
     assert_int_equal(listen(listener, 1), 0);
     assert_int_equal(getsockname(listener, (struct sockaddr *)&own.storage, &own.length), 0);
     struct seen seen = {.port = address_port(&own)};

@@ -309,7 +309,7 @@ static void test_another_users_page_is_refused(void **state)
     struct error error = {0};
     char path[128];
     if (geteuid() != 0)
-        skip();
+        skip_because("this needs root");
     assert_int_equal(chown(fixture->path, 65534, 65534), 0);
     assert_int_equal(clock_page_create(AT_FDCWD, fixture->path, &file, &error), -EEXIST);
     assert_non_null(strstr(error.message, "belongs to another user"));

@@ -129,10 +129,8 @@ static void a_run_directory_is_created_even_if_tmp_is_read_only(void **state)
 {
     (void)state;
     struct directory directory;
-    if (unshare(CLONE_NEWNS) || mount(NULL, "/", NULL, MS_REC | MS_PRIVATE, NULL)) {
-        print_message("SKIPPED: no mount namespace: %s\n", strerror(errno));
-        skip();
-    }
+    if (unshare(CLONE_NEWNS) || mount(NULL, "/", NULL, MS_REC | MS_PRIVATE, NULL))
+        skip_because("no mount namespace: %s", strerror(errno));
     assert_int_equal(mount("tmpfs", "/tmp", "tmpfs", MS_RDONLY, NULL), 0);
     int result = directory_open(&directory, NULL, NULL);
     assert_int_equal(umount("/tmp"), 0);

@@ -176,7 +176,7 @@ static void checks_reflect_the_privileges_of_the_process(void **state)
     assert_int_equal(waitpid(child, &status, 0), child);
     assert_true(WIFEXITED(status));
     if (WEXITSTATUS(status) == 77)
-        print_message("NOT TRIED as an ordinary user: can't become one here\n");
+        note_omission("the test cannot run as an ordinary user here");
     else
         assert_int_equal(WEXITSTATUS(status), 0);
 }

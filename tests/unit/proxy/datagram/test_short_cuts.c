@@ -68,10 +68,10 @@ static void a_cut_drops_datagrams_in_the_kernel_backlog(void **state)
 {
     (void)state;
     if (unshare(CLONE_NEWNET | (geteuid() ? CLONE_NEWUSER : 0)))
-        skip();
+        skip_because("this user cannot create a network namespace");
     set_lo_up();
     if (!backlog_begin("lo"))
-        skip();
+        skip_because("packets cannot be steered to another processor here");
     cut_and_heal();
 }
 

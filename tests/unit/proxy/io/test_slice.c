@@ -82,7 +82,7 @@ static void an_already_shorter_time_slice_is_kept(void **state)
     (void)state;
     struct attributes own = read_attributes();
     if (own.slice_ns == 0)
-        skip();
+        skip_because("this kernel has no custom time slices");
     own.size = sizeof(own);
     own.slice_ns = SLICE_NS / 2;
     assert_return_code(syscall(SYS_sched_setattr, 0, &own, 0), errno);

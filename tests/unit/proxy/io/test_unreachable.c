@@ -55,7 +55,7 @@ static void a_connected_sender_gets_econnrefused(void **state)
         struct rig rig;
         open_rig(&rig, pairs[i][0], pairs[i][1]);
         if (!unreachable_works(&rig.unreachable)) {
-            print_message("ICMP errors cannot be sent without CAP_NET_RAW\n");
+            note_omission("ICMP errors cannot be sent without CAP_NET_RAW");
             assert_false(unreachable_send(&rig.unreachable, &rig.client_address,
                                           &rig.server_address, 5, UNREACHABLE_PORT));
             close_rig(&rig);

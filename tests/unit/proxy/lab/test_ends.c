@@ -417,10 +417,10 @@ static void a_namespace_limit_is_reported_with_advice(void **state)
 {
     (void)state;
 #ifdef __SANITIZE_THREAD__
-    skip(); /* The comment on rig_test_both gives the reason. */
+    skip_because("ThreadSanitizer's thread keeps a process out of a user namespace");
 #endif
     if (rig_settings_are_read_only())
-        skip();
+        skip_because("/proc/sys is read-only here, as in many containers");
     int pipe_fds[2];
     char seen[1024];
     assert_int_equal(pipe2(pipe_fds, O_CLOEXEC), 0);

@@ -200,7 +200,7 @@ static void ping_needs_no_privilege(void **state)
 {
     (void)state;
     if (rig_settings_are_read_only())
-        skip();
+        skip_because("/proc/sys is read-only here, as in many containers");
     struct lab *lab = rig_lab();
     struct lab_node node;
     char seen[128];

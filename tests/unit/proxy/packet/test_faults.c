@@ -199,7 +199,7 @@ static void a_cut_drops_frames_in_the_kernel_backlog(void **state)
     (void)state;
     rig_open(&rig, (struct rig_options){.nodes = 2, .quiet = true});
     if (!backlog_begin("v1"))
-        skip();
+        skip_because("packets cannot be steered to another processor here");
     int from = rig_open_raw(&rig, 0), to = rig_open_raw(&rig, 1);
     for (uint32_t round = 1; round <= ROUNDS; round++) {
         uint32_t number = 0;

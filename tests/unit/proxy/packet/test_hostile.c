@@ -84,7 +84,7 @@ static void a_port_is_still_read_after_short_frames(void **state)
     rig_open(&rig, (struct rig_options){.nodes = 2, .quiet = true});
     if (!xdp_open(&xdp, &rig, 0)) {
         rig_close(&rig);
-        skip();
+        skip_because("XDP sockets cannot be opened here");
     }
     for (uint32_t length = 1; length < RIG_HEADER; length++)
         xdp_send(&xdp, length);
@@ -208,7 +208,7 @@ static void a_frame_longer_than_its_slot_is_lost_and_counted(void **state)
     if (!raise_gso_size(&rig, 0, 200000) || !send_gso(&rig, fd, &device, 100000, 1000)) {
         close(fd);
         rig_close(&rig);
-        skip();
+        skip_because("this kernel cannot send packets of more than 64 KiB");
     }
     assert_true(send_gso(&rig, fd, &device, 1000, 500));
     await(&rig, rig_units(&rig, 0, 1) >= 2);

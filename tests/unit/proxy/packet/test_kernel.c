@@ -326,8 +326,7 @@ static void segmented_udp_datagrams_arrive_intact(void **state)
     rig_open(&rig);
     if (!rig.has_udp_gso) {
         rig_close(&rig);
-        print_message("SKIPPED: this kernel's packet sockets do not support UDP GSO\n");
-        skip();
+        skip_because("this kernel's packet sockets do not support UDP GSO");
     }
     for (size_t i = 0; i < BYTES; i++)
         sent[i] = (unsigned char)(i * 7 + (i >> 8) * 13);

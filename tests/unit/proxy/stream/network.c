@@ -3,10 +3,8 @@
 void network_enter(void)
 {
     struct ifreq request = {.ifr_name = "lo", .ifr_flags = IFF_UP};
-    if (unshare(CLONE_NEWNET) && unshare(CLONE_NEWUSER | CLONE_NEWNET)) {
-        print_message("SKIPPED: no network namespace: %s\n", strerror(errno));
-        skip();
-    }
+    if (unshare(CLONE_NEWNET) && unshare(CLONE_NEWUSER | CLONE_NEWNET))
+        skip_because("no network namespace: %s", strerror(errno));
     int fd = socket(AF_INET, SOCK_DGRAM | SOCK_CLOEXEC, 0);
     assert_int_equal(ioctl(fd, SIOCSIFFLAGS, &request), 0);
     close(fd);

@@ -206,10 +206,8 @@ static int dial_a_silent_upstream(struct rig *rig)
     struct rig_options options = {.connections_max = 4, .pool_bytes = 8 << 20};
     struct filter_spec spec = {.cut = true};
     struct filter_program program;
-    if (filter_allowed() < 0) {
-        print_message("socket filters are refused here: skipped\n");
-        skip();
-    }
+    if (filter_allowed() < 0)
+        skip_because("socket filters are refused here");
     rig_open_with(rig, &options);
     filter_compile(&spec, &program);
     assert_int_equal(filter_attach(rig->upstream, &program), 0);

@@ -173,10 +173,8 @@ static void data_in_a_large_receive_buffer_survives_overwriting(void **state)
     rig_open(&rig, 4, 64 << 20);
     rig_pair(&rig, &client, &server);
     int source = rig_other_end(client);
-    if (setsockopt(source, SOL_SOCKET, SO_RCVBUFFORCE, &room, sizeof(room))) {
-        print_message("SKIPPED: only root makes a socket large: %s\n", strerror(errno));
-        skip();
-    }
+    if (setsockopt(source, SOL_SOCKET, SO_RCVBUFFORCE, &room, sizeof(room)))
+        skip_because("only root makes a socket large: %s", strerror(errno));
     rig_cut(&rig, "cut", true, false);
     for (int i = 0; i < PARTS; i++)
         send_and_change(&rig, client, LARGE);

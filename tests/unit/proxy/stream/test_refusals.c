@@ -23,15 +23,11 @@ static void refused_socket_filters_are_counted(void **state)
     struct rig rig;
     struct rig_options options = {.connections_max = 4, .pool_bytes = 64 << 20, .filters = true};
     int client, server;
-    if (filter_allowed() < 0) {
-        print_message("SKIPPED: socket filters are refused here\n");
-        skip();
-    }
+    if (filter_allowed() < 0)
+        skip_because("socket filters are refused here");
     network_enter();
-    if (!network_set("core/optmem_max", "1")) {
-        print_message("SKIPPED: net.core.optmem_max is the machine's (before Linux 6.9)\n");
-        skip();
-    }
+    if (!network_set("core/optmem_max", "1"))
+        skip_because("net.core.optmem_max is the machine's (before Linux 6.9)");
     rig_open_with(&rig, &options);
     rig_pair(&rig, &client, &server);
     expect_refused(&rig, 0);

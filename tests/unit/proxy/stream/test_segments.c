@@ -16,10 +16,8 @@ static void open_rig(struct rig *rig, bool filters)
 {
     struct rig_options options = {
         .connections_max = 16, .pool_bytes = 64 << 20, .filters = filters};
-    if (filter_allowed() < 0) {
-        print_message("socket filters are refused here: skipped\n");
-        skip();
-    }
+    if (filter_allowed() < 0)
+        skip_because("socket filters are refused here");
     rig_open_with(rig, &options);
 }
 

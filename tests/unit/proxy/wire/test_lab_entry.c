@@ -362,7 +362,7 @@ static void a_user_cannot_enter_the_node_of_another_user(void **state)
 {
     (void)state;
     if (geteuid() != 0)
-        skip();
+        skip_because("this needs root");
     struct node node = start_node();
     assert_int_equal(run(enter_foreign, node.pid), 0);
     end_node(&node);
@@ -384,7 +384,7 @@ static void root_refuses_to_enter_the_node_of_another_user(void **state)
 {
     (void)state;
     if (geteuid() != 0 || !HAS_USER_NAMESPACES)
-        skip();
+        skip_because("this needs root and user namespaces");
     assert_int_equal(become_user(NULL), 0);
     struct node node = start_node();
     assert_int_equal(become_root(NULL), 0);

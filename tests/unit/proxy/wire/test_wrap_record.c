@@ -83,7 +83,7 @@ static void the_record_or_server_of_another_user_is_ignored(void **state)
 {
     (void)state;
     if (geteuid() != 0 || fchown(record.fd, NOBODY, NOBODY) != 0)
-        skip();
+        skip_because("this needs root");
     assert_int_equal(count_found(), 0);
     assert_int_equal(fchown(record.fd, 0, 0), 0);
     assert_int_equal(count_found(), 1);

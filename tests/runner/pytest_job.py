@@ -1,0 +1,53 @@
+"""Runs pytest in the process of a job, and prints the results as outcome.py expects them."""
+import importlib
+import os
+import sys
+
+import pytest
+from _pytest.config import default_plugins
+
+
+def say(tag, text):
+    print(f'\n[{tag}] {text}', flush=True)
+
+
+def case_name(node_id):
+    return node_id.partition('::')[2]
+
+
+class Listing:
+    def pytest_collection_finish(self, session):
+        for item in session.items:
+            say('   CASE   ', case_name(item.nodeid))
+
+
+class Results:
+    def pytest_runtest_logstart(self, nodeid):
+        self.result = '       OK '
+        say(' RUN      ', case_name(nodeid))
+
+    def pytest_runtest_logreport(self, report):
+        if report.failed:
+            self.result = '  FAILED  '
+        elif report.skipped:
+            self.result = '  SKIPPED '
+            reason = getattr(report, 'wasxfail', None)
+            say('  REASON  ', report.longrepr[2].removeprefix('Skipped: ') if reason is None
+                else f'a failure is expected: {reason}')
+
+    def pytest_runtest_logfinish(self, nodeid):
+        say(self.result, case_name(nodeid))
+
+
+def prepare(cache):
+    """Returns the function that a job calls. The jobs share compiled test files in `cache`."""
+    for plugin in default_plugins:
+        importlib.import_module(f'_pytest.{plugin}')
+    os.environ['PYTEST_DISABLE_PLUGIN_AUTOLOAD'] = '1'
+
+    def run(target, is_listing):
+        sys.pycache_prefix, sys.dont_write_bytecode = cache, not is_listing
+        if is_listing:
+            return int(pytest.main(['-qq', '--collect-only', target], [Listing()]))
+        return int(pytest.main(['-qq', '--capture=no', target], [Results()]))
+    return run
