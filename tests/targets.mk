@@ -97,9 +97,9 @@ endif
 
 # These run whole examples in real time, with deadlines that are meant for the release build. Shorter
 # tests cover the same code under the sanitizer. A sanitizer build is never distributed,
-# so test_dist and the kernel's build are omitted too. ONLY=integration runs them all.
+# so test_dist is omitted too, like the other tests of scripts. ONLY=integration runs them all.
 ifeq ($(CONFIG)$(ONLY),asan)
-RELEASE_ONLY := clusters clusters_postgres clusters_redis documents durability equivalence lessons truth dist kernel_build
+RELEASE_ONLY := clusters clusters_postgres clusters_redis documents durability equivalence lessons truth dist kernel_build lint runner
 integration_ALL := $(filter-out $(foreach name,$(RELEASE_ONLY),%/test_$(name) %/test_$(name).py),$(integration_ALL))
 endif
 

@@ -383,6 +383,7 @@ static void a_port_of_the_host_is_reported_unless_it_is_listed(void **state)
 {
     (void)state;
     close_pair(greet(open_pair(A, HOST, "10.1.0.1", SOCK_DGRAM)));
+    severd = hosts[0];
     send_to_all("PUT", "/v1/ruleset",
                 json_pack("{s:O, s:[ii]}", "nodes", get("/v1/ruleset", "nodes"), "host_ports", 4318,
                           HOST_PORT));

@@ -383,8 +383,10 @@ static int refuse(pid_t pid)
 static void root_refuses_to_enter_the_node_of_another_user(void **state)
 {
     (void)state;
-    if (geteuid() != 0 || !HAS_USER_NAMESPACES)
-        skip_because("this needs root and user namespaces");
+    if (geteuid() != 0)
+        skip_because("this needs root");
+    if (!HAS_USER_NAMESPACES)
+        skip_because("ThreadSanitizer's thread keeps a process out of a user namespace");
     assert_int_equal(become_user(NULL), 0);
     struct node node = start_node();
     assert_int_equal(become_root(NULL), 0);
