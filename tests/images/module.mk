@@ -6,6 +6,7 @@ $(BUILD)/images/layout/index.json: tests/lib/oci.py tests/images/stand_ins.py $(
 test-images: virtual ## compare container images under Sever and under Docker (as root): all tests, or CASES
 	@$(MAKE) --no-print-directory -j$(UNIT_JOBS) check-images
 check-images: all $(BUILD)/images/layout/index.json
+	@.ci/deps image
 	@tests/images/run.sh $(BUILD) pytest-3 -v -p no:cacheprovider --tb=short $(if $(CASES),-k '$(CASES)') tests/images
 bench-images: all virtual ## measure what images add to the start of a stack and to the cost of a seed
 	@PATH="$(abspath $(BUILD))/bin:$$PATH" python3 -B tests/images/measure.py

@@ -18,13 +18,11 @@ die() {
 
 # Debian's packages are only unpacked, because installing them would start their daemons.
 install_tools() (
-    command -v micromamba >/dev/null || die "Compose comes from conda-forge. Install micromamba, and try again."
-    echo "Installing Docker, Compose and a registry in $tools."
+    echo "Installing Docker and a registry in $tools."
     mkdir -p "$tools" && cd "$tools"
     apt-get -qq -o APT::Sandbox::User=root download docker.io containerd runc tini docker-registry ||
         die "the download failed. Run apt-get update, and try again."
     for package in ./*.deb; do dpkg -x "$package" . && rm "$package"; done
-    micromamba create -q -y -p "$tools/conda" --override-channels -c conda-forge docker-compose
     touch complete
 )
 
@@ -41,7 +39,7 @@ prepare_machine() {
     mount --bind "$tools" "$STATE/tools"
     cp -r "$build/bin" "$STATE/sever"
     cp "$build"/lib/{sever-linux,libsever-clock.so} "$STATE/sever/lib/sever"
-    ln -s "$STATE/tools/conda/bin/docker-compose" "$STATE/client/cli-plugins"
+    cp "$build/compose/bin/docker-compose" "$STATE/client/cli-plugins"
     mount -t tmpfs -o mode=755 tmpfs /run
     mount -t overlay -o "lowerdir=/etc,upperdir=$STATE/etc,workdir=$STATE/work" overlay /etc
     # Docker looks for its bridges in /sys, which must therefore show the new network.
@@ -93,9 +91,10 @@ if [ $$ = 1 ] && [ -n "${STATE-}" ]; then
 fi
 [ "$(id -u)" = 0 ] || die "Docker needs root."
 [ -e "$tools/complete" ] || install_tools
+"$(dirname "$0")/../../.ci/compose" "$build"
 [ $# -gt 1 ] || exit 0
 STATE=$(mktemp -d -t sever-images.XXXXXX)
 trap clean_up EXIT
 env -i STATE="$STATE" HOME="$STATE" TMPDIR="$STATE/tmp" DOCKER_CONFIG="$STATE/client" PYTHONDONTWRITEBYTECODE=1 \
-    PATH="$STATE/sever/bin:$STATE/tools/usr/bin:$STATE/tools/usr/sbin:/usr/sbin:/usr/bin:/sbin:/bin" \
+    SEVER_BUILD_DIR="$build" PATH="$STATE/sever/bin:$STATE/tools/usr/bin:$STATE/tools/usr/sbin:/usr/sbin:/usr/bin:/sbin:/bin" \
     unshare --net --mount --ipc --pid --mount-proc --kill-child "$0" "$@"

@@ -6,7 +6,7 @@ inputs:
   args:
     description: The arguments of sever. Without any, the action only installs Sever.
   virtual:
-    description: Set this to true if you use --virtual. A release always has its kernel.
+    description: Set this to true if you use --virtual, which needs an x86-64 runner.
     default: "false"
   root:
     description: Set this to true to run Sever as root, with sudo.

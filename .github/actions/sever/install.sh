@@ -16,6 +16,8 @@ print_commit() {
 compute_key() {
     local hash key
     [[ $INPUT_VIRTUAL =~ ^(true|false)$ ]] || die "The input 'virtual' must be true or false."
+    [[ $INPUT_VIRTUAL == false || $(uname -m) == x86_64 ]] ||
+        die "Virtual time needs an x86-64 runner. Choose one, or omit 'virtual' and --virtual."
     hash=$(cd "$tree" && {
         print_commit
         echo "$INPUT_VIRTUAL"

@@ -103,8 +103,13 @@ def test_a_program_that_needs_a_newer_glibc_is_refused():
 
 def test_the_images_have_certificates_and_the_settings_of_the_dockerfile():
     mock("gzip", 'mv "$2" "$2.gz"')  # Compression would take most of the time.
+    build = link_build()
+    # This stand-in avoids a download. `make check-commands` runs the real Compose in the image.
+    (build / "compose/bin").mkdir(parents=True)
+    for name in "bin/docker-compose", "copyright", "README":
+        (build / "compose" / name).symlink_to("/bin/true")
     settings = []
-    for path in run(TOP / ".ci/image", link_build()).splitlines():
+    for path in run(TOP / ".ci/image", build).splitlines():
         image = tarfile.open(path)
         settings.append(json.load(image.extractfile("config.json"))["config"])
         layer = tarfile.open(fileobj=image.extractfile("layer.tar.gz"))
@@ -124,10 +129,10 @@ def test_the_action_builds_only_what_it_cannot_download():
 
     def obtain(ref):
         Path("output").write_text("release=\n")
-        run(ACTION / "install.sh", "compute_key", INPUT_VIRTUAL="true", ACTION_REF=ref,
+        run(ACTION / "install.sh", "compute_key", INPUT_VIRTUAL="false", ACTION_REF=ref,
             ACTION_REPOSITORY="a/b", GITHUB_SERVER_URL=Path("site").resolve().as_uri())
         url = re.findall("^release=(.*)", Path("output").read_text(), re.M)[-1]
-        return run(ACTION / "install.sh", "obtain", INPUT_VIRTUAL="true", RELEASE_URL=url,
+        return run(ACTION / "install.sh", "obtain", INPUT_VIRTUAL="false", RELEASE_URL=url,
                    CACHE_DIRECTORY="cache")
 
     assert obtain("main") == "building\n"
@@ -138,6 +143,12 @@ def test_the_action_builds_only_what_it_cannot_download():
     assert obtain("v1.2") == "" and Path("cache", archive.name).read_text() == "programs"
     archive.write_text("damaged")
     assert "building" in obtain("v1.2") and not os.listdir("cache")
+
+
+def test_the_action_refuses_virtual_time_on_arm64():
+    mock("uname", '[ "$1" = -m ] && echo aarch64 || echo Linux')
+    assert "needs an x86-64 runner" in run(ACTION / "install.sh", "compute_key", status=1,
+                                           INPUT_VIRTUAL="true")
 
 
 def test_the_inputs_of_the_action_stay_text():
