@@ -1,5 +1,6 @@
 #!/bin/bash
-# `make ci`: runs `make test`, the guest tests, lint, and the tests of each sanitizer build that is named.
+# `make ci`: runs `make test`, the guest tests, one scenario for each command, lint, and the tests
+# of each sanitizer build that is named.
 #   usage: tests/ci.sh CONFIG...
 # The later builds and clang-tidy run in the background at idle priority, so they use only the
 # processor time that the tests leave.
@@ -44,11 +45,14 @@ await_later() { # NAME
 
 # The builds share some files, such as npm's packages, so the first one finishes before the others.
 make --no-print-directory -j"$jobs" build-all || exit 1
+# Some tests use the kernel if it exists, so it must not appear while they run.
+make --no-print-directory guest-tools || exit 1
 for config in "$@"; do
     begin_later "$config" make --no-print-directory -j"$jobs" CONFIG="$config" build-tests
 done
 begin_later clang-tidy tests/lint/run.sh clang-tidy
 make --no-print-directory test || exit 1
+make --no-print-directory check-guests check-commands || exit 1
 LINT_FAST=1 tests/lint/run.sh || exit 1
 for config in "$@"; do
     await_later "$config"

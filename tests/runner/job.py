@@ -36,7 +36,7 @@ class Job:
     def prepare(cls, programs, cache):
         """Importing pytest takes longer than many cases, so all jobs inherit one import."""
         cls.has_own_network = can_enter_network()
-        if any(program.endswith('.py') for program in programs):
+        if any(program.partition('::')[0].endswith('.py') for program in programs):
             import pytest_job
             cls.run_pytest = pytest_job.prepare(cache)
 

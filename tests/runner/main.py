@@ -37,13 +37,13 @@ def parse_options():
                         help='fail on a skip or repetition that expected.txt does not list')
     parser.add_argument('-d', dest='durations', type=Path,
                         help='write the measured times to this file, in the form of durations.txt')
-    parser.add_argument('programs', nargs='+', metavar='PROGRAM')
+    parser.add_argument('programs', nargs='+', metavar='PROGRAM[::CASE]')
     return parser.parse_args()
 
 
 def find_jobs(options, summary):
     """Asks the programs for their cases. A program that names none has failed."""
-    jobs = [Job(program) for program in options.programs]
+    jobs = [Job(*program.split('::', 1)) for program in options.programs]
     listings = [Job(job.program, is_listing=True) for job in jobs if schedule.is_split(job)]
     jobs = [job for job in jobs if not schedule.is_split(job)]
     for listing in schedule.run(listings, options.seconds, options.jobs):

@@ -1,5 +1,4 @@
 """Gives each test a project directory, and runs an installed copy of Sever with --virtual."""
-import atexit
 import json
 import os
 import shutil
@@ -25,8 +24,7 @@ PARTITION = {"at": "300ms", "isolate": "follower", "for": "300ms"}
 def install():
     """Copies the build to a directory that every user can read."""
     build = Path(os.environ["SEVER_BIN_DIR"]).parent
-    prefix = Path(tempfile.mkdtemp(prefix="sever-virtual-"))
-    atexit.register(shutil.rmtree, prefix)
+    prefix = Path(INSTALLATION.name)
     prefix.chmod(0o755)
     shutil.copytree(build / "bin", prefix / "bin")
     (prefix / "lib/sever").mkdir(parents=True)
@@ -36,6 +34,7 @@ def install():
 
 
 os.umask(0o022)
+INSTALLATION = tempfile.TemporaryDirectory(prefix="sever-virtual-")
 SEVER = install()
 
 

@@ -1,7 +1,7 @@
 """Runs sever's commands on a Compose file.
 
 Debian 12 lacks Compose 2, so a stand-in prints the file, which is written as Compose would print
-it. tests/images uses the real program.
+it. `make check-guests` and `make check-commands` use the real program.
 """
 
 import json

@@ -10,7 +10,7 @@ from pathlib import Path
 import pytest
 
 import oci
-from harness import also_as_nobody, sever
+from harness import also_as_nobody, note_omission, sever
 
 REQUIRES = ['root', 'namespaces', 'fuse', 'skopeo', 'umoci', 'busybox', 'tini']
 SERVE = 'exec httpd -f -p 80'
@@ -259,20 +259,25 @@ def test_a_client_on_the_node_uses_its_image_across_a_power_loss():
 
 @also_as_nobody
 def test_a_lab_shell_has_the_image_and_its_clock():
+    can_skew = os.uname().machine == 'x86_64'
     write({'image': build(Env=['A=image'], WorkingDir='/opt/replaced')})
     with subprocess.Popen(['sever', 'wrap', 'e.yaml', '--out', 'out', '--json'],
                           stdout=subprocess.PIPE) as wrap:
         try:
             assert wrap.stdout.readline()
             os.environ['SEVER_URL'] = 'unix:' + os.path.abspath('out/severd.sock')
-            subprocess.check_call(['severctl', 'clock', 'a', '+1000h'])
+            if can_skew:
+                subprocess.check_call(['severctl', 'clock', 'a', '+1000h'])
             script = shell('echo * $A $SEVER_URL; pidof httpd; date +%s')
             seen = subprocess.check_output(['severctl', 'lab', 'exec', 'a', '--', *script],
                                            text=True).split()
         finally:
             wrap.send_signal(signal.SIGINT)
     assert seen[:-1] == ['new', 'image', '1']
-    assert int(seen[-1]) > Path('e.yaml').stat().st_mtime + 999 * 3600
+    if can_skew:
+        assert int(seen[-1]) > Path('e.yaml').stat().st_mtime + 999 * 3600
+    else:
+        note_omission('the clock of a static program needs x86-64')
 
 
 def test_what_cannot_work_is_refused_with_its_reason():

@@ -154,6 +154,7 @@ def test_a_command_that_fails_by_itself_is_an_error():
 def test_a_namespace_limit_suggests_virtual_time():
     limit = 'ip link set lo up; echo 0 >/proc/sys/user/max_net_namespaces; exec "$@"'
     write(cluster={'network': 'lab'})
-    assert '--virtual' in run(CANNOT_RUN, before=['unshare', '-Urn', 'sh', '-c', limit, 'sh'])
+    output = run(CANNOT_RUN, before=['unshare', '-Urn', 'sh', '-c', limit, 'sh'])
+    assert ('--virtual' in output) == (os.uname().machine == 'x86_64')
     write(cluster={'network': 'lab', 'nodes': 9, 'subnet': '10.9.0.0/29'})
     assert '--virtual' not in run(CANNOT_RUN)
