@@ -6,23 +6,22 @@ on:
 permissions: {contents: read}
 jobs:
   ci:
-    runs-on: ubuntu-24.04
+    strategy:
+      fail-fast: false
+      matrix: {runner: [ubuntu-24.04, ubuntu-24.04-arm]}
+    runs-on: ${{ matrix.runner }}
     timeout-minutes: 120
     steps:
+      # The history tells lint and the sanitizers which files have changed.
       - uses: actions/checkout@v6
-        with: {persist-credentials: false}
-      - name: Allow user namespaces
-        run: .github/actions/sever/install.sh allow_user_namespaces
-      # The tests create namespaces and mounts. They use a copy, because git refuses to work in a
-      # repository that belongs to another user.
-      - name: Run .ci/run on Debian 12
-        run: >-
-          docker run --rm --init --privileged --shm-size 1g --env CI --volume "$PWD:/checkout:ro"
-          debian:12 sh -c 'cp -r /checkout /sever && /sever/.ci/run'
+        with: {persist-credentials: false, fetch-depth: 0}
+      - uses: ./.github/actions/debian
+        with: {command: .ci/run}
   action:
     strategy:
-      matrix: {root: [false, true]}
-    runs-on: ubuntu-24.04
+      fail-fast: false
+      matrix: {runner: [ubuntu-24.04, ubuntu-24.04-arm], root: [false, true]}
+    runs-on: ${{ matrix.runner }}
     timeout-minutes: 30
     steps:
       - uses: actions/checkout@v6

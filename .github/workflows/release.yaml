@@ -1,5 +1,6 @@
-# Pushing the tag vVERSION publishes a release with the archive, the package and the images.
-# They include the kernel for --virtual, whose source is a separate file of the release.
+# Pushing the tag vVERSION publishes a release with the archive, the package and the images, for
+# x86-64 and arm64. Those for x86-64 include the kernel for --virtual, whose source is a separate
+# file of the release. The images also go to the repository's container registry.
 name: release
 on:
   push: {tags: ["v*"]}
@@ -7,25 +8,55 @@ permissions: {contents: read}
 jobs:
   ci:
     uses: ./.github/workflows/ci.yaml
-  release:
-    needs: ci
-    runs-on: ubuntu-24.04
+  build:
+    strategy:
+      matrix:
+        include:
+          - {runner: ubuntu-24.04, machine: x86_64, virtual: true}
+          - {runner: ubuntu-24.04-arm, machine: aarch64, virtual: false}
+    runs-on: ${{ matrix.runner }}
     timeout-minutes: 60
-    permissions: {contents: write}
     steps:
       - uses: actions/checkout@v6
         with: {persist-credentials: false}
       - name: Build the files
+        env:
+          MACHINE: ${{ matrix.machine }}
+          VIRTUAL: ${{ matrix.virtual }}
         run: |
           docker build --file .ci/Dockerfile --target release --output build/release \
-            --build-arg VIRTUAL=true --build-arg "COMMIT=$(git rev-parse --short=12 HEAD)" .
+            --build-arg "VIRTUAL=$VIRTUAL" --build-arg "COMMIT=$(git rev-parse --short=12 HEAD)" .
           cd build/release
-          if [ ! -f "sever-${GITHUB_REF_NAME#v}-x86_64.tar.gz" ]; then
+          if [ ! -f "sever-${GITHUB_REF_NAME#v}-$MACHINE.tar.gz" ]; then
             echo '::error::The tag does not match the version in proxy/base/version.h.'
             exit 1
           fi
+          for name in sever severd; do mv "$name-image.tar" "$name-image-$MACHINE.tar"; done
           for file in *.deb *.tar; do sha256sum "$file" >"$file.sha256"; done
+      - uses: actions/upload-artifact@v6
+        with:
+          name: release-${{ matrix.machine }}
+          path: build/release
+          compression-level: 0
+          if-no-files-found: error
+  publish:
+    needs: [ci, build]
+    runs-on: ubuntu-24.04
+    timeout-minutes: 30
+    permissions: {contents: write, packages: write}
+    steps:
+      - uses: actions/checkout@v6
+        with: {persist-credentials: false}
+      - uses: actions/download-artifact@v7
+        with: {pattern: release-*, merge-multiple: true, path: build/release}
+      # The release comes first, because it has the source of the kernel in the images.
       - name: Publish the release
         env:
           GH_TOKEN: ${{ github.token }}
         run: gh release create "$GITHUB_REF_NAME" --verify-tag --generate-notes build/release/*
+      - name: Publish the multi-platform images
+        env:
+          TOKEN: ${{ github.token }}
+        run: |
+          docker login ghcr.io --username "$GITHUB_ACTOR" --password-stdin <<<"$TOKEN"
+          .ci/push-images build/release "ghcr.io/$GITHUB_REPOSITORY" "${GITHUB_REF_NAME#v}"

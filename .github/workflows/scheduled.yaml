@@ -8,22 +8,25 @@ jobs:
   test:
     strategy:
       fail-fast: false
-      matrix: {targets: [test-virtual, virtual truth, virtual test-dist]}
-    runs-on: ubuntu-24.04
-    timeout-minutes: 120
+      matrix:
+        include:
+          - {runner: ubuntu-24.04, targets: ci ALL=1}
+          - {runner: ubuntu-24.04-arm, targets: ci ALL=1}
+          - {runner: ubuntu-24.04, targets: test-virtual}
+          - {runner: ubuntu-24.04, targets: test-images}
+          - {runner: ubuntu-24.04, targets: virtual truth}
+          - {runner: ubuntu-24.04, targets: virtual test-dist}
+          - {runner: ubuntu-24.04-arm, targets: test-dist}
+    runs-on: ${{ matrix.runner }}
+    timeout-minutes: 180
     steps:
       - uses: actions/checkout@v6
-        with: {persist-credentials: false}
-      - name: Allow user namespaces
-        run: .github/actions/sever/install.sh allow_user_namespaces
-      # The kernel is not cached, so that the job fails if its source can no longer be downloaded.
-      - name: Run the tests on Debian 12
-        env:
-          TARGETS: ${{ matrix.targets }}
-        run: >-
-          docker run --rm --init --privileged --shm-size 1g --env CI --volume "$PWD:/checkout:ro"
-          debian:12 sh -c "cp -r /checkout /sever && cd /sever && .ci/deps build test &&
-          make -j$(nproc) && make $TARGETS"
+        with: {persist-credentials: false, fetch-depth: 0}
+      - uses: ./.github/actions/debian
+        with:
+          command: .ci/deps build test; export WERROR=1; make -j"$(nproc)"; make ${{ matrix.targets }}
+          # One job builds the kernel, so that it fails if the source can no longer be downloaded.
+          cache-kernel: ${{ matrix.targets != 'test-virtual' }}
   # The test cluster needs cgroup v1, which GitHub's own runners lack. Set the repository variable
   # KUBERNETES_RUNNER to the label of a Debian 12 runner with cgroup v1, sudo, make and micromamba.
   kubernetes:
