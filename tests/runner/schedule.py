@@ -11,7 +11,7 @@ import tables
 from job import Job
 
 PROCESSORS = os.sched_getaffinity(0)
-JOBS_MIN, JOBS_MAX = 3 * len(PROCESSORS), 6 * len(PROCESSORS)
+JOBS_MIN, JOBS_MAX = 2 * len(PROCESSORS), 6 * len(PROCESSORS)
 IDLE_SHARE_MIN = 0.15
 SAMPLE_S = 0.2
 RECORDED_S_MIN = 2
@@ -30,8 +30,9 @@ def is_split(job):
 
 def write_durations(jobs, path):
     seconds = {job.name: job.seconds for job in jobs if job.seconds >= RECORDED_S_MIN}
-    path.write_text('# These jobs took this many seconds. CONTRIBUTING.md explains the list.\n'
-                    + ''.join(f'{seconds[name]:.0f} {name}\n' for name in sorted(seconds)))
+    lines = ['# These jobs take about this many seconds. CONTRIBUTING.md explains the list.',
+             *(f'{seconds[name]:.0f} {name}' for name in sorted(seconds))]
+    path.write_text('\n'.join(lines) + '\n')
 
 
 class IdleMeter:

@@ -410,6 +410,7 @@ static void an_ignored_signal_stays_ignored(void **state)
 {
     (void)state;
     struct text output = {0};
+    write_experiment("short.yaml", head, short_run);
     expect_code(
         run_in_shell("trap '' HUP INT; \"$0\" run \"$1\" --out \"$2\" & pid=$!;"
                      "while kill -0 $pid && ! grep -qs . \"$2\"/n3/log; do sleep 0.05; done;"
@@ -447,6 +448,7 @@ static void results_are_saved_before_the_checks(void **state)
     assert_int_equal(mkdir(path_of(path, sizeof(path), "twice", ""), 0755), 0);
     int fd = inotify_init1(IN_CLOEXEC | IN_NONBLOCK);
     assert_true(fd >= 0 && inotify_add_watch(fd, path, IN_MOVED_TO) >= 0);
+    write_experiment("short.yaml", head, short_run);
     expect_code(run("short.yaml", "twice", NULL, &output), PASS, &output);
     for (ssize_t n; (n = read(fd, buffer, sizeof(buffer))) > 0;)
         for (ssize_t at = 0; at < n;) {
