@@ -50,12 +50,32 @@ int directory_lock(int fd, const char *shown, struct error *error)
     return error_set_at(error, -EEXIST, shown, "another sever command is using this directory");
 }
 
-static int make_given(const char *wanted, char **shown, struct error *error)
+/* Works like safe_path_make_directory, but also creates the missing parents. */
+/* NOLINTNEXTLINE(misc-no-recursion): The path is shorter in each call. */
+static int make_with_parents(const char *path, struct error *error)
 {
     bool made;
+    size_t length = strlen(path);
+    while (length > 0 && path[length - 1] == '/')
+        length--;
+    const char *slash = memrchr(path, '/', length);
+    int fd = safe_path_make_directory(path, &made, &(struct error){0});
+    if (fd >= 0)
+        return fd;
+    if (fd == -ENOENT && slash) {
+        char *parent = memory_must(strndup(path, (size_t)(slash - path)));
+        fd = make_with_parents(parent, &(struct error){0});
+        kernel_close(&fd);
+        free(parent);
+    }
+    return safe_path_make_directory(path, &made, error);
+}
+
+static int make_given(const char *wanted, char **shown, struct error *error)
+{
     char own[64];
     *shown = memory_copy_text(wanted);
-    int fd = directory_lock(safe_path_make_directory(wanted, &made, error), wanted, error);
+    int fd = directory_lock(make_with_parents(wanted, error), wanted, error);
     if (fd != -ENOTDIR && (fd < 0 || is_empty(own_path(fd, own))))
         return fd;
     kernel_close(&fd);

@@ -9,11 +9,11 @@
 
 #define DIRECTORY_FRESH "./sever-results" /* the parent of the default directories */
 
-/* Creates the directory `wanted`, or accepts it if it is empty. If `wanted` is NULL, it creates
- * ./sever-results/NAME, or NAME.2 and so on. An existing directory must belong to us and must not
- * be writable by others (proxy/base/safe_path.h). *shown gets the path for messages, and *absolute
- * the absolute path. The caller frees both, even after a failure. Returns a descriptor that holds
- * the directory's lock, or a negative errno. */
+/* Creates the directory `wanted` and its parents, or accepts it if it is empty. If `wanted` is
+ * NULL, it creates ./sever-results/NAME, or NAME.2 and so on. An existing directory must belong to
+ * us and must not be writable by others (proxy/base/safe_path.h). *shown gets the path for
+ * messages, and *absolute the absolute path. The caller frees both, even after a failure. Returns a
+ * descriptor that holds the directory's lock, or a negative errno. */
 int directory_make(const char *wanted, const char *name, char **shown, char **absolute,
                    struct error *error);
 /* Locks a directory, or a file that stands for it, until `fd` is closed. Returns `fd`, which may

@@ -62,7 +62,17 @@ static void a_given_directory_must_be_new_or_empty(void **state)
     assert_int_equal(make("given"), -EEXIST);
     assert_string_equal(error.place, "given");
     assert_non_null(strstr(error.message, "choose a new or empty directory"));
-    assert_int_equal(make("no/such"), -ENOENT);
+}
+
+static void the_parents_of_a_given_directory_are_created(void **state)
+{
+    (void)state;
+    assert_int_equal(make("night/parts/1/"), 0);
+    assert_int_equal(make("night/parts/2"), 0);
+    assert_int_equal(access("night/parts/1", W_OK), 0);
+    touch("file");
+    assert_compare(make("file/parts/1"), <, 0);
+    assert_string_equal(error.place, "file/parts/1");
 }
 
 static void default_directories_are_numbered(void **state)
@@ -184,6 +194,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(free_text_becomes_a_safe_file_name),
         TEST(a_given_directory_must_be_new_or_empty),
+        TEST(the_parents_of_a_given_directory_are_created),
         TEST(default_directories_are_numbered),
         TEST(failing_to_create_the_directory_suggests_the_out_option),
         TEST(discarding_the_last_run_removes_the_results_directory),
