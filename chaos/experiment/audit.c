@@ -1,6 +1,7 @@
 #include "chaos/experiment/audit.h"
 
 #include "chaos/experiment/experiment.h"
+#include "chaos/experiment/format.h"
 #include "chaos/experiment/reader.h"
 #include "chaos/experiment/type.h"
 #include "proxy/base/monotonic.h"
@@ -18,7 +19,7 @@ int experiment_read_audit(const struct reader *reader, const struct document_nod
     *audit = (struct experiment_audit){
         .within_ns = experiment->cluster.ready_within_ns + RECOVERY_NS,
         .is_replicated = system_type_of(experiment->cluster.system)->is_replicated,
-        .reads_back = experiment->format >= 2,
+        .reads_back = format_has(experiment, FORMAT_READS_BACK),
     };
     map = map ? map : &empty;
     int result = reader_check_map(reader, map, "the audit", keys, 4, 0);

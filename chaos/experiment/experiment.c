@@ -9,6 +9,7 @@
 #include <string.h>
 
 #include "chaos/experiment/defaults.h"
+#include "chaos/experiment/format.h"
 #include "chaos/experiment/image.h"
 #include "chaos/experiment/reader.h"
 #include "chaos/experiment/variables.h"
@@ -171,11 +172,13 @@ static int read_sections(const struct reader *reader, const struct document_node
     if (!result)
         result = experiment_read_audit(reader, document_get(root, "audit"));
     if (!result && !document_get(cluster, "silent_power_off"))
-        reader->experiment->cluster.power_off_only_kills = experiment->format < 2;
+        reader->experiment->cluster.power_off_only_kills =
+            !format_has(experiment, FORMAT_SILENT_POWER_OFF);
     if (!result && !document_get(cluster, "disk_model"))
-        reader->experiment->cluster.disk.is_first_model = experiment->format < 2;
-    reader->experiment->cluster.draws_aims = experiment->format >= 2;
-    bool allows_stalls = experiment->format >= FORMAT_WITH_STALLS;
+        reader->experiment->cluster.disk.is_first_model =
+            !format_has(experiment, FORMAT_SECOND_DISK_MODEL);
+    reader->experiment->cluster.draws_aims = format_has(experiment, FORMAT_DRAWS_AIMS);
+    bool allows_stalls = format_has(experiment, FORMAT_STALLS);
     if (!result && (node = document_get(root, "stalls")))
         result = reader_flag(reader, node, "stalls", &allows_stalls);
     reader->experiment->virtual.forbids_stalls = !allows_stalls;

@@ -7,6 +7,28 @@
 #include "chaos/experiment/image.h"
 #include "chaos/experiment/reader.h"
 
+static const struct {
+    unsigned since;
+    const char *before; /* This describes the older behaviour. */
+} rules[FORMAT_RULES] = {
+    [FORMAT_SECOND_DISK_MODEL] = {2, "disk_model is 1"},
+    [FORMAT_SILENT_POWER_OFF] = {2, "silent_power_off is false"},
+    [FORMAT_DRAWS_AIMS] = {2, "the seed aims no power loss"},
+    [FORMAT_READS_BACK] = {2, "read_back is false"},
+    [FORMAT_FULL_COVERAGE] = {2, "fewer coverage conditions apply"},
+    [FORMAT_BREAKS_CONNECTIONS] = {3, "random faults break no connections"},
+    [FORMAT_IMAGE_IS_PID_1] = {4, "images have 'init: true'"},
+    [FORMAT_AWAITS_RARE_SYNCS] = {5, "random faults wait for no rare syncs"},
+    [FORMAT_STALLS] = {5, "stalls is false"},
+    [FORMAT_SHORT_STALLS] = {6, "commands do not shorten thread stalls"},
+    [FORMAT_FEWER_STALLS] = {7, "three seeds in four have thread stalls"},
+};
+
+bool format_has(const struct experiment *experiment, enum format_rule rule)
+{
+    return !experiment->format || experiment->format >= rules[rule].since;
+}
+
 /* The user may have added comments or keys above the header. */
 static bool has_line(const char *text, size_t length, const char *start)
 {
@@ -63,33 +85,27 @@ void format_describe(const struct experiment *experiment, struct text *out)
         may_be_aimed |= disk->torn && !disk->seed && !disk->aim.during;
         loses_data |= step_can_lose_data(&experiment->steps[i]);
     }
-    const char *const rules[] = {
-        loses_power && experiment->cluster.disk.is_first_model ? "disk_model is 1" : NULL,
-        loses_power && experiment->cluster.power_off_only_kills ? "silent_power_off is false"
-                                                                : NULL,
-        may_be_aimed && !experiment->cluster.draws_aims ? "the seed aims no power loss" : NULL,
-        loses_data && !experiment->audit.reads_back ? "read_back is false" : NULL,
-        experiment->virtual.enabled && experiment->virtual.forbids_stalls ? "stalls is false"
-                                                                          : NULL,
-        experiment->format < FORMAT_WITH_SHORT_STALLS && experiment->virtual.enabled &&
-                !experiment->virtual.forbids_stalls
-            ? "commands do not shorten thread stalls"
-            : NULL,
-        experiment->format < 4 && experiment_has_images(&experiment->cluster)
-            ? "images have 'init: true'"
-            : NULL,
-        experiment->format < 5 && experiment->nemesis.is_random && experiment->cluster.has_disks
-            ? "random faults wait for no rare syncs"
-            : NULL,
-        experiment->format < 3 && experiment->nemesis.is_random &&
-                !experiment->nemesis.kinds_are_listed
-            ? "random faults break no connections"
-            : NULL};
+    const struct experiment_cluster *cluster = &experiment->cluster;
+    bool is_virtual = experiment->virtual.enabled, is_random = experiment->nemesis.is_random;
+    bool stalls = is_virtual && !experiment->virtual.forbids_stalls;
+    const bool matters[FORMAT_RULES] = {
+        [FORMAT_SECOND_DISK_MODEL] = loses_power && cluster->disk.is_first_model,
+        [FORMAT_SILENT_POWER_OFF] = loses_power && cluster->power_off_only_kills,
+        [FORMAT_DRAWS_AIMS] = may_be_aimed,
+        [FORMAT_READS_BACK] = loses_data && !experiment->audit.reads_back,
+        [FORMAT_BREAKS_CONNECTIONS] = is_random && !experiment->nemesis.kinds_are_listed,
+        [FORMAT_IMAGE_IS_PID_1] = experiment_has_images(cluster),
+        [FORMAT_AWAITS_RARE_SYNCS] = is_random && cluster->has_disks,
+        [FORMAT_STALLS] = is_virtual && !stalls,
+        [FORMAT_SHORT_STALLS] = stalls,
+        [FORMAT_FEWER_STALLS] = stalls,
+    };
     size_t count = 0;
     text_append(out, "this file has the older format %u", experiment->format);
-    for (size_t i = 0; i < sizeof(rules) / sizeof(rules[0]); i++)
-        if (rules[i])
-            text_append(out, "%s%s", count++ ? ", " : ", so these rules apply: ", rules[i]);
+    for (enum format_rule rule = 0; rule < FORMAT_RULES; rule++)
+        if (matters[rule] && !format_has(experiment, rule))
+            text_append(out, "%s%s",
+                        count++ ? ", " : ", so these rules apply: ", rules[rule].before);
     if (count)
         text_append(out, "; for the current rules, add 'format: %d'%s", EXPERIMENT_FORMAT,
                     experiment->is_legacy ? " and 'failure: {}'" : "");

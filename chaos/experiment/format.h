@@ -1,14 +1,10 @@
 /* The versions of the experiment format. Every file that Sever writes states its version in the key
  * `format`, so that it keeps its meaning when a default changes. Other files have the current one.
  *
- * In format 1, a power loss only kills, follows the first disk model and is not aimed by the seed,
- * and clients do not read keys back. The releases that wrote it did not state a version. Their
- * files are recognized by `replay: true` or by the comment with which they begin.
+ * The releases that wrote format 1 did not state a version. Their files are recognized by
+ * `replay: true` or by the comment with which they begin.
  *
- * Before format 3, the default kinds of the random nemesis break no connections. Before format 4,
- * an image's entry point is not PID 1, so that a step can send it any signal. Before format 5,
- * virtual time stalls no threads, and before format 6, the user's commands do not shorten the
- * stalls. */
+ * No other file compares versions. To change a default, add a rule here and a row in format.c. */
 #ifndef SEVER_CHAOS_EXPERIMENT_FORMAT_H
 #define SEVER_CHAOS_EXPERIMENT_FORMAT_H
 
@@ -16,7 +12,23 @@
 
 #include "proxy/base/text.h"
 
-enum { EXPERIMENT_FORMAT = 6, FORMAT_WITH_STALLS = 5, FORMAT_WITH_SHORT_STALLS = 6 };
+enum { EXPERIMENT_FORMAT = 7 };
+
+/* Each rule applies from some version on. */
+enum format_rule {
+    FORMAT_SECOND_DISK_MODEL,
+    FORMAT_SILENT_POWER_OFF,   /* Before, a power loss only killed the node. */
+    FORMAT_DRAWS_AIMS,         /* The seed aims a power loss at a disk operation. */
+    FORMAT_READS_BACK,         /* Clients read their keys back after a fault. */
+    FORMAT_FULL_COVERAGE,      /* All coverage conditions apply. */
+    FORMAT_BREAKS_CONNECTIONS, /* The default kinds of random faults include that. */
+    FORMAT_IMAGE_IS_PID_1,     /* Before, a step could send an image's entry point any signal. */
+    FORMAT_AWAITS_RARE_SYNCS,  /* Random faults wait for those. */
+    FORMAT_STALLS,             /* Virtual time stalls threads. */
+    FORMAT_SHORT_STALLS,       /* The user's commands shorten the stalls. */
+    FORMAT_FEWER_STALLS,       /* One seed in four has stalls, instead of three. */
+    FORMAT_RULES,
+};
 
 #define FORMAT_REPLAY_HEADER "# These are the steps of one run, as they happened."
 #define FORMAT_VIRTUAL_HEADER "# This experiment repeats one run in virtual time."
@@ -25,6 +37,9 @@ enum { EXPERIMENT_FORMAT = 6, FORMAT_WITH_STALLS = 5, FORMAT_WITH_SHORT_STALLS =
 struct document_node;
 struct experiment;
 struct reader;
+
+/* Returns whether the rule applies to the experiment. All do until its version is settled. */
+bool format_has(const struct experiment *experiment, enum format_rule rule);
 
 bool format_has_header(const char *text, size_t length);
 /* Reads the key `format`. It comes first, because a newer file may have unknown keys. */

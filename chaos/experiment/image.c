@@ -4,6 +4,7 @@
 #include <string.h>
 #include <strings.h>
 
+#include "chaos/experiment/format.h"
 #include "chaos/experiment/reader.h"
 #include "proxy/base/address.h"
 #include "proxy/base/array.h"
@@ -246,7 +247,7 @@ int experiment_read_image(const struct reader *reader, const struct document_nod
     *out = memory_allocate_zeroed(1, sizeof(**out));
     int result = node->kind == DOCUMENT_MAP ? read_map(reader, node, *out)
                                             : read_text(reader, node, "image", &(*out)->name);
-    (*out)->has_init |= reader->experiment->format && reader->experiment->format < 4;
+    (*out)->has_init |= !format_has(reader->experiment, FORMAT_IMAGE_IS_PID_1);
     return result;
 }
 

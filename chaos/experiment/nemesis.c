@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "chaos/experiment/format.h"
 #include "chaos/experiment/reader.h"
 #include "chaos/experiment/step/step.h"
 #include "chaos/experiment/step/syntax.h"
@@ -148,7 +149,8 @@ void experiment_nemesis_add_connection_kinds(struct experiment *experiment)
 {
     const unsigned both = 1U << NEMESIS_PARTITION | 1U << NEMESIS_KILL;
     struct experiment_nemesis *nemesis = &experiment->nemesis;
-    if (!nemesis->kinds_are_listed && experiment->format >= 3 && (nemesis->kinds & both) == both)
+    if (!nemesis->kinds_are_listed && format_has(experiment, FORMAT_BREAKS_CONNECTIONS) &&
+        (nemesis->kinds & both) == both)
         nemesis->kinds |= experiment_nemesis_kinds_needing(NEMESIS_NEEDS_CONNECTIONS);
 }
 

@@ -8,6 +8,7 @@
 #include "chaos/experiment/document.h"
 #include "chaos/experiment/expect/type.h"
 #include "chaos/experiment/experiment.h"
+#include "chaos/experiment/format.h"
 #include "chaos/experiment/image.h"
 #include "chaos/experiment/step/step.h"
 #include "chaos/experiment/type.h"
@@ -78,7 +79,7 @@ static void append_words(struct text *out, const char *key, const struct experim
 
 static void append_invocation(const struct experiment *experiment, struct text *out)
 {
-    if (experiment->virtual.forbids_stalls == (experiment->format >= FORMAT_WITH_STALLS))
+    if (experiment->virtual.forbids_stalls == format_has(experiment, FORMAT_STALLS))
         text_append(out, "stalls: %s\n", experiment->virtual.forbids_stalls ? "false" : "true");
     failure_format(&experiment->failure, out);
     experiment_write_digests(&experiment->cluster, out);

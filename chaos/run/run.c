@@ -160,7 +160,7 @@ static void on_stall(void *argument, uint64_t now_ns, uint64_t stalled_ns)
 static void adjust_stalls(struct run *run)
 {
     const struct experiment *experiment = &run->context->experiment;
-    if (!experiment->virtual.has_stalls || experiment->format < FORMAT_WITH_SHORT_STALLS)
+    if (!experiment->virtual.has_stalls || !format_has(experiment, FORMAT_SHORT_STALLS))
         return;
     bool are_short =
         (run->load.experiment && workload_type_of(experiment->workload.kind)->runs_command) ||
@@ -586,6 +586,13 @@ static void measure_baseline(struct run *run)
         defaults_follow_election(experiment, experiment->nemesis.interval_ns);
 }
 
+static int begin_stalls(const struct experiment *experiment, struct error *error)
+{
+    enum stalls_kind kind =
+        stalls_draw(experiment->seed, format_has(experiment, FORMAT_FEWER_STALLS));
+    return experiment->virtual.has_stalls ? stalls_begin(kind, experiment->seed, error) : 0;
+}
+
 static void end_stalls(struct run *run)
 {
     if (run->context->experiment.virtual.has_stalls)
@@ -693,8 +700,8 @@ static void perform(struct run *run)
     int code = run->context->experiment.startup_ns
                    ? rehearsal_run(run->context, rehearse, run, &error)
                    : 0;
-    if (code == 0 && run->context->experiment.virtual.has_stalls)
-        code = stalls_begin(run->context->experiment.seed, &error);
+    if (code == 0)
+        code = begin_stalls(&run->context->experiment, &error);
     if (code == 0)
         code = bring_up(run, &error);
     if (code == 0)

@@ -6,16 +6,22 @@
 #include "chaos/virtual/kernel/stalls.h"
 #include "proxy/base/random.h"
 
-enum { CYCLE = 4, WITHOUT_STALLS = 1, ONLY_RARE_CALLS = 2, SHORTEST_GAP = 16, GAP_DOUBLINGS = 5 };
+enum { CYCLE = 4, STALLED_SEED = 2, SHORTEST_GAP = 16, GAP_DOUBLINGS = 5 };
 
-bool stalls_are_drawn(uint64_t seed)
+enum stalls_kind stalls_draw(uint64_t seed, bool are_few)
 {
-    return seed % CYCLE != WITHOUT_STALLS;
+    static const enum stalls_kind frequent[CYCLE] = {STALLS_OF_ALL_CALLS, STALLS_NONE,
+                                                     STALLS_OF_RARE_CALLS, STALLS_OF_ALL_CALLS};
+    if (!are_few)
+        return frequent[seed % CYCLE];
+    if (seed % CYCLE != STALLED_SEED)
+        return STALLS_NONE;
+    return seed / CYCLE % 2 ? STALLS_OF_RARE_CALLS : STALLS_OF_ALL_CALLS;
 }
 
-int stalls_begin(uint64_t seed, struct error *error)
+int stalls_begin(enum stalls_kind kind, uint64_t seed, struct error *error)
 {
-    uint64_t gap = seed % CYCLE == ONLY_RARE_CALLS ? 0 : SHORTEST_GAP;
+    uint64_t gap = kind == STALLS_OF_RARE_CALLS ? 0 : SHORTEST_GAP;
     gap <<= random_below(random_key_fold_text(seed, "stalls"), GAP_DOUBLINGS);
     if (prctl(SEVER_STALLS_PRCTL, (long)SEVER_STALLS_SHORTEN, 0L, 0L, 0L) != 1 ||
         prctl(SEVER_STALLS_PRCTL, (long)SEVER_STALLS_SET, seed, 1L, gap) < 0)

@@ -1,7 +1,6 @@
 /* Controls the thread stalls of a guest's kernel (chaos/virtual/kernel/patches/88-stalls.txt).
  *
- * Of four consecutive seeds, one has no stalls, one stalls rare calls, and two also stall all calls
- * at a fixed rate. The default seed has none, so its latencies are exact. */
+ * Of four consecutive seeds, one has stalls. The default seed has none, so its latencies are exact. */
 #ifndef SEVER_CHAOS_VIRTUAL_STALLS_H
 #define SEVER_CHAOS_VIRTUAL_STALLS_H
 
@@ -10,8 +9,15 @@
 
 #include "proxy/base/error.h"
 
-bool stalls_are_drawn(uint64_t seed);
-int stalls_begin(uint64_t seed, struct error *error);
+enum stalls_kind {
+    STALLS_NONE,
+    STALLS_OF_RARE_CALLS,
+    STALLS_OF_ALL_CALLS, /* Besides the rare calls, all others are stalled at a fixed rate. */
+};
+
+/* Without `are_few`, three seeds in four have stalls, as in files of an older format. */
+enum stalls_kind stalls_draw(uint64_t seed, bool are_few);
+int stalls_begin(enum stalls_kind kind, uint64_t seed, struct error *error);
 /* Lets the calling process and its descendants stall. */
 void stalls_join(void);
 /* Limits each stall to 0.5 ms, or lifts that limit. */

@@ -68,13 +68,12 @@ class Stalls(GuestTest):
                         cluster={"nodes": nodes, "command": f"./race {effect} {RAFTKV['command']}"},
                         workload={"kind": "register", "clients": nodes, "rate": 20}, **keys)
 
-    def test_three_of_four_seeds_have_stalls(self):
-        self.experiment()
-        counts = []
-        for seed in "1234":
-            self.sever("--seed", seed)
-            counts.append(self.verdict().get("thread_stalls", 0))
-        self.assertEqual([count > 0 for count in counts], [False, True, True, True])
+    def test_one_seed_in_four_has_stalls_and_an_older_replay_keeps_its_own(self):
+        for keys, stalled in ({}, "2"), ({"format": 6}, "234"):
+            self.experiment(**keys)
+            for seed in "1234":
+                self.sever("--seed", seed)
+                self.assertEqual("thread_stalls" in self.verdict(), seed in stalled)
 
     def test_a_race_is_found_and_repeats(self):
         self.race("crash")
@@ -112,7 +111,7 @@ class Stalls(GuestTest):
 
     def test_a_crash_does_not_let_stalls_fail_a_latency(self):
         self.race("crash", expect=["no node crashes", "99% of reads within 2ms"])
-        self.sever("--seed", "4", status=1)
+        self.sever("--seed", "2", status=1)
         self.assertEqual(self.verdict()["expectations"][1]["verdict"], "unknown")
 
     def test_the_key_and_older_formats_turn_them_off(self):
@@ -126,7 +125,7 @@ class Stalls(GuestTest):
 
     def test_a_missed_latency_is_checked_without_them(self):
         self.experiment({**PARTITION, "at": "2s"}, duration="3s", expect=[TIGHT])
-        self.assertIn("replaces one with thread stalls", self.sever("--seed", "4"))
+        self.assertIn("replaces one with thread stalls", self.sever("--seed", "2"))
         self.assertIn("thread stalls may explain", self.result("with+stalls/report.html"))
         self.assertIn("stalls: false", self.result("replay.yaml"))
         self.sever(file=self.out / "replay.yaml")
@@ -135,7 +134,7 @@ class Stalls(GuestTest):
     def test_a_system_that_is_slow_without_them_fails(self):
         self.experiment({**PARTITION, "at": "2s"}, duration="3s",
                         expect=[TIGHT.replace("2ms", "50us")])
-        self.sever("--seed", "4", status=1)
+        self.sever("--seed", "2", status=1)
         self.assertNotIn("thread_stalls", self.verdict())
         self.assertTrue(self.verdict()["repeatable"])
 

@@ -10,6 +10,7 @@
 #include "chaos/experiment/expect/phrases.h"
 #include "chaos/experiment/expect/sentence.h"
 #include "chaos/experiment/expect/type.h"
+#include "chaos/experiment/format.h"
 #include "chaos/experiment/reader.h"
 #include "chaos/experiment/shorthand.h"
 #include "chaos/experiment/type.h"
@@ -309,7 +310,7 @@ static int read_expectation(const struct reader *reader, const struct document_n
     if (!expectation->of_probes && experiment_workload_has_clients(&reader->experiment->workload))
         expectation->clients = reader->experiment->workload.clients;
     expectation->random_faults = reader->experiment->random_faults;
-    expectation->is_first_format = reader->experiment->format < 2;
+    expectation->is_first_format = !format_has(reader->experiment, FORMAT_FULL_COVERAGE);
     expectation->simulates_startup = reader->experiment->cluster.simulates_startup;
     expectation->line = node->line;
     expectation->column = node->column;

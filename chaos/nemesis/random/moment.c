@@ -13,6 +13,7 @@
  *
  * In the simulator, and for files before format 5, this file draws no random number. */
 #include "chaos/experiment/experiment.h"
+#include "chaos/experiment/format.h"
 #include "chaos/nemesis/random/generator.h"
 #include "proxy/base/monotonic.h"
 
@@ -28,7 +29,7 @@ static bool watches_disks(const struct generator *generator)
 {
     const struct nemesis *nemesis = generator->nemesis;
     return nemesis->cluster->aim_disk && nemesis->setup.experiment->cluster.has_disks &&
-           nemesis->setup.experiment->format >= 5 && !nemesis->is_starting;
+           format_has(nemesis->setup.experiment, FORMAT_AWAITS_RARE_SYNCS) && !nemesis->is_starting;
 }
 
 bool moment_draw_patience(struct generator *generator, unsigned kinds)

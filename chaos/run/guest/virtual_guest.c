@@ -5,6 +5,7 @@
 #include <unistd.h>
 
 #include "chaos/cluster/layout.h"
+#include "chaos/experiment/format.h"
 #include "chaos/image/cache.h"
 #include "chaos/run/guest/virtual.h"
 #include "chaos/run/guest/virtual_branch.h"
@@ -50,7 +51,9 @@ static void prepare_run(struct run_context *context)
         places = read_place(places, &experiment->steps[i].line, &experiment->steps[i].column);
     experiment->virtual.forbids_stalls = !json_integer_value(json_object_get(request, "stalls"));
     experiment->virtual.has_stalls = !experiment->virtual.forbids_stalls &&
-                                     stalls_are_drawn(context->options.seed);
+                                     stalls_draw(context->options.seed,
+                                                 format_has(experiment, FORMAT_FEWER_STALLS)) !=
+                                         STALLS_NONE;
     image_cache_attach(GUEST_TOP);
     run_images_decode(json_object_get(request, "digests"), experiment);
     origin.branch = virtual_branch_open(json_text_at(request, "branch"), experiment);

@@ -61,7 +61,7 @@ static void a_file_and_its_replays_have_the_rules_of_its_version(void **state)
 static void a_newer_version_is_refused_before_its_unknown_keys(void **state)
 {
     (void)state;
-    static const char text[] = "novelty: 1\nformat: 7\n" BODY;
+    static const char text[] = "novelty: 1\nformat: 99\n" BODY;
     struct experiment experiment;
     struct error error = {0};
     assert_compare(experiment_parse(text, strlen(text), "test", &experiment, &error), <, 0);
@@ -85,11 +85,23 @@ static void an_entry_point_is_pid_1_only_from_format_4_on(void **state)
     }
 }
 
+static void each_rule_begins_with_one_version_and_stays(void **state)
+{
+    (void)state;
+    for (enum format_rule rule = 0; rule < FORMAT_RULES; rule++) {
+        assert_false(format_has(&(struct experiment){.format = 1}, rule));
+        assert_true(format_has(&(struct experiment){.format = EXPERIMENT_FORMAT}, rule));
+    }
+    assert_true(format_has(&(struct experiment){.format = 5}, FORMAT_STALLS));
+    assert_false(format_has(&(struct experiment){.format = 6}, FORMAT_FEWER_STALLS));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_file_and_its_replays_have_the_rules_of_its_version),
         cmocka_unit_test(a_newer_version_is_refused_before_its_unknown_keys),
+        cmocka_unit_test(each_rule_begins_with_one_version_and_stays),
         cmocka_unit_test(an_entry_point_is_pid_1_only_from_format_4_on),
     };
     return cmocka_run_group_tests_name("format version", tests, NULL, NULL);
