@@ -3,7 +3,10 @@
  * A long log loses its middle (log_file.h). Each line is therefore matched against the run's
  * patterns as it arrives. A matching line and the next few, which often hold a stack trace, are
  * copied to a second log. Whoever searches a shortened log reads that file instead. No line can be
- * missed, because a process that outruns the matching has to wait for its pipe. */
+ * missed, because a process that outruns the matching has to wait for its pipe.
+ *
+ * The patterns see the original bytes. If masking changes a result, the stored line gets a note that
+ * preserves it (log_pattern.h). */
 #ifndef SEVER_CHAOS_PROCESS_LOG_WRITER_H
 #define SEVER_CHAOS_PROCESS_LOG_WRITER_H
 
@@ -17,11 +20,13 @@ struct log_writer {
     int log_fd, matches_fd; /* The caller opens and closes these. */
     struct log_pattern *patterns;
     size_t pattern_count;
-    struct text line;   /* the unfinished line */
-    bool is_continued;  /* The beginning of that line has been matched and discarded. */
+    struct text line, masked_line; /* the unfinished line */
+    struct text notes;             /* These will follow it. */
+    bool is_continued;             /* The beginning of that line has been matched and discarded. */
     unsigned following; /* the number of lines that are still to be copied after a match */
     size_t held;        /* This many bytes at the start of the buffer may begin a secret. */
     char buffer[2 * LOG_WRITER_BYTES];
+    char original[2 * LOG_WRITER_BYTES]; /* the same bytes without masking, if there are patterns */
 };
 
 /* The writer must be zeroed, apart from its descriptors. The patterns must be valid. A writer

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #define ESCAPE '\033'
+#define NOTE_START " [sever: without masking, this line "
 
 static const char *skip_range(const char *at, char lowest, char highest)
 {
@@ -60,11 +61,22 @@ bool log_pattern_compile(struct log_pattern *pattern, const char *source)
         const char *end = skip_range(at + 2, '0', ';');
         pattern->names_colour |= end > at + 2 && *end == 'm';
     }
-    return regcomp(&pattern->regex, source, REG_EXTENDED | REG_NOSUB) == 0;
+    if (regcomp(&pattern->regex, source, REG_EXTENDED | REG_NOSUB) != 0)
+        return false;
+    text_append(&pattern->notes[false], NOTE_START "does not match \"%s\"]", source);
+    text_append(&pattern->notes[true], NOTE_START "matches \"%s\"]", source);
+    return true;
 }
 
 bool log_pattern_matches(struct log_pattern *pattern, const char *line, size_t length, int flags)
 {
+    const char *notes = length && line[length - 1] == ']'
+                            ? memmem(line, length, NOTE_START, strlen(NOTE_START))
+                            : NULL;
+    for (int matched = true; notes && matched >= false; matched--)
+        if (memmem(line, length, pattern->notes[matched].data, pattern->notes[matched].length))
+            return matched;
+    length = notes ? (size_t)(notes - line) : length;
     copy_line(line, length, false, &pattern->line);
     bool matches = regexec(&pattern->regex, text_get(&pattern->line), 0, NULL, flags) == 0;
     if (matches || !pattern->names_colour)
@@ -77,4 +89,6 @@ void log_pattern_free(struct log_pattern *pattern)
 {
     regfree(&pattern->regex);
     text_free(&pattern->line);
+    text_free(&pattern->notes[false]);
+    text_free(&pattern->notes[true]);
 }

@@ -1,4 +1,7 @@
-/* Matches log lines as a reader sees them, without colours and other terminal escape sequences. */
+/* Matches log lines as a reader sees them, without colours and other terminal escape sequences.
+ *
+ * Masking a secret must not change whether a stored line matches. Where it would, the writer of the
+ * log appends a note with the true result, and that note then decides for its pattern. */
 #ifndef SEVER_BASE_LOG_PATTERN_H
 #define SEVER_BASE_LOG_PATTERN_H
 
@@ -11,6 +14,7 @@ struct log_pattern {
     regex_t regex;
     bool names_colour; /* The pattern spells out a colour code, so lines also match with theirs. */
     struct text line;
+    struct text notes[2]; /* These say that the original line does not match, and that it does. */
 };
 
 /* Compiles an extended regular expression. If that fails, there is nothing to free. */

@@ -77,6 +77,43 @@ static void secrets_are_masked_in_each_spelling(void **state)
     secret_set_masked(NULL, 0);
 }
 
+/* Returns whether the stored line matches, after it has checked that the secret is gone. */
+static bool matches_when_stored(const char *source, const char *line, size_t piece)
+{
+    struct log_writer writer = {.log_fd = memfd_create("log", 0),
+                                .matches_fd = memfd_create("matches", 0)};
+    struct log_pattern pattern;
+    struct text stored = {0};
+    log_writer_set_patterns(&writer, (char *[]){(char *)(uintptr_t)source, (char[]){"^W.R"}}, 2);
+    for (size_t at = 0, length = strlen(line); at < length; at += piece)
+        log_writer_write(&writer, line + at, length - at < piece ? length - at : piece);
+    log_writer_finish(&writer);
+    log_file_read_new(writer.log_fd, &(uint64_t){0}, &stored);
+    assert_true(log_pattern_compile(&pattern, source));
+    bool matches = log_pattern_matches(&pattern, stored.data, strcspn(stored.data, "\n"), 0);
+    log_file_read_new(writer.matches_fd, &(uint64_t){0}, &stored);
+    assert_null(strstr(stored.data, "WARNING"));
+    log_pattern_free(&pattern);
+    text_free(&stored);
+    close(writer.log_fd);
+    close(writer.matches_fd);
+    return matches;
+}
+
+static void masking_neither_hides_nor_creates_a_match(void **state)
+{
+    (void)state;
+    secret_set_masked((const char *[]){"WARNING"}, 1);
+    for (size_t piece = 1; piece <= 16; piece++) {
+        assert_true(matches_when_stored("WARN|ERROR", "WARNING: damaged\r\n", piece));
+        assert_true(matches_when_stored("level=[A-Z]+$", "level=WARNING", piece));
+        assert_true(matches_when_stored("damaged$", "WARNING: damaged\n", piece));
+        assert_false(matches_when_stored("[*]{3}", "WARNING: damaged\n", piece));
+        assert_false(matches_when_stored("masking", "WARNING: damaged\n", piece));
+    }
+    secret_set_masked(NULL, 0);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -84,6 +121,7 @@ int main(void)
         cmocka_unit_test(a_match_is_copied_with_the_following_lines),
         cmocka_unit_test(splitting_a_long_line_neither_hides_nor_creates_a_match),
         cmocka_unit_test(secrets_are_masked_in_each_spelling),
+        cmocka_unit_test(masking_neither_hides_nor_creates_a_match),
     };
     return cmocka_run_group_tests_name("log writer", tests, NULL, NULL);
 }
