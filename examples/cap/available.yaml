@@ -11,7 +11,7 @@
 name: the impossible wish, available
 seed: 1
 duration: 12s
-expected: fail linearizable
+expected: [fail linearizable]
 cluster:
   system: apkv
   nodes: 3

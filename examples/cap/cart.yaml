@@ -11,7 +11,7 @@
 name: the cart that is closed
 seed: 1
 duration: 12s
-expected: fail availability of writes of minority during faults at least 90%
+expected: [fail availability of writes of minority during faults at least 90%]
 cluster:
   nodes: 3
   command: [raftkv, --id, "{name}", --bind, "{address}", -p, "{port.client}",

@@ -12,7 +12,7 @@
 name: the bank that always pays
 seed: 1
 duration: 12s
-expected: fail balances add up
+expected: [fail balances add up]
 cluster:
   system: apkv
   nodes: 3

@@ -13,7 +13,7 @@ name: the old picture
 seed: 1
 duration: 8s
 requires: [test -x /usr/bin/python3]
-expected: fail reads at most 1s behind
+expected: [fail reads at most 1s behind]
 cluster:
   nodes: 3
   system: client

@@ -27,4 +27,4 @@ expect:
   - mutual exclusion
   - mutual exclusion within leases            # etcd does not take a lock away early
   - tokens rise
-expected: fail mutual exclusion
+expected: [fail mutual exclusion]

@@ -10,7 +10,7 @@
 # This example needs the Debian packages keepalived and iproute2.
 name: keepalived, split brain
 duration: 11s
-expected: fail at most one leader during faults
+expected: [fail at most one leader during faults]
 cluster:
   network: lab
   nodes: 3

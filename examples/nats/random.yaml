@@ -13,7 +13,7 @@
 name: nats, random faults
 duration: 35s
 requires: [test -x /usr/bin/python3]
-expected: fail
+expected: [fail linearizable, fail minority stops within 2s]
 cluster:
   network: lab
   system: client

@@ -14,7 +14,7 @@ name: nats, stale read
 seed: 1
 duration: 25s
 requires: [test -x /usr/bin/python3]
-expected: fail minority stops within 2s
+expected: [fail minority stops within 2s, fail linearizable]
 cluster:
   network: lab
   system: client

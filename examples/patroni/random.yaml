@@ -13,7 +13,7 @@
 name: patroni, random faults
 seed: 1
 duration: 80s
-expected: fail no acknowledged write lost
+expected: [fail no acknowledged write lost]
 cluster:
   network: lab
   system: postgres

@@ -8,7 +8,7 @@
 # This example needs the Debian packages pg-auto-failover-cli and postgresql-15-auto-failover.
 name: pg_auto_failover, a partition during maintenance
 duration: 100s
-expected: fail recovers within 30s
+expected: [fail recovers within 30s]
 cluster:
   network: lab
   system: postgres

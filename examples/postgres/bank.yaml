@@ -15,7 +15,7 @@
 name: postgres, a bank    # isolation.yaml shows what "repeatable read" still allows
 seed: 1
 duration: 5s
-expected: fail balances add up
+expected: [fail balances add up]
 cluster:
   network: lab
   system: postgres

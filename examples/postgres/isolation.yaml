@@ -11,7 +11,7 @@
 name: postgres, isolation levels
 seed: 1
 duration: 5s
-expected: fail transactions fit serializable
+expected: [fail transactions fit serializable]
 cluster:
   network: lab
   system: postgres

@@ -27,4 +27,4 @@ expect:
   - linearizable
 # These lines were added for `sever test`.
 requires: ["etcd --version | grep -F 3.4.16"]
-expected: fail linearizable
+expected: [fail linearizable]

@@ -9,7 +9,7 @@ name: etcd loses power during its bootstrap
 duration: 2s
 startup: 1s
 requires: [etcd --version]
-expected: fail no node crashes
+expected: [fail no node crashes, fail serves again]
 cluster:
   network: lab
   system: etcd

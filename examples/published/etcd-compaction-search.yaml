@@ -7,7 +7,7 @@
 name: etcd, compactions and random crashes
 duration: 12s
 requires: ["etcd --version | grep -F 3.4.23"]
-expected: fail checks pass
+expected: [fail checks pass]
 vars:
   batch_interval: [100ms, 1s]
   compaction_batch: [1, 3]

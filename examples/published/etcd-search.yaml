@@ -11,7 +11,7 @@
 name: etcd, random disk faults
 duration: 30s
 requires: ["etcd --version | grep -F 3.4.16"]
-expected: fail linearizable
+expected: [fail linearizable]
 cluster:
   network: lab
   system: etcd

@@ -8,7 +8,7 @@ name: etcd, random faults during the bootstrap
 duration: 4s
 startup: 2s
 requires: [etcd --version]
-expected: fail serves again
+expected: [fail serves again, fail no node crashes]
 cluster:
   network: lab
   system: etcd

@@ -7,7 +7,7 @@
 name: etcd, watches and random faults
 duration: 12s
 requires: ["etcd --version | grep -F 3.4.23"]
-expected: fail checks pass
+expected: [fail checks pass]
 vars:                       # These are rates. A seed that omits an activity can find deeper bugs.
   transactions: [0, 2]
   compactions: [0, 0.3]

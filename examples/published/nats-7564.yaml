@@ -26,4 +26,4 @@ expect:
   - no acknowledged write lost
 # These lines were added for `sever test`.
 requires: [test -x /usr/bin/python3]
-expected: fail no acknowledged write lost
+expected: [fail no acknowledged write lost]

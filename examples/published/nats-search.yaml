@@ -9,7 +9,7 @@
 name: nats, random power losses
 duration: 30s
 requires: [test -x /usr/bin/python3]
-expected: fail no acknowledged write lost
+expected: [fail no acknowledged write lost]
 cluster:
   network: lab
   system: client

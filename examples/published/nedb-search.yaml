@@ -11,7 +11,7 @@
 name: nedb, random kills and disk errors
 duration: 8s
 requires: [node -p 'require("nedb/package.json").version' | grep -Fx 0.8.6]
-expected: fail no acknowledged write lost
+expected: [fail no acknowledged write lost]
 cluster:
   network: lab
   nodes: 1

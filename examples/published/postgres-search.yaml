@@ -9,7 +9,7 @@
 name: postgres, random disk errors
 duration: 20s
 requires: [postgres --version | grep -w 10.6]
-expected: fail no acknowledged write lost
+expected: [fail no acknowledged write lost]
 cluster:
   network: lab
   system: postgres

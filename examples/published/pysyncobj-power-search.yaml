@@ -8,7 +8,7 @@
 name: pysyncobj, random power losses
 duration: 15s
 requires: [/usr/bin/python3 -c 'import pysyncobj']
-expected: fail no acknowledged write lost
+expected: [fail no acknowledged write lost]
 cluster:
   network: lab
   nodes: 3

@@ -10,7 +10,7 @@
 name: pysyncobj, random kills and partitions
 duration: 25s
 requires: [/usr/bin/python3 -c 'import pysyncobj']
-expected: fail
+expected: [fail no acknowledged write lost, fail serves again, fail no node crashes]
 cluster:
   network: lab
   nodes: 3

@@ -28,4 +28,4 @@ timeline:
 expect:
   - no node crashes
 # This line was added for `sever test`.
-expected: fail no node crashes
+expected: [fail no node crashes]

@@ -9,7 +9,7 @@
 name: redis, random rewrites and power losses
 duration: 6s
 requires: [redis-server --version | grep -F v=6.2.]
-expected: fail no acknowledged write lost
+expected: [fail no acknowledged write lost]
 cluster:
   network: lab
   system: redis

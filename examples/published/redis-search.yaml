@@ -9,7 +9,7 @@
 # Needs (Debian): redis-server
 name: redis, random power losses
 duration: 8s
-expected: fail no node crashes
+expected: [fail no node crashes]
 cluster:
   network: lab
   system: redis

@@ -9,7 +9,7 @@
 name: zookeeper, random crashes
 duration: 15s
 requires: [test -e /usr/share/java/zookeeper-3.8.0.jar, /usr/bin/python3 -c 'import kazoo']
-expected: fail no node crashes
+expected: [fail no node crashes]
 vars:
   jars: /usr/share/java
   snapshot: [4, 20, 100]          # the number of transactions between snapshots

@@ -13,7 +13,7 @@
 name: redis, random faults
 seed: 9
 duration: 30s
-expected: fail no acknowledged write lost
+expected: [fail no acknowledged write lost]
 cluster:
   network: lab
   system: redis

@@ -13,7 +13,7 @@
 name: redis, transactions
 seed: 1
 duration: 12s
-expected: fail transactions fit read-committed
+expected: [fail transactions fit read-committed]
 cluster:
   network: lab
   system: redis

@@ -16,7 +16,7 @@
 name: the storm
 seed: 1
 duration: 16s
-expected: fail recovers within 5s
+expected: [fail recovers within 5s, fail availability after faults at least 80%]
 cluster:
   nodes: [db]
   command: [raftkv, --id, "{name}", --bind, "{address}", -p, "{port.client}", --data, "{dir}",

@@ -11,7 +11,7 @@
 name: a retry that counts twice
 seed: 1
 duration: 6s
-expected: fail counter adds up
+expected: [fail counter adds up]
 cluster:
   nodes: [db]
   command: [raftkv, --id, "{name}", --bind, "{address}", -p, "{port.client}", --data, "{dir}",
