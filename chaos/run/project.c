@@ -154,6 +154,19 @@ static char *find_project(const char *file, char *const *paths)
     return project;
 }
 
+char *project_find_top(const struct run_context *context)
+{
+    const struct experiment *experiment = &context->experiment;
+    char *directory = copy(experiment->file_directory);
+    if (!directory && directory_of_file(context->options.file, &directory, NULL) < 0)
+        directory = resolve(".", ".");
+    char *top = copy(experiment->project_directory) ?: project_find_repository(directory);
+    if (!top)
+        return directory;
+    free(directory);
+    return top;
+}
+
 /* ---- reading --------------------------------------------------------------------------------- */
 
 static bool is_name_character(char c)
@@ -168,8 +181,7 @@ static bool begins_path(const char *text, const char *at)
            (at - text > 2 && (at[-2] == '\\' || (at[-2] == '-' && !is_name_character(at[-3]))));
 }
 
-/* Replaces the directory at the beginning of each path, and returns the number of replacements. */
-static size_t relocate(struct text *text, const char *from, const char *to)
+size_t project_relocate(struct text *text, const char *from, const char *to)
 {
     struct text moved = {0};
     const char *rest = text_get(text);
@@ -190,7 +202,7 @@ static bool refers_to_origin(struct text *text, char *const *paths)
 {
     const char *origin = paths[PATHS_ORIGIN], *run = paths[PATHS_RUN];
     return origin && origin[1] &&
-           relocate(text, origin, origin) > 1u + (run && is_within(run, origin));
+           project_relocate(text, origin, origin) > 1u + (run && is_within(run, origin));
 }
 
 /* cluster_find_program reports a missing directory of programs when it needs one. */
@@ -261,7 +273,7 @@ static int move_to(const char *project, const struct run_options *options, struc
                                 "its paths below %s can't be changed to %s, which would need "
                                 "quoting: edit them, and remove 'origin' from 'paths'",
                                 experiment->paths[PATHS_ORIGIN], project);
-    relocate(text, experiment->paths[PATHS_ORIGIN], project);
+    project_relocate(text, experiment->paths[PATHS_ORIGIN], project);
     experiment_free(experiment);
     return parse(options, text, experiment, error);
 }

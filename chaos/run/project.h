@@ -26,6 +26,12 @@ char *project_make_relative(const char *path, const char *directory);
 /* Computes the `paths` for the replay of a run that has a directory. The caller frees each. */
 void project_describe(const struct run_context *context, char *paths[PATHS_COUNT]);
 
+/* Returns the top of the experiment's project, which is its repository or else its directory. The
+ * caller frees it. */
+char *project_find_top(const struct run_context *context);
+/* Replaces the directory at the beginning of each path, and returns the number of replacements. */
+size_t project_relocate(struct text *text, const char *from, const char *to);
+
 /* Returns the top of the repository that has this absolute path, or NULL. The caller frees it. */
 char *project_find_repository(const char *start);
 

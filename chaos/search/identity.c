@@ -7,11 +7,12 @@
 
 #include "chaos/experiment/image.h"
 #include "chaos/process/process.h"
-#include "chaos/report/suite.h"
 #include "chaos/run/directory.h"
 #include "chaos/run/images.h"
+#include "chaos/run/project.h"
 #include "chaos/virtual/record.h"
 #include "proxy/base/plain.h"
+#include "proxy/base/text_file.h"
 #include "proxy/base/version.h"
 
 /* Consumes the value, and adds nothing if it is NULL. */
@@ -22,6 +23,24 @@ static void add(json_t *identity, const char *kind, const char *name, json_t *va
     plain_append(&phrase, name, strlen(name), PLAIN_LINE);
     json_object_set_new(identity, text_get(&phrase), value);
     text_free(&phrase);
+}
+
+/* Each checkout has another path, which must make no difference. The caller frees the result. */
+static char *remove_checkout(const char *project, const char *text)
+{
+    struct text copy = {0};
+    text_append(&copy, "%s", text);
+    if (project[1])
+        project_relocate(&copy, project, "PROJECT");
+    return copy.data ?: memory_copy_text("");
+}
+
+static json_t *hash_text(const char *project, const char *text)
+{
+    char *portable = remove_checkout(project, text);
+    json_t *hash = record_hash(portable);
+    free(portable);
+    return hash;
 }
 
 static bool is_code(const char *path)
@@ -116,15 +135,68 @@ static void collect_later_seeds(struct builds *builds, const struct run_context 
 }
 
 /* Consumes the hashes. */
-static void add_all(json_t *identity, const char *kind, json_t *hashes)
+static void add_all(json_t *identity, const char *project, const char *kind, json_t *hashes)
 {
     const char *name;
     json_t *hash;
-    json_object_foreach(hashes, name, hash) add(identity, kind, name, json_incref(hash));
+    json_object_foreach(hashes, name, hash)
+    {
+        char *portable = remove_checkout(project, name);
+        add(identity, kind, portable, json_incref(hash));
+        free(portable);
+    }
     json_decref(hashes);
 }
 
-static void add_builds(json_t *identity, const struct run_context *context)
+static json_t *hash_compose_files(const struct experiment_stack *stack, const char *directory,
+                                  const char *project)
+{
+    json_t *hashes = json_object();
+    for (size_t i = 0; i < stack->files.count; i++) {
+        const char *name = stack->files.items[i];
+        struct text path = {0}, text = {0};
+        text_append(&path, "%s/%s", name[0] == '/' ? "" : directory, name);
+        if (text_file_read(text_get(&path), EXPERIMENT_TEXT_MAX, &text, &(struct error){0}) == 0)
+            json_object_set_new(hashes, name, hash_text(project, text_get(&text)));
+        text_free(&path);
+        text_free(&text);
+    }
+    return hashes;
+}
+
+/* `json` may spell a secret with escapes. */
+static bool may_be_secret(const struct experiment_stack *stack, const char *key, const char *json)
+{
+    bool found = strcmp(key, "environment") == 0;
+    for (size_t i = 0; !found && i < stack->masked.count; i++) {
+        const char *secret = stack->masked.items[i];
+        found = memmem(json, strlen(json), secret, strcspn(secret, "\"\\\t${}'")) != NULL;
+    }
+    return found;
+}
+
+/* A Compose file may include or extend others, which only its translation shows. */
+static json_t *hash_services(const struct experiment_stack *stack, const char *project)
+{
+    json_t *hashes = json_object(), *translation = json_loads(stack->text ?: "", 0, NULL);
+    json_t *nodes = json_object_get(json_object_get(translation, "cluster"), "overrides");
+    json_t *keys, *value;
+    const char *node, *key;
+    json_object_foreach(nodes, node, keys) json_object_foreach(keys, key, value)
+    {
+        char *text = memory_must(json_dumps(value, JSON_COMPACT | JSON_ENCODE_ANY));
+        struct text name = {0};
+        text_append(&name, "%s.%s", node, key);
+        if (!may_be_secret(stack, key, text))
+            json_object_set_new(hashes, text_get(&name), hash_text(project, text));
+        text_free(&name);
+        free(text);
+    }
+    json_decref(translation);
+    return hashes;
+}
+
+static void add_builds(json_t *identity, const struct run_context *context, const char *project)
 {
     const struct experiment *experiment = &context->experiment;
     char *own = NULL;
@@ -134,25 +206,31 @@ static void add_builds(json_t *identity, const struct run_context *context)
     struct builds builds = {directory, base, json_object(), json_object(), json_object()};
     collect(&builds, experiment);
     collect_later_seeds(&builds, context);
-    add_all(identity, "the file", builds.files);
-    add_all(identity, "the image", builds.images);
-    add_all(identity, "the program", builds.programs);
+    add_all(identity, project, "the Compose file",
+            hash_compose_files(&experiment->stack, directory, project));
+    add_all(identity, project, "the Compose setting", hash_services(&experiment->stack, project));
+    add_all(identity, project, "the file", builds.files);
+    add_all(identity, project, "the image", builds.images);
+    add_all(identity, project, "the program", builds.programs);
     free(own);
 }
 
 /* The date is left out, because "today" differs between the parts. */
-static void add_options(json_t *identity, const struct run_context *context)
+static void add_options(json_t *identity, const struct run_context *context, const char *project)
 {
     const struct experiment *experiment = &context->experiment;
     const struct run_options *options = &context->options;
     json_t *assignments = json_object(), *variables = json_object();
     json_t *arguments = options->extra == experiment->arguments.items ? json_null() : json_array();
-    for (size_t i = 0; i < experiment->assignments.count - experiment->draw_count; i++)
-        add(assignments, "--set", experiment->assignments.items[i], json_true());
+    for (size_t i = 0; i < experiment->assignments.count - experiment->draw_count; i++) {
+        char *assignment = remove_checkout(project, experiment->assignments.items[i]);
+        add(assignments, "--set", assignment, json_true());
+        free(assignment);
+    }
     for (size_t i = 0; i < options->virtual.variable_count; i++)
         add(variables, "--env", options->virtual.variables[i], json_true());
     for (size_t i = 0; json_is_array(arguments) && i < options->extra_count; i++)
-        json_array_append_new(arguments, suite_encode_text(options->extra[i]));
+        json_array_append_new(arguments, hash_text(project, options->extra[i]));
     json_object_update_new(
         identity, json_pack("{s:o, s:o, s:o, s:I, s:I, s:s}", "the option --set", assignments,
                             "the option --env", variables, "the arguments after --", arguments,
@@ -164,15 +242,17 @@ static void add_options(json_t *identity, const struct run_context *context)
 
 json_t *identity_describe(const struct run_context *context)
 {
+    char *project = project_find_top(context);
     json_t *identity =
         json_pack("{s:s, s:o, s:i}", "the version of Sever", version_with_commit,
-                  "the experiment file", record_hash(text_get(&context->text)),
+                  "the experiment file", hash_text(project, text_get(&context->text)),
                   "the mode (real, virtual or simulated)", (int)context->options.mode);
-    add_options(identity, context);
+    add_options(identity, context, project);
     if (cluster_mode_of(context->options.mode)->runs_in_process)
         add(identity, "the program", "sever", record_hash_file(AT_FDCWD, "/proc/self/exe"));
     else
-        add_builds(identity, context);
+        add_builds(identity, context, project);
+    free(project);
     return identity;
 }
 

@@ -1,9 +1,9 @@
 /* Describes what a search tests, so that only parts of the same search are merged.
  *
  * An identity is a JSON object that maps a phrase, such as "the experiment file", to a value. It
- * does not depend on the machine, the experiment's path, or the options that only limit a search.
+ * does not depend on the machine, the checkout's path, or the options that only limit a search.
  * It is published, so it has no hash of what may be secret: the values of variables, and files
- * other than programs and the nodes' `files`, which each run copies into its results. */
+ * other than programs, Compose files and the nodes' `files`. */
 #ifndef SEVER_CHAOS_SEARCH_IDENTITY_H
 #define SEVER_CHAOS_SEARCH_IDENTITY_H
 
