@@ -1,0 +1,329 @@
+#include "chaos/process/private_view.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <limits.h>
+#include <linux/capability.h>
+#include <mntent.h>
+#include <sched.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/mount.h>
+#include <sys/syscall.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include "chaos/process/tree_copy.h"
+#include "chaos/process/write_limit.h"
+#include "proxy/base/file_tree.h"
+#include "proxy/base/kernel.h"
+#include "proxy/base/kernel_file.h"
+#include "proxy/base/subordinate.h"
+
+enum { PROJECT_ENTRIES = 10000, PROJECT_BYTES = 8 << 20, OTHER_ENTRIES = 2000, NAME_BYTES = 160 };
+
+static bool is_within(const char *path, const char *directory)
+{
+    size_t length = strlen(directory);
+    return strncmp(path, directory, length) == 0 && (!path[length] || path[length] == '/');
+}
+
+/* ---- preparing ------------------------------------------------------------------------------- */
+
+/* The roots are sorted so that each comes after those that contain it. */
+static void add_root(struct private_view *view, const char *given, bool is_project, bool remembers)
+{
+    char *path = given ? realpath(given, NULL) : NULL;
+    bool is_needed = path && (is_project || path[1]);
+    for (size_t i = 0; is_needed && i < view->count; i++)
+        is_needed = view->roots[i].is_project ? !is_within(path, view->roots[i].path)
+                                              : strcmp(path, view->roots[i].path) != 0;
+    if (!is_needed) {
+        free(path);
+        return;
+    }
+    size_t at = view->count++;
+    for (; at > 0 && strlen(view->roots[at - 1].path) > strlen(path); at--)
+        view->roots[at] = view->roots[at - 1];
+    view->roots[at] = (struct private_root){.path = path, .is_project = is_project};
+    struct snapshot_limits limits = {is_project ? PROJECT_ENTRIES : OTHER_ENTRIES,
+                                     is_project ? PROJECT_BYTES : 0, view->results};
+    if (remembers)
+        view->roots[at].snapshot = snapshot_take(path, limits);
+}
+
+/* A working directory that contains the project may be as large as a home directory. */
+void private_view_prepare(struct private_view *view, const char *project, const char *work,
+                          bool remembers)
+{
+    add_root(view, project, true, remembers);
+    add_root(view, work, work[1] && !is_within(project, work), remembers);
+    add_root(view, "/tmp", false, remembers);
+    add_root(view, getenv("TMPDIR"), false, remembers);
+    add_root(view, getenv("HOME"), false, remembers);
+}
+
+void private_view_free(struct private_view *view)
+{
+    for (size_t i = 0; i < view->count; i++) {
+        free(view->roots[i].path);
+        free(view->roots[i].copy);
+        snapshot_free(&view->roots[i].snapshot);
+    }
+    view->count = 0;
+}
+
+/* ---- the namespaces -------------------------------------------------------------------------- */
+
+static int map_id(const char *path, unsigned inside, unsigned outside)
+{
+    char map[64];
+    if (*kernel_file_read(path, map, sizeof(map)))
+        return 0;
+    snprintf(map, sizeof(map), "%u %u 1", inside, outside);
+    return kernel_file_write(path, map);
+}
+
+static int enter_user_namespace(bool needs_users)
+{
+    unsigned uid = geteuid(), gid = getegid();
+    bool is_root = needs_users && subordinate_has_ranges();
+    int code = is_root ? subordinate_enter_namespace() : unshare(CLONE_NEWUSER) < 0 ? -errno : 0;
+    if (code < 0)
+        return code;
+    kernel_file_write("/proc/self/setgroups", "deny");
+    return map_id("/proc/self/uid_map", is_root ? 0 : uid, uid)
+               ?: map_id("/proc/self/gid_map", is_root ? 0 : gid, gid);
+}
+
+static bool enter_namespaces(bool needs_users)
+{
+    return (unshare(CLONE_NEWNS) == 0 ||
+            (enter_user_namespace(needs_users) == 0 && unshare(CLONE_NEWNS) == 0)) &&
+           mount(NULL, "/", NULL, MS_REC | MS_SLAVE, NULL) == 0;
+}
+
+/* A security module may allow a user namespace but no mounts in it. There is no way back from such
+ * a namespace, so a child tries it first. */
+static bool can_mount(bool needs_users)
+{
+    int status = -1;
+    pid_t child = fork();
+    if (child == 0)
+        _exit(!enter_namespaces(needs_users));
+    return child > 0 && TEMP_FAILURE_RETRY(waitpid(child, &status, 0)) == child && status == 0;
+}
+
+/* The run must be no more privileged than the first one was. */
+static void drop_capabilities(void)
+{
+    struct __user_cap_header_struct header = {.version = _LINUX_CAPABILITY_VERSION_3};
+    struct __user_cap_data_struct none[_LINUX_CAPABILITY_U32S_3] = {0};
+    syscall(SYS_capset, &header, none);
+}
+
+/* ---- covering the directories ---------------------------------------------------------------- */
+
+static bool would_hide_mount(const struct private_view *view, const char *root)
+{
+    char buffer[2 * PATH_MAX];
+    struct mntent entry;
+    bool hides = false;
+    FILE *table = setmntent("/proc/self/mounts", "re");
+    while (table && getmntent_r(table, &entry, buffer, sizeof(buffer)))
+        hides |= is_within(entry.mnt_dir, root) && strcmp(entry.mnt_dir, root) != 0 &&
+                 !is_within(entry.mnt_dir, view->results);
+    if (table)
+        endmntent(table);
+    return hides;
+}
+
+/* The working directory is the scratch directory. The changes go to a file system in memory. */
+static bool mount_overlay(const char *root, const char *target)
+{
+    static const char *const variants[] = {",redirect_dir=on", ",userxattr", ""};
+    char upper[NAME_BYTES / 4], work[NAME_BYTES / 4], options[NAME_BYTES];
+    struct stat status;
+    int lower = open(root, O_PATH | O_DIRECTORY | O_CLOEXEC);
+    snprintf(upper, sizeof(upper), "layers/upper%.8s", target);
+    snprintf(work, sizeof(work), "layers/work%.8s", target);
+    bool is_ready = lower >= 0 && fstat(lower, &status) == 0 && mkdir(upper, 0700) == 0 &&
+                    mkdir(work, 0700) == 0 && chmod(upper, status.st_mode & ALLPERMS) == 0 &&
+                    (chown(upper, status.st_uid, status.st_gid) == 0 || errno == EINVAL) &&
+                    mkdir(target, 0700) == 0;
+    bool is_mounted = false;
+    for (size_t i = 0; is_ready && !is_mounted && i < sizeof(variants) / sizeof(variants[0]); i++) {
+        snprintf(options, sizeof(options), "lowerdir=/proc/self/fd/%d,upperdir=%s,workdir=%s%s",
+                 lower, upper, work, variants[i]);
+        is_mounted = mount("overlay", target, "overlay", 0, options) == 0;
+    }
+    if (!is_mounted)
+        rmdir(target);
+    kernel_close(&lower);
+    return is_mounted;
+}
+
+/* Makes the private version of a root in the scratch directory. Returns a descriptor or -errno. */
+static int stage(struct private_view *view, size_t index, bool has_layers)
+{
+    const struct private_root *root = &view->roots[index];
+    char name[TEXT_DECIMAL_MAX];
+    text_format_decimal((int64_t)index, name);
+    if (!root->path[1])
+        return -EFBIG;
+    if (!has_layers || would_hide_mount(view, root->path) || !mount_overlay(root->path, name)) {
+        int code = root->is_project ? tree_copy(root->path, name, view->results) : -ENOTSUP;
+        if (code < 0)
+            return code;
+    }
+    int fd = open(name, O_PATH | O_DIRECTORY | O_CLOEXEC);
+    if (fd < 0)
+        return -errno;
+    view->is_inexact |= !snapshot_restore(&root->snapshot, fd) && root->is_project;
+    return fd;
+}
+
+static int bind_at(int fd, const char *path, unsigned long flags)
+{
+    char source[NAME_BYTES];
+    snprintf(source, sizeof(source), "/proc/self/fd/%d", fd);
+    return mount(source, path, NULL, MS_BIND | flags, NULL) < 0 ? -errno : 0;
+}
+
+/* A socket or a FIFO holds no data, and works only if it is the original one. */
+static void share_channels(const struct private_root *root, int original_fd)
+{
+    for (size_t i = 0; i < root->snapshot.count; i++) {
+        const struct snapshot_entry *entry = &root->snapshot.entries[i];
+        bool is_channel = S_ISSOCK(entry->mode) || S_ISFIFO(entry->mode);
+        int fd = is_channel ? file_tree_open(original_fd, entry->path, 0) : -1;
+        if (fd < 0)
+            continue;
+        struct text path = {0};
+        text_append(&path, "%s/%s", root->path, entry->path);
+        mknod(text_get(&path), S_IFIFO | 0600, 0); /* A copy lacks the mount point. */
+        bind_at(fd, text_get(&path), 0);
+        text_free(&path);
+        close(fd);
+    }
+}
+
+/* Everything is opened first, because each mount hides the paths below it. */
+static int cover(struct private_view *view)
+{
+    int staged[PRIVATE_VIEW_ROOTS], originals[PRIVATE_VIEW_ROOTS], code = 0;
+    int results = open(view->results, O_PATH | O_DIRECTORY | O_CLOEXEC);
+    int cache = view->cache ? open(view->cache, O_PATH | O_DIRECTORY | O_CLOEXEC) : -1;
+    bool has_layers = mkdir("layers", 0700) == 0 && mount("tmpfs", "layers", "tmpfs", 0, NULL) == 0;
+    size_t count = view->count;
+    for (size_t i = 0; i < count; i++) {
+        originals[i] = open(view->roots[i].path, O_PATH | O_DIRECTORY | O_CLOEXEC);
+        staged[i] = stage(view, i, has_layers);
+    }
+    for (size_t i = 0; i < count; i++) {
+        int bound = staged[i] < 0 ? staged[i] : bind_at(staged[i], view->roots[i].path, 0);
+        if (bound == 0)
+            share_channels(&view->roots[i], originals[i]);
+        else if (view->roots[i].is_project)
+            code = bound;
+        kernel_close(&staged[i]);
+        kernel_close(&originals[i]);
+    }
+    if (cache >= 0)
+        bind_at(cache, view->cache, MS_REC);
+    code = code ?: bind_at(results, view->results, MS_REC);
+    kernel_close(&results);
+    kernel_close(&cache);
+    return code;
+}
+
+/* ---- working in a copy ----------------------------------------------------------------------- */
+
+static bool environment_mentions(const char *path)
+{
+    static const char *const harmless[] = {"PWD=", "OLDPWD=", "PATH=", "_="};
+    for (char **variable = environ; *variable; variable++) {
+        bool counts = strstr(*variable, path) != NULL;
+        for (size_t i = 0; i < sizeof(harmless) / sizeof(harmless[0]); i++)
+            counts &= strncmp(*variable, harmless[i], strlen(harmless[i])) != 0;
+        if (counts)
+            return true;
+    }
+    return false;
+}
+
+static const char *unless_it_has_project(const struct private_view *view, const char *directory)
+{
+    for (size_t i = 0; i < view->count; i++)
+        if (view->roots[i].is_project && (is_within(view->roots[i].path, directory) ||
+                                          is_within(directory, view->roots[i].path)))
+            return NULL;
+    return directory;
+}
+
+/* A program that uses the project's own path sees its present state, and fails if it writes. */
+static int move_to_copies(struct private_view *view, const char *scratch, const char *commands)
+{
+    for (size_t i = 0; i < view->count; i++) {
+        struct private_root *root = &view->roots[i];
+        struct text copy = {0};
+        if (!root->is_project)
+            continue;
+        int fd = stage(view, i, false);
+        if (fd < 0)
+            return fd;
+        close(fd);
+        text_append(&copy, "%s/%zu", scratch, i);
+        root->copy = copy.data;
+        view->is_inexact |= strstr(commands, root->path) || environment_mentions(root->path) ||
+                            snapshot_mentions(&root->snapshot, root->path);
+    }
+    const char *const writable[] = {view->results, view->cache, "/proc",
+                                    unless_it_has_project(view, "/dev"),
+                                    unless_it_has_project(view, "/tmp")};
+    setenv("TMPDIR", scratch, 1);
+    return write_limit_apply(writable, sizeof(writable) / sizeof(writable[0]));
+}
+
+char *private_view_locate(const struct private_view *view, const char *path)
+{
+    char *real = realpath(path, NULL);
+    struct text moved = {0};
+    for (size_t i = 0; real && !moved.length && i < view->count; i++)
+        if (view->roots[i].copy && is_within(real, view->roots[i].path))
+            text_append(&moved, "%s%s", view->roots[i].copy, real + strlen(view->roots[i].path));
+    free(real);
+    return moved.data;
+}
+
+int private_view_enter(struct private_view *view, const char *scratch, const char *commands,
+                       struct error *error)
+{
+    char *work = realpath(".", NULL);
+    bool mounts = can_mount(view->needs_users);
+    int code = !work || (mounts && !enter_namespaces(view->needs_users)) ||
+                       mkdir(scratch, 0755) < 0 || chdir(scratch) < 0
+                   ? -errno
+                   : 0;
+    if (code == 0)
+        code = mounts ? cover(view) : move_to_copies(view, scratch, commands);
+    if (mounts && geteuid() != 0)
+        drop_capabilities();
+    char *moved = code == 0 ? private_view_locate(view, work) : NULL;
+    if (code == 0 && work && chdir(moved ?: work) < 0)
+        code = -errno;
+    if (moved)
+        setenv("PWD", moved, 1);
+    free(moved);
+    free(work);
+    if (code == -EFBIG)
+        return error_set(error, code,
+                         "no overlay can cover the project, which is too large to copy");
+    if (code < 0 && !mounts)
+        return error_set(error, code,
+                         "the project cannot be protected without mount namespaces or Landlock: %s",
+                         strerror(-code));
+    return code < 0 ? error_set(error, code, "the project cannot be covered: %s", strerror(-code))
+                    : 0;
+}
