@@ -4,9 +4,12 @@
  * stalled, a failed expectation is checked a second time, without the violations that the stalls
  * may explain. The failure stands if one remains, or if a node crashed.
  *
- * The thread stalls of virtual time also cause delays. A failure that may be a matter of speed is
- * then unknown, and the seed is run again without them. A deadlock still fails, because it misses
- * even a much later deadline, or the audit, which has no stalls. */
+ * A failure under the thread stalls of virtual time is also checked again, with their delays
+ * forgiven. chaos/verdict/stalls.h has the rule. A deadlock still fails, because it misses even a
+ * much later deadline, or the audit, which has no stalls. */
+#include <stdlib.h>
+#include <string.h>
+
 #include "chaos/check/liveness/progress.h"
 #include "chaos/experiment/expect/type.h"
 #include "chaos/experiment/virtual.h"
@@ -68,6 +71,59 @@ static enum check_verdict check_later_deadlines(struct checker checker)
     return verdict == CHECK_PASS ? CHECK_PASS : CHECK_UNKNOWN;
 }
 
+/* A server or a proxy may report a timeout of its own. */
+static bool is_timeout(const struct history_operation *operation)
+{
+    static const char *const phrases[] = {"timeout",  "timed out", "time-out",
+                                          "deadline", "504",       "408"};
+    for (size_t i = 0; i < sizeof(phrases) / sizeof(phrases[0]); i++)
+        if (strcasestr(operation->reason, phrases[i]))
+            return true;
+    return operation->timed_out;
+}
+
+/* A node that is down has sent no response, and stalls may have made its start longer. */
+static bool is_error_response(const struct checker *checker,
+                              const struct history_operation *operation, bool counts_faults)
+{
+    const struct check_timeline *timeline = checker->timeline;
+    size_t node = checker_node_index(checker, operation->node);
+    if (history_is_answered(operation) || is_timeout(operation))
+        return false;
+    for (size_t i = 0; i < timeline->count; i++) {
+        const struct check_period *period = &timeline->periods[i];
+        bool is_down = node != CHECKER_NO_NODE && !node_set_has(period->alive, node);
+        if (period->begin_ns <= operation->settled_ns && operation->invoke_ns < period->end_ns &&
+            (is_down || (period->faulty && !counts_faults)))
+            return false;
+    }
+    return true;
+}
+
+/* Returns whether a bound is missed even if every other request was sent and succeeded at once. */
+static bool fails_by_errors(struct checker checker, bool counts_faults)
+{
+    struct history history = *checker.history;
+    struct check_result result;
+    history.operations =
+        memory_copy(history.operations, history.count, sizeof(*history.operations));
+    history.missed_count = 0;
+    for (size_t i = 0; i < history.count; i++) {
+        struct history_operation *operation = &history.operations[i];
+        if (is_error_response(&checker, operation, counts_faults))
+            continue;
+        operation->outcome = HISTORY_OK;
+        operation->return_ns = operation->settled_ns = operation->invoke_ns;
+        operation->timed_out = operation->is_garbage = false;
+    }
+    checker.history = &history;
+    run_checker(checker, &result);
+    bool fails = result.verdict == CHECK_FAIL;
+    check_result_free(&result);
+    free(history.operations);
+    return fails;
+}
+
 /* A crash or lost data says nothing about latency, and nothing explains what came before it. */
 static bool has_other_cause(struct checker checker)
 {
@@ -81,17 +137,23 @@ static bool has_other_cause(struct checker checker)
            (checker.timeline->crash_count || (audit && audit->violation[0]));
 }
 
-/* Checks a failed expectation again, and passes it if mere delays can explain the failure. */
+/* Returns a pass for mere slowness, a failure for what stands, and unknown for anything else.
+ * Errors during a fault are of the last kind, because a slower election causes more of them. */
 static enum check_verdict allow_for_delays(struct checker checker)
 {
     const struct expectation_type *type = expectation_type_of(checker.expectation->kind);
+    bool is_share = expectation_is_share(checker.expectation);
     if (has_other_cause(checker))
         return CHECK_FAIL;
     if (type->input == INPUT_COMMAND)
         return command_was_slow(checker.timeline) ? CHECK_PASS : CHECK_FAIL;
-    if (expectation_is_share(checker.expectation) && checker.expectation->at_most)
-        return CHECK_UNKNOWN; /* A node may have stopped serving late, or never. */
-    if (!checker.expectation->within_ns || expectation_is_share(checker.expectation))
+    if (type->subject == SUBJECT_LOG || (is_share && checker.expectation->at_most))
+        return CHECK_UNKNOWN;
+    if (is_share && !fails_by_errors(checker, true))
+        return CHECK_PASS;
+    if (is_share)
+        return fails_by_errors(checker, false) ? CHECK_FAIL : CHECK_UNKNOWN;
+    if (!checker.expectation->within_ns)
         return type->subject == SUBJECT_AVAILABILITY ? CHECK_PASS : CHECK_FAIL;
     return check_later_deadlines(checker);
 }
@@ -102,10 +164,10 @@ static void blame_thread_stalls(struct checker checker, struct check_result *res
     if (relaxed == CHECK_FAIL)
         return;
     struct check_result failure = *result;
-    *result = (struct check_result){.is_cut_short = relaxed == CHECK_UNKNOWN};
+    *result = (struct check_result){.may_be_race = relaxed == CHECK_UNKNOWN};
     check_result_set(result, CAUSE_MACHINE_STALL, "%s: %s",
-                     result->is_cut_short ? "with thread stalls, this may be a delay or a race"
-                                          : "the thread stalls may explain this",
+                     result->may_be_race ? "with thread stalls, this may be a delay or a race"
+                                         : "the thread stalls may explain this",
                      failure.summary);
     check_result_free(&failure);
 }

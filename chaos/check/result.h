@@ -82,7 +82,7 @@ struct check_result {
     bool is_warning;                    /* It passes, but its summary is a warning. */
     bool is_waived;     /* It passes untested, because the expectation is optional. */
     bool doubts_client; /* It would be a failure, had the client ever been seen to work. */
-    bool is_cut_short;  /* With thread stalls, the violation was not seen to end in time. */
+    bool may_be_race;   /* It has failed with thread stalls, and delays do not explain that. */
 
     /* The checkers of whole histories also say what they have checked. */
     const char *counted; /* This is "operations" or "transactions". */

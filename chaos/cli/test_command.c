@@ -60,7 +60,7 @@ static const struct command_line test_line = {
              "matrix. Prints one table, and writes one junit.xml and one index.html. Without\n"
              "--out, they go to a new directory, ./sever-results/test.\n",
     .options = {test_options},
-    .notes = "An experiment with 'expected: fail' must fail. One whose programs are missing is\n"
+    .notes = "An experiment with a known failure must show it. One whose programs are missing is\n"
              "skipped. Each ARGUMENT is appended to every node's command.\n\n"
              "exit status: 0 pass, 1 fail, 2 cannot run or nothing ran, 3 unknown\n",
     .minimum = 1,

@@ -386,7 +386,7 @@ static int check_argument(const struct reader *reader, const struct document_nod
  * command. */
 int experiment_read_other_load(const struct reader *reader, const struct document_node *root)
 {
-    static const char *const keys[] = {"command", "side", "port", "service"};
+    static const char *const keys[] = {"command", "side", "port", "service", "needs_fault"};
     const struct experiment_cluster *cluster = &reader->experiment->cluster;
     struct experiment_workload *workload = &reader->experiment->workload;
     const struct document_node *map = document_get(root, "workload");
@@ -401,7 +401,7 @@ int experiment_read_other_load(const struct reader *reader, const struct documen
         .clients = (unsigned)cluster->node_count + 1,
         .weights = {1},
         .side = reader_adopts(reader) ? EXPERIMENT_WITH_NODE : EXPERIMENT_WITH_MAJORITY};
-    int result = reader_check_map(reader, map, "a workload without a 'kind'", keys, 4, 0);
+    int result = reader_check_map(reader, map, "a workload without a 'kind'", keys, 5, 0);
     if (!result && !cluster->has_system && !cluster->is_stack && cluster->port_count == 0)
         return reader_refuse(reader, document_get(root, "cluster"),
                              "sever can't detect when a node has started: add 'ports', as in "
@@ -418,6 +418,12 @@ int experiment_read_other_load(const struct reader *reader, const struct documen
     if (!result && command)
         result =
             experiment_read_command(reader, command, "command", check_argument, &workload->command);
+    const struct document_node *needs_fault = document_get(map, "needs_fault");
+    if (!result && needs_fault && !command)
+        return reader_refuse(reader, needs_fault,
+                             "'needs_fault' describes the workload's 'command': add one, or remove "
+                             "this key");
+    result = result ?: reader_flag(reader, needs_fault, "needs_fault", &workload->needs_fault);
     return result ? result : read_side(reader, map);
 }
 

@@ -66,6 +66,7 @@ struct experiment_workload {
     bool renews;                     /* Clients renew the lease while they hold a lock. */
     bool adds_one;                   /* The system can only increment a counter by 1. */
     bool fails_over;                 /* After a failure, a client turns to the next node. */
+    bool needs_fault;                /* The command is meant to fail without faults. */
     struct experiment_words command; /* used with EXPERIMENT_COMMAND */
     /* The workload of one probe has a client for each node, and these instead of a rate: */
     char probe[RULESET_NAME_MAX];

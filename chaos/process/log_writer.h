@@ -5,8 +5,8 @@
  * copied to a second log. Whoever searches a shortened log reads that file instead. No line can be
  * missed, because a process that outruns the matching has to wait for its pipe.
  *
- * The patterns see the original bytes. If masking changes a result, the stored line gets a note that
- * preserves it (log_pattern.h). */
+ * The patterns see the original bytes. If masking changes a result, the stored line gets a note
+ * that preserves it (log_pattern.h). */
 #ifndef SEVER_CHAOS_PROCESS_LOG_WRITER_H
 #define SEVER_CHAOS_PROCESS_LOG_WRITER_H
 

@@ -32,7 +32,7 @@ static bool is_within(const char *path, const char *directory)
 /* ---- preparing ------------------------------------------------------------------------------- */
 
 /* The roots are sorted so that each comes after those that contain it. */
-static void add_root(struct private_view *view, const char *given, bool is_project, bool remembers)
+static void add_root(struct private_view *view, const char *given, bool is_project)
 {
     char *path = given ? realpath(given, NULL) : NULL;
     bool is_needed = path && (is_project || path[1]);
@@ -47,21 +47,19 @@ static void add_root(struct private_view *view, const char *given, bool is_proje
     for (; at > 0 && strlen(view->roots[at - 1].path) > strlen(path); at--)
         view->roots[at] = view->roots[at - 1];
     view->roots[at] = (struct private_root){.path = path, .is_project = is_project};
-    struct snapshot_limits limits = {is_project ? PROJECT_ENTRIES : OTHER_ENTRIES,
-                                     is_project ? PROJECT_BYTES : 0, view->results};
-    if (remembers)
-        view->roots[at].snapshot = snapshot_take(path, limits);
+    struct tree_snapshot_limits limits = {is_project ? PROJECT_ENTRIES : OTHER_ENTRIES,
+                                          is_project ? PROJECT_BYTES : 0, view->results};
+    view->roots[at].snapshot = tree_snapshot_take(path, limits);
 }
 
 /* A working directory that contains the project may be as large as a home directory. */
-void private_view_prepare(struct private_view *view, const char *project, const char *work,
-                          bool remembers)
+void private_view_prepare(struct private_view *view, const char *project, const char *work)
 {
-    add_root(view, project, true, remembers);
-    add_root(view, work, work[1] && !is_within(project, work), remembers);
-    add_root(view, "/tmp", false, remembers);
-    add_root(view, getenv("TMPDIR"), false, remembers);
-    add_root(view, getenv("HOME"), false, remembers);
+    add_root(view, project, true);
+    add_root(view, work, work[1] && !is_within(project, work));
+    add_root(view, "/tmp", false);
+    add_root(view, getenv("TMPDIR"), false);
+    add_root(view, getenv("HOME"), false);
 }
 
 void private_view_free(struct private_view *view)
@@ -69,7 +67,7 @@ void private_view_free(struct private_view *view)
     for (size_t i = 0; i < view->count; i++) {
         free(view->roots[i].path);
         free(view->roots[i].copy);
-        snapshot_free(&view->roots[i].snapshot);
+        tree_snapshot_free(&view->roots[i].snapshot);
     }
     view->count = 0;
 }
@@ -180,7 +178,7 @@ static int stage(struct private_view *view, size_t index, bool has_layers)
     int fd = open(name, O_PATH | O_DIRECTORY | O_CLOEXEC);
     if (fd < 0)
         return -errno;
-    view->is_inexact |= !snapshot_restore(&root->snapshot, fd) && root->is_project;
+    view->is_inexact |= !tree_snapshot_restore(&root->snapshot, fd) && root->is_project;
     return fd;
 }
 
@@ -195,7 +193,7 @@ static int bind_at(int fd, const char *path, unsigned long flags)
 static void share_channels(const struct private_root *root, int original_fd)
 {
     for (size_t i = 0; i < root->snapshot.count; i++) {
-        const struct snapshot_entry *entry = &root->snapshot.entries[i];
+        const struct tree_snapshot_entry *entry = &root->snapshot.entries[i];
         bool is_channel = S_ISSOCK(entry->mode) || S_ISFIFO(entry->mode);
         int fd = is_channel ? file_tree_open(original_fd, entry->path, 0) : -1;
         if (fd < 0)
@@ -277,7 +275,7 @@ static int move_to_copies(struct private_view *view, const char *scratch, const 
         text_append(&copy, "%s/%zu", scratch, i);
         root->copy = copy.data;
         view->is_inexact |= strstr(commands, root->path) || environment_mentions(root->path) ||
-                            snapshot_mentions(&root->snapshot, root->path);
+                            tree_snapshot_mentions(&root->snapshot, root->path);
     }
     const char *const writable[] = {view->results, view->cache, "/proc",
                                     unless_it_has_project(view, "/dev"),

@@ -2,8 +2,8 @@
  *
  * Theory of operation
  *
- * The view is prepared before the first run, which takes a snapshot of each directory. A later child
- * process enters it in the first of these ways that the machine allows:
+ * The view is prepared before the first run, which takes a snapshot of each directory. A later
+ * child process enters it in the first of these ways that the machine allows:
  *
  *  1. In a mount namespace, an overlay covers each directory. An ordinary user needs a user
  *     namespace for that.
@@ -11,12 +11,12 @@
  *  3. Without a mount namespace, the process works in a copy that has another path. It may write
  *     only there and to a few places of the system, so an absolute path cannot change the project.
  *
- * In each case, the snapshot then undoes what has happened since it was taken. The temporary and the
- * home directory are covered only in the first way, and only lose their new entries. */
+ * In each case, the snapshot then undoes what has happened since it was taken. The temporary and
+ * the home directory are covered only in the first way, and only lose their new entries. */
 #ifndef SEVER_CHAOS_PROCESS_PRIVATE_VIEW_H
 #define SEVER_CHAOS_PROCESS_PRIVATE_VIEW_H
 
-#include "chaos/process/snapshot.h"
+#include "chaos/process/tree_snapshot.h"
 #include "proxy/base/error.h"
 
 enum { PRIVATE_VIEW_ROOTS = 5 };
@@ -31,24 +31,22 @@ struct private_view {
     struct private_root {
         char *path;
         bool is_project;
-        struct snapshot snapshot;
+        struct tree_snapshot snapshot;
         char *copy; /* This is set if the process has to use another path. */
     } roots[PRIVATE_VIEW_ROOTS];
     size_t count;
     bool is_inexact; /* After entering, it says that the files may not be as they were. */
 };
 
-/* Adds the project, the working directory, and the temporary and home directories. Without
- * `remembers`, no snapshot is taken, and the view shows the files as they are when it is entered. */
-void private_view_prepare(struct private_view *view, const char *project, const char *work,
-                          bool remembers);
+/* Takes snapshots of the project, the working directory, and the temporary and home directories. */
+void private_view_prepare(struct private_view *view, const char *project, const char *work);
 /* Moves the calling process, which has no other threads, into the view for good. `scratch` is a new
  * directory below the results, which the parent removes afterwards. `commands` is the text from
  * which the user's programs are started. After an error, the process must run none of them. */
 int private_view_enter(struct private_view *view, const char *scratch, const char *commands,
                        struct error *error);
-/* Returns the path by which the process reaches an existing file in the view, or NULL if that is the
- * file's own path. The caller frees it. */
+/* Returns the path by which the process reaches an existing file in the view, or NULL if that is
+ * the file's own path. The caller frees it. */
 char *private_view_locate(const struct private_view *view, const char *path);
 void private_view_free(struct private_view *view);
 

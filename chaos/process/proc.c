@@ -216,8 +216,6 @@ bool proc_tree_is_stopped(const struct proc_tree *tree, size_t index)
     return stopped;
 }
 
-static pid_t spared;
-
 struct signalling {
     int number;
     size_t count;
@@ -226,7 +224,7 @@ struct signalling {
 static void signal_child(void *context, const struct proc_stat *stat)
 {
     struct signalling *signalling = context;
-    if (stat->parent != getpid() || stat->pid == spared)
+    if (stat->parent != getpid())
         return;
     kill(stat->pid, signalling->number);
     signalling->count++;
@@ -240,20 +238,14 @@ size_t proc_signal_children(int number)
     return signalling.count;
 }
 
-void proc_spare_child(pid_t pid)
-{
-    spared = pid;
-}
-
 void proc_kill_children(uint64_t timeout_ns)
 {
     uint64_t deadline_ns = monotonic_now_ns() + timeout_ns;
     /* The children of a killed child become ours, so repeat until none is left. */
     for (;;) {
-        size_t count = proc_signal_children(SIGKILL);
+        proc_signal_children(SIGKILL);
         pid_t pid = waitpid(-1, NULL, WNOHANG);
-        if ((pid < 0 && errno == ECHILD) || (pid == 0 && spared && !count) ||
-            monotonic_now_ns() >= deadline_ns)
+        if ((pid < 0 && errno == ECHILD) || monotonic_now_ns() >= deadline_ns)
             return;
         if (pid == 0)
             poll(NULL, 0, REAP_PAUSE_MS);

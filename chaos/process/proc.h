@@ -41,7 +41,5 @@ size_t proc_signal_children(int number);
 /* Kills and reaps every child of this process, including adopted orphans, until none is left or the
  * timeout expires. */
 void proc_kill_children(uint64_t timeout_ns);
-/* Exempts one child from both functions, or none if `pid` is 0. */
-void proc_spare_child(pid_t pid);
 
 #endif

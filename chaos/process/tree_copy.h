@@ -4,7 +4,8 @@
 
 /* Copies the directories, regular files and symbolic links below `from` into the new directory
  * `to`, with their permissions and times. It leaves out what the caller may not read, and the
- * contents of the directory `skipped`. Returns 0 or -errno, which is -EFBIG for too large a tree. */
+ * contents of the directory `skipped`. Returns 0 or -errno, which is -EFBIG for too large a
+ * tree. */
 int tree_copy(const char *from, const char *to, const char *skipped);
 
 #endif

@@ -1,4 +1,4 @@
-/* The definitions of linux/landlock.h are repeated here, because older systems lack that header. */
+/* The definitions of <linux/landlock.h> are repeated here, because older systems lack it. */
 #include "chaos/process/write_limit.h"
 
 #include <errno.h>

@@ -185,7 +185,7 @@ static struct result_expectation describe_expectation(const struct report *repor
     item.is_checked = true;
     item.subject = judge_subject(&report->experiment->expectations[index], &report->observed);
     item.dependencies = judge_dependencies(&report->experiment->expectations[index]);
-    item.is_cut_short = found->is_cut_short;
+    item.may_be_race = found->may_be_race;
     item.needs_baseline = found->shortfalls.count > 0;
     item.shortfalls = item.needs_baseline ? shortfalls_encode(report->experiment, found) : NULL;
     item.is_waived = found->is_waived;
@@ -260,9 +260,19 @@ static void add_facts(const struct report *report, struct run_result *result)
     }
     for (size_t i = 0; i < findings->suspect_count; i++) {
         struct test_suspect copy = findings->suspects[i];
-        copy.reason = (struct text){0};
+        copy.log = NULL;
+        copy.reason = copy.message = (struct text){0};
+        text_append(&copy.message, "%s", text_get(&findings->suspects[i].message));
         text_append(&copy.reason, "%s", text_get(&findings->suspects[i].reason));
         ARRAY_APPEND(result->suspects, result->suspect_count, copy);
+    }
+    for (size_t i = 0; i < observed->record_count; i++) {
+        const struct nemesis_record *record = &observed->records[i];
+        if (!judge_command_has_succeeded(record))
+            continue;
+        result->succeeded_steps = result->succeeded_steps ?: json_array();
+        json_array_append_new(result->succeeded_steps,
+                              json_integer((json_int_t)judge_step_id(observed, record)));
     }
 }
 

@@ -56,9 +56,8 @@ static enum suite_result test_result(const struct suite_test *test)
 
 bool suite_test_needs_another_seed(const struct suite_test *test)
 {
-    enum suite_result result = test_result(test);
-    return test->expected.fails && test->draws_faults &&
-           (result == SUITE_UNEXPECTED_PASS || result == SUITE_UNKNOWN);
+    struct verdict_seeds seeds = add_up(test);
+    return test->draws_faults && verdict_needs_another_seed(&seeds);
 }
 
 static size_t count_result(const struct suite *suite, enum suite_result result)

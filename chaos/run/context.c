@@ -305,7 +305,7 @@ uint64_t run_timeout_ns(const struct experiment *experiment, const struct run_op
         if (step_is_check(step->action) || step_replaces_pods(step->action))
             waits_ns += step->retry_ns + step->within_ns;
     }
-    /* A busy guest is several times slower than real time, and a failure is run twice. */
+    /* A busy guest is several times slower than real time. */
     uint64_t factor = cluster_mode_of(options->mode)->runs_in_guest ? 5 : 1;
     return factor * (60 * NS_PER_S + waits_ns +
                      10 * (experiment->duration_ns + experiment_longest_halt_ns(experiment)) +
@@ -335,6 +335,7 @@ int run_context_make_directory(struct run_context *context, struct error *error)
     context->directory_fd = directory_make(context->options.out, text_get(&slug),
                                            &context->directory, &context->absolute, error);
     text_free(&slug);
+    context->options.results = context->options.results ?: context->absolute;
     if (context->options.origin) {
         free(context->directory);
         context->directory = memory_copy_text(context->options.origin->directory);
@@ -373,32 +374,39 @@ void run_context_begin(struct run_context *context)
         run_reserve_space(context);
 }
 
-bool run_context_start(struct run_context *context, const struct run_options *options)
+int run_context_prepare(struct run_context *context, const struct run_options *options,
+                        struct error *error)
 {
-    struct error error = {0};
     bool runs_in_process = cluster_mode_of(options->mode)->runs_in_process;
     run_context_open(context, options);
-    context->abort_fd = signals_open(&error);
-    int code = context->abort_fd < 0 ? context->abort_fd : run_context_read(context, &error);
+    context->abort_fd = signals_open(error);
+    int code = context->abort_fd < 0 ? context->abort_fd : run_context_read(context, error);
     if (code == 0 && runs_in_process)
-        code = run_prepare_simulation(context, &error);
+        code = run_prepare_simulation(context, error);
     else if (code == 0)
-        code = run_context_check(context, NULL, &error);
-    code = code ?: run_virtual_check(&context->experiment, &context->options, &error);
-    code = code ?: check_search(context, &error);
+        code = run_context_check(context, NULL, error);
+    code = code ?: run_virtual_check(&context->experiment, &context->options, error);
+    code = code ?: check_search(context, error);
     signals_catch(code == 0);
     if (code == 0 && !runs_in_process)
-        code = run_images_fetch(&context->experiment, context->options.file, &error);
+        code = run_images_fetch(&context->experiment, context->options.file, error);
     if (code == 0 && (options->out || !runs_in_process))
-        code = run_context_make_directory(context, &error);
-    if (code < 0) {
-        run_publish_refusal(options, &error);
-        return false;
-    }
+        code = run_context_make_directory(context, error);
+    if (code < 0)
+        return code;
     run_context_begin(context);
     if (runs_in_process)
         out_of_memory_catch(run_publish_without_memory, context);
-    return true;
+    return 0;
+}
+
+bool run_context_start(struct run_context *context, const struct run_options *options)
+{
+    struct error error = {0};
+    int code = run_context_prepare(context, options, &error);
+    if (code < 0)
+        run_publish_refusal(options, &error);
+    return code == 0;
 }
 
 /* ---- after the run --------------------------------------------------------------------------- */
@@ -443,6 +451,8 @@ void run_context_conclude(struct run_context *context)
     signals_catch(context->holds);
     if (report->observed.history)
         verdicts_check_report(report, print_checking, context);
+    if (context->absolute)
+        verdicts_read_messages(report, context->absolute);
     context->result = report_result(report);
     if (report->observed.history && context->directory &&
         run_result_find_failure(&context->result, NULL) &&
@@ -459,6 +469,16 @@ int run_context_receive(struct run_context *context, struct error *error)
     if (code == 0)
         context->result = run_result_decode(json_object_get(context->journal, "verdict"));
     return code;
+}
+
+void run_context_forget(struct run_context *context)
+{
+    if (context->release)
+        context->release(context->state);
+    context->release = NULL;
+    run_result_free(&context->result);
+    json_decref(context->journal);
+    context->journal = NULL;
 }
 
 enum verdict_outcome run_context_end(struct run_context *context, enum verdict_outcome outcome)

@@ -2,8 +2,8 @@
  *
  *     run_context_start -> run_perform -> further runs -> run_publish -> run_context_end
  *
- * run_perform turns the report into a result and a journal. Further runs, such as a control run,
- * may amend the result. Only then is any report rendered (publish.h). */
+ * run_perform turns the report into a result and a journal. That result is then combined with those
+ * of further runs, such as a control run. Only then is any report rendered (publish.h). */
 #ifndef SEVER_CHAOS_RUN_CONTEXT_H
 #define SEVER_CHAOS_RUN_CONTEXT_H
 
@@ -39,6 +39,11 @@ struct run_context {
 /* Reads and checks the experiment, creates its directory, and catches signals. The context must be
  * zeroed. If the experiment cannot run, this prints why and returns false. */
 bool run_context_start(struct run_context *context, const struct run_options *options);
+/* Does the same, but returns the error instead of printing it. */
+int run_context_prepare(struct run_context *context, const struct run_options *options,
+                        struct error *error);
+/* Drops what run_perform has left, so that it can be called again for a run in a guest. */
+void run_context_forget(struct run_context *context);
 /* Frees the context, and returns the exit status. After a signal, it ends the process instead. */
 enum verdict_outcome run_context_end(struct run_context *context, enum verdict_outcome outcome);
 

@@ -164,16 +164,24 @@ void node_logs_append_tail(const struct report *report, size_t node, uint64_t at
     free_log(&log);
 }
 
-void node_logs_append_command_tail(const struct report *report, const char *name, struct text *out)
+struct text node_logs_read_command(const struct report *report, const char *name)
 {
     struct log log = {0};
     text_append(&log.name, "%s", name);
     read_file(report, &log);
     replace_nul_bytes(&log);
-    if (log.content.length)
+    text_free(&log.name);
+    text_free(&log.gap);
+    return log.content;
+}
+
+void node_logs_append_command_tail(const struct report *report, const char *name, struct text *out)
+{
+    struct text content = node_logs_read_command(report, name);
+    if (content.length)
         text_append(out, "  The last lines of %s were:\n", name);
-    log_search_quote(text_get(&log.content), log.content.length, COMMAND_LINES, out);
-    free_log(&log);
+    log_search_quote(text_get(&content), content.length, COMMAND_LINES, out);
+    text_free(&content);
 }
 
 /* Replaces a shortened log with the lines that matched as they arrived (log_writer.h). Returns the

@@ -22,5 +22,7 @@ bool node_logs_append_crash(const struct report *report, size_t node, uint64_t a
 void node_logs_explain_exits(struct report *report, struct nemesis *nemesis, bool is_run_error);
 /* Appends the last lines of a command's log, whose name is relative to the run's directory. */
 void node_logs_append_command_tail(const struct report *report, const char *name, struct text *out);
+/* Returns the output of a command, whose log has this name in the run's directory. */
+struct text node_logs_read_command(const struct report *report, const char *name);
 
 #endif

@@ -1,7 +1,7 @@
 /* Writes and prints the final result of a run.
  *
  * The outcome of a run is one struct run_result, which is also all that a guest, a pod or a
- * child process reports. chaos/search/single.c may amend it with a control run or variations
+ * child process reports. chaos/search/single.c may combine it with those of further runs
  * before the reports are rendered. */
 #ifndef SEVER_CHAOS_RUN_PUBLISH_H
 #define SEVER_CHAOS_RUN_PUBLISH_H

@@ -789,6 +789,24 @@ void run_perform(struct run_context *context)
     note_images(context);
 }
 
+struct run_result run_once(const struct run_options *options)
+{
+    struct run_context context = {0};
+    struct run_options silent = *options;
+    struct error error = {0};
+    char message[ERROR_MESSAGE_MAX + ERROR_PLACE_MAX];
+    silent.json = silent.is_child = true;
+    silent.hold = false;
+    silent.page_port = 0;
+    if (run_context_prepare(&context, &silent, &error) < 0) {
+        run_result_set_error(&context.result, error_text(&error, message, sizeof(message)));
+        return context.result;
+    }
+    run_perform(&context);
+    run_publish_files(&context);
+    return context.result;
+}
+
 enum verdict_outcome run_for_origin(const struct run_options *options)
 {
     struct run_context context = {0};

@@ -31,6 +31,8 @@ struct run_options { /* The strings are borrowed. */
     const char *file;
     const char *text; /* This takes the place of the file's contents, unless it is NULL. */
     const char *out;  /* NULL selects the default */
+    /* This is the absolute path of the whole command's directory, once that exists. */
+    const char *results;
     bool has_seed;
     uint64_t seed;
     enum cluster_mode mode;
@@ -40,7 +42,6 @@ struct run_options { /* The strings are borrowed. */
     unsigned jobs;       /* the number of seeds at a time; 0 selects the default */
     bool keep_going;     /* A failure does not end the search. */
     bool shrinks;        /* A simulated search shrinks the run that it finds. */
-    bool runs_once;      /* No further run follows, such as a control run or a repetition. */
     bool is_child;       /* Another run, a search or a suite has started this one. */
     bool hold;           /* The cluster of a failed run stays up until the user ends it. */
     unsigned page_port;  /* the web UI's port, or 0 */
@@ -74,6 +75,9 @@ void run_simulate(struct run_context *context); /* This is the part for the simu
 int run_prepare_simulation(struct run_context *context, struct error *error);
 /* Simulates one seed of a search in a child process, without printing or writing anything. */
 struct run_result run_simulate_seed(struct run_context *context, uint64_t seed);
+
+/* Does exactly one run in a child process, and writes its reports. It prints and frees nothing. */
+struct run_result run_once(const struct run_options *options);
 
 /* Does a whole run in a guest or pod. It leaves the result in journal.json, from which the sever
  * that has started it renders the reports. */

@@ -8,6 +8,7 @@
 #include "chaos/experiment/experiment.h"
 #include "chaos/run/node_logs.h"
 #include "chaos/terminal/terminal.h"
+#include "chaos/verdict/message.h"
 #include "proxy/base/monotonic.h"
 
 enum { LOST_WRITES_SHOWN = 5 };
@@ -87,4 +88,15 @@ void verdicts_check_report(struct report *report, command_progress_fn progress, 
                                       .origin_ns = report->observed.start_ns};
 
     command_run_checks(check_expectations, report, settings, 0, progress, context);
+}
+
+void verdicts_read_messages(struct report *report, const char *directory)
+{
+    for (size_t i = 0; i < report->verdicts.suspect_count; i++) {
+        struct test_suspect *suspect = &report->verdicts.suspects[i];
+        const char *log = suspect->part == TEST_COMMAND ? CLUSTER_LOAD_LOG : suspect->log;
+        struct text output = log ? node_logs_read_command(report, log) : (struct text){0};
+        message_digest(text_get(&output), directory, &suspect->message);
+        text_free(&output);
+    }
 }

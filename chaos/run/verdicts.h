@@ -8,5 +8,8 @@
 /* Sets the report's results and explanation. If `progress` is NULL, it checks on the calling thread
  * and sets only the results. Several threads may do that at once, each with its own report. */
 void verdicts_check_report(struct report *report, command_progress_fn progress, void *context);
+/* Gives each check or command that has failed the digest of its output (chaos/verdict/message.h).
+ * `directory` is the absolute path of the run's directory. */
+void verdicts_read_messages(struct report *report, const char *directory);
 
 #endif

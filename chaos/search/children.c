@@ -1,4 +1,6 @@
 /* A child prints its verdict as JSON into a pipe, and the end of that pipe shows that it has ended.
+ * An attachment follows the JSON after a NUL.
+ *
  * Each child has its own process group, so a signal from the terminal reaches it only through the
  * parent, which therefore knows which runs were cut short. A child that is asked to end gets
  * SIGTERM, and SIGKILL if it has not cleaned up within the grace period. */
@@ -19,7 +21,6 @@
 #include "chaos/experiment/experiment.h"
 #include "chaos/run/out_of_memory.h"
 #include "chaos/run/workers.h"
-#include "chaos/search/single.h"
 #include "chaos/terminal/signals.h"
 #include "chaos/terminal/terminal.h"
 #include "proxy/base/array.h"
@@ -69,31 +70,33 @@ unsigned children_choose_jobs(const struct experiment *experiment,
                                                             : (workers_count() + 1) / 2;
 }
 
-_Noreturn void children_become_run(struct run_options *options)
-{
-    options->json = options->is_child = true;
-    options->page_port = 0;
-    exit((int)single_run(options));
-}
-
 static _Noreturn void run_child(const struct pool *pool, pid_t parent, int output, int errors,
                                 const sigset_t *mask)
 {
+    const struct planner *planner = pool->planner;
     if (prctl(PR_SET_PDEATHSIG, SIGKILL) == 0 && getppid() != parent)
         _exit(VERDICT_CANNOT_RUN);
-    setpgid(0, 0);
     signals_catch(false);
     signals_close();
     out_of_memory_catch(NULL, NULL);
     sigaction(SIGTERM, &(struct sigaction){.sa_handler = SIG_DFL}, NULL);
+    if (!planner->is_in_foreground) {
+        setpgid(0, 0);
+        terminal_inherit_width(terminal_width());
+        dup2(output, STDOUT_FILENO);
+        dup2(errors, STDERR_FILENO);
+    }
     pthread_sigmask(SIG_SETMASK, mask, NULL);
-    terminal_inherit_width(terminal_width());
-    dup2(output, STDOUT_FILENO);
-    dup2(errors, STDERR_FILENO);
-    const struct planner *planner = pool->planner;
     struct run_result result = planner->work(planner->context, pool->started);
-    json_dumpf(run_result_encode(&result), stdout, JSON_COMPACT);
-    _exit(fflush(stdout) == 0 ? 0 : VERDICT_CANNOT_RUN);
+    fflush(stdout);
+    FILE *out = memory_must(fdopen(output, "w"));
+    json_dumpf(run_result_encode(&result), out, JSON_COMPACT);
+    if (planner->attach && fputc('\0', out) != EOF)
+        planner->attach(planner->context, out);
+    bool is_sent = fclose(out) == 0;
+    if (planner->linger)
+        planner->linger(planner->context);
+    _exit(is_sent ? 0 : VERDICT_CANNOT_RUN);
 }
 
 /* An error becomes the child's result. */
@@ -108,8 +111,10 @@ static void start(struct pool *pool, uint64_t timeout_ns)
     pthread_sigmask(SIG_SETMASK, &all, &mask);
     int errors = memfd_create("errors", MFD_CLOEXEC);
     pid_t pid = errors < 0 || pipe2(ends, O_CLOEXEC) < 0 ? -1 : fork();
-    if (pid == 0)
+    if (pid == 0) {
+        close(ends[0]);
         run_child(pool, parent, ends[1], errors, &mask);
+    }
     pid = pid < 0 ? -errno : pid;
     pthread_sigmask(SIG_SETMASK, &mask, NULL);
     kernel_close(&ends[1]);
@@ -152,16 +157,21 @@ static void describe_loss(const struct child *child, int status, struct text *wh
         text_append(why, "the run exited with status %d and no verdict", WEXITSTATUS(status));
 }
 
-static struct child_result collect(struct child *child)
+static struct child_result collect(const struct planner *planner, struct child *child)
 {
     int status = 0;
-    while (child->pid > 0 && waitpid(child->pid, &status, 0) < 0 && errno == EINTR)
-        continue;
-    struct child_result result = {.number = child->number,
-
-                                  .cancelled = child->cancelled,
-                                  .took_ns = monotonic_now_ns() - child->began_ns};
-    json_t *object = json_loads(text_get(&child->output), 0, NULL);
+    struct child_result result = {.number = child->number, .cancelled = child->cancelled};
+    const char *output = text_get(&child->output);
+    json_t *object = json_loads(output, 0, NULL);
+    size_t length = strlen(output);
+    if (object && planner->linger)
+        result.lingering = child->pid;
+    else if (child->pid > 0)
+        (void)TEMP_FAILURE_RETRY(waitpid(child->pid, &status, 0));
+    result.took_ns = monotonic_now_ns() - child->began_ns;
+    if (length < child->output.length)
+        text_append_bytes(&result.attachment, output + length + 1,
+                          child->output.length - length - 1);
     result.run = run_result_decode(object);
     /* A violation stands even if the run then took too long. */
     if (!object ||
@@ -199,6 +209,8 @@ static bool has_ended(const struct pool *pool, struct child *child, bool is_read
         }
         return false;
     }
+    if (child->cancelled && pool->planner->is_in_foreground)
+        return false;
     if (!has_passed(child->stopped_ns + GRACE_NS) && !has_passed(pool->planner->kill_ns))
         return false;
     kill(child->pid, SIGKILL);
@@ -220,6 +232,7 @@ static void deliver(struct pool *pool)
         pool->cancelled |= !planner->take(planner->context, &result);
         run_result_free(&result.run);
         text_free(&result.errors);
+        text_free(&result.attachment);
         i = 0;
     }
 }
@@ -239,10 +252,21 @@ static void watch(struct pool *pool)
         struct child *child = &pool->children[i];
         if (!has_ended(pool, child, fds[i].revents != 0))
             continue;
-        struct child_result result = collect(child);
+        struct child_result result = collect(pool->planner, child);
         ARRAY_APPEND(pool->waiting, pool->waiting_count, result);
         *child = pool->children[--pool->running];
     }
+}
+
+void children_await(pid_t pid, int fd)
+{
+    bool is_stopped = false;
+    do {
+        if (!is_stopped && signals_count())
+            is_stopped = kill(pid, SIGTERM) == 0;
+        kernel_close(&fd);
+    } while (waitpid(pid, NULL, WNOHANG) == 0 &&
+             (poll(NULL, 0, POLL_MS / 5) == 0 || errno == EINTR));
 }
 
 void children_run(const struct planner *planner)

@@ -1,22 +1,26 @@
 #include "chaos/search/control.h"
 
-#include <fcntl.h>
 #include <stdlib.h>
-#include <unistd.h>
+#include <string.h>
 
+#include "chaos/experiment/image.h"
+#include "chaos/experiment/type.h"
 #include "chaos/experiment/write.h"
+#include "chaos/image/cache.h"
 #include "chaos/nemesis/cluster.h"
-#include "chaos/search/children.h"
+#include "chaos/run/project.h"
+#include "chaos/search/repeat.h"
 #include "proxy/base/array.h"
-#include "proxy/base/file_tree.h"
-#include "proxy/base/monotonic.h"
+
+#define BARE_DIRECTORY "control+2" /* No node can have these names. */
+#define VIEW_DIRECTORY "control+view"
 
 struct control {
-    struct run_context *context;
+    const struct run_context *context;
+    struct private_view *view;
+    const struct run_result *failed;
+    bool is_bare;
     const char *name; /* the subdirectory for its files */
-    bool keeps_run_steps;
-    struct run_result result;
-    uint64_t began_ns, progress_ns;
 };
 
 static bool is_command(const struct experiment_step *step)
@@ -24,129 +28,162 @@ static bool is_command(const struct experiment_step *step)
     return step_type_of(step->action)->family == STEP_COMMAND;
 }
 
-/* Without faults, a failed check or command is the result of the experiment. */
-bool control_is_needed(const struct run_context *context)
+/* A node works in its own directory, so it counts only if the experiment tells it of the
+ * project. */
+static bool may_use_project(const struct run_context *context, const char *project)
 {
     const struct experiment *experiment = &context->experiment;
-    bool has_faults = experiment->nemesis.is_random, has_run_steps = false;
+    bool uses = strstr(text_get(&context->text), "{" TEMPLATE_DIRECTORY "}") ||
+                strstr(text_get(&context->text), project) || experiment->workload.command.count ||
+                experiment->probe_count ||
+                system_type_of(experiment->cluster.system)->answers_by_program;
+    for (size_t i = 0; i < experiment->step_count; i++)
+        uses |= is_command(&experiment->steps[i]);
+    return uses;
+}
+
+static const char *name_directory(const struct experiment_cluster *cluster)
+{
+    return nemesis_find_node(cluster, "control") < cluster->node_count ? "control+1" : "control";
+}
+
+static void prepare_view(const struct run_context *context, struct private_view *view)
+{
+    const struct experiment *experiment = &context->experiment;
+    char *project = project_find_top(context);
+    char *work = realpath(experiment->program_directory ?: ".", NULL);
+    view->results = context->options.results;
+    view->needs_users = experiment_has_images(&experiment->cluster);
+    view->cache = *image_cache_directory() ? image_cache_directory() : NULL;
+    if (may_use_project(context, project))
+        private_view_prepare(view, project, work ?: "/");
+    free(project);
+    free(work);
+}
+
+void control_prepare(const struct run_context *context, struct verdict_plan *plan,
+                     struct private_view *view)
+{
+    const struct experiment *experiment = &context->experiment;
+    const struct cluster_mode_type *mode = cluster_mode_of(context->options.mode);
+    plan->is_adopted = cluster_type_of(experiment->cluster.network)->adopts_nodes;
+    plan->has_faults = experiment->nemesis.is_random;
     for (size_t i = 0; i < experiment->step_count; i++) {
-        has_faults |= !is_command(&experiment->steps[i]);
-        has_run_steps |= !step_is_check(experiment->steps[i].action);
+        const struct experiment_step *step = &experiment->steps[i];
+        plan->has_faults |= !is_command(step);
+        plan->has_run_steps |= is_command(step) && !step_is_check(step->action);
     }
-    uint64_t parts = verdict_open_suspects(&context->result);
-    return has_faults ? parts || verdict_needs_baseline(&context->result)
-                      : has_run_steps && parts & (TEST_CLIENT | TEST_COMMAND);
+    if (!mode->runs_in_process && !mode->runs_in_guest && !plan->is_adopted &&
+        (plan->has_faults || plan->has_run_steps))
+        prepare_view(context, view);
 }
 
-static uint64_t next_run(void *argument, uint64_t number, size_t running)
+/* ---- in the child, which frees nothing ------------------------------------------------------- */
+
+/* The words `writer` and `rest` refer to faults. A step with them that has failed gets the nodes on
+ * which it ran, and any other has to go. */
+static bool name_nodes(const struct control *control, struct experiment_step *step)
 {
-    const struct run_context *context = ((struct control *)argument)->context;
-    (void)running;
-    return number ? 0 : run_timeout_ns(&context->experiment, &context->options);
+    const struct experiment_cluster *cluster = &control->context->experiment.cluster;
+    uint64_t nodes = 0;
+    if (!step_uses(step, EXPERIMENT_NODE_WRITER) && !step_uses(step, EXPERIMENT_NODE_REST))
+        return true;
+    for (size_t i = 0; i < control->failed->suspect_count; i++)
+        if (control->failed->suspects[i].line == step->line &&
+            control->failed->suspects[i].column == step->column)
+            nodes |= control->failed->suspects[i].nodes;
+    step->groups = memory_allocate_zeroed(1, sizeof(*step->groups));
+    for (size_t i = 0; i < cluster->node_count; i++) {
+        struct experiment_selector named = {.kind = EXPERIMENT_NODE_NAMED};
+        snprintf(named.name, sizeof(named.name), "%s", cluster->nodes[i]);
+        if (node_set_has(nodes, i))
+            ARRAY_APPEND(step->groups->members, step->groups->count, named);
+    }
+    return nodes != 0;
 }
 
-/* Words such as `writer` and `rest` refer to faults, so a step with them has to go too. */
-static bool is_kept(const struct control *control, const struct experiment_step *step)
+static int write_experiment(const struct control *control, struct text *text, struct error *error)
 {
-    return is_command(step) && (control->keeps_run_steps || step_is_check(step->action)) &&
-           !step_uses(step, EXPERIMENT_NODE_WRITER) && !step_uses(step, EXPERIMENT_NODE_REST);
-}
-
-static struct run_result do_run(void *argument, uint64_t number)
-{
-    struct control *control = argument;
     const struct run_context *context = control->context;
     struct experiment copy = context->experiment;
-    struct run_options options = context->options;
-    struct text text = {0}, out = {0};
-    struct error error = {0};
-    (void)number;
     copy.startup_ns = copy.step_count = 0;
     copy.steps = NULL;
     copy.virtual.forbids_stalls = true;
-    for (size_t i = 0; i < context->experiment.step_count; i++)
-        if (is_kept(control, &context->experiment.steps[i]))
-            ARRAY_APPEND(copy.steps, copy.step_count, context->experiment.steps[i]);
-    int code = experiment_write(text_get(&context->text), context->text.length, &copy, NULL, 0,
-                                &text, &error);
-    free(copy.steps);
-    if (code < 0) {
-        run_result_set_error(&control->result, error.message);
-        return control->result;
+    for (size_t i = 0; i < context->experiment.step_count; i++) {
+        struct experiment_step step = context->experiment.steps[i];
+        if (is_command(&step) && (!control->is_bare || step_is_check(step.action)) &&
+            name_nodes(control, &step))
+            ARRAY_APPEND(copy.steps, copy.step_count, step);
     }
-    text_append(&out, "%s/%s", context->directory, control->name);
+    return experiment_write(text_get(&context->text), context->text.length, &copy, NULL, 0, text,
+                            error);
+}
+
+/* The working directory may change, so the results are named by their absolute path. */
+static int enter_view(const struct control *control, struct run_options *options,
+                      struct error *error)
+{
+    struct text scratch = {0}, out = {0};
+    char *file = realpath(options->file, NULL);
+    text_append(&scratch, "%s/" VIEW_DIRECTORY, control->context->absolute);
+    text_append(&out, "%s/%s", control->context->absolute, control->name);
+    int code = private_view_enter(control->view, text_get(&scratch), options->text, error);
+    options->out = out.data;
+    options->file = (file ? private_view_locate(control->view, file) : NULL) ?: file ?: options->file;
+    text_free(&scratch);
+    return code;
+}
+
+static struct run_result do_run(void *argument)
+{
+    const struct control *control = argument;
+    const struct run_context *context = control->context;
+    struct run_options options = context->options;
+    struct text text = {0}, out = {0};
+    struct run_result result = {0};
+    struct error error = {0};
+    int code = write_experiment(control, &text, &error);
+    if (context->directory)
+        text_append(&out, "%s/%s", context->directory, control->name);
     options.text = text_get(&text);
-    options.out = text_get(&out);
+    options.out = out.data;
     /* The text has the values of the others. */
     options.overrides = (struct experiment_overrides){.stack = options.overrides.stack};
-    options.hold = false;
-    options.runs_once = true;
-    children_become_run(&options);
-}
-
-static bool take_run(void *argument, struct child_result *result)
-{
-    struct control *control = argument;
-    control->result = result->run;
-    result->run = (struct run_result){0};
-    return true;
-}
-
-static void show_progress(void *argument)
-{
-    struct control *control = argument;
-    uint64_t now_ns = monotonic_now_ns(), elapsed_ns = now_ns - control->began_ns;
-    char line[96];
-    if (now_ns < control->progress_ns)
-        return;
-    snprintf(line, sizeof(line),
-             "running again without the faults%s, to check the test itself (%u s)",
-             control->keeps_run_steps ? "" : " and 'run' steps", (unsigned)(elapsed_ns / NS_PER_S));
-    control->progress_ns = now_ns + run_context_show_progress(control->context, line, elapsed_ns);
-}
-
-static void perform(struct control *control)
-{
-    control->began_ns = monotonic_now_ns();
-    children_run(&(struct planner){.context = control,
-                                   .next = next_run,
-                                   .work = do_run,
-                                   .take = take_run,
-                                   .show_progress = show_progress,
-                                   .jobs = 1});
-    run_context_show_progress(control->context, NULL, 0);
-}
-
-static void discard(const struct control *control)
-{
-    if (file_tree_empty(control->context->directory_fd, control->name) == 0)
-        unlinkat(control->context->directory_fd, control->name, AT_REMOVEDIR);
-}
-
-/* A `run` step may prepare the test, or may be a fault. If the first control fails, a second one
- * without these steps shows which it is. */
-void control_run(struct run_context *context)
-{
-    const struct experiment *experiment = &context->experiment;
-    bool is_taken =
-        nemesis_find_node(&experiment->cluster, "control") < experiment->cluster.node_count;
-    struct control first = {context, is_taken ? "control+1" : "control", .keeps_run_steps = true};
-    struct control bare = {context, .name = "control+2"};
-    bool needs_bare = false;
-    perform(&first);
-    for (size_t i = 0; i < experiment->step_count; i++)
-        needs_bare |=
-            is_kept(&first, &experiment->steps[i]) && !is_kept(&bare, &experiment->steps[i]);
-    needs_bare &= verdict_control_fails(&context->result, &first.result) &&
-                  verdict_open_suspects(&context->result) != TEST_RUN_STEP;
-    if (needs_bare) {
-        perform(&bare);
-        discard(&bare);
+    if (code == 0 && control->view->count)
+        code = enter_view(control, &options, &error);
+    if (code < 0) {
+        run_result_set_error(&result, error.message);
+        result.was_refused = true;
+        return result;
     }
-    if (!verdict_apply_control(&context->result, &first.result, needs_bare ? &bare.result : NULL))
-        discard(&first);
-    else
-        run_result_show_environment(&context->result);
-    run_result_free(&first.result);
-    run_result_free(&bare.result);
+    result = run_once(&options);
+    result.saw_leftovers = control->view->is_inexact;
+    text_clear(&result.directory);
+    text_append(&result.directory, "%s", text_get(&out));
+    return result;
+}
+
+/* ---- in the parent --------------------------------------------------------------------------- */
+
+struct run_result control_run(struct run_context *context, struct private_view *view,
+                              const struct run_result *failed, bool is_bare)
+{
+    struct control control = {context, view, failed, is_bare,
+                              is_bare ? BARE_DIRECTORY
+                                      : name_directory(&context->experiment.cluster)};
+    struct run_result result = repeat_in_child(
+        context,
+        is_bare ? "running again without the faults and 'run' steps, to check the test itself"
+                : "running again without the faults, to check the test itself",
+        do_run, &control);
+    repeat_discard(context, VIEW_DIRECTORY);
+    repeat_discard(context, BARE_DIRECTORY);
+    return result;
+}
+
+void control_clean_up(const struct run_context *context)
+{
+    const json_t *control = context->result.control;
+    if (control && !json_is_string(json_object_get(control, "directory")))
+        repeat_discard(context, name_directory(&context->experiment.cluster));
 }

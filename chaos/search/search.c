@@ -17,6 +17,7 @@
 #include "chaos/search/children.h"
 #include "chaos/search/seed_log.h"
 #include "chaos/search/shrink.h"
+#include "chaos/search/single.h"
 #include "chaos/search/totals.h"
 #include "chaos/terminal/signals.h"
 #include "chaos/terminal/terminal.h"
@@ -34,27 +35,15 @@ struct search {
     search_seed_fn *run_seed;
     uint64_t first_seed, limit; /* At most `limit` seeds are tried. */
     uint64_t awaited_seed;      /* the lowest seed whose result has not been taken */
-    uint64_t unstarted;         /* This many seeds in a row could not run their first operation. */
+    uint64_t unstarted;         /* This many seeds in a row had a broken test, or no operation. */
     uint64_t began_ns, progress_ns;
     struct totals totals;
     struct seed_log log;
     bool has_ended, gave_up;
-    bool is_cluster_broken; /* This has ended the search early. */
+    bool is_cluster_broken, is_test_broken; /* These have ended the search early. */
 };
 
 /* ---- running the seeds ----------------------------------------------------------------------- */
-
-/* Seeds that are running when the time is up may finish, and the first seed always runs. */
-static uint64_t next_seed(void *argument, uint64_t number, size_t running)
-{
-    const struct search *search = argument;
-    uint64_t time_ns = search->options->time_ns;
-    bool is_late = number > 0 && time_ns && monotonic_now_ns() - search->began_ns >= time_ns;
-    (void)running;
-    if (is_late || number == search->limit)
-        return 0;
-    return run_context_timeout_ns(search->context, search->first_seed + number);
-}
 
 static struct run_result run_real_seed(struct run_context *context, uint64_t seed)
 {
@@ -68,7 +57,21 @@ static struct run_result run_real_seed(struct run_context *context, uint64_t see
     if (options.extra == context->experiment.arguments.items)
         options.extra = NULL; /* This seed may draw other values for them. */
     options.search = options.time_ns = 0;
-    children_become_run(&options);
+    single_run_as_child(&options);
+}
+
+/* Seeds that are running when the time is up may finish, and the first seed always runs. */
+static uint64_t next_seed(void *argument, uint64_t number, size_t running)
+{
+    const struct search *search = argument;
+    uint64_t time_ns = search->options->time_ns;
+    bool is_late = number > 0 && time_ns && monotonic_now_ns() - search->began_ns >= time_ns;
+    (void)running;
+    if (is_late || number == search->limit)
+        return 0;
+    if (search->run_seed == run_real_seed)
+        return CHILDREN_NO_LIMIT; /* Each run of that seed has its own limit. */
+    return run_context_timeout_ns(search->context, search->first_seed + number);
 }
 
 static struct run_result work(void *argument, uint64_t number)
@@ -117,7 +120,9 @@ static bool take_seed(void *argument, struct child_result *result)
     bool real = !search->mode->runs_in_process, failed = outcome == VERDICT_FAIL;
     bool counts = (!search->has_ended && !result->cancelled) || (real && failed);
     bool keep = counts && totals_add(&search->totals, &result->run);
-    bool has_started = outcome != VERDICT_CANNOT_RUN || result->run.operations;
+    bool is_broken =
+        outcome == VERDICT_CANNOT_RUN && result->run.run_error_cause == CAUSE_BROKEN_TEST;
+    bool has_started = outcome != VERDICT_CANNOT_RUN || (result->run.operations && !is_broken);
     if (counts) {
         search->unstarted = has_started ? 0 : search->unstarted + 1;
         seed_log_add(&search->log, &result->run, search->totals.shows_last);
@@ -130,7 +135,10 @@ static bool take_seed(void *argument, struct child_result *result)
     if (real && !keep)
         discard_files(search->context, seed);
     search->gave_up |= is_hopeless(search);
-    search->has_ended |= search->gave_up || (failed && !search->options->keep_going);
+    search->is_test_broken |= counts && search->limit > search->totals.seeds.count &&
+                              verdict_proves_test_broken(&search->totals.seeds, &result->run);
+    search->has_ended |=
+        search->gave_up || search->is_test_broken || (failed && !search->options->keep_going);
     if (counts && !search->has_ended && has_broken_cluster(search, &result->run))
         search->has_ended = search->is_cluster_broken = true;
     return !search->has_ended;
@@ -182,6 +190,8 @@ static const char *describe_stop(const struct search *search)
         return "the search was interrupted";
     if (search->is_cluster_broken)
         return "the cluster no longer works, so the search stopped";
+    if (search->is_test_broken)
+        return "the test is broken, so the search stopped";
     if (search->gave_up)
         return search->totals.seeds.count > HOPELESS_LATER_SEEDS
                    ? "the last seeds could not be run, so the search stopped"

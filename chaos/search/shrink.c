@@ -262,15 +262,14 @@ static struct run_result simulate(struct shrink *shrink, const struct text *text
     return report_result(&report);
 }
 
-static _Noreturn void become_run(const struct shrink *shrink, const struct text *text)
+static struct run_result run_text(const struct shrink *shrink, const struct text *text)
 {
     struct run_options options = shrink->run.options;
     struct text out = {0};
     text_append(&out, "%s/%" PRIu64, shrink->scratch, shrink->started);
     options.text = text_get(text);
     options.out = text_get(&out);
-    options.runs_once = true;
-    children_become_run(&options);
+    return run_once(&options);
 }
 
 static struct run_result run_attempt(void *context, uint64_t number)
@@ -284,7 +283,7 @@ static struct run_result run_attempt(void *context, uint64_t number)
     json_t *known = json_object_get(shrink->verdicts, text_get(&text));
     if (json_is_object(known))
         return run_result_decode(known);
-    become_run(shrink, &text);
+    return run_text(shrink, &text);
 }
 
 /* A control that could not be run does not vouch for its candidate. */
@@ -365,7 +364,7 @@ static struct run_result run_repetition(void *context, uint64_t number)
     struct text text = {0};
     (void)number;
     write_best(context, &text);
-    become_run(context, &text);
+    return run_text(context, &text);
 }
 
 static bool take_repetition(void *context, struct child_result *result)

@@ -6,5 +6,8 @@
 
 /* Prints the event log and the verdict, or the reason why the experiment cannot run. */
 enum verdict_outcome single_run(const struct run_options *options);
+/* Does the same in a child of a planner (children.h), as `sever run --json` would. Except in the
+ * simulator, each run of the seed has its own time limit, so the child itself needs none. */
+_Noreturn void single_run_as_child(struct run_options *options);
 
 #endif

@@ -14,6 +14,7 @@
 #include "chaos/run/directory.h"
 #include "chaos/run/publish.h"
 #include "chaos/search/children.h"
+#include "chaos/search/single.h"
 #include "chaos/search/totals.h"
 #include "chaos/terminal/signals.h"
 #include "chaos/terminal/terminal.h"
@@ -34,6 +35,7 @@ struct runner {
     const struct suite_options *options;
     struct suite *suite;
     struct planned_run *runs; /* The number of a run is an index into this list. */
+    const char *absolute;     /* the suite's directory */
     size_t count, done, failed;
     uint64_t began_ns, status_ns; /* The status line is next redrawn at the second time. */
 };
@@ -68,12 +70,13 @@ static struct run_result do_run(void *context, uint64_t number)
     append_run_directory(runner, number, &out);
     options.file = planned->test->file;
     options.out = text_get(&out);
+    options.results = runner->absolute;
     options.overrides = planned->test->overrides;
     /* Only the file's own seed gets variations, which share the jobs with the other runs. */
     options.has_seed |= planned->seed != planned->test->first_seed;
     options.jobs = runner->count > 1 ? 1 : options.jobs;
     options.seed = planned->seed;
-    children_become_run(&options);
+    single_run_as_child(&options);
 }
 
 /* Empties the directories at this depth below `path`. Those at depth 2 of a run have its data. */
@@ -140,8 +143,7 @@ static bool take_run(void *context, struct child_result *result)
     return true;
 }
 
-/* Only some seeds draw the faults that an expected failure needs, and another release may draw
- * them in other seeds. Plans one more seed for each such test, unless the user chose the seeds. */
+/* Plans one more seed for each test that needs it, unless the user has chosen the seeds. */
 static void plan_next_round(struct runner *runner)
 {
     runner->count = runner->done = 0;
@@ -159,9 +161,11 @@ static void plan_next_round(struct runner *runner)
     }
 }
 
-static void run_tests(const struct suite_options *options, struct suite *suite)
+static void run_tests(const struct suite_options *options, struct suite *suite,
+                      const char *absolute)
 {
-    struct runner runner = {.options = options, .suite = suite, .began_ns = monotonic_now_ns()};
+    struct runner runner = {
+        .options = options, .suite = suite, .absolute = absolute, .began_ns = monotonic_now_ns()};
     bool has_status = run_is_brief(&options->run) && !options->run.quiet;
     unsigned jobs = children_choose_jobs(NULL, &options->run);
     for (size_t i = 0; i < suite->count; i++) {
@@ -236,7 +240,7 @@ enum verdict_outcome suite_run(const struct suite_options *options)
         run_publish_refusal(&options->run, &error);
     } else {
         suite.directory = directory;
-        run_tests(options, &suite);
+        run_tests(options, &suite, absolute);
         outcome = finish(options, &suite);
         close(suite.directory_fd);
     }

@@ -16,6 +16,7 @@
 #include "chaos/run/guest/virtual_record.h"
 #include "chaos/run/project.h"
 #include "chaos/search/children.h"
+#include "chaos/search/single.h"
 #include "chaos/verdict/regression.h"
 #include "proxy/base/monotonic.h"
 #include "proxy/base/text_file.h"
@@ -27,6 +28,8 @@ struct variations {
     struct run_context *context;
     struct experiment recorded; /* This shallow copy of the experiment has the steps to vary. */
     uint64_t began_ns, progress_ns;
+    struct verdict_runs *runs;
+    struct run_result tally; /* This copy of the main result shows which files have to be kept. */
 };
 
 unsigned variations_count(const struct experiment *experiment, const struct run_options *options)
@@ -58,8 +61,6 @@ static bool is_older_replay_of_success(const struct run_context *context)
     struct text text = {0};
     if (!context->experiment.is_legacy)
         return false;
-    if (json_is_true(context->result.as_recorded))
-        return true;
     if (strcmp(slash ? slash + 1 : file, "replay.yaml") == 0)
         read_beside(file, "journal.json", REPORT_FILE_MAX, &text);
     json_t *journal = json_loads(text_get(&text), JSON_ALLOW_NUL, NULL);
@@ -88,12 +89,6 @@ static void read_older_timeline(const char *file, struct experiment *replay,
     text_free(&text);
 }
 
-bool variations_are_needed(const struct run_context *context)
-{
-    return variations_count(&context->experiment, &context->options) &&
-           regression_is_open(&context->result) && !is_older_replay_of_success(context);
-}
-
 /* ---- the runs -------------------------------------------------------------------------------- */
 
 /* A shrunk file that omits steps must keep the original's wording, so that its history repeats.
@@ -108,6 +103,18 @@ static const struct experiment_expectation *find_required(const struct experimen
         if (strcmp(recorded->expectations[i].text, failed) == 0)
             return &recorded->expectations[i];
     return NULL;
+}
+
+void variations_prepare(const struct run_context *context, struct verdict_plan *plan)
+{
+    const struct experiment *experiment = &context->experiment;
+    const struct experiment recorded = experiment_use_recording(experiment);
+    plan->recorded = experiment->failure;
+    plan->is_legacy = experiment->is_legacy;
+    plan->required = find_required(&recorded) ? experiment->failure.expectation : NULL;
+    plan->variations = variations_count(experiment, &context->options);
+    if (plan->variations && is_older_replay_of_success(context))
+        plan->variations = 0;
 }
 
 /* Without recorded steps, a variation is just another seed of the random nemesis. */
@@ -142,9 +149,7 @@ static uint64_t next_variation(void *argument, uint64_t number, size_t running)
 {
     const struct variations *variations = argument;
     (void)running;
-    return number < variations->context->result.variations.planned
-               ? run_timeout_ns(&variations->recorded, &variations->context->options)
-               : 0;
+    return number < variations->tally.variations.planned ? CHILDREN_NO_LIMIT : 0;
 }
 
 static struct run_result run_variation(void *argument, uint64_t number)
@@ -171,7 +176,7 @@ static struct run_result run_variation(void *argument, uint64_t number)
     code = code ?: report_write_file(&place, strrchr(options.file, '/') + 1, &text, &error);
     text_free(&text);
     if (code == 0)
-        children_become_run(&options);
+        single_run_as_child(&options);
     run_result_set_error(&refusal, error.message);
     return refusal;
 }
@@ -194,18 +199,22 @@ static void discard(const struct run_context *context, uint64_t number)
 
 static bool take_variation(void *argument, struct child_result *result)
 {
-    struct run_context *context = ((struct variations *)argument)->context;
-    const struct result_variations *counts = &context->result.variations;
-    if (result->cancelled || counts->failures || result->number != counts->runs ||
-        !regression_add(&context->result, &result->run))
-        discard(context, result->number);
+    struct variations *variations = argument;
+    const struct result_variations *counts = &variations->tally.variations;
+    bool counts_now = !result->cancelled && !counts->failures && result->number == counts->runs;
+    if (!counts_now || !regression_add(&variations->tally, &result->run))
+        discard(variations->context, result->number);
+    if (counts_now) {
+        verdict_add_run(variations->runs, RUN_VARIATIONS, result->run);
+        result->run = (struct run_result){0};
+    }
     return !counts->failures;
 }
 
 static void show_progress(void *argument)
 {
     struct variations *variations = argument;
-    const struct result_variations *counts = &variations->context->result.variations;
+    const struct result_variations *counts = &variations->tally.variations;
     uint64_t now_ns = monotonic_now_ns();
     char line[80];
     if (now_ns < variations->progress_ns || counts->failures)
@@ -227,22 +236,23 @@ static void copy_default_deadline(struct run_context *context)
         memory_copy_text(text_get(&context->result.expectations->text));
 }
 
-void variations_run(struct run_context *context)
+void variations_run(struct run_context *context, struct verdict_runs *runs)
 {
     copy_default_deadline(context);
     const struct run_options *options = &context->options;
-    struct variations variations = {context, experiment_use_recording(&context->experiment),
-                                    monotonic_now_ns(), monotonic_now_ns() + RUN_PROGRESS_NS};
+    struct variations variations = {context,
+                                    experiment_use_recording(&context->experiment),
+                                    monotonic_now_ns(),
+                                    monotonic_now_ns() + RUN_PROGRESS_NS,
+                                    runs,
+                                    run_result_copy(&context->result)};
     struct experiment *recorded = &variations.recorded, timeline = {0};
-    unsigned count = variations_count(recorded, options);
+    unsigned count = runs->plan.variations;
     if (recorded->nemesis.is_random)
         read_older_timeline(options->file, recorded, &timeline);
     recorded->arguments = (struct experiment_words){options->extra, options->extra_count};
     project_describe(context, recorded->paths);
-    context->result.variations =
-        (struct result_variations){.planned = count,
-                                   .recorded_runs = recorded->failure.runs,
-                                   .recorded_failures = recorded->failure.failures};
+    variations.tally.variations.planned = count;
     event_log_print(&context->event_log, 0, EVENT_LOG_PLAIN,
                     "the failure has not recurred, which may be luck; trying %s (--variations %u)",
                     recorded->nemesis.is_random ? "other seeds"
@@ -255,9 +265,7 @@ void variations_run(struct run_context *context)
                                    .show_progress = show_progress,
                                    .jobs = children_choose_jobs(recorded, options)});
     run_context_show_progress(context, NULL, 0);
-    if (find_required(recorded))
-        regression_waive_others(&context->result, recorded->failure.expectation);
-    regression_conclude(&context->result);
+    run_result_free(&variations.tally);
     for (size_t i = 0; i < PATHS_COUNT; i++)
         free(recorded->paths[i]);
     experiment_free(&timeline);

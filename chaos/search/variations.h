@@ -3,12 +3,13 @@
 #define SEVER_CHAOS_SEARCH_VARIATIONS_H
 
 #include "chaos/run/context.h"
+#include "chaos/verdict/runs.h"
 
 /* Returns how many variations may follow a run with these options. */
 unsigned variations_count(const struct experiment *experiment, const struct run_options *options);
-/* Returns whether the result of the context's run calls for them. */
-bool variations_are_needed(const struct run_context *context);
-/* Runs them until one fails, and amends the result. The conditions of children.h apply. */
-void variations_run(struct run_context *context);
+/* Fills in the facts of the plan that concern variations. The plan borrows from the experiment. */
+void variations_prepare(const struct run_context *context, struct verdict_plan *plan);
+/* Runs them until one fails, and adds their results. The conditions of children.h apply. */
+void variations_run(struct run_context *context, struct verdict_runs *runs);
 
 #endif

@@ -1,17 +1,27 @@
 /* Compares the failures of a run with the known ones that its file names. */
+#include <string.h>
+
 #include "chaos/experiment/expect/type.h"
 #include "chaos/verdict/verdict.h"
 
-/* The single form of `expected` accepts other failures, unless they are of a graver kind. */
-static bool covers(const struct run_result *result, uint64_t known, uint64_t other)
+static bool is_duplicate(const struct result_expectation *item)
 {
-    bool is_grave = other == SUBJECT_DATA || other == SUBJECT_SPLIT_BRAIN || other == SUBJECT_CRASH;
-    if (known == SUBJECT_SERVICE && other == SUBJECT_CRASH)
-        return true;
-    if (known == SUBJECT_FRESHNESS && other == SUBJECT_DATA) /* A stale read is not linearizable. */
-        return !result->has_lost_data;
-    return !is_grave || (known != SUBJECT_SERVICE && known != SUBJECT_AVAILABILITY &&
-                         known != SUBJECT_FRESHNESS && known != SUBJECT_LOG);
+    return strcmp(text_get(&item->violation.kind), "duplicate") == 0;
+}
+
+/* The single form of `expected` accepts other failures, unless they are of a graver kind. */
+static bool covers(const struct run_result *result, const struct result_expectation *known,
+                   const struct result_expectation *other)
+{
+    bool is_wrong = other->subject == SUBJECT_DATA || other->subject == SUBJECT_SPLIT_BRAIN;
+    if (known->subject == SUBJECT_FRESHNESS && other->subject == SUBJECT_DATA)
+        return !result->has_lost_data; /* A stale read is not linearizable. */
+    if (known->subject == SUBJECT_AVAILABILITY || known->subject == SUBJECT_FRESHNESS ||
+        known->subject == SUBJECT_LOG)
+        return !is_wrong && other->subject != SUBJECT_CRASH && other->subject != SUBJECT_SERVICE;
+    if (is_duplicate(known))
+        return other->subject != SUBJECT_DATA || is_duplicate(other);
+    return known->subject != SUBJECT_SERVICE || !is_wrong;
 }
 
 static bool is_named(const struct experiment_expected *expected,
@@ -20,17 +30,16 @@ static bool is_named(const struct experiment_expected *expected,
     return !expected->failures.count || experiment_expected_names(expected, text_get(&item->text));
 }
 
-/* Returns whether a known failure of this run accounts for harm of this kind. */
+/* Returns whether a known failure of this run accounts for this harm. */
 static bool is_covered(const struct run_result *result, const struct experiment_expected *expected,
-                       uint64_t subject)
+                       const struct result_expectation *harm)
 {
     for (size_t i = 0; i < result->expectation_count; i++) {
         const struct result_expectation *known = &result->expectations[i];
         if (known->verdict != CHECK_FAIL || !is_named(expected, known))
             continue;
-        if (expected->is_list
-                ? known->subject == SUBJECT_CRASH || known->subject == SUBJECT_SERVICE
-                : !expected->failures.count || covers(result, known->subject, subject))
+        if (expected->is_list ? known->subject == SUBJECT_CRASH || known->subject == SUBJECT_SERVICE
+                              : !expected->failures.count || covers(result, known, harm))
             return true;
     }
     return false;
@@ -41,18 +50,7 @@ bool verdict_is_unexpected(const struct run_result *result,
                            const struct result_expectation *item)
 {
     return item->verdict == CHECK_FAIL && !is_named(expected, item) &&
-           (expected->is_list || !is_covered(result, expected, item->subject));
-}
-
-/* Nothing has shown that these checks can pass at all. */
-static bool are_checks_doubtful(const struct run_result *result)
-{
-    size_t checks = 0, doubtful = 0;
-    for (size_t i = 0; i < result->suspect_count; i++) {
-        checks += result->suspects[i].part == TEST_CHECK;
-        doubtful += result->suspects[i].is_doubtful;
-    }
-    return doubtful && doubtful == checks;
+           (expected->is_list || !is_covered(result, expected, item));
 }
 
 /* A crash counts even without `no node crashes`, where it is only a run error. A cluster that has
@@ -61,20 +59,25 @@ static enum suite_result grade_failure(const struct run_result *result,
                                        const struct experiment_expected *expected)
 {
     bool is_broken = result->run_error_cause == CAUSE_BROKEN_TEST, hides_data = false;
+    bool is_unproved = false, has_dip = false;
     for (size_t i = 0; i < result->expectation_count; i++) {
         const struct result_expectation *item = &result->expectations[i];
         if (verdict_is_unexpected(result, expected, item))
             return SUITE_FAIL;
         is_broken |= item->cause == CAUSE_BROKEN_TEST;
         hides_data |= item->subject == SUBJECT_DATA && item->cause == CAUSE_NO_SERVICE;
+        if (item->verdict != CHECK_FAIL)
+            continue;
+        is_unproved |= (item->dependencies & verdict_unproved_parts(result)) != 0;
+        has_dip |= item->subject == SUBJECT_AVAILABILITY;
     }
-    bool may_stop = is_covered(result, expected, SUBJECT_CRASH);
-    if (result->crashes && !may_stop)
+    bool may_stop =
+        is_covered(result, expected, &(struct result_expectation){.subject = SUBJECT_CRASH});
+    if (!may_stop && (result->crashes || (has_dip && result->ends_in_outage)))
         return SUITE_FAIL;
     if (is_broken)
         return SUITE_CANNOT_RUN;
-    return (hides_data && !may_stop) || are_checks_doubtful(result) ? SUITE_UNKNOWN
-                                                                    : SUITE_EXPECTED_FAIL;
+    return (hides_data && !may_stop) || is_unproved ? SUITE_UNKNOWN : SUITE_EXPECTED_FAIL;
 }
 
 enum suite_result verdict_grade(const struct run_result *result,

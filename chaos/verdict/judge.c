@@ -16,8 +16,10 @@ void verdict_findings_free(struct verdict_findings *verdicts)
     for (size_t i = 0; i < verdicts->result_count; i++)
         check_result_free(&verdicts->results[i]);
     free(verdicts->results);
-    for (size_t i = 0; i < verdicts->suspect_count; i++)
+    for (size_t i = 0; i < verdicts->suspect_count; i++) {
         text_free(&verdicts->suspects[i].reason);
+        text_free(&verdicts->suspects[i].message);
+    }
     free(verdicts->suspects);
     text_free(&verdicts->explanation);
     text_free(&verdicts->warnings);

@@ -51,6 +51,10 @@ void judge_suspect(struct verdict_findings *findings, struct test_suspect suspec
                    const char *format, ...) __attribute__((format(printf, 3, 4)));
 /* Adds the clients, commands and checks that have failed. judge_run calls this last. */
 void judge_find_suspects(const struct judge *judge);
+/* Returns whether the step is a check or a `run`, and has succeeded on all its nodes. */
+bool judge_command_has_succeeded(const struct nemesis_record *record);
+/* Returns the `id` that such a step has as a suspect, which is the same in the control run. */
+uint64_t judge_step_id(const struct observations *observed, const struct nemesis_record *record);
 /* Returns the kind of harm (enum expectation_subject) that a failure means in this run. */
 uint64_t judge_subject(const struct experiment_expectation *expectation,
                        const struct observations *observed);

@@ -59,7 +59,7 @@ static const char *find_doubt(const struct run_result *run)
         const struct result_expectation *item = &run->expectations[i];
         if (item->verdict != CHECK_PASS && item->cause != CAUSE_DRAWN_FAULTS &&
             item->cause != CAUSE_EXPERIMENT &&
-            (item->cause != CAUSE_MACHINE_STALL || item->is_cut_short))
+            (item->cause != CAUSE_MACHINE_STALL || item->may_be_race))
             return text_get(&item->summary);
     }
     return NULL;

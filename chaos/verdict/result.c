@@ -69,6 +69,9 @@ static const struct field detail_fields[] = {
     {"duration_ns", AT(duration_ns), TYPE_NUMBER, EMPTY_OMITTED},
     {"faults", AT(faults), TYPE_JSON, EMPTY_OMITTED},
     {"final_writers", AT(final_writers), TYPE_JSON, EMPTY_OMITTED},
+    {"succeeded_steps", AT(succeeded_steps), TYPE_JSON, EMPTY_OMITTED},
+    {"refused", AT(was_refused), TYPE_FLAG, EMPTY_OMITTED},
+    {"saw_leftovers", AT(saw_leftovers), TYPE_FLAG, EMPTY_OMITTED},
     {"complete", AT(is_complete), TYPE_FLAG, EMPTY_OMITTED},
     {"lost_data", AT(has_lost_data), TYPE_FLAG, EMPTY_OMITTED},
     {"ends_in_outage", AT(ends_in_outage), TYPE_FLAG, EMPTY_OMITTED},
@@ -109,7 +112,7 @@ static const struct field violation_fields[] = {
 static const struct field expectation_detail_fields[] = {
     {"subject", AT(subject), TYPE_NUMBER, EMPTY_OMITTED},
     {"dependencies", AT(dependencies), TYPE_NUMBER, EMPTY_OMITTED},
-    {"cut_short", AT(is_cut_short), TYPE_FLAG, EMPTY_OMITTED},
+    {"may_be_race", AT(may_be_race), TYPE_FLAG, EMPTY_OMITTED},
     {"needs_baseline", AT(needs_baseline), TYPE_FLAG, EMPTY_OMITTED},
     {"shortfalls", AT(shortfalls), TYPE_JSON, EMPTY_OMITTED},
     {"waived", AT(is_waived), TYPE_FLAG, EMPTY_OMITTED},
@@ -124,7 +127,11 @@ static const struct field suspect_fields[] = {
     {"status", AT(status), TYPE_NUMBER, EMPTY_OMITTED},
     {"needs_fault", AT(needs_fault), TYPE_FLAG, EMPTY_OMITTED},
     {"may_need_fault", AT(may_need_fault), TYPE_FLAG, EMPTY_OMITTED},
-    {"is_doubtful", AT(is_doubtful), TYPE_FLAG, EMPTY_OMITTED},
+    {"line", AT(line), TYPE_NUMBER, EMPTY_OMITTED},
+    {"column", AT(column), TYPE_NUMBER, EMPTY_OMITTED},
+    {"nodes", AT(nodes), TYPE_NUMBER, EMPTY_OMITTED},
+    {"message", AT(message), TYPE_TEXT, EMPTY_OMITTED},
+    {"may_be_broken", AT(may_be_broken), TYPE_FLAG, EMPTY_OMITTED},
     {"is_broken", AT(is_broken), TYPE_FLAG, EMPTY_OMITTED},
     {"reason", AT(reason), TYPE_TEXT, EMPTY_OMITTED},
     {0}};
@@ -295,6 +302,45 @@ struct run_result run_result_decode(const json_t *object)
     return result;
 }
 
+/* Gives a shallow copy members of its own. */
+static void copy_fields(const struct field *field, void *owner)
+{
+    for (; field->name; field++) {
+        void *member = (char *)owner + field->offset;
+        if (field->type == TYPE_JSON)
+            json_incref(*(json_t **)member);
+        if (field->type != TYPE_TEXT && field->type != TYPE_LINES)
+            continue;
+        struct text *text = member, shared = *text;
+        *text = (struct text){0};
+        text_append_bytes(text, text_get(&shared), shared.length);
+    }
+}
+
+struct run_result run_result_copy(const struct run_result *result)
+{
+    struct run_result copy = *result;
+    copy.expectations =
+        memory_allocate_zeroed(copy.expectation_count + 1, sizeof(*copy.expectations));
+    for (size_t i = 0; i < copy.expectation_count; i++) {
+        copy.expectations[i] = result->expectations[i];
+        copy_fields(expectation_fields, &copy.expectations[i]);
+        copy_fields(expectation_detail_fields, &copy.expectations[i]);
+        copy_fields(evidence_fields, &copy.expectations[i]);
+        copy_fields(violation_fields, &copy.expectations[i]);
+    }
+    copy.suspects = NULL;
+    copy.suspect_count = 0;
+    for (size_t i = 0; i < result->suspect_count; i++) {
+        ARRAY_APPEND(copy.suspects, copy.suspect_count, result->suspects[i]);
+        copy_fields(suspect_fields, &copy.suspects[i]);
+    }
+    copy_fields(run_fields, &copy);
+    copy_fields(variation_fields, &copy);
+    copy_fields(detail_fields, &copy);
+    return copy;
+}
+
 static void free_fields(const struct field *field, void *owner)
 {
     for (; field->name; field++) {
@@ -310,6 +356,7 @@ void run_result_free(struct run_result *result)
 {
     for (size_t i = 0; i < result->expectation_count; i++) {
         free_fields(expectation_fields, &result->expectations[i]);
+        free_fields(expectation_detail_fields, &result->expectations[i]);
         free_fields(evidence_fields, &result->expectations[i]);
         free_fields(violation_fields, &result->expectations[i]);
     }

@@ -32,7 +32,7 @@ struct result_expectation {
     bool is_explained;
     uint64_t subject;      /* an enum expectation_subject */
     uint64_t dependencies; /* the parts of the test that must work for a failure to count */
-    bool doubts_client, needs_baseline, is_waived, is_cut_short; /* See struct check_result. */
+    bool doubts_client, needs_baseline, is_waived, may_be_race; /* See struct check_result. */
 };
 
 struct result_variations { /* See regression.h. Without variations, this is all zero. */
@@ -65,6 +65,9 @@ struct run_result {
     struct check_conditions conditions;
     struct test_suspect *suspects;
     size_t suspect_count;
+    json_t *succeeded_steps; /* This has the suspect's `id` of each check and `run` that did. */
+    bool was_refused;        /* This control run did not begin, for lack of a private view. */
+    bool saw_leftovers;      /* The files of this control run were not as before the first run. */
     /* If the writes have no baseline, this says whether each node accepted one at the end. */
     json_t *final_writers;
     json_t *faults; /* the number of faults of each kind */
@@ -86,6 +89,7 @@ struct run_result {
     json_t *record, *as_recorded, *repeatable, *changed_inputs;
 };
 void run_result_free(struct run_result *result);
+struct run_result run_result_copy(const struct run_result *result);
 
 /* Returns a new object. */
 json_t *run_result_encode(const struct run_result *result);

@@ -73,6 +73,32 @@ struct verdict_summary verdict_of_seeds(const struct verdict_seeds *seeds)
     return summary;
 }
 
+static uint64_t count_tested(const struct verdict_seeds *seeds)
+{
+    uint64_t count = 0;
+    for (enum suite_result result = 0; result < SUITE_RESULTS; result++)
+        count += seeds->tested[result].count;
+    return count;
+}
+
+/* Only some seeds draw the faults that a test needs, and another release may draw them in
+ * others. */
+bool verdict_needs_another_seed(const struct verdict_seeds *seeds)
+{
+    enum suite_result result = verdict_of_seeds(seeds).result;
+    bool awaits_failure = seeds->expected && seeds->expected->fails &&
+                          (result == SUITE_UNEXPECTED_PASS || result == SUITE_UNKNOWN);
+    return seeds->count && (awaits_failure || count_tested(seeds) == 0);
+}
+
+/* The test has worked if a seed has passed or failed, and it may work with other drawn values. */
+bool verdict_proves_test_broken(const struct verdict_seeds *seeds, const struct run_result *last)
+{
+    return verdict_of_run(last) == VERDICT_CANNOT_RUN &&
+           last->run_error_cause == CAUSE_BROKEN_TEST && !last->drawn &&
+           !seeds->tested[SUITE_PASS].count && !seeds->tested[SUITE_FAIL].count;
+}
+
 enum verdict_outcome verdict_of_suite(const size_t counts[SUITE_RESULTS], bool forbids_skips,
                                       const char **error)
 {

@@ -34,7 +34,7 @@ void verdict_blame_stalls(const struct observations *observed, struct run_result
         result->run_error_cause = CAUSE_MACHINE_STALL;
 }
 
-const char *verdict_doubt_stalls(const struct run_result *result)
+const char *verdict_find_stall_effect(const struct run_result *result)
 {
     enum verdict_outcome outcome = verdict_of_run(result);
     if (!result->thread_stalls || outcome == VERDICT_FAIL || result->crashes ||
@@ -49,18 +49,20 @@ const char *verdict_doubt_stalls(const struct run_result *result)
     return NULL;
 }
 
-void verdict_keep_doubts(struct run_result *result, const struct run_result *stalled)
+void verdict_keep_races(struct run_result *result, const struct run_result *stalled)
 {
     for (size_t i = 0; i < result->expectation_count; i++) {
         struct result_expectation *item = &result->expectations[i];
         const struct result_expectation *first = run_result_find(stalled, text_get(&item->text));
-        if (!first || !first->is_cut_short || item->verdict == CHECK_FAIL)
+        if (!first || !first->may_be_race || item->verdict == CHECK_FAIL)
             continue;
         item->verdict = first->verdict;
         item->cause = first->cause;
-        item->is_cut_short = true;
+        item->may_be_race = true;
         item->needs_baseline = item->is_waived = false;
         text_clear(&item->summary);
         text_append(&item->summary, "%s", text_get(&first->summary));
+        text_clear(&item->log);
+        text_append(&item->log, "%s", text_get(&first->log));
     }
 }

@@ -1,9 +1,15 @@
-/* Decides whether the thread stalls of virtual time may have kept a run from its verdict.
+/* Decides about a failure that needs the thread stalls of virtual time. There is one rule:
+ *
+ *  - Wrong data, a crash, a hang, a failed check or an error response other than a timeout stands.
+ *  - Mere slowness passes with a warning.
+ *  - Anything else, such as a log line, is quoted and unknown. Other seeds do not excuse it.
+ *
+ * chaos/check/expectation.c sorts a failed expectation into these classes. In the last two, the
+ * seed is run again without stalls, which shows whether the failure needs them.
  *
  * With stalls, the first start, the waits for a leader and the timeline's commands get more time
- * than the file allows. What fails even then may show a race, and stands. What needs the extra time
- * is no pass, so the seed is run again without stalls. chaos/check/expectation.c does the same for
- * the expectations. */
+ * than the file allows. What fails even then is a hang, and what needs the extra time is
+ * slowness. */
 #ifndef SEVER_CHAOS_VERDICT_STALLS_H
 #define SEVER_CHAOS_VERDICT_STALLS_H
 
@@ -13,8 +19,8 @@
 /* Gives the run an error with the cause CAUSE_MACHINE_STALL if the stalls may have delayed it. */
 void verdict_blame_stalls(const struct observations *observed, struct run_result *result);
 /* Returns why the run has to be repeated without stalls, or NULL. */
-const char *verdict_doubt_stalls(const struct run_result *result);
-/* A pass without stalls does not clear an expectation that has `is_cut_short` with them. */
-void verdict_keep_doubts(struct run_result *result, const struct run_result *stalled);
+const char *verdict_find_stall_effect(const struct run_result *result);
+/* A pass without stalls does not clear an expectation that has `may_be_race` with them. */
+void verdict_keep_races(struct run_result *result, const struct run_result *stalled);
 
 #endif

@@ -13,7 +13,7 @@
 
 /* A working cas or removal may fail a few times in a row, and so may any request to a replica. */
 enum { CONCLUSIVE_ATTEMPTS = 20 };
-enum { USAGE_ERROR = 2 }; /* By convention, a program that was called wrongly has this status. */
+enum { ANSWERED_NO = 1 }; /* By convention, as in grep and test, other statuses are errors. */
 #define LAG_NS (2 * NS_PER_S)
 
 void judge_suspect(struct verdict_findings *findings, struct test_suspect suspect,
@@ -21,7 +21,7 @@ void judge_suspect(struct verdict_findings *findings, struct test_suspect suspec
 {
     va_list args;
     va_start(args, format);
-    suspect.reason = (struct text){0};
+    suspect.reason = suspect.message = (struct text){0};
     text_append_va(&suspect.reason, format, args);
     va_end(args);
     ARRAY_APPEND(findings->suspects, findings->suspect_count, suspect);
@@ -194,18 +194,61 @@ static bool looks_at_effect(const struct judge *judge, const struct nemesis_reco
            (period->partitioned || !fault_policy_of(judge->experiment)->seed_draws_faults);
 }
 
+static uint64_t hash_command(const struct experiment_step *step, uint64_t hash)
+{
+    for (size_t i = 0; i < step->command.count; i++)
+        hash = random_key_fold_text(hash, step->command.items[i]) >> 32;
+    return hash;
+}
+
+static uint64_t hash_step(const struct experiment_step *step)
+{
+    return hash_command(step, step->is_final ? 0 : step->at_ns);
+}
+
+/* Several steps may run the same command at the same time, each on its own nodes. */
+uint64_t judge_step_id(const struct observations *observed, const struct nemesis_record *record)
+{
+    uint64_t hash = hash_step(record->step), id = hash;
+    for (const struct nemesis_record *earlier = observed->records; earlier < record; earlier++)
+        id += earlier->step->command.count && hash_step(earlier->step) == hash;
+    return id;
+}
+
+bool judge_command_has_succeeded(const struct nemesis_record *record)
+{
+    return step_type_of(record->step->action)->family == STEP_COMMAND &&
+           record->proof == NEMESIS_PROVED && !record->is_interrupted;
+}
+
+/* A word such as `leader` may have selected another node then. */
+static bool has_passed_earlier(const struct judge *judge, const struct nemesis_record *check)
+{
+    const struct experiment_step *step = check->step;
+    for (const struct nemesis_record *record = judge->observed->records; record < check; record++)
+        if (judge_command_has_succeeded(record) &&
+            hash_command(record->step, 0) == hash_command(step, 0) &&
+            record->step->group_count == step->group_count &&
+            (!(check->nodes & ~record->nodes) || !step_uses(step, EXPERIMENT_NODE_NAMED)))
+            return true;
+    return false;
+}
+
 static void suspect_step(const struct judge *judge, const struct nemesis_record *record)
 {
     const struct experiment_step *step = record->step;
-    struct test_suspect suspect = {TEST_RUN_STEP, .id = step->is_final ? 0 : step->at_ns};
-    for (size_t i = 0; i < step->command.count; i++)
-        suspect.id = random_key_fold_text(suspect.id, step->command.items[i]) >> 32;
+    struct test_suspect suspect = {TEST_RUN_STEP, judge_step_id(judge->observed, record),
+                                   .line = step->line, .column = step->column,
+                                   .nodes = (uint64_t)record->nodes};
     if (record->proof == NEMESIS_VIOLATED) {
         suspect.part = TEST_CHECK;
         suspect.status = record->status;
-        suspect.may_need_fault = record->status != USAGE_ERROR && looks_at_effect(judge, record);
-        /* A program that cannot do its work says why, so a silent one has given its answer. */
-        suspect.needs_fault = step->needs_fault || (suspect.may_need_fault && record->is_silent);
+        suspect.log = record->output;
+        /* A check that was killed may have been waiting for the effect. */
+        suspect.may_need_fault = record->status <= ANSWERED_NO && looks_at_effect(judge, record);
+        suspect.needs_fault =
+            step->needs_fault || has_passed_earlier(judge, record) ||
+            (suspect.may_need_fault && record->status == ANSWERED_NO && record->is_silent);
         judge_suspect(judge->findings, suspect,
                       "the check on line %u fails without any fault too: correct it, or add "
                       "'needs_fault: true' if it looks for the effect of a fault; a script beside "
@@ -213,15 +256,13 @@ static void suspect_step(const struct judge *judge, const struct nemesis_record 
                       step->line);
     } else if (record->is_interrupted || (record->proof == NEMESIS_UNPROVED &&
                                           !record->is_skipped && !step_is_check(step->action))) {
-        bool has_control = !is_adopted(judge) && !step_uses(step, EXPERIMENT_NODE_WRITER) &&
-                           !step_uses(step, EXPERIMENT_NODE_REST);
-        if (record->is_interrupted && !has_control)
+        if (record->is_interrupted && is_adopted(judge))
             text_append(&judge->findings->warnings,
                         "the command on line %u failed after a fault, and cannot be tried without "
                         "one: check its output\n",
                         step->line);
         /* A command that was not interrupted blocks a pass anyway. */
-        suspect.needs_fault = !record->is_interrupted || !has_control;
+        suspect.needs_fault = !record->is_interrupted;
         judge_suspect(judge->findings, suspect,
                       "the command on line %u fails even if no fault interrupts it", step->line);
     }
@@ -250,9 +291,12 @@ void judge_find_suspects(const struct judge *judge)
     if (experiment_workload_has_clients(&judge->experiment->workload))
         suspect_client(judge);
     if (observed->command && !observed->command->succeeded)
-        judge_suspect(judge->findings,
-                      (struct test_suspect){TEST_COMMAND, .status = observed->command->status},
-                      "the command fails without any fault too: make it pass without faults");
+        judge_suspect(
+            judge->findings,
+            (struct test_suspect){TEST_COMMAND, .status = observed->command->status,
+                                  .needs_fault = judge->experiment->workload.needs_fault},
+            "the command fails without any fault too: make it pass without faults, or add "
+            "'needs_fault: true' to the workload if it waits for the effect of a fault");
     for (size_t i = 0; i < observed->record_count; i++)
         if (step_type_of(observed->records[i].step->action)->family == STEP_COMMAND &&
             !judge_command_may_fail(judge->experiment, observed, &observed->records[i]))

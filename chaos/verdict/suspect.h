@@ -19,13 +19,15 @@ enum test_part {
 };
 
 struct test_suspect {
-    uint64_t part;    /* an enum test_part */
-    uint64_t id;      /* This tells one check, step or operation from the others of its part. */
-    int64_t status;   /* the exit status of a program */
-    bool needs_fault; /* A control run could not change what its failure means. */
-    /* It may look for the effect of a fault, so failing without one only makes it doubtful. */
-    bool may_need_fault;
-    bool is_doubtful;
+    uint64_t part;  /* an enum test_part */
+    uint64_t id;    /* This tells one check, step or operation from the others of its part. */
+    int64_t status; /* the exit status of a program */
+    uint64_t line, column, nodes; /* A step has this place in the file, and ran on these nodes. */
+    const char *log;              /* A check has this output. Only a run's own findings know it. */
+    struct text message;          /* This is the digest of a program's output (message.h). */
+    bool needs_fault;             /* A control run could not change what its failure means. */
+    bool may_need_fault; /* It may look for the effect of a fault, so no control run breaks it. */
+    bool may_be_broken;  /* The control run has neither cleared it nor shown that it is broken. */
     bool is_broken;
     struct text reason; /* This becomes the run error if it is broken. */
 };

@@ -1,9 +1,12 @@
-/* Decides the verdict of a run, a search and a suite. No other module combines results.
+/* Decides the verdict of a run, a search and a suite.
  *
  * Theory of operation
  *
  * A verdict compares a run with the cluster before the faults (the baseline, chaos/audit), and with
  * a run without them (the control). Nothing passes by default: a zeroed result is unknown.
+ * runs.h chooses the runs of one seed, and combines their results. Two commands build on these
+ * rules: chaos/search/merge.c adds whether a search is complete, and chaos/sweep/result.c decides a
+ * sweep.
  *
  * An expectation (judge.c)
  *  1. Its checker looks for a violation. Without one, it passes only if the run meets its coverage
@@ -17,11 +20,10 @@
  *  3. These are suspects: a failed check or command, an interrupted `run` step, an operation or
  *     probe that never succeeds, a user's client that never reads a write, and a service of a stack
  *     that exits with 0.
- *  4. A suspect is broken if it fails in the same way without faults, which the time before the
- *     first fault or a control run shows. A full disk of the host breaks the whole test.
- *  5. There is no control on adopted nodes, without faults, or for a check of a fault's effect. If
- *     only its place suggests that, and it prints a message, a failed control makes it doubtful:
- *     its failure stands, but is not accepted as a known one.
+ *  4. A suspect is broken if it fails in the same way (message.h) without faults, which the time
+ *     before the first fault or a control run shows. A full disk of the host breaks the whole test.
+ *  5. Otherwise its failure stands. So does that of a part that needs a fault, or has passed
+ *     earlier.
  *  6. The failures that depend on a broken part become unknown, and the others stand. If the
  *     control clears the client instead, a cluster that never served it has failed to recover.
  *
@@ -31,9 +33,7 @@
  *     expectation is. Only then does it pass. A command of the random nemesis that has never
  *     succeeded is a run error.
  *  8. Warnings, such as that of failover.h, change nothing. The replay of a failure needs more
- *     than one pass (regression.h). If the thread stalls of virtual time may have kept a run from a
- *     verdict, a run of the same seed without them takes its place, but cannot clear a violation
- *     that may have been a race (stalls.h).
+ *     than one pass (regression.h). stalls.h decides about a failure that needs thread stalls.
  *
  * The seeds of one experiment, in a search or a suite (seeds.c)
  *  9. The worst seed decides, in the order fail, cannot run, unknown and pass.
@@ -43,10 +43,9 @@
  *
  * Known failures and suites (expected.c, seeds.c)
  * 11. With a list in `expected`, any other failure fails the test. The single form accepts others,
- *     except that a known lack of availability or speed, or a known log line, never excuses wrong
- *     data, a split brain or a crash. A known failure to serve again does cover a crash.
- * 12. A known failure counts like a pass in rule 10, and outweighs unknown seeds. A broken test
- *     never shows one. If every seed passes, the test fails.
+ *     unless they are graver. A known dip never covers a lasting outage.
+ * 12. A known failure counts like a pass in rule 10, and outweighs unknown seeds. A test that is or
+ *     may be broken never shows one. If every seed passes, the test fails.
  * 13. The worst test decides a suite. A suite that has run nothing cannot run. */
 #ifndef SEVER_CHAOS_VERDICT_VERDICT_H
 #define SEVER_CHAOS_VERDICT_VERDICT_H
@@ -65,7 +64,9 @@ enum verdict_outcome verdict_of_check(enum check_verdict verdict);
 void verdict_discount_broken(struct run_result *result);
 /* Returns the parts of the test (enum test_part) about which only a control run can decide. */
 uint64_t verdict_open_suspects(const struct run_result *result);
-/* Returns whether one of these suspects has failed in the same way in the control run. */
+/* Returns the parts that are broken, or that a control run has failed to clear. */
+uint64_t verdict_unproved_parts(const struct run_result *result);
+/* Returns whether an open suspect has failed in the same way in the control run. */
 bool verdict_control_fails(const struct run_result *result, const struct run_result *control);
 /* Returns whether an expectation has passed only for the lack of a baseline. */
 bool verdict_needs_baseline(const struct run_result *result);
@@ -129,6 +130,10 @@ struct verdict_summary {
     uint64_t excused;              /* This many untested seeds were ignored. */
 };
 struct verdict_summary verdict_of_seeds(const struct verdict_seeds *seeds);
+/* Returns whether a suite should draw another seed of an experiment with random faults. */
+bool verdict_needs_another_seed(const struct verdict_seeds *seeds);
+/* Returns whether the seed that was added last shows that a search is of no use. */
+bool verdict_proves_test_broken(const struct verdict_seeds *seeds, const struct run_result *last);
 
 /* Decides a suite from the number of its tests with each result. `error` is NULL unless something
  * else has gone wrong, and is set if the suite cannot pass although no test went wrong. */

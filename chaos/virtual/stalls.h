@@ -1,6 +1,7 @@
 /* Controls the thread stalls of a guest's kernel (chaos/virtual/kernel/patches/88-stalls.txt).
  *
- * Of four consecutive seeds, one has stalls. The default seed has none, so its latencies are exact. */
+ * Of four consecutive seeds, one has stalls. The default seed has none, so its latencies are
+ * exact. */
 #ifndef SEVER_CHAOS_VIRTUAL_STALLS_H
 #define SEVER_CHAOS_VIRTUAL_STALLS_H
 

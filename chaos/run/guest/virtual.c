@@ -13,7 +13,6 @@
 #include "chaos/experiment/write.h"
 #include "chaos/image/cache.h"
 #include "chaos/process/process.h"
-#include "chaos/run/directory.h"
 #include "chaos/run/guest/virtual_branch.h"
 #include "chaos/run/guest/virtual_record.h"
 #include "chaos/run/images.h"
@@ -21,17 +20,13 @@
 #include "chaos/run/request.h"
 #include "chaos/terminal/signals.h"
 #include "chaos/terminal/terminal.h"
-#include "chaos/verdict/stalls.h"
 #include "chaos/virtual/environment.h"
 #include "chaos/virtual/guest.h"
 #include "chaos/virtual/record.h"
 #include "proxy/base/json_text.h"
 #include "proxy/base/monotonic.h"
-#include "proxy/base/plain.h"
 #include "proxy/base/platform.h"
 
-#define SECOND_RUN "second-run"         /* This subdirectory is kept only if its history differs. */
-#define STALLED_RUN "with+stalls"       /* No node can have the name of this subdirectory. */
 #define FIXED_WAITS_NS (300 * NS_PER_S) /* This covers the timeouts that no file can change. */
 
 struct launch {
@@ -173,8 +168,6 @@ static char *encode_late_request(const struct launch *launch)
                   encode_list(&experiment->arguments), "duration_given", experiment->duration_given,
                   "network_given", context->options.has_network);
     json_t *output = request_encode_output(context);
-    if (launch->view.out != context->directory)
-        json_object_set_new(output, "directory", json_string(launch->view.out));
     json_t *request = json_pack("{s:o, s:o, s:s, s:s}", "output", output, "source", source,
                                 "project", launch->view.project, "work", launch->view.work);
     char *text = json_dumps(request, JSON_COMPACT);
@@ -354,49 +347,6 @@ static bool compare_with_file(const struct launch *launch, struct run_result *re
     return is_same;
 }
 
-/* The failure stands, whatever happens in the second run. */
-static void run_again(const struct launch *first, struct run_result *result)
-{
-    struct run_context *context = first->context;
-    struct launch second = {context, first->view, first->request, .is_silent = true,
-                            .is_repository = first->is_repository};
-    struct error error = {0};
-    struct text path = {0};
-    char *shown = NULL, *absolute = NULL;
-    event_log_print(&context->event_log, 0, EVENT_LOG_PROGRESS,
-                    "the run has failed; running it again to check that it repeats");
-    text_append(&path, "%s/" SECOND_RUN, context->directory);
-    second.directory_fd = directory_make(text_get(&path), NULL, &shown, &absolute, &error);
-    second.view.out = shown;
-    int code = second.directory_fd < 0 ? second.directory_fd : execute(&second, &error);
-    bool is_same = agree_on(first->record, second.record, RECORD_HISTORY);
-    if (second.record)
-        result->repeatable = json_boolean(is_same);
-    if (second.record && !is_same) {
-        text_append(&result->warnings,
-                    "the failure is not repeatable: the run in the subdirectory " SECOND_RUN
-                    " has another history, and its verdict is '%s'; ",
-                    verdict_outcome_name((enum verdict_outcome)code));
-        json_decref(record_compare(first->record, second.record, &result->warnings));
-        text_append(&result->warnings, "\n");
-    } else if (!second.record && !signals_count()) {
-        plain_append_line(&result->warnings, "the failure could not be run a second time: %s",
-                          error.message);
-    }
-    if (second.directory_fd >= 0) {
-        if (is_same || signals_count())
-            directory_discard(second.directory_fd, absolute, false);
-        else if (second.record)
-            report_rebuild_html(second.directory_fd, shown, &error);
-        close(second.directory_fd);
-    }
-    guest_outcome_free(&second.outcome);
-    json_decref(second.record);
-    text_free(&path);
-    free(shown);
-    free(absolute);
-}
-
 static void note_differences(const struct guest_outcome *outcome, struct run_result *result)
 {
     enum verdict_outcome verdict = verdict_of_run(result);
@@ -425,15 +375,10 @@ static void check_determinism(const struct launch *launch)
         return;
     note_differences(&launch->outcome, result);
     result->record = json_incref(launch->record);
-    if (compare_with_file(launch, result))
-        result->repeatable = json_true();
-    else if (verdict_of_run(result) == VERDICT_FAIL && !launch->context->options.runs_once)
-        run_again(launch, result);
-    if (json_is_true(result->as_recorded))
-        text_append(&result->notes, "history: identical to the recorded run\n");
-    else if (json_is_true(result->repeatable))
-        text_append(&result->notes,
-                    "history: identical in two runs, so the failure is repeatable\n");
+    if (!compare_with_file(launch, result))
+        return;
+    result->repeatable = json_true();
+    text_append(&result->notes, "history: identical to the recorded run\n");
 }
 
 /* A replay must see the recorded paths, even if this checkout has lost or gained its .git. */
@@ -491,7 +436,7 @@ void run_virtual_replay_free(struct virtual_replay *result)
     free(result->work);
 }
 
-static int run_once(struct run_context *context, const char *file_directory, struct error *error)
+int run_in_guest(struct run_context *context, const char *file_directory, struct error *error)
 {
     struct launch launch = prepare_launch(context, file_directory);
     int code = execute(&launch, error);
@@ -504,38 +449,5 @@ static int run_once(struct run_context *context, const char *file_directory, str
     json_decref(launch.record);
     free(launch.project);
     free(launch.work);
-    return code;
-}
-
-int run_in_guest(struct run_context *context, const char *file_directory, struct error *error)
-{
-    int code = run_once(context, file_directory, error);
-    const char *doubt =
-        code == 0 && !signals_count() ? verdict_doubt_stalls(&context->result) : NULL;
-    if (!doubt)
-        return code;
-    struct text warning = {0};
-    plain_append_line(&warning,
-                      "this run replaces one with thread stalls, which is in " STALLED_RUN ": %s",
-                      doubt);
-    event_log_print(&context->event_log, 0, EVENT_LOG_PLAIN,
-                    "the run has no verdict; running it again without thread stalls");
-    struct run_result stalled = context->result;
-    json_decref(context->journal);
-    context->result = (struct run_result){0};
-    context->journal = NULL;
-    int fd = directory_set_aside(context->directory_fd, STALLED_RUN, error);
-    if (fd >= 0) {
-        report_rebuild_html(fd, STALLED_RUN, &(struct error){0});
-        close(fd);
-    }
-    context->experiment.virtual.forbids_stalls = true;
-    code = fd < 0 ? fd : run_once(context, file_directory, error);
-    context->experiment.virtual.forbids_stalls = false; /* Variations have stalls again. */
-    if (code == 0)
-        text_append(&context->result.warnings, "%s", text_get(&warning));
-    verdict_keep_doubts(&context->result, &stalled);
-    run_result_free(&stalled);
-    text_free(&warning);
     return code;
 }

@@ -121,3 +121,22 @@ def test_a_failure_is_found_and_replayed_without_revealing_a_secret():
     assert "canary" not in output
     for path in Path("out").rglob("*"):
         assert not path.is_file() or b"canary" not in path.read_bytes(), path
+
+
+def test_parts_merge_only_if_their_compose_files_agree():
+    def search(seed, script):
+        """Runs in a checkout of its own, whose path occurs in the Compose file."""
+        checkout = Path(f"checkout-{seed}").resolve()
+        checkout.mkdir()
+        write_stack(f"echo {checkout}/x; {script}")
+        Path("compose.yaml").rename(checkout / "compose.yaml")
+        (checkout / ".env").write_text(f"PASSWORD={SECRET}-{seed}\n")
+        (checkout / "chaos.yaml").write_text(
+            "name: parts\nduration: 1s\ncluster: {compose: compose.yaml}\n"
+            "timeline: [{at: 200ms, kill: web, for: 100ms}]\nexpect: [no node crashes]\n")
+        sever(PASS, "run", "chaos.yaml", "--search", 1, "--seed", seed, "--out", f"../parts/{seed}",
+              cwd=checkout)
+    for seed, script in (1, SERVER), (2, SERVER), (3, "echo changed; " + SERVER):
+        search(seed, script)
+    sever(PASS, "report parts/1 parts/2 --parts 2 --out same")
+    assert "Compose" in sever(CANNOT_RUN, "report parts/2 parts/3 --parts 2 --out different")

@@ -541,7 +541,7 @@ static void a_killed_run_leaves_nothing(void **state)
     write_experiment("shell.yaml", text_get(&shell), endless);
     start(&child, "shell.yaml", "killed", NULL);
     await_line(&child, " paused");
-    /* These are sever, its standby for further runs, severd, three shells, three servers, and a
+    /* These are sever, its child that does the run, severd, three shells, three servers, and a
      * reaper for severd and each shell. */
     assert_int_equal(await_processes("killed", is_whole), 13);
     child_kill(&child);

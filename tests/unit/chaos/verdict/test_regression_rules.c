@@ -24,7 +24,7 @@ static struct run_result make_run(char letter)
     struct run_result run = run_result_decode(object);
     json_decref(object);
     if (letter == 'r')
-        run.expectations->is_cut_short = true;
+        run.expectations->may_be_race = true;
     return run;
 }
 

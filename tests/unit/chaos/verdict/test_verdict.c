@@ -71,9 +71,9 @@ static enum suite_result grade(struct run_result result, const char *known, bool
 static void a_known_failure_never_hides_a_graver_one(void **state)
 {
     (void)state;
-    static const char *const hidden[] = {"ad", "ab", "ac", "ak", "ld",
-                                         "lb", "lc", "sd", "sb", "fc"};
-    static const char *const covered[] = {"as", "al", "sc", "db", "cs", "fd"};
+    static const char *const hidden[] = {"ad", "ab", "ac", "ak", "ld", "lb", "lc",
+                                         "sd", "sb", "fc", "as", "fs", "ls"};
+    static const char *const covered[] = {"al", "sc", "db", "cs", "fd"};
     for (size_t i = 0; i < sizeof(hidden) / sizeof(hidden[0]); i++) {
         assert_int_equal(grade(make(hidden[i]), (char[]){hidden[i][0], 0}, false), SUITE_FAIL);
         assert_int_equal(grade(make(hidden[i]), hidden[i], true), SUITE_EXPECTED_FAIL);
@@ -96,6 +96,29 @@ static void a_known_failure_never_hides_a_graver_one(void **state)
         with(make("cd"), (struct test_suspect){TEST_CLIENT, .is_broken = true});
     verdict_discount_broken(&broken);
     assert_int_equal(grade(broken, "c", false), SUITE_CANNOT_RUN);
+}
+
+static void a_known_dip_never_covers_a_lasting_outage(void **state)
+{
+    (void)state;
+    for (int is_list = 0; is_list < 2; is_list++) {
+        struct run_result unlisted = make("a"), known = make("as");
+        unlisted.ends_in_outage = known.ends_in_outage = true;
+        assert_int_equal(grade(unlisted, "a", is_list), SUITE_FAIL);
+        assert_int_equal(grade(known, is_list ? "as" : "s", is_list), SUITE_EXPECTED_FAIL);
+    }
+}
+
+static void known_duplicates_never_cover_a_loss(void **state)
+{
+    (void)state;
+    for (size_t known = 0; known < 2; known++) {
+        struct run_result result = make("2d");
+        text_append(&result.expectations[0].violation.kind, "duplicate");
+        result.expectations[0].has_violation = true;
+        assert_int_equal(grade(result, known ? "d" : "2", false),
+                         known ? SUITE_EXPECTED_FAIL : SUITE_FAIL);
+    }
 }
 
 static enum verdict_outcome control(struct run_result result, struct run_result other)
@@ -134,6 +157,41 @@ static void only_the_same_failure_in_the_control_breaks_a_test(void **state)
     assert_int_equal(control(silent, make(".")), VERDICT_FAIL);
 }
 
+/* Returns the grade of a known failure of one check, and checks what the report says of it. */
+static enum suite_result grade_after(struct test_suspect check, struct run_result other,
+                                     const char *phrase)
+{
+    struct run_result result = with(make("k"), check);
+    verdict_apply_control(&result, &other, NULL);
+    assert_true(strstr(text_get(&result.notes), phrase) ||
+                strstr(text_get(&result.warnings), phrase));
+    assert_int_equal(strstr(text_get(&result.notes), "does not happen") != NULL,
+                     other.succeeded_steps != NULL);
+    run_result_free(&other);
+    return grade(result, "k", true);
+}
+
+static void a_control_run_says_what_it_has_tried(void **state)
+{
+    (void)state;
+    const struct test_suspect check = {TEST_CHECK, .id = 1, .status = 1};
+    const struct test_suspect of_effect = {TEST_CHECK, .id = 1, .status = 1,
+                                           .may_need_fault = true};
+    struct run_result passed = make("."), refused = {.was_refused = true};
+    struct run_result other = with(make("k"), check), tainted = with(make("k"), check);
+    passed.succeeded_steps = json_pack("[i]", 1);
+    text_append(&other.suspects->message, "0123abcd ");
+    tainted.saw_leftovers = true;
+    assert_int_equal(grade_after(check, passed, "does not happen"), SUITE_EXPECTED_FAIL);
+    assert_int_equal(grade_after(check, make("."), "was not tried"), SUITE_EXPECTED_FAIL);
+    assert_int_equal(grade_after(check, other, "in another way"), SUITE_EXPECTED_FAIL);
+    assert_int_equal(grade_after(check, with(make("k"), check), "same failure"), SUITE_CANNOT_RUN);
+    assert_int_equal(grade_after(of_effect, with(make("k"), check), "same failure"), SUITE_UNKNOWN);
+    assert_int_equal(grade_after(check, (struct run_result){0}, "did not finish"), SUITE_UNKNOWN);
+    assert_int_equal(grade_after(check, refused, "was not tried"), SUITE_UNKNOWN);
+    assert_int_equal(grade_after(check, tainted, "may be broken"), SUITE_UNKNOWN);
+}
+
 static enum suite_result add(struct verdict_seeds *seeds, const char *letters, uint64_t met,
                              uint64_t missed)
 {
@@ -158,6 +216,39 @@ static void a_missed_condition_must_be_met_by_another_seed(void **state)
     assert_int_equal(verdict_of_seeds(&seeds).excused, 2);
 }
 
+static void a_suite_draws_seeds_while_all_are_untested(void **state)
+{
+    (void)state;
+    struct verdict_seeds seeds = {0},
+                         known = {.expected = &(struct experiment_expected){.fails = true}};
+    assert_false(verdict_needs_another_seed(&seeds));
+    add(&seeds, "?", 0, 0);
+    assert_true(verdict_needs_another_seed(&seeds));
+    add(&seeds, ".", 0, 0);
+    assert_false(verdict_needs_another_seed(&seeds));
+    add(&known, ".", 0, 0);
+    assert_true(verdict_needs_another_seed(&known));
+    add(&known, "d", 0, 0);
+    assert_false(verdict_needs_another_seed(&known));
+}
+
+static void a_search_stops_at_a_broken_test_that_has_never_worked(void **state)
+{
+    (void)state;
+    struct verdict_seeds seeds = {0};
+    struct run_result broken =
+        with(make("k"), (struct test_suspect){TEST_CHECK, .is_broken = true});
+    assert_false(verdict_proves_test_broken(&seeds, &broken));
+    verdict_discount_broken(&broken);
+    add(&seeds, "?", 0, 0);
+    assert_true(verdict_proves_test_broken(&seeds, &broken));
+    add(&seeds, ".", 0, 0);
+    assert_false(verdict_proves_test_broken(&seeds, &broken));
+    broken.drawn = json_pack("[i]", 0);
+    assert_false(verdict_proves_test_broken(&(struct verdict_seeds){0}, &broken));
+    run_result_free(&broken);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -165,6 +256,11 @@ int main(void)
         cmocka_unit_test(a_known_failure_never_hides_a_graver_one),
         cmocka_unit_test(only_the_same_failure_in_the_control_breaks_a_test),
         cmocka_unit_test(a_missed_condition_must_be_met_by_another_seed),
+        cmocka_unit_test(a_known_dip_never_covers_a_lasting_outage),
+        cmocka_unit_test(known_duplicates_never_cover_a_loss),
+        cmocka_unit_test(a_control_run_says_what_it_has_tried),
+        cmocka_unit_test(a_suite_draws_seeds_while_all_are_untested),
+        cmocka_unit_test(a_search_stops_at_a_broken_test_that_has_never_worked),
     };
     return cmocka_run_group_tests_name("verdict", tests, NULL, NULL);
 }

@@ -4,15 +4,15 @@
  * A snapshot is taken before every run that may need it, so it has to be cheap. It lists the
  * directories breadth first, and keeps the contents of small files in memory, until it reaches its
  * limits. It does not look into other file systems, or into the directories of version control. */
-#ifndef SEVER_CHAOS_PROCESS_SNAPSHOT_H
-#define SEVER_CHAOS_PROCESS_SNAPSHOT_H
+#ifndef SEVER_CHAOS_PROCESS_TREE_SNAPSHOT_H
+#define SEVER_CHAOS_PROCESS_TREE_SNAPSHOT_H
 
 #include <stdbool.h>
 #include <sys/stat.h>
 
 #include "proxy/base/text.h"
 
-struct snapshot_entry {
+struct tree_snapshot_entry {
     char *path; /* It is relative to the root, whose own path is ".". */
     mode_t mode;
     off_t size;
@@ -22,23 +22,23 @@ struct snapshot_entry {
     size_t first, count; /* The entries of a directory are adjacent, and sorted by name. */
 };
 
-struct snapshot {
-    struct snapshot_entry *entries;
+struct tree_snapshot {
+    struct tree_snapshot_entry *entries;
     size_t count;
 };
 
-struct snapshot_limits {
+struct tree_snapshot_limits {
     size_t entries, bytes;
     const char *skipped; /* This absolute path of a directory is not looked into. It may be NULL. */
 };
 
 /* `root` is absolute and has no symbolic links. What cannot be read stays unknown. */
-struct snapshot snapshot_take(const char *root, struct snapshot_limits limits);
+struct tree_snapshot tree_snapshot_take(const char *root, struct tree_snapshot_limits limits);
 /* Removes what is new below the open directory, and writes back what has changed or is missing.
  * Returns false if a difference remains. It must never be called on the user's own files. */
-bool snapshot_restore(const struct snapshot *snapshot, int root_fd);
+bool tree_snapshot_restore(const struct tree_snapshot *snapshot, int root_fd);
 /* Returns whether a known file or link contains the text. */
-bool snapshot_mentions(const struct snapshot *snapshot, const char *text);
-void snapshot_free(struct snapshot *snapshot);
+bool tree_snapshot_mentions(const struct tree_snapshot *snapshot, const char *text);
+void tree_snapshot_free(struct tree_snapshot *snapshot);
 
 #endif

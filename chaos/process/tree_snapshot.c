@@ -1,4 +1,4 @@
-#include "chaos/process/snapshot.h"
+#include "chaos/process/tree_snapshot.h"
 
 #include <dirent.h>
 #include <errno.h>
@@ -13,7 +13,7 @@
 
 enum { FILE_BYTES_MAX = 256 * 1024, READ_BYTES = 16 * 1024 };
 
-static const char *name_of(const struct snapshot_entry *entry)
+static const char *name_of(const struct tree_snapshot_entry *entry)
 {
     const char *slash = strrchr(entry->path, '/');
     return slash ? slash + 1 : entry->path;
@@ -38,7 +38,7 @@ static void free_names(struct dirent **names, int count)
 
 /* ---- taking ---------------------------------------------------------------------------------- */
 
-static bool read_content(int parent, struct snapshot_entry *entry)
+static bool read_content(int parent, struct tree_snapshot_entry *entry)
 {
     char buffer[READ_BYTES];
     ssize_t length = -1;
@@ -55,8 +55,8 @@ static bool read_content(int parent, struct snapshot_entry *entry)
     return length == 0;
 }
 
-static void add_entry(struct snapshot *snapshot, size_t directory, int fd, const char *name,
-                      struct snapshot_limits *left)
+static void add_entry(struct tree_snapshot *snapshot, size_t directory, int fd, const char *name,
+                      struct tree_snapshot_limits *left)
 {
     struct stat status;
     struct text path = {0};
@@ -64,10 +64,10 @@ static void add_entry(struct snapshot *snapshot, size_t directory, int fd, const
         return;
     text_append(&path, "%s%s%s", directory ? snapshot->entries[directory].path : "",
                 directory ? "/" : "", name);
-    struct snapshot_entry entry = {.path = memory_copy_text(text_get(&path)),
-                                   .mode = status.st_mode,
-                                   .size = status.st_size,
-                                   .modified = status.st_mtim};
+    struct tree_snapshot_entry entry = {.path = memory_copy_text(text_get(&path)),
+                                        .mode = status.st_mode,
+                                        .size = status.st_size,
+                                        .modified = status.st_mtim};
     bool fits = left->bytes && entry.size <= FILE_BYTES_MAX && (size_t)entry.size <= left->bytes;
     if (S_ISLNK(entry.mode) || (S_ISREG(entry.mode) && fits))
         entry.is_known = read_content(fd, &entry);
@@ -76,7 +76,7 @@ static void add_entry(struct snapshot *snapshot, size_t directory, int fd, const
     text_free(&path);
 }
 
-static bool is_skipped(const char *root, const struct snapshot_entry *directory,
+static bool is_skipped(const char *root, const struct tree_snapshot_entry *directory,
                        const char *skipped)
 {
     size_t length = strlen(root);
@@ -85,8 +85,8 @@ static bool is_skipped(const char *root, const struct snapshot_entry *directory,
             strcmp(skipped + length + 1, directory->path) == 0);
 }
 
-static void list_directory(struct snapshot *snapshot, size_t index, int root_fd,
-                           struct snapshot_limits *left)
+static void list_directory(struct tree_snapshot *snapshot, size_t index, int root_fd,
+                           struct tree_snapshot_limits *left)
 {
     struct dirent **names = NULL;
     int fd = file_tree_open(root_fd, snapshot->entries[index].path, O_DIRECTORY);
@@ -105,12 +105,12 @@ static void list_directory(struct snapshot *snapshot, size_t index, int root_fd,
     kernel_close(&fd);
 }
 
-struct snapshot snapshot_take(const char *root, struct snapshot_limits limits)
+struct tree_snapshot tree_snapshot_take(const char *root, struct tree_snapshot_limits limits)
 {
-    struct snapshot snapshot = {0};
+    struct tree_snapshot snapshot = {0};
     int root_fd = open(root, O_PATH | O_DIRECTORY | O_CLOEXEC);
     ARRAY_APPEND(snapshot.entries, snapshot.count,
-                 (struct snapshot_entry){.path = memory_copy_text("."), .mode = S_IFDIR});
+                 (struct tree_snapshot_entry){.path = memory_copy_text("."), .mode = S_IFDIR});
     for (size_t i = 0; root_fd >= 0 && limits.entries && i < snapshot.count; i++)
         if (S_ISDIR(snapshot.entries[i].mode) &&
             !is_skipped(root, &snapshot.entries[i], limits.skipped))
@@ -129,7 +129,7 @@ static bool remove_entry(int parent, const char *name)
     return unlinkat(parent, name, AT_REMOVEDIR) == 0;
 }
 
-static bool is_unchanged(int parent, const struct snapshot_entry *entry)
+static bool is_unchanged(int parent, const struct tree_snapshot_entry *entry)
 {
     struct stat now;
     if (fstatat(parent, name_of(entry), &now, AT_SYMLINK_NOFOLLOW) < 0)
@@ -141,7 +141,7 @@ static bool is_unchanged(int parent, const struct snapshot_entry *entry)
            now.st_mtim.tv_nsec == entry->modified.tv_nsec;
 }
 
-static bool write_back(int parent, const struct snapshot_entry *entry)
+static bool write_back(int parent, const struct tree_snapshot_entry *entry)
 {
     const char *name = name_of(entry);
     if (!entry->is_known || !remove_entry(parent, name))
@@ -165,10 +165,10 @@ static int compare_with_entry(const void *name, const void *entry)
     return strcmp(name, name_of(entry));
 }
 
-static bool restore_directory(const struct snapshot *snapshot,
-                              const struct snapshot_entry *directory, int root_fd)
+static bool restore_directory(const struct tree_snapshot *snapshot,
+                              const struct tree_snapshot_entry *directory, int root_fd)
 {
-    const struct snapshot_entry *known = snapshot->entries + directory->first;
+    const struct tree_snapshot_entry *known = snapshot->entries + directory->first;
     struct dirent **names = NULL;
     int fd = file_tree_open(root_fd, directory->path, O_DIRECTORY);
     int count = fd < 0 ? -1 : scandirat(fd, ".", &names, is_child, NULL);
@@ -184,7 +184,7 @@ static bool restore_directory(const struct snapshot *snapshot,
 }
 
 /* A directory comes before its entries, so it exists again when their turn comes. */
-bool snapshot_restore(const struct snapshot *snapshot, int root_fd)
+bool tree_snapshot_restore(const struct tree_snapshot *snapshot, int root_fd)
 {
     bool is_exact = true;
     for (size_t i = 0; i < snapshot->count; i++)
@@ -193,7 +193,7 @@ bool snapshot_restore(const struct snapshot *snapshot, int root_fd)
     return is_exact;
 }
 
-bool snapshot_mentions(const struct snapshot *snapshot, const char *text)
+bool tree_snapshot_mentions(const struct tree_snapshot *snapshot, const char *text)
 {
     for (size_t i = 0; i < snapshot->count; i++) {
         const struct text *content = &snapshot->entries[i].content;
@@ -203,12 +203,12 @@ bool snapshot_mentions(const struct snapshot *snapshot, const char *text)
     return false;
 }
 
-void snapshot_free(struct snapshot *snapshot)
+void tree_snapshot_free(struct tree_snapshot *snapshot)
 {
     for (size_t i = 0; i < snapshot->count; i++) {
         free(snapshot->entries[i].path);
         text_free(&snapshot->entries[i].content);
     }
     free(snapshot->entries);
-    *snapshot = (struct snapshot){0};
+    *snapshot = (struct tree_snapshot){0};
 }

@@ -3,11 +3,12 @@
 
 #include <fcntl.h>
 #include <limits.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <unistd.h>
 
-#include "chaos/process/snapshot.h"
 #include "chaos/process/tree_copy.h"
+#include "chaos/process/tree_snapshot.h"
 #include "tests/lib/files.h"
 
 static char work[] = "/tmp/sever-snapshot-XXXXXX";
@@ -25,17 +26,17 @@ static bool restores(const char *script, size_t entries, size_t bytes)
     shell("rm -rf project view before outside; mkdir -p project/deep/er project/out outside; "
           "cd project; echo old >report; echo old >deep/er/data; ln -s report link; "
           "printf '#!/bin/sh' >tool; chmod 755 tool; cp -a . ../before");
-    struct snapshot snapshot =
-        snapshot_take(root, (struct snapshot_limits){entries, bytes, results});
-    assert_int_equal(snapshot_mentions(&snapshot, "/bin/sh"), bytes > 0);
+    struct tree_snapshot snapshot =
+        tree_snapshot_take(root, (struct tree_snapshot_limits){entries, bytes, results});
+    assert_int_equal(tree_snapshot_mentions(&snapshot, "/bin/sh"), bytes > 0);
     assert_int_equal(chdir(root), 0);
     shell(script);
     assert_int_equal(chdir(work), 0);
     assert_int_equal(tree_copy(root, "view", results), 0);
     int fd = open("view", O_PATH | O_DIRECTORY | O_CLOEXEC);
-    bool is_exact = snapshot_restore(&snapshot, fd);
+    bool is_exact = tree_snapshot_restore(&snapshot, fd);
     close(fd);
-    snapshot_free(&snapshot);
+    tree_snapshot_free(&snapshot);
     return is_exact;
 }
 
