@@ -145,10 +145,12 @@ static bool agrees_with_the_calls(void)
     bool agrees = find(checks, count, "socket filters")->ok == (filter_allowed() == 0) &&
                   find(checks, count, "raw ICMP")->ok == (raw >= 0);
     int force = 1 << 20, udp = socket(AF_INET, SOCK_DGRAM | SOCK_CLOEXEC, 0), limit = 0;
-    FILE *file = fopen("/proc/sys/net/core/rmem_max", "r");
-    assert_true(file);
-    assert_compare(fscanf(file, "%d", &limit), ==, 1);
-    assert_compare(fclose(file), ==, 0);
+    /* Linux 6.1 hides net.core.rmem_max in a network namespace, so this asks for the maximum. The
+     * kernel reports twice the size that it has granted. */
+    assert_int_equal(setsockopt(udp, SOL_SOCKET, SO_RCVBUF, &force, sizeof(force)), 0);
+    assert_int_equal(getsockopt(udp, SOL_SOCKET, SO_RCVBUF, &limit, &(socklen_t){sizeof(limit)}),
+                     0);
+    limit /= 2;
     bool forced = setsockopt(udp, SOL_SOCKET, SO_RCVBUFFORCE, &force, sizeof(force)) == 0;
     agrees = agrees && find(checks, count, "receive queues")->ok == (forced || limit >= force);
     close(udp);
