@@ -173,7 +173,8 @@ static void await_service(struct audit *audit, size_t service, node_set before, 
     text_free(&reason);
     for (size_t node = 0; node < audit->experiment->cluster.node_count; node++)
         if (node_set_has(now, node) && audit->findings->service == CHECK_SERVICE_RESUMED)
-            audit_await_rate(audit, &audit->services[service], node);
+            audit_await_rate(audit, &audit->services[service], node,
+                             (before | candidates) & find_obliged(audit) & ~now);
 }
 
 /* A cluster with nodes that are down may be unable to replace its leader. The time for an election

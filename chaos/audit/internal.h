@@ -105,8 +105,10 @@ void audit_free_baseline(struct audit *audit);
 void audit_await_settled_roles(struct audit *audit);
 /* Waits until the cluster serves as it did then, and reports an outage if that takes too long. */
 void audit_compare_with_baseline(struct audit *audit);
-/* Does the same for the rate of success of a node that serves. */
-void audit_await_rate(struct audit *audit, const struct audit_service *service, size_t node);
+/* Does the same for the rate of success of a node that serves. If it stops altogether, one of the
+ * successors may take over. */
+void audit_await_rate(struct audit *audit, const struct audit_service *service, size_t node,
+                      node_set successors);
 void audit_add_shortfall(struct audit *audit, const struct check_shortfall *shortfall,
                          const char *summary);
 

@@ -8,6 +8,7 @@
 #include <stdio.h>
 
 #include "chaos/audit/internal.h"
+#include "chaos/check/liveness/progress.h"
 
 /* It costs little to look more closely, so the load needs to give only this much evidence. */
 #define SUSPICION_MIN (RATE_EVIDENCE_MIN / 2)
@@ -69,7 +70,8 @@ static void describe(const struct audit *audit, const struct audit_service *serv
     text_append(out, "%s%s", *error ? ": " : "", error);
 }
 
-void audit_await_rate(struct audit *audit, const struct audit_service *service, size_t node)
+void audit_await_rate(struct audit *audit, const struct audit_service *service, size_t node,
+                      node_set successors)
 {
     struct rate usual = duty_rate(&service->duty, node), seen = tally_end(audit, service, node);
     struct rate sample = seen;
@@ -88,13 +90,17 @@ void audit_await_rate(struct audit *audit, const struct audit_service *service, 
         has_time = is_answered ? !audit->is_interrupted
                                : audit_retry(audit, audit->deadline_ns, text_get(&reason));
     }
-    /* If the node has stopped serving altogether, another one may have taken over. */
-    bool may_have_moved = service->duty.refusing && sample.answered == seen.answered;
-    enum rate_comparison comparison = rate_compare(usual, sample);
-    if (evidence >= RATE_EVIDENCE_MIN || may_have_moved || !node_set_has(audit->up, node))
+    enum rate_comparison comparison = rate_compare(usual, sample, 0);
+    if (evidence >= RATE_EVIDENCE_MIN || !node_set_has(audit->up, node))
         comparison = RATE_SAME;
+    for (; comparison != RATE_SAME && sample.answered == seen.answered && successors;
+         successors &= successors - 1)
+        if (try_in_time(audit, service, node_set_first(successors), &failure))
+            comparison = RATE_SAME;
+    /* A control run lacks the faults that last the whole run, so its rates may be too good. */
     struct check_shortfall shortfall = {.writes = service->index == AUDIT_WRITES,
-                                        .is_violation = true,
+                                        .is_violation =
+                                            !progress_find_faults(&audit->timeline).lasting,
                                         .node = node,
                                         .sample = sample};
     snprintf(shortfall.probe, sizeof(shortfall.probe), "%s", service->probe ?: "");

@@ -35,15 +35,16 @@ double rate_surprise(struct rate baseline, struct rate sample)
                                                                          : 0;
 }
 
-enum rate_comparison rate_compare(struct rate baseline, struct rate sample)
+enum rate_comparison rate_compare(struct rate baseline, struct rate sample, uint64_t choices)
 {
-    if (rate_surprise(baseline, sample) < RATE_EVIDENCE_MIN)
+    /* If failures are normal, a long series is bound to have a stretch with many of them. */
+    double needed = RATE_EVIDENCE_MIN + (baseline.failed && choices ? log((double)choices) : 0);
+    if (rate_surprise(baseline, sample) < needed)
         return RATE_SAME;
     double common = failure_rate(
         (struct rate){baseline.answered + sample.answered, baseline.failed + sample.failed});
-    return divergence(baseline, common) + divergence(sample, common) < RATE_EVIDENCE_MIN
-               ? RATE_UNCLEAR
-               : RATE_LOWER;
+    return divergence(baseline, common) + divergence(sample, common) < needed ? RATE_UNCLEAR
+                                                                              : RATE_LOWER;
 }
 
 double rate_weigh(struct rate baseline, struct rate sample, bool is_answered)

@@ -25,8 +25,9 @@ enum rate_comparison {
     RATE_UNCLEAR, /* It is lower than the baseline's, but that may have been a lucky one. */
     RATE_LOWER,
 };
-/* An empty baseline counts as one in which nothing has failed. */
-enum rate_comparison rate_compare(struct rate baseline, struct rate sample);
+/* An empty baseline counts as one in which nothing has failed. If the sample is the worst stretch
+ * of a longer series, `choices` is the length of that series, and otherwise it is 0. */
+enum rate_comparison rate_compare(struct rate baseline, struct rate sample, uint64_t choices);
 /* Returns the evidence that the sample's rate is lower, if the baseline's rate were exact. */
 double rate_surprise(struct rate baseline, struct rate sample);
 /* Returns by how much one more request speaks for the baseline's rate and against the lower rate of

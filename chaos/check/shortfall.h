@@ -10,13 +10,14 @@
 struct check_shortfall {
     char probe[HISTORY_KEY_MAX]; /* It is empty if the service is the clients' reads or writes. */
     bool writes;
-    bool is_violation; /* Otherwise the run has ended too early to prove one. */
+    bool is_violation; /* Otherwise a control run can only clear it. */
     /* Either only `servers` of the candidates have provided the service, ... */
     node_set candidates;
     size_t servers;
     /* ... or there are no candidates, and this node has provided it at a low rate. */
     size_t node;
     struct rate sample;
+    uint64_t choices; /* as for rate_compare */
 };
 
 enum { CHECK_SHORTFALLS_MAX = 8, CHECK_SHORTFALL_TEXT_MAX = 320 };

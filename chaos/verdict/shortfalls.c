@@ -35,16 +35,16 @@ json_t *shortfalls_encode(const struct experiment *experiment, const struct chec
         for (size_t node = 0; node < experiment->cluster.node_count; node++)
             if (item->candidates ? node_set_has(item->candidates, node) : node == item->node)
                 json_array_append_new(nodes, json_string(experiment->cluster.nodes[node]));
-        json_array_append_new(items,
-                              json_pack("{s:s, s:s*, s:b, s:o, s:o}", "kind",
-                                        item->probe[0] ? "probes"
-                                        : item->writes ? "writes"
-                                                       : "reads",
-                                        "probe", item->probe[0] ? item->probe : NULL,
-                                        "is_violation", item->is_violation, "nodes", nodes,
-                                        item->candidates ? "servers" : "sample",
-                                        item->candidates ? json_integer((json_int_t)item->servers)
-                                                         : encode_rate(item->sample)));
+        json_array_append_new(
+            items, json_pack("{s:s, s:s*, s:b, s:I, s:o, s:o}", "kind",
+                             item->probe[0] ? "probes"
+                             : item->writes ? "writes"
+                                            : "reads",
+                             "probe", item->probe[0] ? item->probe : NULL, "is_violation",
+                             item->is_violation, "choices", (json_int_t)item->choices, "nodes",
+                             nodes, item->candidates ? "servers" : "sample",
+                             item->candidates ? json_integer((json_int_t)item->servers)
+                                              : encode_rate(item->sample)));
     }
     return json_pack("{s:o, s:b, s:o}", "items", items, "has_more", all->has_more, "summary",
                      json_string(all->summary) ?: json_string("some nodes served too little"));
@@ -90,7 +90,8 @@ static enum check_verdict compare_rates(const json_t *shortfall, json_t *nodes)
         others.failed += rate.answered ? rate.failed : 0;
     }
     enum rate_comparison comparison = rate_compare(
-        usual.answered ? usual : others, decode_rate(json_object_get(shortfall, "sample")));
+        usual.answered ? usual : others, decode_rate(json_object_get(shortfall, "sample")),
+        (uint64_t)json_integer_value(json_object_get(shortfall, "choices")));
     return comparison == RATE_SAME    ? CHECK_PASS
            : comparison == RATE_LOWER ? CHECK_FAIL
                                       : CHECK_UNKNOWN;

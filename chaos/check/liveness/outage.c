@@ -29,6 +29,15 @@ static void worsen(struct outage *outage, enum outage_kind kind, uint64_t from_n
     outage->until_ns = until_ns;
 }
 
+static void set_lasting(struct outage *outage, enum outage_kind kind, uint64_t from_ns,
+                        uint64_t until_ns)
+{
+    outage->kind = OUTAGE_NONE;
+    worsen(outage, kind, from_ns, until_ns);
+    outage->is_lasting = true;
+    outage->is_unexercised = false;
+}
+
 /* The next fault may have hit such a request. */
 static bool meets_next_fault(const struct inquiry *inquiry, const struct account_request *request)
 {
@@ -44,6 +53,7 @@ struct gaps {
     /* The worst gap between two successes that was longer than allowed and had failures in it. It
      * is proven if the failures alone span more than the allowed time. */
     uint64_t gap_ns, gap_from_ns;
+    uint64_t relapse_ns, relapse_end_ns; /* the last proven gap */
     bool is_proven;
     bool is_overdue; /* Before the first success, a request waited or failed past the deadline. */
 };
@@ -52,6 +62,10 @@ static void note_success(struct gaps *gaps, uint64_t now_ns, uint64_t within_ns)
 {
     uint64_t gap_ns = now_ns > gaps->last_ns ? now_ns - gaps->last_ns : 0;
     bool is_proven = gaps->failing_until_ns - gaps->failing_from_ns > within_ns;
+    if (gaps->last_ns && is_proven && gap_ns > within_ns) {
+        gaps->relapse_ns = gaps->last_ns;
+        gaps->relapse_end_ns = now_ns;
+    }
     if (gaps->last_ns && gaps->failing_from_ns && gap_ns > within_ns &&
         (is_proven == gaps->is_proven ? gap_ns > gaps->gap_ns : is_proven)) {
         gaps->gap_ns = gap_ns;
@@ -126,6 +140,9 @@ static void find_total_outage(const struct inquiry *inquiry, struct outage *outa
         worsen(outage, OUTAGE_RELAPSE, gaps.gap_from_ns, gap_end_ns);
     else if (gaps.gap_ns)
         worsen(outage, OUTAGE_UNPROVEN_GAP, gaps.gap_from_ns, gap_end_ns);
+    if (gaps.relapse_ns > inquiry->deadline_ns &&
+        !progress_stalls_explain(inquiry->checker, gaps.relapse_ns, gaps.relapse_end_ns))
+        set_lasting(outage, OUTAGE_RELAPSE, gaps.relapse_ns, gaps.relapse_end_ns);
 }
 
 /* ---- partial outages ------------------------------------------------------------------------- */
@@ -184,10 +201,9 @@ static bool sum_overdue_failures(const struct inquiry *inquiry, struct rate *sum
 static void weigh_sample(struct rate sample, struct outage candidate, struct outage *outage,
                          struct outage *unclear)
 {
-    enum rate_comparison comparison = rate_compare(candidate.baseline, sample);
+    enum rate_comparison comparison = rate_compare(candidate.baseline, sample, candidate.choices);
     struct outage *kept = comparison == RATE_LOWER ? outage : unclear;
     candidate.sample = sample;
-    candidate.needs_baseline = comparison == RATE_UNCLEAR;
     if (comparison != RATE_SAME &&
         (candidate.kind > kept->kind ||
          (candidate.kind == kept->kind &&
@@ -202,6 +218,7 @@ static void find_overdue_failures(const struct inquiry *inquiry, const struct ra
     const struct server *server = inquiry->server;
     struct outage candidate = *outage;
     candidate.kind = OUTAGE_PARTIAL;
+    candidate.choices = server->count;
     for (size_t first = 0; first < server->count; first++) {
         size_t end = first;
         candidate.from_ns = server->requests[first]->due_ns;
@@ -250,20 +267,28 @@ static void find_slowness(const struct inquiry *inquiry, struct outage *outage)
 {
     const struct server *server = inquiry->server;
     struct streak streak = {0};
+    uint64_t trouble_ns = inquiry->quiet->healed_ns, end_ns = inquiry->quiet->end_ns;
     for (size_t i = 0; i < server->count; i++)
         if (extend_streak(&streak, server->requests[i]))
-            return;
-    uint64_t end_ns = inquiry->quiet->end_ns, half = server->baseline.answered / 2;
+            trouble_ns = server->requests[i]->due_ns;
+    uint64_t from_ns = trouble_ns + inquiry->within_ns, half = server->baseline.answered / 2;
     uint64_t due = server->baseline.answered + server->baseline.failed + server->blocked;
-    struct rate sample = tally_from(inquiry, inquiry->deadline_ns, true);
-    if (outage->kind >= OUTAGE_SLOW || end_ns < inquiry->deadline_ns + STREAK_NS || !half ||
-        rate_surprise((struct rate){half, due - half}, sample) < RATE_EVIDENCE_MIN ||
-        progress_stalls_explain(inquiry->checker, inquiry->quiet->healed_ns, end_ns))
+    const struct rate usual = {server->baseline.answered, due - server->baseline.answered};
+    from_ns = from_ns > outage->first_ns ? from_ns : outage->first_ns;
+    struct rate all = tally_from(inquiry, from_ns, true),
+                sent = tally_from(inquiry, from_ns, false);
+    /* Failures of requests that were sent have their own test, which also yields a better text. */
+    bool is_slow = (outage->kind < OUTAGE_SLOW || sent.failed == 0) &&
+                   rate_compare(usual, all, 0) == RATE_LOWER &&
+                   rate_surprise((struct rate){half, due - half}, all) >= RATE_EVIDENCE_MIN / 2;
+    if (!is_slow || !half || all.failed == sent.failed || end_ns < from_ns + STREAK_NS ||
+        progress_stalls_explain(inquiry->checker, trouble_ns, end_ns))
         return;
-    worsen(outage, OUTAGE_SLOW, inquiry->deadline_ns, end_ns);
-    outage->sample = sample;
-    outage->baseline = (struct rate){server->baseline.answered, due - server->baseline.answered};
-    outage->ends_well = outage->is_unexercised = false;
+    set_lasting(outage, OUTAGE_SLOW, from_ns, end_ns);
+    outage->is_lasting = inquiry->quiet->is_final;
+    outage->sample = all;
+    outage->baseline = usual;
+    outage->ends_well = false;
 }
 
 struct outage outage_find(const struct checker *checker, const struct quiet_time *quiet,
@@ -285,8 +310,9 @@ struct outage outage_find(const struct checker *checker, const struct quiet_time
         find_overdue_failures(&inquiry, sums, &outage, unclear);
         if (quiet->is_final && !was_healthy)
             look_at_end(&inquiry, &outage, unclear);
-        find_slowness(&inquiry, &outage);
     }
+    if (server->kind != ACCOUNT_ANY && !outage.is_lasting)
+        find_slowness(&inquiry, &outage);
     free(sums);
     return outage;
 }

@@ -58,7 +58,8 @@ struct outage {
     uint64_t first_ns;            /* when the first request succeeded, or HISTORY_NEVER */
     uint64_t from_ns, until_ns;   /* the time of the outage */
     struct rate sample, baseline; /* These are set if the outage is partial. */
-    bool needs_baseline;          /* The outage is real only if the baseline was not just lucky. */
+    uint64_t choices;             /* as for rate_compare */
+    bool is_lasting;              /* It is worse than a late recovery, whatever the deadline. */
     bool is_unexercised;          /* Nothing has failed, and too few requests were sent in time. */
     bool ends_well;    /* The server was seen to be healthy at the end of the quiet time. */
     bool ends_failing; /* Its last request has failed. */

@@ -39,7 +39,14 @@ struct finding {
 
 static bool is_worse(const struct outage *a, const struct outage *b)
 {
+    if (a->is_lasting != b->is_lasting)
+        return a->is_lasting;
     return a->kind != b->kind ? a->kind > b->kind : a->first_ns > b->first_ns;
+}
+
+static int gravity(const struct outage *outage)
+{
+    return (int)outage_cause(outage) + outage->is_lasting;
 }
 
 static void merge(struct finding *all, const struct finding *part)
@@ -152,7 +159,11 @@ static void note_unclear(struct recovery *recovery, const struct quiet_time *qui
         return;
     shortfall.node = outage->node;
     shortfall.writes = outage->service == ACCOUNT_WRITES;
-    shortfall.is_violation = outage_cause(outage) == CAUSE_VIOLATION;
+    /* A control run lacks the faults that last the whole run, so its rates may be too good. */
+    shortfall.is_violation =
+        outage_cause(outage) == CAUSE_VIOLATION &&
+        (shortfall.candidates || !progress_find_faults(recovery->account.timeline).lasting);
+    shortfall.choices = outage->choices;
     shortfall.sample = outage->sample;
     check_shortfalls_add(&recovery->shortfalls, &shortfall);
     if (is_worse(outage, &recovery->unclear)) {
@@ -212,14 +223,13 @@ static struct finding examine_services(struct recovery *recovery, const struct q
     struct finding answers = examine(recovery, quiet, &(struct duty){.kind = ACCOUNT_ANY}, all,
                                      node_set_count(all), false);
     reads.slowest_ns = finding.is_exercised ? 0 : reads.slowest_ns;
-    if (outage_cause(&finding.worst) == CAUSE_VIOLATION)
-        return finding;
-    if (outage_cause(&answers.worst) == CAUSE_VIOLATION && recovery->writes.asked)
-        return answers;
-    merge(&answers, &reads);
-    if (outage_cause(&answers.worst) <= outage_cause(&finding.worst))
-        answers.worst = (struct outage){0};
+    /* Of equally grave outages, that of writes says the most, and then that of all requests. */
+    struct outage worst =
+        gravity(&answers.worst) > gravity(&finding.worst) ? answers.worst : finding.worst;
+    worst = gravity(&reads.worst) > gravity(&worst) ? reads.worst : worst;
     merge(&finding, &answers);
+    merge(&finding, &reads);
+    finding.worst = worst;
     finding.has_all_nodes = all == live;
     return finding;
 }
@@ -290,18 +300,14 @@ static bool recovers_later(const struct recovery *recovery, const struct quiet_t
 }
 
 /* Sever has only guessed a default deadline. A cluster that misses it passes with a warning if it
- * recovers later, which the audit must confirm. A relapse after the deadline is not a late
- * recovery. If a restart has come first, nobody knows whether the node would have recovered. */
+ * recovers later, which the audit must confirm. If a restart has come first, nobody knows whether the node would have recovered. */
 static void reconsider_default(struct recovery *recovery, const struct quiet_time *quiet,
                                const struct outage *outage)
 {
     struct checker *checker = recovery->checker;
     const struct check_audit *audit = checker->timeline->audit;
     if (!checker->expectation->has_default_deadline || !audit ||
-        audit->service != CHECK_SERVICE_RESUMED ||
-        (outage->kind == OUTAGE_SLOW && quiet->is_final) ||
-        (outage->kind == OUTAGE_RELAPSE &&
-         outage->from_ns > quiet->healed_ns + checker->expectation->within_ns))
+        audit->service != CHECK_SERVICE_RESUMED || outage->is_lasting)
         return;
     checker->result->evidence_count = 0;
     if (recovers_later(recovery, quiet, outage)) {

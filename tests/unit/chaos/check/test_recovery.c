@@ -75,6 +75,11 @@ static const struct scenario {
      .failures = {{N1, BOTH, 4000, HEAL + 6000}}, .has_default_deadline = true},
     {"a relapse is not merely late", CHECK_FAIL, "but then stopped",
      .failures = {{N1, BOTH, HEAL + 4000, HEAL + 8000}}, .has_default_deadline = true},
+    {"a late node does not hide a relapse", CHECK_FAIL, "but then stopped",
+     .failures = {{N1, BOTH, HEAL + 4000, HEAL + 8000}, {N2, BOTH, 4000, HEAL + 6000}},
+     .has_default_deadline = true},
+    {"a burst among many failures", CHECK_PASS, "all 3",
+     .failures = {{N2, READS, 100, FOREVER, 1, 4}, {N2, READS, HEAL + 5000, HEAL + 5600}}},
 };
 
 static const struct experiment_expectation recovers = {.kind = EXPECT_RECOVERS,
@@ -151,6 +156,12 @@ static void a_node_that_lets_few_requests_through_has_not_recovered(void **state
         if (i % 3 == 0 && i / 6 % 8)
             service_withhold(&run, i, HISTORY_MISSED_BLOCKED);
     expect(&run, &recovers, CHECK_FAIL, "n1 answered only 9 of 70 writes that were due");
+    history_free(&run.history);
+    service_begin(&run, 4000, END_MS);
+    for (size_t i = run.history.count; i-- > (HEAL + 2500) / 100 * 6;)
+        if (i % 3 == 0 && i / 6 % 8)
+            service_withhold(&run, i, HISTORY_MISSED_BLOCKED);
+    expect(&run, &recovers, CHECK_FAIL, "writes that were due");
     history_free(&run.history);
 }
 
