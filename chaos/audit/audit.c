@@ -161,6 +161,7 @@ static void audit_workload(struct audit *audit)
         audit_drain_queue(audit);
     else if (has_data)
         audit_replicas(audit);
+    audit_find_vanished_data(audit);
     if (type->data == WORKLOAD_DATA_LOCKS)
         audit_lock(audit);
     else

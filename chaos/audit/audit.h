@@ -57,4 +57,7 @@ node_set audit_find_readable(const struct audit_setup *setup, node_set nodes);
 /* Overwrites *findings. Returns 0, or -ECANCELED if it was interrupted. */
 int audit_run(const struct audit_setup *setup, struct check_audit *findings, struct error *error);
 
+/* Returns whether a server's error says that a table, a database or the like does not exist. */
+bool audit_error_means_vanished(const char *error);
+
 #endif

@@ -81,6 +81,8 @@ void audit_report_garbage(struct audit *audit, size_t node);
 void audit_mark_invented_values(struct audit *audit);
 /* Reads and compares the copies of all nodes. */
 void audit_replicas(struct audit *audit);
+/* Reports a node whose last read has failed because the workload's table is gone. */
+void audit_find_vanished_data(struct audit *audit);
 /* These wait until a write succeeds, and until a probe does. */
 void audit_writes(struct audit *audit, bool has_read_data);
 void audit_probe(struct audit *audit, size_t probe);

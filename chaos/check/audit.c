@@ -15,8 +15,9 @@ void checker_serves_again(struct checker *checker)
                              checker->history->count ? "served requests" : "responded");
         break;
     case CHECK_SERVICE_LOST:
-        checker_conclude(checker, CAUSE_VIOLATION,
-                         "%s; 'audit: {within: DURATION}' sets the time limit", audit->outage);
+        checker_conclude(checker, CAUSE_VIOLATION, "%s%s", audit->outage,
+                         audit->has_vanished ? ""
+                                             : "; 'audit: {within: DURATION}' sets the time limit");
         break;
     case CHECK_SERVICE_NODES_DOWN:
         checker_untested(checker, CAUSE_DRAWN_FAULTS, "nodes were left down, and %s",
@@ -54,7 +55,7 @@ static void report_violation(const struct checker *checker, struct check_result 
     const struct history_operation *garbage = check_find_garbage(checker->history);
     bool has_failed = result->verdict == CHECK_FAIL;
     bool audit_counts = audit && audit->violation[0] &&
-                        (audit->found_garbage ||
+                        (audit->found_garbage || audit->has_vanished ||
                          (!has_failed && expectation_concerns_final_data(checker->expectation)));
     if (!garbage && !audit_counts)
         return;

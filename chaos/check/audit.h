@@ -37,6 +37,7 @@ struct check_audit {
     enum check_service service;
     bool service_is_expected; /* The experiment has the expectation "serves again". */
     bool found_garbage;       /* The violation is a value that no client wrote. */
+    bool has_vanished;        /* The violation is that a table or the like no longer exists. */
     uint64_t began_ns, ended_ns;
     node_set read;    /* the nodes that returned all their data */
     node_set lacking; /* those of them that lack acknowledged writes */

@@ -31,6 +31,15 @@ void checker_no_crash(struct checker *checker)
     text_free(&more);
 }
 
+const struct check_crash *checker_find_lasting_crash(const struct check_timeline *timeline)
+{
+    for (size_t i = timeline->crash_count; timeline->count && i-- > 0;)
+        if (timeline->periods[timeline->count - 1].exit[timeline->crashes[i].node] ==
+            CHECK_EXIT_UNEXPECTED)
+            return &timeline->crashes[i];
+    return NULL;
+}
+
 static bool is_starting(const struct check_period *period, size_t node)
 {
     return node_set_has(period->restarting, node) || period->exit[node] == CHECK_EXIT_RESTARTS;
@@ -71,11 +80,9 @@ void checker_come_back(struct checker *checker)
         return;
     }
     const struct check_period *last = &timeline->periods[timeline->count - 1];
-    for (size_t i = timeline->crash_count; i-- > 0;) {
-        if (last->exit[timeline->crashes[i].node] == CHECK_EXIT_UNEXPECTED) {
-            blame_crash(checker, &timeline->crashes[i], " and stayed down");
-            return;
-        }
+    if (checker_find_lasting_crash(timeline)) {
+        blame_crash(checker, checker_find_lasting_crash(timeline), " and stayed down");
+        return;
     }
     checker_conclude(checker, CAUSE_NONE, "every %s was running at the end",
                      memchr(last->membership, CHECK_NO_MEMBER, timeline->node_count) ? "member"

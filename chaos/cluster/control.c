@@ -4,6 +4,7 @@
 
 #include <errno.h>
 #include <poll.h>
+#include <signal.h>
 #include <stdlib.h>
 #include <sys/wait.h>
 
@@ -111,6 +112,11 @@ static bool poll_exit(void *context, struct cluster_exit *exit)
     exit->node = (size_t)node;
     exit->at_ns = monotonic_now_ns();
     exit->status = WIFEXITED(status) ? WEXITSTATUS(status) : -1;
+    /* An adopted node has a signal as its status only if the real status is unknown. */
+    bool is_adopted = cluster_type_of(cluster->experiment->cluster.network)->adopts_nodes;
+    exit->was_killed = !exit->node_survives &&
+                       (exit->status == 128 + SIGKILL ||
+                        (!is_adopted && WIFSIGNALED(status) && WTERMSIG(status) == SIGKILL));
     return true;
 }
 

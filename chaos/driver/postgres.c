@@ -37,7 +37,7 @@ struct postgres_client {
     const char *tables;    /* the prefix of the names of tables */
     bool has_abandoned;    /* An abandoned session may still be running. */
     char warning[256];     /* the last statement's warning, or "" */
-    char refusal[256];     /* why there is no connection */
+    char refusal[256];     /* why there is no connection, or why `query` failed */
     bool answered;         /* The refusal came from the server itself. */
 };
 
@@ -238,14 +238,18 @@ static bool is_fatal(const PGresult *result)
     return !severity || strcmp(severity, "ERROR") != 0;
 }
 
-/* Runs a statement that must succeed. Returns -EAGAIN if the server reports an error. */
+/* Runs a statement that must succeed. Returns -EAGAIN and sets `refusal` if the server reports an
+ * error. */
 static int query(struct postgres_client *self, const char *statement, uint64_t deadline_ns,
                  PGresult **result)
 {
     bool sent;
     int code = run(self, statement, NULL, deadline_ns, result, &sent);
-    if (code == 0 && !is_done(*result))
+    if (code == 0 && !is_done(*result)) {
+        snprintf(self->refusal, sizeof(self->refusal), "%s",
+                 PQresultErrorField(*result, PG_DIAG_MESSAGE_PRIMARY) ?: "");
         code = -EAGAIN;
+    }
     if (code < 0) {
         PQclear(*result);
         *result = NULL;
@@ -560,7 +564,7 @@ static int read_set(void *client, uint64_t deadline_ns, int64_t **values, size_t
         self->endpoint.client ? 0 : catch_up(self, deadline_ns); /* Clients may read stale data. */
     if (code == 0)
         code = query(self, select, deadline_ns, &result);
-    if (code == -ECONNREFUSED && self->answered)
+    if (code == -EAGAIN || (code == -ECONNREFUSED && self->answered))
         return error_set(error, code, "%.*s", (int)strcspn(self->refusal, "\n"), self->refusal);
     if (code < 0)
         return code;

@@ -99,6 +99,10 @@ struct experiment_recording experiment_record(const struct experiment *experimen
 /* Returns a shallow copy whose timeline is the recording, if the experiment has one. */
 struct experiment experiment_use_recording(const struct experiment *experiment);
 bool experiment_expects(const struct experiment *experiment, enum experiment_expectation_kind kind);
+/* Appends an expectation that takes no arguments, unless the experiment has it. A run also does
+ * this when it meets a failure that no file may ignore, so that all reports and the replay name
+ * that failure like any other. It invalidates pointers to the expectations. */
+void experiment_imply(struct experiment *experiment, enum experiment_expectation_kind kind);
 
 /* Parses `length` bytes, which need no terminating NUL. `file` is the name shown in errors. On
  * failure, returns -EINVAL and leaves *experiment empty. */

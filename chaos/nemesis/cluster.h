@@ -88,6 +88,7 @@ struct cluster_exit {
     size_t node;
     uint64_t at_ns;
     int status;                       /* The exit status, or -1 if a signal ended it. */
+    bool was_killed;                  /* It got SIGKILL, as from the kernel's OOM killer. */
     bool node_survives;               /* Only one of its processes has crashed. */
     char what[CLUSTER_EXIT_TEXT_MAX]; /* For example, "ended by itself, exit status 3". */
 };

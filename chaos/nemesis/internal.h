@@ -234,6 +234,8 @@ void nemesis_note_stall(struct nemesis *nemesis, uint64_t expected_ns);
 /* Records that a restarted node responds again. */
 void nemesis_note_response(struct nemesis *nemesis, size_t node);
 void nemesis_note_exits(struct nemesis *nemesis);
+/* Returns the first exit that was not allowed, or NULL. */
+const struct nemesis_exit *nemesis_find_crash(const struct nemesis *nemesis);
 bool nemesis_responds(const struct nemesis *nemesis, size_t node);
 /* Begins a new period with nemesis->state. */
 void nemesis_state_changed(struct nemesis *nemesis, uint64_t at_ns);

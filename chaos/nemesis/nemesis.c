@@ -17,6 +17,7 @@
 #include "chaos/experiment/experiment.h"
 #include "chaos/nemesis/random/generator.h"
 #include "chaos/nemesis/spans.h"
+#include "chaos/nemesis/suspects.h"
 #include "chaos/nemesis/triggers.h"
 #include "proxy/base/array.h"
 #include "proxy/base/monotonic.h"
@@ -295,12 +296,33 @@ static struct nemesis_exit note_exit(struct nemesis *nemesis, const struct clust
     return found;
 }
 
+const struct nemesis_exit *nemesis_find_crash(const struct nemesis *nemesis)
+{
+    for (size_t i = 0; i < nemesis->exit_count; i++)
+        if (!nemesis->exits[i].excused)
+            return &nemesis->exits[i];
+    return NULL;
+}
+
+static bool has_played_fault(const struct nemesis *nemesis)
+{
+    for (size_t i = 0; i < nemesis->played; i++) {
+        const struct experiment_step *step = nemesis->records[i].step;
+        if (nemesis->records[i].played_ns && !nemesis->records[i].is_skipped &&
+            (suspects_is_fault(step) || step_starts_nodes(step->action)))
+            return true;
+    }
+    return false;
+}
+
 void nemesis_note_exits(struct nemesis *nemesis)
 {
     const struct nemesis_events *events = &nemesis->setup.events;
-    struct cluster_exit exit;
+    struct cluster_exit exit = {0};
     while (nemesis->cluster->poll_exit && nemesis->cluster->poll_exit(nemesis->context, &exit)) {
         struct nemesis_exit found = note_exit(nemesis, &exit);
+        found.is_failure = !found.excused && !exit.was_killed && !nemesis_find_crash(nemesis) &&
+                           has_played_fault(nemesis);
         nemesis->exits = memory_resize(nemesis->exits, nemesis->exit_count + 1, sizeof(found));
         nemesis->exits[nemesis->exit_count++] = found;
         if (events->on_exit)
@@ -340,15 +362,11 @@ node_set nemesis_find_late_exits(struct nemesis *nemesis, node_set *crashed)
 int nemesis_check_exits(struct nemesis *nemesis, struct error *error)
 {
     nemesis_note_exits(nemesis);
-    if (expectation_any_demands(nemesis->setup.experiment, DEMAND_SURVIVAL))
+    const struct nemesis_exit *crash = nemesis_find_crash(nemesis);
+    if (!crash || expectation_any_demands(nemesis->setup.experiment, DEMAND_SURVIVAL))
         return 0;
-    for (size_t i = 0; i < nemesis->exit_count; i++) {
-        const struct nemesis_exit *found = &nemesis->exits[i];
-        if (!found->excused)
-            return error_set(error, -ECHILD, "no step of the timeline caused this: %s %s",
-                             nemesis->setup.experiment->cluster.nodes[found->node], found->what);
-    }
-    return 0;
+    return error_set(error, -ECHILD, "no step of the timeline caused this: %s %s",
+                     nemesis->setup.experiment->cluster.nodes[crash->node], crash->what);
 }
 
 /* ---- observing ------------------------------------------------------------------------------- */

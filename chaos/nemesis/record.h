@@ -107,6 +107,9 @@ struct nemesis_exit {
     bool excused;  /* see nemesis_excuses_status */
     bool restarts; /* The restart policy starts the node again. */
     int status;    /* The exit status, or -1 if a signal ended it. */
+    /* This is the run's first crash, it came after a fault had begun, and the host did not kill the
+     * node. It fails the run, whatever the file expects. */
+    bool is_failure;
 };
 
 /* Returns whether a node without a majority may end by itself with this exit status. It may with 0,

@@ -60,18 +60,10 @@ static uint64_t find_calm_ns(const struct nemesis *nemesis)
     return calm_ns;
 }
 
-static const struct nemesis_exit *find_crash(const struct nemesis *nemesis)
-{
-    for (size_t i = 0; i < nemesis->exit_count; i++)
-        if (!nemesis->exits[i].excused)
-            return &nemesis->exits[i];
-    return NULL;
-}
-
 static int check_progress(const struct nemesis *nemesis, struct error *error)
 {
     const struct experiment_cluster *cluster = &nemesis->setup.experiment->cluster;
-    const struct nemesis_exit *crash = find_crash(nemesis);
+    const struct nemesis_exit *crash = nemesis_find_crash(nemesis);
     char within[UNITS_TEXT_MAX];
     if (crash)
         return error_set(error, -ECHILD, "before the cluster was ready, %s %s",
@@ -104,7 +96,7 @@ int startup_play(struct nemesis *nemesis, uint64_t for_ns, struct error *error)
 bool startup_owes_readiness(const struct nemesis *nemesis)
 {
     const struct periods_state *state = &nemesis->state;
-    return find_crash(nemesis) ||
+    return nemesis_find_crash(nemesis) ||
            (!nemesis->rule_count && !state->faults && !state->shifted &&
             (state->alive | state->restarting) == node_set_all(state->count) &&
             nemesis->periods.stalled_ns < nemesis->setup.experiment->cluster.ready_within_ns / 2);

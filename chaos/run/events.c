@@ -171,7 +171,7 @@ void events_print_audit(const struct event_printer *printer, const struct check_
     if (audit->violation[0])
         event_log_print(printer->event_log, audit->ended_ns, EVENT_LOG_BAD, "audit: %s",
                         audit->violation);
-    if (audit->outage[0])
+    if (audit->outage[0] && !audit->has_vanished)
         event_log_print(printer->event_log, audit->ended_ns, EVENT_LOG_BAD, "audit: %s",
                         audit->outage);
 }

@@ -24,6 +24,7 @@
 #include "chaos/cluster/observer.h"
 #include "chaos/driver/direct.h"
 #include "chaos/experiment/defaults.h"
+#include "chaos/experiment/expect/type.h"
 #include "chaos/experiment/format.h"
 #include "chaos/experiment/type.h"
 #include "chaos/nemesis/nemesis.h"
@@ -144,6 +145,8 @@ static void on_exit_by_itself(void *argument, const struct nemesis_exit *exit)
     struct run *run = argument;
     events_print_exit(&run->printer, exit);
     host_disk_look(&run->host_disk, &run->context->report, exit);
+    if (exit->is_failure && cluster_check_severd(run->cluster, NULL) == 0)
+        experiment_imply(&run->context->experiment, EXPECT_NO_CRASH);
 }
 
 static void on_stall(void *argument, uint64_t now_ns, uint64_t stalled_ns)
@@ -636,6 +639,8 @@ static int play(struct run *run, struct error *error)
     if (code == 0) {
         events_print_audit(&run->printer, &run->load.audit, &run->load.history.final);
         report->observed.audit = &run->load.audit;
+        if (run->load.audit.has_vanished && !expectation_any_examines(experiment, INPUT_VALUES))
+            experiment_imply(&run->context->experiment, EXPECT_SERVES_AGAIN);
         cluster_warn_of_shared_files(run->cluster, &report->verdicts.warnings);
         doubt_power_losses(run);
         report->observed.periods = nemesis_periods(run->nemesis);

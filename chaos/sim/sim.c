@@ -176,6 +176,13 @@ static void on_step(void *context, const struct nemesis_record *record)
         watch->step(watch->context, world);
 }
 
+static void on_exit_by_itself(void *context, const struct nemesis_exit *exit)
+{
+    const struct sim_world *world = context;
+    if (exit->is_failure && world->setup->amendable)
+        experiment_imply(world->setup->amendable, EXPECT_NO_CRASH);
+}
+
 struct nemesis *sim_create_nemesis(struct sim_world *world)
 {
     world->result->nemesis = nemesis_create(&(struct nemesis_setup){
@@ -183,7 +190,10 @@ struct nemesis *sim_create_nemesis(struct sim_world *world)
         .cluster = {.operations = &sim_cluster_operations, .context = world},
         .seed = world->setup->seed,
         .start_ns = world->result->start_ns,
-        .events = {.context = world, .on_play = on_play, .on_step = on_step},
+        .events = {.context = world,
+                   .on_play = on_play,
+                   .on_step = on_step,
+                   .on_exit = on_exit_by_itself},
     });
     return world->result->nemesis;
 }

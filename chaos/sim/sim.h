@@ -32,6 +32,8 @@ struct sim_watch {
 
 struct sim_setup {
     const struct experiment *experiment; /* must outlive the result */
+    /* If this is set, it is the same experiment, and a crash adds "no node crashes" to it. */
+    struct experiment *amendable;
     uint64_t seed;
     char *const *arguments; /* appended to each node's command, as by `-- ARGUMENTS` */
     size_t argument_count;

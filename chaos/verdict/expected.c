@@ -49,11 +49,12 @@ bool verdict_is_unexpected(const struct run_result *result,
                            const struct experiment_expected *expected,
                            const struct result_expectation *item)
 {
+    bool must_be_named = expected->is_list && !(item->is_implied && item->subject == SUBJECT_CRASH);
     return item->verdict == CHECK_FAIL && !is_named(expected, item) &&
-           (expected->is_list || !is_covered(result, expected, item));
+           (must_be_named || !is_covered(result, expected, item));
 }
 
-/* A crash counts even without `no node crashes`, where it is only a run error. A cluster that has
+/* A crash before the first fault counts too, although it is only a run error. A cluster that has
  * stopped for good may have lost data that nobody can look for. */
 static enum suite_result grade_failure(const struct run_result *result,
                                        const struct experiment_expected *expected)

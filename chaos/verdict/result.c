@@ -113,6 +113,7 @@ static const struct field expectation_detail_fields[] = {
     {"subject", AT(subject), TYPE_NUMBER, EMPTY_OMITTED},
     {"dependencies", AT(dependencies), TYPE_NUMBER, EMPTY_OMITTED},
     {"may_be_race", AT(may_be_race), TYPE_FLAG, EMPTY_OMITTED},
+    {"implied", AT(is_implied), TYPE_FLAG, EMPTY_OMITTED},
     {"needs_baseline", AT(needs_baseline), TYPE_FLAG, EMPTY_OMITTED},
     {"shortfalls", AT(shortfalls), TYPE_JSON, EMPTY_OMITTED},
     {"waived", AT(is_waived), TYPE_FLAG, EMPTY_OMITTED},

@@ -30,6 +30,7 @@ struct result_expectation {
     json_t *shortfalls; /* A control run can decide these (shortfalls.h), unless this is NULL. */
     json_t *evidence;   /* These are indexes into the history. */
     bool is_explained;
+    bool is_implied;       /* The file does not list it, and its faults are not random. */
     uint64_t subject;      /* an enum expectation_subject */
     uint64_t dependencies; /* the parts of the test that must work for a failure to count */
     bool doubts_client, needs_baseline, is_waived, may_be_race; /* See struct check_result. */

@@ -138,6 +138,8 @@ def serves_again(run):
         # A busy machine can miss the short time limit of these behaviours before the defect begins.
         is_late = not all(map(run.served_after_faults, run.nodes_in_use()))
         return ANY if is_late and run.cell.behaviour in (*DEAD, 'two-masters') else HELD
+    if run.find('crash') and run.find('rejection'):  # A node may exit after its disk has failed.
+        return NO_PASS
     return VIOLATED if run.as_planned and run.served_before_faults() else NO_PASS
 
 
@@ -257,7 +259,7 @@ def expectations(run):
     names = {run.cell.expectation}
     if names == {'defaults'}:
         names = {WORKLOADS[run.cell.workload].default, 'serves-again'}
-    if run.fault.random:
+    if run.fault.random or run.find('crash') and run.cell.fault != 'none':
         names.add('no-crash')
     if run.cell.workload == 'command':
         names = names - {'serves-again'} | {'command'}
@@ -333,6 +335,12 @@ def of_seeds(runs):
     if len(runs) > 1 and all(run.shows('forgets-locks') for run in runs):
         return verdicts - HELD  # One seed may miss that by chance, but a search must notice.
     return verdicts
+
+
+def with_named_failure(run, verdicts):
+    """A suite may reject a crash that its file does not name, as it rejects a pass."""
+    is_unnamed = run.find('crash') and run.cell.expectation != 'no-crash'
+    return verdicts | {PASS} if is_unnamed else verdicts
 
 
 def with_known_log(run, verdicts):

@@ -94,6 +94,8 @@ class Trial:
         right = own = oracle.of_seeds(runs)
         if way in table.WITH_KNOWN_LOG:
             right = oracle.with_known_log(runs[0], own)
+        if way in ('named-fail', 'list-fail'):
+            right = oracle.with_named_failure(runs[0], own)
         self.demand('the verdict', verdict, right)
         self.check_report(runs)
         sentence = table.EXPECTATIONS[self.cell.expectation].sentence

@@ -325,15 +325,21 @@ bool experiment_expects(const struct experiment *experiment, enum experiment_exp
     return false;
 }
 
-/* Adds an expectation unless the file has it. */
-static void imply(struct experiment *experiment, enum experiment_expectation_kind kind,
-                  const char *text)
+void experiment_imply(struct experiment *experiment, enum experiment_expectation_kind kind)
 {
-    if (!experiment_expects(experiment, kind))
-        experiment->expectations[experiment->expectation_count++] =
-            (struct experiment_expectation){.kind = kind,
-                                            .text = memory_copy_text(text),
-                                            .random_faults = experiment->random_faults};
+    const struct expectation_type *type = expectation_type_of(kind);
+    struct text text = {0};
+    if (experiment_expects(experiment, kind))
+        return;
+    text_append(&text, "%s%s", type->beginnings[0].word, type->beginnings[0].rest);
+    experiment->expectations =
+        memory_resize(experiment->expectations, experiment->expectation_count + 1,
+                      sizeof(*experiment->expectations));
+    experiment->expectations[experiment->expectation_count++] =
+        (struct experiment_expectation){.kind = kind,
+                                        .text = text.data,
+                                        .is_implied = true,
+                                        .random_faults = experiment->random_faults};
 }
 
 int experiment_read_expectations(const struct reader *reader, const struct document_node *node)
@@ -343,7 +349,7 @@ int experiment_read_expectations(const struct reader *reader, const struct docum
     if (result)
         return result;
     experiment->expectations =
-        memory_allocate_zeroed(node->count + 3, sizeof(experiment->expectations[0]));
+        memory_allocate_zeroed(node->count, sizeof(experiment->expectations[0]));
     for (size_t i = 0; i < node->count && !result; i++) {
         struct experiment_expectation *here = &experiment->expectations[i];
         experiment->expectation_count++;
@@ -356,12 +362,12 @@ int experiment_read_expectations(const struct reader *reader, const struct docum
                                        here->text, experiment->expectations[j].line);
     }
     if (!result && workload_type_of(experiment->workload.kind)->runs_command)
-        imply(experiment, EXPECT_COMMAND, "command succeeds");
+        experiment_imply(experiment, EXPECT_COMMAND);
     for (size_t i = 0; i < experiment->step_count && !result; i++)
         if (step_is_check(experiment->steps[i].action))
-            imply(experiment, EXPECT_CHECKS, "checks pass");
+            experiment_imply(experiment, EXPECT_CHECKS);
     if (!result && fault_policy_of(experiment)->demands_full_recovery)
-        imply(experiment, EXPECT_NO_CRASH, "no node crashes");
+        experiment_imply(experiment, EXPECT_NO_CRASH);
     if (!result && !expectation_count_required(experiment))
         return reader_refuse(reader, node,
                              "this experiment could pass without testing anything: remove 'if "

@@ -71,6 +71,7 @@ struct experiment_expectation {
     bool in_simulation;                    /* A real run leaves this expectation out. */
     bool has_default_deadline; /* Sever has chosen it, so a later recovery is only a warning. */
     bool of_probes;            /* It is checked for each probe, and not for the workload. */
+    bool is_implied;           /* The file does not list it (see experiment_imply). */
     unsigned line, column;
 };
 

@@ -26,10 +26,10 @@ enum expectation_input {
 
 /* This is what the system has to do. */
 enum expectation_demand {
-    DEMAND_SAFETY = 1, /* Something never happens. */
-    DEMAND_SURVIVAL,   /* No node crashes. A crash then fails this instead of ending the run. */
-    DEMAND_PROGRESS,   /* Something happens in time, or often enough. */
-    DEMAND_RECOVERY,   /* The nodes serve again after the faults. */
+    DEMAND_SAFETY = 1,       /* Something never happens. */
+    DEMAND_SURVIVAL,         /* No node crashes. */
+    DEMAND_PROGRESS,         /* Something happens in time, or often enough. */
+    DEMAND_RECOVERY,         /* The nodes serve again after the faults. */
     DEMAND_EVENTUAL_SERVICE, /* The cluster serves the audit at the end of the run. */
     DEMAND_SILENCE,          /* Nodes that are cut off stop acknowledging requests. */
     DEMAND_WITHDRAWAL,       /* Nodes that are cut off exit or stop leading. */

@@ -68,9 +68,10 @@ static void show_progress(void *argument, const struct sim_node *node)
         now_ns + run_context_show_progress(sim->context, line, now_ns - sim->began_ns);
 }
 
-static struct sim_setup describe(const struct run_context *context, uint64_t seed)
+static struct sim_setup describe(struct run_context *context, uint64_t seed)
 {
     return (struct sim_setup){.experiment = &context->experiment,
+                              .amendable = &context->experiment,
                               .seed = seed,
                               .arguments = context->options.extra,
                               .argument_count = context->options.extra_count,

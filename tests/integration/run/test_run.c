@@ -622,17 +622,15 @@ static void a_server_that_crashes_and_is_started_again_prevents_a_pass(void **st
 {
     (void)state;
     bool reported = kernel_is_from(6, 15);
-    expect_of_hiding(
-        "reborn",
-        "[bash, -c, '$SERVER & n=$(date +%s);\n"
-        "    while [ $(date +%s) -lt $((n + 3000)) ]; do sleep 0.2; done;\n"
-        "    sleep 1; kill -SYS $!; wait $!; exec $SERVER']",
-        "clock: {node: n1, offset: +1h}", reported ? CANNOT_RUN : PASS,
-        reported ? "no step of the timeline caused this: n1 had a process crash: redis-server"
-                 : "");
+    expect_of_hiding("reborn",
+                     "[bash, -c, '$SERVER & n=$(date +%s);\n"
+                     "    while [ $(date +%s) -lt $((n + 3000)) ]; do sleep 0.2; done;\n"
+                     "    sleep 1; kill -SYS $!; wait $!; exec $SERVER']",
+                     "clock: {node: n1, offset: +1h}", reported ? FAIL : PASS,
+                     reported ? "s: had a process crash: redis-server" : "");
 }
 
-static void a_node_that_exits_unexpectedly_prevents_a_pass(void **state)
+static void a_node_that_exits_after_a_fault_fails(void **state)
 {
     (void)state;
     /* The node waits for its clock to change, which shows that the timeline has begun. */
@@ -640,8 +638,18 @@ static void a_node_that_exits_unexpectedly_prevents_a_pass(void **state)
                      "[sh, -c, '$SERVER & n=$(date +%s);\n"
                      "    while [ $(date +%s) -lt $((n + 3000)) ]; do sleep 0.2; done;\n"
                      "    sleep 1; kill $!; exit 5']",
+                     "clock: {node: n1, offset: +1h}", FAIL, "s: ended by itself, exit status 5");
+}
+
+static void a_node_that_is_killed_from_outside_does_not_fail(void **state)
+{
+    (void)state;
+    expect_of_hiding("victim",
+                     "[sh, -c, '$SERVER & n=$(date +%s);\n"
+                     "    while [ $(date +%s) -lt $((n + 3000)) ]; do sleep 0.2; done;\n"
+                     "    sleep 1; kill -KILL $!; wait $!']",
                      "clock: {node: n1, offset: +1h}", CANNOT_RUN,
-                     "no step of the timeline caused this: n1 ended by itself, exit status 5");
+                     "no step of the timeline caused this: n1 ended by itself, exit status 137");
 }
 
 /* The node exits while the final read of the set waits for it. */
@@ -735,7 +743,8 @@ int main(void)
         cmocka_unit_test(an_interrupted_run_leaves_nothing),
         cmocka_unit_test(a_killed_run_leaves_nothing),
         cmocka_unit_test(steps_reach_detached_processes),
-        cmocka_unit_test(a_node_that_exits_unexpectedly_prevents_a_pass),
+        cmocka_unit_test(a_node_that_exits_after_a_fault_fails),
+        cmocka_unit_test(a_node_that_is_killed_from_outside_does_not_fail),
         cmocka_unit_test(a_node_that_exits_after_the_timeline_prevents_a_pass),
         cmocka_unit_test(a_server_that_crashes_and_is_started_again_prevents_a_pass),
         cmocka_unit_test(runs_write_only_to_their_directories),

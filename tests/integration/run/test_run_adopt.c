@@ -203,7 +203,7 @@ static void container_steps_run_concurrently_and_do_not_delay_a_heal(void **stat
 #define BRIEFLY LOAD "duration: 100ms\nexpect: [linearizable]\n"
 
 /* Runs `script` in $ENGINE while sever waits for the step PAUSE. */
-static void expect_no_pass(const char *adopt, const char *rest, const char *script,
+static void expect_no_pass(const char *adopt, const char *rest, const char *script, int status,
                            const char *text)
 {
     static unsigned count;
@@ -213,7 +213,7 @@ static void expect_no_pass(const char *adopt, const char *rest, const char *scri
     setenv("SCRIPT", script, 1);
     shell("echo \"$SCRIPT\" >$ENGINE/before-pause");
     begin(&child, name, adopt, rest);
-    expect_end(&child, CANNOT_RUN, text);
+    expect_end(&child, status, text);
 }
 
 static void a_node_that_ends_by_itself_prevents_a_pass(void **state)
@@ -223,6 +223,7 @@ static void a_node_that_ends_by_itself_prevents_a_pass(void **state)
     shell("echo 'echo panic: empty; seq 20 | sed \"s/^/ frame /\"; exit' >$ENGINE/before-logs");
     expect_no_pass("shop", BRIEFLY "timeline: [" PAUSE "]\n",
                    "kill -KILL $(cat 2); while [ -d /proc/$(cat 2) ]; do sleep 0.01; done",
+                   CANNOT_RUN,
                    "no step of the timeline caused this: n2 ended by itself, exit status 137 (see "
                    "the logs of container shop-2); its log says: panic: empty");
     struct child child;
@@ -246,12 +247,11 @@ static void a_server_that_a_script_starts_again_prevents_a_pass(void **state)
         "'ulimit -c 0; while :; do setpriv --pdeathsig KILL \"$@\" & echo $! >server; wait; done' "
         ">again; podman container start -- 2; rm before-start");
     snprintf(mixed, sizeof(mixed), "[n1=shop-1, %s/n2, n3=shop-3]", runtime);
-    expect_no_pass(
-        mixed, BRIEFLY "timeline: [" PAUSE "]\n", crash,
-        "no step of the timeline caused this: n2 ended by itself: it has closed port 6379");
+    expect_no_pass(mixed, BRIEFLY "timeline: [" PAUSE "]\n", crash, FAIL,
+                   "s: ended by itself: it has closed port 6379");
     if (kernel_is_from(6, 15))
-        expect_no_pass("shop", BRIEFLY "timeline: [" PAUSE "]\n", crash,
-                       "no step of the timeline caused this: n2 had a process crash: raftkv");
+        expect_no_pass("shop", BRIEFLY "timeline: [" PAUSE "]\n", crash, FAIL,
+                       "s: had a process crash: raftkv");
 }
 
 /* The step `run` keeps the restart from overtaking the pause. */
@@ -262,8 +262,8 @@ static void outside_interference_with_a_node_prevents_a_pass(void **state)
     expect_no_pass("shop",
                    BRIEFLY "timeline: [{at: 0s, kill: n2}, " PAUSE
                            ", {at: 2ms, run: 'true'}, {at: 2ms, restart: n2}]\n",
-                   "podman container start -- 2", "n2 exited and is running again");
-    expect_no_pass("shop", ENDLESS "timeline: [" PAUSE "]\n", "ip link delete v2",
+                   "podman container start -- 2", CANNOT_RUN, "n2 exited and is running again");
+    expect_no_pass("shop", ENDLESS "timeline: [" PAUSE "]\n", "ip link delete v2", CANNOT_RUN,
                    "n2 was disconnected from a network");
 }
 

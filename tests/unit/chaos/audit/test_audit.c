@@ -30,6 +30,7 @@ struct scenario {
     node_set lagging, silent, garbled, down, starting, also_leading;
     node_set readable, probed; /* the baseline that was measured before the load */
     node_set read_only;
+    const char *error; /* Silent nodes return this. */
     bool is_leaderless;
     int lag;                /* A lagging node lacks this many writes at first, */
     unsigned fetch_every_s; /* and fetches one at this interval, unless it is 0. */
@@ -71,6 +72,15 @@ static struct scenario scenarios[] = {
     {"no leader", SERVES, .is_leaderless = true, .outage = "no node was the leader"},
     {"hung node without a load", "workload: {}\nexpect: [serves again]\n", .silent = N2,
      .outage = "n2 had responded"},
+    {"vanished table", SET, .silent = ALL, .silent_s = NEVER, .error = "no such table: t",
+     .violation = "n1 had vanished: no such", .outage = "n1 had vanished"},
+    {"vanished table on one node", REGISTER, .silent = N2, .silent_s = NEVER,
+     .error = "no such table: t", .violation = "n2 had vanished", .warning = "of n2",
+     .outage = "n2 had vanished"},
+    {"table that comes back", SET, .silent = ALL, .silent_s = 5, .error = "no such table: t",
+     .final_count = WRITES},
+    {"table that a node never had", REGISTER, .silent = N3, .silent_s = NEVER,
+     .error = "no such table: t"},
     {"garbage", REGISTER, .garbled = N2, .violation = "unexpected value '777'"},
     {"read-only after a script", REGISTER, .is_read_only = true, .warning = "no node accepted"},
     {"read-only but expected to serve", SERVES, .is_read_only = true, .outage = "no node accepted"},
@@ -160,6 +170,8 @@ static int serve(void *context, size_t node, struct workload_request *request, u
     int64_t last = last_value(model, node);
     assert_true(deadline_ns > now_ns(model));
     bool is_read_only = scenario->is_read_only || node_set_has(scenario->read_only, node);
+    if (scenario->error && node_set_has(scenario->silent, node))
+        snprintf(operation->reason, sizeof(operation->reason), "%s", scenario->error);
     if (is_read_only)
         snprintf(operation->reason, sizeof(operation->reason), "%s", node ? "replica" : "full");
     if ((node_set_has(scenario->silent, node) &&

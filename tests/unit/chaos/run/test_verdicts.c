@@ -34,6 +34,7 @@ static void expect(struct trial trial, enum verdict_outcome outcome, const char 
     if (experiment_parse(trial.text, strlen(trial.text), "t.yaml", &experiment, &error) < 0)
         fail_msg("%s", error.message);
     struct sim_setup setup = {.experiment = &experiment,
+                              .amendable = &experiment,
                               .seed = 1,
                               .arguments = trial.arguments,
                               .argument_count = trial.arguments[0] ? 2 : 0};
@@ -62,15 +63,17 @@ static void expect(struct trial trial, enum verdict_outcome outcome, const char 
 #define EXITS .arguments = {(char[]){"--on-minority"}, (char[]){"exit"}}
 #define BUG(name) .arguments = {(char[]){"--bug"}, (char[]){name}}
 
-static void a_crash_is_a_failure_only_if_an_expectation_forbids_it(void **state)
+static void a_crash_after_a_fault_fails_whatever_is_expected(void **state)
 {
     (void)state;
-    EXPECT(VERDICT_CANNOT_RUN, "no step of the timeline caused this: n3",
+    EXPECT(VERDICT_FAIL, "FAIL     no node crashes: n3 crashed at ",
            FIXED KILL_TWO "]\nexpect: [linearizable]", EXITS);
     EXPECT(VERDICT_FAIL, "FAIL     no node crashes: n3 crashed at ",
            FIXED KILL_TWO "]\nexpect: [no node crashes]", EXITS);
     EXPECT(VERDICT_FAIL, "FAIL     no node crashes: n3 crashed at ",
            FIXED KILL_TWO ", {at: 5s, pause: n3}]\nexpect: [no node crashes]", EXITS);
+    EXPECT(VERDICT_FAIL, "not tested: n3 crashed and stayed down",
+           FIXED KILL_TWO "]\nexpect: [recovers within 1s]", EXITS);
     EXPECT(VERDICT_FAIL, "and stayed down: ended by itself, exit status 3",
            FIXED KILL_TWO "]\nexpect: [all nodes come back]", EXITS);
     EXPECT(VERDICT_PASS, "no node exited unexpectedly", FIXED ISOLATE "expect: [no node crashes]",
@@ -406,7 +409,7 @@ static void repeated_stalls_explain_any_missed_deadline(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_crash_is_a_failure_only_if_an_expectation_forbids_it),
+        cmocka_unit_test(a_crash_after_a_fault_fails_whatever_is_expected),
         cmocka_unit_test(each_scripted_fault_needs_its_own_evidence),
         cmocka_unit_test(a_violation_outranks_an_aborted_run),
         cmocka_unit_test(restarted_nodes_must_come_back),
