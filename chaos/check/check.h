@@ -220,6 +220,8 @@ struct check_timeline {
         *startup; /* the periods before the workload, if faults could come then */
     size_t startup_count;
     bool disturbed_startup; /* A fault had an effect in that time. */
+    /* Unless this is 0, the nodes that restart in the last period had all responded by then. */
+    uint64_t late_response_ns;
 };
 
 /* ---- sets, queues ------------------------------------------------------------------------------

@@ -5,8 +5,8 @@
 #include "chaos/check/data/collections.h"
 #include "chaos/check/liveness/progress.h"
 
-/* Without "within", a node that is still silent at the end must have had this much more than
- * twice the time of its first start. */
+/* Without "within", a node that never responds again is blamed only if the load has given it this
+ * much more than twice the time of its first start. */
 #define COME_BACK_NS (3 * NS_PER_S)
 
 static void blame_crash(struct checker *checker, const struct check_crash *crash, const char *more)
@@ -45,6 +45,19 @@ static bool is_starting(const struct check_period *period, size_t node)
     return node_set_has(period->restarting, node) || period->exit[node] == CHECK_EXIT_RESTARTS;
 }
 
+/* Returns whether a node that was starting at the end of the load has responded in time since. */
+static bool came_back_late(const struct checker *checker, size_t node)
+{
+    const struct check_timeline *timeline = checker->timeline;
+    size_t first = timeline->count;
+    while (first > 0 && node_set_has(timeline->periods[first - 1].restarting, node))
+        first--;
+    return first < timeline->count && timeline->late_response_ns &&
+           (!checker->expectation->within_ns ||
+            timeline->late_response_ns <=
+                timeline->periods[first].begin_ns + checker->expectation->within_ns);
+}
+
 /* Fails if the node stayed silent for too long after a restart. The time counts only while no other
  * fault is active, because a node may need its peers in order to start. */
 static bool blame_silence(struct checker *checker, size_t node)
@@ -58,7 +71,8 @@ static bool blame_silence(struct checker *checker, size_t node)
             (!period->faulty || period->only_restarting) && is_starting(period, node);
         silent_ns = must_respond ? silent_ns + period->end_ns - period->begin_ns : 0;
         if (within_ns ? silent_ns <= within_ns
-                      : i + 1 < timeline->count || silent_ns < COME_BACK_NS + 2 * start_ns)
+                      : i + 1 < timeline->count || silent_ns < COME_BACK_NS + 2 * start_ns ||
+                            came_back_late(checker, node))
             continue;
         if (progress_stalls_explain(checker, period->end_ns - silent_ns, period->end_ns))
             continue;
@@ -88,6 +102,8 @@ void checker_come_back(struct checker *checker)
                      memchr(last->membership, CHECK_NO_MEMBER, timeline->node_count) ? "member"
                                                                                      : "node");
     for (size_t node = 0; node < timeline->node_count && !blame_silence(checker, node); node++) {
+        if (came_back_late(checker, node))
+            continue;
         if ((!node_set_has(last->alive & ~last->incomplete, node) || is_starting(last, node)) &&
             last->membership[node] != CHECK_NO_MEMBER && checker->result->cause != CAUSE_NO_SERVICE)
             checker_untested(checker,

@@ -81,6 +81,7 @@ struct cluster_outcome {
     /* The node is down, but it did not stop gracefully, or its power loss could not have
      * reached its data. */
     bool failed;
+    bool is_stateless; /* The power loss has failed only because no node has written any file. */
 };
 
 /* A node, or one of its processes, has ended although no step asked for that. */

@@ -411,6 +411,7 @@ int nemesis_await_late_restarts(struct nemesis *nemesis, uint64_t until_ns, stru
                 return code;
         }
     }
+    nemesis->periods.late_response_ns = nemesis->state.restarting ? nemesis_now(nemesis) : 0;
     for (size_t i = 0; i < nemesis->state.count; i++)
         if (node_set_has(nemesis->state.restarting, i) &&
             !(nemesis->records[nemesis->nodes[i].process_record].nodes & nemesis->replacing))

@@ -60,8 +60,10 @@ bool nemesis_expects_command(const struct nemesis *nemesis, uint64_t within_ns);
 int nemesis_advance(struct nemesis *nemesis, uint64_t *next_ns, struct error *error);
 /* Calls nemesis_advance until the timeline is over. Returns -ECANCELED when interrupted. */
 int nemesis_play(struct nemesis *nemesis, struct error *error);
-/* Without an expectation about data, a power loss is proved if these operations met its outage. */
-void nemesis_prove_outages(struct nemesis *nemesis, const struct history *history);
+/* Without an expectation about data, a power loss is proved if these operations met its outage,
+ * or if the traffic of the command did. The command may be NULL. */
+void nemesis_prove_outages(struct nemesis *nemesis, const struct history *history,
+                           const struct check_command *command);
 /* Settles the proofs that are still pending, and removes all partitions and faults. */
 int nemesis_finish(struct nemesis *nemesis, struct error *error);
 /* Plays the checks with `at: end` one after another. Call it after nemesis_finish. */

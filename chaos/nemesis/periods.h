@@ -49,9 +49,10 @@ struct periods {
     size_t stall_count;
     struct check_fault *faults; /* See spans.h. */
     size_t fault_count;
-    unsigned idle_kinds; /* These default kinds of random faults had nothing to act on. */
-    uint64_t stalled_ns; /* for how long, in total, the machine did not let the nemesis run */
-    uint64_t halted_ns;  /* for how long, in total, the timeline waited for new leaders */
+    uint64_t late_response_ns; /* as in struct check_timeline */
+    unsigned idle_kinds;       /* These default kinds of random faults had nothing to act on. */
+    uint64_t stalled_ns;       /* for how long, in total, the machine did not let the nemesis run */
+    uint64_t halted_ns;        /* for how long, in total, the timeline waited for new leaders */
 };
 
 /* Ends the current period at at_ns and begins one with this state. If the checkers would see no

@@ -203,6 +203,7 @@ int load_play(struct load *load, struct nemesis *nemesis, struct error *error)
     load->started_ns = load->seen_ns = monotonic_now_ns();
     code = nemesis_play(nemesis, error);
     end_command(load, code == 0);
+    nemesis_prove_outages(nemesis, &load->history, &load->command);
     count_faults(load, nemesis);
     return code;
 }

@@ -135,8 +135,7 @@ int load_audit(struct load *load, const struct driver_setup *setup, struct nemes
                                 .baseline = &load->baseline};
     direct_end_abandoned(setup, periods->items[periods->count - 1].alive);
     int code = audit_run(&audit, &load->audit, error);
-    if (code < 0 || !fault_policy_of(load->experiment)->demands_full_recovery)
-        return code;
-    return nemesis_await_late_restarts(nemesis, access.began_ns + load->experiment->audit.within_ns,
-                                       error);
+    return code
+               ?: nemesis_await_late_restarts(
+                      nemesis, access.began_ns + load->experiment->audit.within_ns, error);
 }

@@ -628,8 +628,8 @@ static int play(struct run *run, struct error *error)
         code = load_drain(&run->load, run->nemesis, error);
     load_stop(&run->load, code < 0, report);
     report->observed.end_ns = monotonic_now_ns();
-    nemesis_prove_outages(run->nemesis, &run->load.history);
-    nemesis_prove_outages(run->nemesis, &run->load.probe_history);
+    nemesis_prove_outages(run->nemesis, &run->load.history, NULL);
+    nemesis_prove_outages(run->nemesis, &run->load.probe_history, NULL);
     if (code == 0)
         code = nemesis_finish(run->nemesis, error);
     if (code == 0) {

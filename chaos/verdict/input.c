@@ -108,6 +108,7 @@ struct verdict_input verdict_input_create(const struct experiment_cluster *clust
         .disturbed_startup = nemesis_disturbed_startup(observed->records, observed->record_count),
         .startup = periods ? periods->startup : NULL,
         .startup_count = periods ? periods->startup_count : 0,
+        .late_response_ns = periods ? periods->late_response_ns : 0,
         .has_thread_stalls = observed->thread_stalls > 0,
         .stalls = periods ? periods->stalls : NULL,
         .stall_count = periods ? periods->stall_count : 0,

@@ -453,7 +453,9 @@ bool coverage_election_was_held(struct coverage *coverage)
 bool coverage_node_was_restarted(struct coverage *coverage)
 {
     const struct check_timeline *timeline = coverage->checker.timeline;
-    size_t restarts = 0;
+    size_t restarts = timeline->late_response_ns
+                          ? node_set_count(timeline->periods[timeline->count - 1].restarting)
+                          : 0;
     for (size_t i = 1; i < timeline->count; i++)
         for (size_t node = 0; node < timeline->node_count; node++)
             restarts += node_set_has(timeline->periods[i - 1].restarting, node) &&

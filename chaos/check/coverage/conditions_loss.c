@@ -7,9 +7,24 @@
 #include "chaos/experiment/type.h"
 
 struct outage {
+    const struct checker *checker;
     const struct writes *writes;
-    uint64_t down_ns, restart_ns;
+    node_set nodes, others; /* the restarted nodes, and those that stay alive */
+    uint64_t down_ns, restart_ns, back_ns;
 };
+
+/* A cluster that keeps serving cannot help writing while some of its nodes restart. Such a write
+ * belongs to the data that the restart must not lose, unless the new process has acknowledged it. */
+static bool went_around(const struct outage *outage, const struct history_operation *write)
+{
+    node_set clientless = outage->checker->timeline->clientless;
+    size_t node = checker_node_index(outage->checker, write->node);
+    if (node == CHECKER_NO_NODE || !(outage->others & ~clientless) || outage->nodes & clientless)
+        return false;
+    return write->resent_ns < outage->back_ns &&
+           (node_set_has(outage->nodes, node) ? write->settled_ns : write->invoke_ns) <
+               outage->back_ns;
+}
 
 /* Returns whether the write may have hidden a loss by overwriting the key after the restart. A
  * write that began before the outage can do so if its client retries. */
@@ -39,7 +54,8 @@ static bool could_show_loss(const struct outage *outage, const struct history_op
         values->count ? writes_find_value(writes, key, values->items[0]) : NULL;
     bool is_earlier_attempt = seen && seen->operation->invoke_ns < outage->restart_ns &&
                               read->return_ns < seen->operation->resent_ns;
-    if (seen && !is_earlier_attempt && may_hide(outage, seen))
+    if (seen && !is_earlier_attempt && may_hide(outage, seen) &&
+        !went_around(outage, seen->operation))
         return false;
     for (size_t i = writes_find_key(writes, key);
          i < writes->count && writes->entries[i].key == key &&
@@ -108,7 +124,7 @@ bool coverage_loss_could_be_seen(struct coverage *coverage)
         return true;
     for (size_t i = 1; i < checker->timeline->count; i++) {
         node_set restarted = periods[i].restarting & ~periods[i - 1].restarting;
-        size_t down = i;
+        size_t down = i, back = i;
         /* A node that is outside the cluster, or is only joining it, has no data to lose. */
         for (size_t node = 0; node < checker->timeline->node_count; node++)
             if (periods[i].membership[node] == CHECK_NO_MEMBER ||
@@ -119,10 +135,14 @@ bool coverage_loss_could_be_seen(struct coverage *coverage)
             continue;
         while (down > 0 && !(periods[down - 1].alive & restarted))
             down--;
+        while (back + 1 < checker->timeline->count && periods[back + 1].restarting & restarted)
+            back++;
         if (!writes.count)
             writes_collect(&writes, checker->history);
-        bool covered = is_covered(
-            checker, &(struct outage){&writes, periods[down].begin_ns, periods[i].begin_ns});
+        bool covered =
+            is_covered(checker, &(struct outage){checker, &writes, restarted, periods[i].alive,
+                                                 periods[down].begin_ns, periods[i].begin_ns,
+                                                 periods[back].end_ns});
         uncovered_ns = periods[i].begin_ns;
         restarts++;
         seen += covered;

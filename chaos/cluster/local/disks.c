@@ -477,6 +477,8 @@ static void note_power_off(struct real_cluster *cluster, struct local_node *node
     }
     cluster->local->blackout_ns = all_are_off ? outcome->effect_ns : cluster->local->blackout_ns;
     outcome->failed = unused || effect->missed || disk->shared.length;
+    outcome->is_stateless =
+        unused && !effect->missed && !disk->shared.length && !disk->outside.length;
     disk_effect_format(effect, DISK_POWER_OFF, &outcome->evidence);
     if (disk->outside.length)
         text_append(&outcome->evidence, "; %s is outside {dir} and can lose nothing",

@@ -147,11 +147,15 @@ int nemesis_send_signal(struct play *play, struct error *error)
     return code;
 }
 
-static bool expects_data(const struct experiment *experiment)
+/* The user's own command may be about data, but not if the nodes store nothing at all. */
+static bool expects_data(const struct experiment *experiment, bool is_stateless)
 {
-    for (size_t i = 0; i < experiment->expectation_count; i++)
-        if (expectation_type_of(experiment->expectations[i].kind)->concerns_data == EXPECTATION_YES)
+    for (size_t i = 0; i < experiment->expectation_count; i++) {
+        const struct expectation_type *type = expectation_type_of(experiment->expectations[i].kind);
+        if (type->concerns_data == EXPECTATION_YES &&
+            (!is_stateless || type->input == INPUT_VALUES))
             return true;
+    }
     return false;
 }
 
@@ -187,10 +191,12 @@ static void note_outcome(struct nemesis *nemesis, size_t node, struct cluster_ou
         text_append(&outcome->evidence, "; the node was already down");
         outcome->failed = true;
     }
-    bool failed = !nemesis_describe_aim(record, node, &outcome->evidence) || outcome->failed ||
-                  record->proof == NEMESIS_UNPROVED;
-    record->awaits_load |= failed && record->step->disk.kind == DISK_POWER_OFF &&
-                           !expects_data(nemesis->setup.experiment);
+    bool has_missed = !nemesis_describe_aim(record, node, &outcome->evidence) ||
+                      record->proof == NEMESIS_UNPROVED;
+    bool failed = has_missed || outcome->failed;
+    record->awaits_load |=
+        failed && record->step->disk.kind == DISK_POWER_OFF &&
+        !expects_data(nemesis->setup.experiment, outcome->is_stateless && !has_missed);
     nemesis_add_evidence(nemesis, index,
                          record->awaits_load ? NEMESIS_PENDING
                          : failed            ? NEMESIS_UNPROVED
@@ -198,14 +204,17 @@ static void note_outcome(struct nemesis *nemesis, size_t node, struct cluster_ou
                          text_get(&outcome->evidence));
 }
 
-static bool met_outage(const struct nemesis *nemesis, const struct history *history, size_t node,
-                       uint64_t begin_ns)
+static bool met_outage(const struct nemesis *nemesis, const struct history *history,
+                       const struct check_command *command, size_t node, uint64_t begin_ns)
 {
     uint64_t end_ns = UINT64_MAX;
     for (size_t i = nemesis->periods.count;
          i-- > 0 && nemesis->periods.items[i].begin_ns > begin_ns;)
         if (node_set_has(nemesis->periods.items[i].alive, node))
             end_ns = nemesis->periods.items[i].begin_ns;
+    for (size_t i = 0; command && i < command->traffic_count; i++)
+        if (command->traffic_ns[i] >= begin_ns && command->traffic_ns[i] < end_ns)
+            return true;
     for (size_t i = 0; i < history->count && history->operations[i].invoke_ns < end_ns; i++) {
         const struct history_operation *operation = &history->operations[i];
         if (operation->settled_ns > begin_ns &&
@@ -217,13 +226,14 @@ static bool met_outage(const struct nemesis *nemesis, const struct history *hist
     return false;
 }
 
-void nemesis_prove_outages(struct nemesis *nemesis, const struct history *history)
+void nemesis_prove_outages(struct nemesis *nemesis, const struct history *history,
+                           const struct check_command *command)
 {
     for (size_t i = 0; i < nemesis->played; i++) {
         const struct nemesis_record *record = &nemesis->records[i];
         for (size_t node = 0; record->awaits_load && node < nemesis->state.count; node++)
             if (record->proof == NEMESIS_PENDING && node_set_has(record->nodes, node) &&
-                met_outage(nemesis, history, node, record->effect_ns))
+                met_outage(nemesis, history, command, node, record->effect_ns))
                 nemesis_set_proof(nemesis, i, NEMESIS_PROVED,
                                   "the load met the outage, in which no file could lose data");
     }

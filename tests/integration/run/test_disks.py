@@ -330,6 +330,19 @@ def test_a_power_loss_needs_no_data_and_fails_no_check():
         assert not steps or 'lost power' in output, output
 
 
+def test_a_command_that_meets_the_outage_of_a_stateless_node_passes():
+    """The command connects until it has seen the node down and then up again."""
+    connect = 'timeout 0.3 bash -c ": </dev/tcp/{address.n1}/8080"'
+    script = f'while {connect}; do sleep .05; done; until {connect}; do sleep .05; done'
+    Path('stateless.yaml').write_text(json.dumps({
+        'name': 'stateless',
+        'cluster': {'network': 'lab', 'nodes': 1, 'ports': {'http': 8080},
+                    'command': ['/usr/bin/python3', '-m', 'http.server', '8080']},
+        'workload': {'command': ['sh', '-c', script]},
+        'timeline': [{'at': '300ms', 'power-off': 'n1', 'for': '1s'}]}))
+    assert 'the load met the outage' in run('sever', 'run', 'stateless.yaml', '--out', 'out')
+
+
 def test_an_ordinary_user_needs_only_dev_fuse():
     if 'TSAN_OPTIONS' in os.environ:
         pytest.skip("ThreadSanitizer's thread keeps a process out of a user namespace")

@@ -4,7 +4,7 @@ import os
 import subprocess
 from pathlib import Path
 
-from harness import sever
+from harness import PASS, UNKNOWN, sever
 
 REQUIRES = ['namespaces']
 SERVER = ('raftkv --id n1 --bind {address} --peer-port 16379 --peers n1={address}:16379 '
@@ -71,6 +71,17 @@ def test_a_loop_is_noticed_while_a_client_waits_for_its_last_operation():
     done = subprocess.run(['sever', 'run', 'restart.yaml', '--out', 'out'], text=True,
                           capture_output=True, timeout=50)
     assert done.returncode == 1 and 'is in a restart loop' in done.stdout, done
+
+
+def test_a_node_that_responds_only_after_the_load_has_come_back():
+    for sentence, status in ('all nodes come back', PASS), ('all nodes come back within 1s', UNKNOWN):
+        Path('restart.yaml').write_text(json.dumps({
+            'name': 'a slow start', 'duration': '1s',
+            'cluster': {'nodes': 1, 'ports': {'client': 6379}, 'ready': {'within': '30s'},
+                        'command': ['sh', '-c', f'mkdir once || sleep 2; exec {SERVER}']},
+            'workload': {'kind': 'register', 'clients': 1, 'timeout': '200ms'},
+            'timeline': [{'at': '600ms', 'restart': 'n1'}], 'expect': [sentence]}))
+        sever(status, 'run', 'restart.yaml')
 
 
 def test_steps_apply_to_a_node_that_awaits_its_restart():

@@ -640,6 +640,21 @@ static void reads_of_overwritten_keys_do_not_cover_a_restart(void **state)
                        CHECK_UNKNOWN, "no read could have shown a loss");
 }
 
+static void writes_through_other_nodes_do_not_hide_a_rolling_restart(void **state)
+{
+    (void)state;
+    for (uint64_t seed = 1; seed <= 10; seed++) {
+        struct played played;
+        play(RAFTKV
+             "workload: {kind: register, clients: 9, keys: 1, rate: 3000}\n"
+             "timeline: [{at: 1s, restart: n1}, {at: 2s, restart: n2}, {at: 3s, restart: n3}]\n"
+             "expect: [linearizable]\n",
+             seed, &played);
+        assert_verdict(&played, CHECK_PASS, "operations");
+        forget(&played);
+    }
+}
+
 static void corrupt_audit_responses_do_not_show_that_the_cluster_serves(void **state)
 {
     (void)state;
@@ -702,6 +717,7 @@ int main(void)
         cmocka_unit_test(a_total_loss_always_fails),
         cmocka_unit_test(a_write_that_is_sent_again_does_not_hide_a_loss),
         cmocka_unit_test(reads_of_overwritten_keys_do_not_cover_a_restart),
+        cmocka_unit_test(writes_through_other_nodes_do_not_hide_a_rolling_restart),
         cmocka_unit_test(corrupt_audit_responses_do_not_show_that_the_cluster_serves),
     };
     return cmocka_run_group_tests_name("coverage", tests, NULL, NULL);
