@@ -128,7 +128,8 @@ struct check_role {
     uint64_t at_ns;
     size_t node;
     bool leads;
-    uint64_t term; /* 0 if the node reports no term */
+    uint64_t term;     /* 0 if the node reports no term */
+    bool seeks_leader; /* It is a candidate, or has stopped naming a leader. */
 };
 /* A node gave the same role in consecutive responses. A response may describe any moment
  * since its request, so the span lasts only from the first response to the last request. */

@@ -60,6 +60,7 @@ enum check_condition {
     CONDITION_LOSS_COULD_BE_SEEN,
     CONDITION_LOCK_HELD_IN_RESTART,
     CONDITION_MEMBERSHIP_OBSERVED,
+    CONDITION_BOUND_COULD_BE_EXCEEDED,
     CHECK_CONDITIONS,
 };
 struct check_conditions { /* Each has one bit for each condition. */

@@ -18,7 +18,7 @@ struct nemesis_events { /* Each may be NULL. A record is valid only during the c
     void (*on_play)(void *context, const struct nemesis_record *record);
     void (*on_step)(void *context, const struct nemesis_record *record);
     void (*on_proof)(void *context, const struct nemesis_record *record);
-    /* A step with `until` has finished waiting. `leaders` is empty if nobody has taken over. */
+    /* A step with `until` has waited for a leader. `leaders` is empty if nobody has taken over. */
     void (*on_takeover)(void *context, const struct nemesis_record *record, node_set leaders,
                         uint64_t waited_ns);
     void (*on_exit)(void *context, const struct nemesis_exit *exit);

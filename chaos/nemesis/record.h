@@ -39,11 +39,12 @@ struct nemesis_record {
     size_t number;                 /* It selects the step's random choices, and counts from 0. */
     node_set nodes;                /* the selected nodes, if the step has one group */
     node_set leader;               /* the node that led, if the step had to know */
-    node_set commands;   /* the set of nodes on which the command of a run has not ended */
-    node_set held;       /* the nodes on which its `process` is still killed or paused */
-    node_set subjects;   /* the nodes for which a request of the step is pending */
-    node_set successors; /* The timeline halts until one of these nodes leads. */
-    uint64_t halted_ns;  /* for how long, in total, the timeline had halted before the step */
+    node_set commands;    /* the set of nodes on which the command of a run has not ended */
+    node_set held;        /* the nodes on which its `process` is still killed or paused */
+    node_set subjects;    /* the nodes for which a request of the step is pending */
+    node_set successors;  /* The timeline halts until one of these nodes leads. */
+    uint64_t takeover_ns; /* when one of them did, or the time for that was over */
+    uint64_t halted_ns;   /* for how long, in total, the timeline had halted before the step */
     uint64_t began_ns, done_ns; /* when it was first tried, and when it had taken effect */
     uint64_t played_ns;         /* when it had finished waiting for its nodes or its trigger */
     uint64_t aimed_ns;          /* when it had finished waiting for a disk operation, if it did */

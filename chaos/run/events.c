@@ -87,7 +87,7 @@ void events_print_takeover(const struct event_printer *printer, const struct nem
                            node_set leaders, uint64_t waited_ns)
 {
     event_log_print(printer->event_log, record->done_ns + waited_ns, EVENT_LOG_PROGRESS,
-                    "%s has taken over after %.2f s, and the timeline continues",
+                    "%s has taken over after %.2f s",
                     leaders ? node_name(printer, node_set_first(leaders)) : "no other node",
                     (double)waited_ns / (double)NS_PER_S);
 }

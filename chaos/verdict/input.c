@@ -17,11 +17,18 @@ static struct check_role *convert_roles(const struct experiment_cluster *cluster
                                         const struct report_role_change *changes, size_t count)
 {
     struct check_role *roles = memory_allocate_zeroed(count + 1, sizeof(*roles));
-    for (size_t i = 0; i < count; i++)
-        roles[i] = (struct check_role){.at_ns = changes[i].at_ns,
-                                       .node = changes[i].node,
-                                       .leads = verdict_is_leader(cluster, changes[i].role),
-                                       .term = strtoull(changes[i].term, NULL, 10)};
+    node_set names_leaders = 0;
+    for (size_t i = 0; i < count; i++) {
+        const struct report_role_change *change = &changes[i];
+        roles[i] = (struct check_role){.at_ns = change->at_ns,
+                                       .node = change->node,
+                                       .leads = verdict_is_leader(cluster, change->role),
+                                       .term = strtoull(change->term, NULL, 10)};
+        roles[i].seeks_leader =
+            strstr(change->role, "candidate") ||
+            (!roles[i].leads && !change->leader[0] && node_set_has(names_leaders, change->node));
+        names_leaders |= change->leader[0] ? node_set_of(change->node) : 0;
+    }
     return roles;
 }
 

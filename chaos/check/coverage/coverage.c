@@ -16,6 +16,8 @@ struct row {
 
 #define MORE_LOAD "raise the workload's 'rate' or the 'duration', and check its 'mix'"
 #define LONGER_FAULT "make the fault last longer than the deadline"
+#define MORE_TIME                                                                                  \
+    "make the faults and the run last longer than the bound, or raise the workload's 'rate'"
 
 static const struct row linearizable = {{coverage_fault_was_exercised, coverage_minority_was_read,
                                          coverage_reads_could_be_stale,
@@ -27,7 +29,7 @@ static const struct row transactions = {{coverage_fault_was_exercised, coverage_
                                         MORE_LOAD};
 static const struct row behind = {{coverage_fault_was_exercised, coverage_minority_was_read,
                                    coverage_reads_could_be_stale, coverage_loss_could_be_seen},
-                                  MORE_LOAD};
+                                  MORE_TIME};
 static const struct row balances = {{coverage_fault_was_exercised, coverage_minority_was_read},
                                     MORE_LOAD};
 static const struct row offsets = {{coverage_fault_was_exercised, coverage_minority_was_read},
@@ -37,7 +39,7 @@ static const struct row adds_up = {
     MORE_LOAD};
 static const struct row seen = {
     {coverage_fault_was_exercised, coverage_minority_was_read, coverage_convergence_was_read},
-    MORE_LOAD};
+    MORE_TIME};
 static const struct row lost = {
     {coverage_fault_was_exercised, coverage_minority_was_written, coverage_write_was_at_risk},
     "the run needs a fault, acknowledged writes and a final read"};
@@ -76,7 +78,8 @@ static const struct row no_crash = {{coverage_fault_was_exercised}, NULL};
 static const struct row come_back = {{coverage_node_was_restarted}, NULL};
 static const struct row one_leader = {{coverage_election_was_held, coverage_terms_were_reported},
                                       NULL};
-static const struct row single_leader = {{coverage_roles_were_observed}, NULL};
+static const struct row single_leader = {
+    {coverage_roles_were_observed, coverage_overlap_could_grow}, NULL};
 static const struct row checks = {{coverage_check_followed_fault}, NULL};
 static const struct row logs = {{coverage_logs_have_lines, coverage_fault_was_exercised}, NULL};
 static const struct row invariants = {

@@ -16,6 +16,7 @@
 #include <stdlib.h>
 
 #include "chaos/check/checker.h"
+#include "chaos/check/data/staleness.h"
 #include "chaos/check/parts.h"
 #include "proxy/base/sorted.h"
 #include "proxy/base/text.h"
@@ -48,6 +49,7 @@ struct key {
 };
 
 struct lag {
+    struct staleness *staleness;
     size_t reads, behind;
     size_t tested; /* the number of reads that could have been too stale */
     uint64_t longest_ns;
@@ -192,6 +194,8 @@ static void look_at_reads(const struct key *key, uint64_t within_ns, struct lag 
         }
         struct replacement end = find_end(key, ANY_CLIENT, value);
         uint64_t behind_ns = time_since(end, read);
+        staleness_note(lag->staleness, &key->history->operations[read->index],
+                       behind_ns ? end.done_ns : HISTORY_NEVER);
         lag->behind += behind_ns > within_ns;
         if (behind_ns > lag->longest_ns) {
             lag->longest_ns = behind_ns;
@@ -211,6 +215,7 @@ static void look_at_key(const struct checker *checker, const struct parts *parts
     collect_values(&key);
     collect_replacements(&key);
     look_at_reads(&key, checker->expectation->within_ns, lag);
+    staleness_end_key(lag->staleness);
     free(key.values);
     free(key.replacements);
 }
@@ -234,6 +239,7 @@ void checker_behind(struct checker *checker)
         checker_conclude(checker, CAUSE_CHECKER_LIMIT, "the history needs too much memory");
         return;
     }
+    lag.staleness = staleness_create(checker);
     for (size_t i = 0; i < parts.count; i++)
         look_at_key(checker, &parts, &parts.items[i], &lag);
     parts_free(&parts);
@@ -268,4 +274,5 @@ void checker_behind(struct checker *checker)
         checker_conclude(checker, CAUSE_NONE, "%zu reads were at most %.3g s stale%s", lag.reads,
                          checker_seconds(lag.longest_ns), back);
     }
+    staleness_conclude(lag.staleness, checker);
 }

@@ -13,6 +13,7 @@
 #include "chaos/check/checker.h"
 #include "chaos/check/data/collections.h"
 #include "chaos/check/data/elements.h"
+#include "chaos/check/data/staleness.h"
 #include "chaos/history/reads.h"
 #include "proxy/base/array.h"
 #include "proxy/base/sorted.h"
@@ -69,6 +70,7 @@ struct checking {
     size_t cursor, binding; /* indexes into `acknowledged`; see find_missing and is_tested */
     struct heap left, removed;
 
+    struct staleness *staleness;
     size_t reads, tested;
     struct violations unexpected, twice, lacking, not_removed;
     uint64_t longest_ns; /* the longest time that an acknowledged addition was missing */
@@ -223,6 +225,7 @@ static void check_read(struct checking *self, bool first)
     const struct history_operation *missing = find_missing(self),
                                    *removal = find_ignored_removal(self);
     uint64_t missing_ns = missing ? age_of(self, missing->return_ns) : 0;
+    staleness_note(self->staleness, self->read, missing ? missing->return_ns : HISTORY_NEVER);
     self->reads++;
     self->tested += is_tested(self);
     self->longest_ns = missing_ns > self->longest_ns ? missing_ns : self->longest_ns;
@@ -320,11 +323,14 @@ void checker_seen(struct checker *checker)
     struct span span = span_of(checker);
     bool after = checker->expectation->phase == EXPERIMENT_PHASE_AFTER;
     struct checking self = {.history = checker->history,
+                            .staleness = staleness_create(checker),
                             .within_ns = checker->expectation->within_ns,
                             .known_ns = after ? span.from_ns : 0};
     collect(&self);
     check_reads(&self, span);
+    staleness_end_key(self.staleness);
     conclude(checker, &self);
+    staleness_conclude(self.staleness, checker);
     elements_free(&self.elements);
     free(self.acknowledged);
     free(self.left.entries);

@@ -387,6 +387,69 @@ static struct rise find_rise(const struct checker *checker, uint64_t from, uint6
     return rise;
 }
 
+/* Returns whether the term may be about to rise, as far as the nodes with a majority report. */
+static bool is_electing(const struct checker *checker, const struct check_period *period,
+                        uint64_t at_ns)
+{
+    const struct check_timeline *timeline = checker->timeline;
+    bool is_sought = false, has_leader = false, had_leader = false;
+    for (size_t i = 0; i < timeline->role_count; i++)
+        had_leader |= timeline->roles[i].leads;
+    for (size_t node = 0; node < timeline->node_count; node++) {
+        const struct check_role *role = role_at(checker, node, at_ns);
+        if (!role || is_lost(period, node) || period->membership[node] != CHECK_MEMBER)
+            continue;
+        is_sought |= role->seeks_leader;
+        has_leader |= role->leads;
+    }
+    if (!has_majority(timeline, period))
+        return false;
+    /* During a fault, the majority may not have missed its leader yet, and then never will. */
+    if (at_ns < timeline->periods[timeline->count - 1].end_ns)
+        return is_sought && !has_leader;
+    return is_sought || (had_leader && !has_leader);
+}
+
+/* Returns when the run's last election was over, or HISTORY_NEVER. The nodes also report their
+ * roles during the audit, but the end of the load has healed whatever fault was still active. */
+static uint64_t find_end_of_elections(const struct checker *checker)
+{
+    const struct check_timeline *timeline = checker->timeline;
+    const struct check_period *last = &timeline->periods[timeline->count - 1];
+    uint64_t audited_ns = timeline->audit ? timeline->audit->ended_ns : 0;
+    if (!is_electing(checker, last, last->end_ns))
+        return last->end_ns;
+    return !last->faulty && audited_ns > last->end_ns && !is_electing(checker, last, audited_ns)
+               ? audited_ns
+               : HISTORY_NEVER;
+}
+
+/* An election that a heal or the end of the run has cut short might have exceeded the limit. */
+static void doubt_unfinished_elections(struct checker *checker)
+{
+    const struct check_timeline *timeline = checker->timeline;
+    enum experiment_phase phase = checker->expectation->phase;
+    if (checker->result->verdict != CHECK_PASS || phase == EXPERIMENT_PHASE_BEFORE)
+        return;
+    if (phase != EXPERIMENT_PHASE_DURING && find_end_of_elections(checker) == HISTORY_NEVER)
+        checker_untested(checker, CAUSE_DRAWN_FAULTS,
+                         "the run ended during an election, which may raise the term further");
+    if (phase == EXPERIMENT_PHASE_AFTER ||
+        !fault_policy_of(checker->expectation)->needs_every_fault)
+        return;
+    for (size_t i = 0; i < timeline->count; i++) {
+        const struct check_period *period = &timeline->periods[i];
+        bool ends_fault =
+            period->faulty && !period->only_restarting &&
+            (i + 1 == timeline->count || !period[1].faulty || period[1].only_restarting);
+        if (ends_fault && is_electing(checker, period, period->end_ns - 1))
+            checker_untested(checker, CAUSE_DRAWN_FAULTS,
+                             "the fault ended at %.2f s, during an election that it might have "
+                             "prolonged; use 'until: new leader'",
+                             checker_time(checker, period->end_ns));
+    }
+}
+
 /* Returns when the window's majority first has a leader, or HISTORY_NEVER. A node that was paused
  * or cut off may still claim to lead when the window begins, so one that resigns within a second is
  * ignored. */
@@ -461,8 +524,11 @@ void checker_terms(struct checker *checker)
     if (fault_policy_of(expectation)->faults_overlap &&
         expectation->phase != EXPERIMENT_PHASE_BEFORE) {
         check_terms_of_windows(checker);
+        doubt_unfinished_elections(checker);
         return;
     }
+    if (timeline->count && find_end_of_elections(checker) != HISTORY_NEVER)
+        end_ns = find_end_of_elections(checker);
     if (expectation->phase == EXPERIMENT_PHASE_BEFORE)
         end_ns = checker->begin_ns;
     if (expectation->phase == EXPERIMENT_PHASE_DURING) {
@@ -483,4 +549,5 @@ void checker_terms(struct checker *checker)
                          "from %llu to %llu, by %llu (%llu allowed)", (unsigned long long)rise.from,
                          (unsigned long long)rise.to, (unsigned long long)rise.by,
                          (unsigned long long)expectation->count);
+    doubt_unfinished_elections(checker);
 }

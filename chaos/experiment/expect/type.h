@@ -102,6 +102,17 @@ bool expectation_any_demands(const struct experiment *experiment, enum expectati
 /* Returns whether the expectation fails if acknowledged data is missing at the end of the run. */
 bool expectation_concerns_final_data(const struct experiment_expectation *expectation);
 
+/* Returns whether it tolerates two leaders or stale data for some time while a fault is active. A
+ * fault has to last longer than that to test it. */
+static inline bool expectation_bounds_fault(const struct experiment_expectation *expectation)
+{
+    const struct expectation_type *type = expectation_type_of(expectation->kind);
+    bool limits_leaders = type->input == INPUT_ROLES && type->demand == DEMAND_SAFETY;
+    return expectation->within_ns && (limits_leaders || type->subject == SUBJECT_FRESHNESS) &&
+           expectation->phase != EXPERIMENT_PHASE_BEFORE &&
+           expectation->phase != EXPERIMENT_PHASE_AFTER;
+}
+
 /* Returns whether it sets a limit for a share of the requests, as availability and latency do. */
 static inline bool expectation_is_share(const struct experiment_expectation *expectation)
 {

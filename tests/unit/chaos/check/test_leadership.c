@@ -209,6 +209,28 @@ static void without_faults_nothing_is_tested(void **state)
            "not tested: no leader was ever cut off, stopped or killed");
 }
 
+static void an_unfinished_election_prevents_a_pass(void **state)
+{
+    (void)state;
+    struct check_period periods[3];
+    struct check_timeline timeline = split(periods);
+    struct experiment_expectation terms = {.kind = EXPECT_TERMS, .at_most = true, .count = 1};
+    struct check_role roles[] = {reports(2, 0, true, 2), reports(2, 17000, false, 2),
+                                 reports(3, 19000, true, 5)};
+    expect(terms, &timeline, roles, 3, CHECK_UNKNOWN,
+           "not tested: the run ended during an election, which may raise the term further");
+    timeline.audit = &(struct check_audit){.ended_ns = 20 * NS_PER_S};
+    expect(terms, &timeline, roles, 3, CHECK_FAIL, "from 2 to 5, by 3 (1 allowed)");
+    roles[2].term = 3;
+    expect(terms, &timeline, roles, 3, CHECK_PASS, "from 2 to 3, by 1 (1 allowed)");
+    roles[1].at_ns = 11 * NS_PER_S;
+    roles[1].seeks_leader = true;
+    roles[2] = reports(2, 13000, true, 3);
+    expect(terms, &timeline, roles, 3, CHECK_UNKNOWN,
+           "not tested: the fault ended at 12.00 s, during an election that it might have "
+           "prolonged; use 'until: new leader'");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -219,6 +241,7 @@ int main(void)
         cmocka_unit_test(a_killed_leader_counts_as_a_lost_leader),
         cmocka_unit_test(a_slow_container_stop_makes_the_deadline_uncertain),
         cmocka_unit_test(term_increases_are_limited_per_phase),
+        cmocka_unit_test(an_unfinished_election_prevents_a_pass),
         cmocka_unit_test(without_faults_nothing_is_tested),
     };
     return cmocka_run_group_tests_name("leadership", tests, NULL, NULL);

@@ -106,6 +106,33 @@ static void a_run_that_ends_in_a_tolerated_overlap_does_not_pass(void **state)
            LEADS(1, 17000, 17800));
 }
 
+static void a_heal_that_ends_a_tolerated_overlap_prevents_a_pass(void **state)
+{
+    (void)state;
+    periods[1].degraded = true;
+    EXPECT(CHECK_UNKNOWN, ALL, 8000, SPLIT_BRAIN);
+    periods[1].partitioned = true;
+    periods[1].side[0] = CHECK_SIDE_MINORITY;
+    EXPECT(CHECK_UNKNOWN, ALL, 8000, SPLIT_BRAIN);
+    EXPECT(CHECK_PASS, AFTER, 400, SPLIT_BRAIN);
+    EXPECT(CHECK_PASS, ALL, 8000, LEADS(0, 0, 9000), FOLLOWS(0, 9100, 18000), FOLLOWS(1, 0, 5900),
+           LEADS(1, 6000, 18000));
+}
+
+static void a_partition_without_a_failover_must_outlast_the_tolerance(void **state)
+{
+    (void)state;
+#define NO_FAILOVER                                                                                \
+    LEADS(0, 0, 18000), FOLLOWS(1, 0, 900), FOLLOWS(1, 1000, 1900), FOLLOWS(1, 2000, 18000)
+    periods[1].partitioned = true;
+    for (size_t node = 0; node < 2; node++) {
+        periods[1].side[node] = CHECK_SIDE_MINORITY;
+        periods[1].side[!node] = CHECK_SIDE_MAJORITY;
+        EXPECT(CHECK_UNKNOWN, ALL, 7000, NO_FAILOVER);
+        EXPECT(CHECK_PASS, ALL, 6999, NO_FAILOVER);
+    }
+}
+
 static void a_phase_without_a_leader_does_not_pass(void **state)
 {
     (void)state;
@@ -124,6 +151,9 @@ int main(void)
         cmocka_unit_test_setup(a_node_that_the_policy_restarts_needs_no_role, reset_periods),
         cmocka_unit_test_setup(a_silent_node_neither_fails_nor_passes, reset_periods),
         cmocka_unit_test_setup(a_run_that_ends_in_a_tolerated_overlap_does_not_pass, reset_periods),
+        cmocka_unit_test_setup(a_heal_that_ends_a_tolerated_overlap_prevents_a_pass, reset_periods),
+        cmocka_unit_test_setup(a_partition_without_a_failover_must_outlast_the_tolerance,
+                               reset_periods),
         cmocka_unit_test_setup(a_phase_without_a_leader_does_not_pass, reset_periods),
     };
     return cmocka_run_group_tests_name("overlap", tests, NULL, NULL);

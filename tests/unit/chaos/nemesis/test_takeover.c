@@ -13,10 +13,12 @@
 #define ROLES ", leader: 'role:leader'"
 #define ISOLATE "{at: 1s, isolate: leader, until: new leader"
 
-/* n1 always claims to lead. Times are milliseconds since the start of the timeline. */
+/* n1 claims to lead. Times are milliseconds since the start of the timeline. */
 struct fake {
-    uint64_t takeover_ms;  /* Unless this is 0, n2 also leads from then on. */
-    bool has_stale_leader; /* n3 claims to lead an earlier term. */
+    uint64_t takeover_ms;    /* Unless this is 0, n2 also leads from then on. */
+    bool has_stale_leader;   /* n3 claims to lead an earlier term. */
+    uint64_t resignation_ms; /* Unless this is 0, n1 stops leading then. */
+    const char *expectation;
     bool has_known_timeouts, lacks_roles;
     uint64_t seed, now_ms;
     node_set down, paused;
@@ -50,7 +52,8 @@ static enum cluster_node_state node_state(void *context, size_t node)
 static bool leads(void *context, size_t node, uint64_t *term)
 {
     const struct fake *fake = context;
-    const bool claims[] = {true, fake->takeover_ms && fake->now_ms >= fake->takeover_ms,
+    const bool claims[] = {!fake->resignation_ms || fake->now_ms < fake->resignation_ms,
+                           fake->takeover_ms && fake->now_ms >= fake->takeover_ms,
                            fake->has_stale_leader};
     *term = (node + 1) % 3;
     return claims[node];
@@ -97,10 +100,10 @@ static int parse(struct fake *fake, const char *faults)
 {
     struct text text = {0};
     text_append(&text,
-                "name: test\nduration: 20s\nexpect: [linearizable]\n"
+                "name: test\nduration: 20s\nexpect: [%s]\n"
                 "workload: {kind: register, clients: 3}\n"
                 "cluster: {nodes: 3, command: [raftkv], ports: {client: 6379}%s}\n%s",
-                fake->lacks_roles ? "" : ROLES, faults);
+                fake->expectation ?: "linearizable", fake->lacks_roles ? "" : ROLES, faults);
     int code = experiment_parse(text.data, text.length, "test", &fake->experiment, &fake->error);
     text_free(&text);
     return code;
@@ -165,6 +168,20 @@ static void the_limit_ends_a_fault_without_a_failover(void **state)
     expect_steps((struct fake){.has_stale_leader = true},
                  "timeline: [" ISOLATE ", for: 1s, limit: 5s}]",
                  "1000 isolate; 6000 heal; 24000 end");
+}
+
+static void the_fault_outlasts_a_bound_unless_the_leader_resigns(void **state)
+{
+    struct fake fake = {.takeover_ms = 4000, .expectation = "at most one leader within 5s"};
+    (void)state;
+    expect_steps(fake, "timeline: [" ISOLATE "}]", "1000 isolate; 10000 heal; 27000 end");
+    expect_steps(fake, "timeline: [" ISOLATE ", limit: 7s}]", "1000 isolate; 8000 heal; 25000 end");
+    expect_steps(fake, "timeline: [{at: 1s, pause: leader, until: new leader}]",
+                 "1000 pause; 6000 resume; 23000 end");
+    fake.resignation_ms = 5000;
+    expect_steps(fake, "timeline: [" ISOLATE "}]", "1000 isolate; 7000 heal; 24000 end");
+    fake.expectation = "reads at most 5s behind";
+    expect_steps(fake, "timeline: [" ISOLATE "}]", "1000 isolate; 10000 heal; 27000 end");
 }
 
 static void a_fault_that_cannot_cause_a_failover_does_not_wait(void **state)
@@ -255,6 +272,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(the_whole_timeline_waits_for_the_new_leader),
         cmocka_unit_test(the_limit_ends_a_fault_without_a_failover),
+        cmocka_unit_test(the_fault_outlasts_a_bound_unless_the_leader_resigns),
         cmocka_unit_test(a_fault_that_cannot_cause_a_failover_does_not_wait),
         cmocka_unit_test(a_real_replay_deposes_whichever_node_leads),
         cmocka_unit_test(a_nemesis_without_an_interval_forces_one_failover),
