@@ -22,6 +22,8 @@ static const struct {
     [FORMAT_STALLS] = {5, "stalls is false"},
     [FORMAT_SHORT_STALLS] = {6, "commands do not shorten thread stalls"},
     [FORMAT_FEWER_STALLS] = {7, "three seeds in four have thread stalls"},
+    [FORMAT_REPEATS_COMMANDS] = {7, "one success of a named command is enough"},
+    [FORMAT_SPARES_STUCK_NODES] = {7, "random faults restart nodes that have stopped serving"},
 };
 
 bool format_has(const struct experiment *experiment, enum format_rule rule)
@@ -77,12 +79,14 @@ void format_infer(struct experiment *experiment)
 void format_describe(const struct experiment *experiment, struct text *out)
 {
     bool loses_power = false, loses_data = false, may_be_aimed = false;
+    bool has_named_command = experiment->command_count > 0;
     if (experiment->format == EXPERIMENT_FORMAT)
         return;
     for (size_t i = 0; i < experiment->step_count; i++) {
         const struct disk_fault *disk = &experiment->steps[i].disk;
         loses_power |= disk->kind == DISK_POWER_OFF;
         may_be_aimed |= disk->torn && !disk->seed && !disk->aim.during;
+        has_named_command |= step_is_named_command(&experiment->steps[i]);
         loses_data |= step_can_lose_data(&experiment->steps[i]);
     }
     const struct experiment_cluster *cluster = &experiment->cluster;
@@ -99,6 +103,8 @@ void format_describe(const struct experiment *experiment, struct text *out)
         [FORMAT_STALLS] = is_virtual && !stalls,
         [FORMAT_SHORT_STALLS] = stalls,
         [FORMAT_FEWER_STALLS] = stalls,
+        [FORMAT_REPEATS_COMMANDS] = has_named_command && experiment->random_faults,
+        [FORMAT_SPARES_STUCK_NODES] = is_random,
     };
     size_t count = 0;
     text_append(out, "this file has the older format %u", experiment->format);

@@ -27,6 +27,8 @@ enum format_rule {
     FORMAT_STALLS,             /* Virtual time stalls threads. */
     FORMAT_SHORT_STALLS,       /* The user's commands shorten the stalls. */
     FORMAT_FEWER_STALLS,       /* One seed in four has stalls, instead of three. */
+    FORMAT_REPEATS_COMMANDS,   /* Named commands must work again after the faults. */
+    FORMAT_SPARES_STUCK_NODES, /* Random faults do not restart a node that has stopped serving. */
     FORMAT_RULES,
 };
 

@@ -115,6 +115,9 @@ size_t nemesis_enqueue(struct nemesis *nemesis, struct nemesis_record record);
 bool nemesis_is_due(const struct nemesis *nemesis, uint64_t at_ns);
 /* Waits until the given time, or until a log line or the cluster ends the wait. */
 int nemesis_await_turn(struct nemesis *nemesis, uint64_t next_ns, struct error *error);
+/* Plays a step after nemesis_finish, and waits until its commands have ended. */
+int nemesis_play_final_step(struct nemesis *nemesis, struct nemesis_record record,
+                            struct error *error);
 /* Enqueues an automatic end for the fault of a record, and returns its index. */
 size_t nemesis_plan_end(struct nemesis *nemesis, size_t fault, uint64_t at_ns);
 /* Limits an automatic end to what is left of its fault. Returns false if nothing is left. */

@@ -68,8 +68,11 @@ void nemesis_prove_outages(struct nemesis *nemesis, const struct history *histor
 int nemesis_finish(struct nemesis *nemesis, struct error *error);
 /* Plays the checks with `at: end` one after another. Call it after nemesis_finish. */
 int nemesis_play_final_checks(struct nemesis *nemesis, struct error *error);
-/* Returns -ECHILD if a node has ended by itself without an excuse. The run has then tested
- * something other than its timeline. If "no node crashes" is expected, that fails instead. */
+/* Runs each command of the random nemesis, or of its replay, once more. Call it after the audit.
+ * nemesis_find_lasting_failure then returns one that has stopped working. */
+int nemesis_repeat_commands(struct nemesis *nemesis, struct error *error);
+/* Returns -ECHILD if a node has crashed and "no node crashes" is not expected. The owner of the
+ * experiment adds that expectation when on_exit reports an exit with `is_failure`. */
 int nemesis_check_exits(struct nemesis *nemesis, struct error *error);
 
 /* The records are in the order in which their steps were played. Unplayed steps come last. */

@@ -77,6 +77,7 @@ struct nemesis_attempts nemesis_find_attempts(const char *name,
         if (!step_is_named_command(record->step) || strcmp(record->step->name, name) != 0)
             continue;
         attempts.count++;
+        attempts.success_count += record->proof == NEMESIS_PROVED && !record->is_interrupted;
         attempts.is_running |= record->commands != 0;
         if (record->is_interrupted || record->proof == NEMESIS_UNPROVED)
             attempts.failure = record;
@@ -85,6 +86,17 @@ struct nemesis_attempts nemesis_find_attempts(const char *name,
             attempts.success = record;
     }
     return attempts;
+}
+
+const struct nemesis_record *nemesis_find_lasting_failure(const struct nemesis_record *records,
+                                                          size_t count, bool is_repeatable)
+{
+    for (size_t i = 0; i < count; i++)
+        if (records[i].is_lasting_failure &&
+            (nemesis_find_attempts(records[i].step->name, records, count).success_count > 1) ==
+                is_repeatable)
+            return &records[i];
+    return NULL;
 }
 
 bool nemesis_disturbed_startup(const struct nemesis_record *records, size_t count)

@@ -60,8 +60,9 @@ struct nemesis_record {
     struct nemesis_match match; /* the line that fired the step's trigger */
     bool is_in_startup;         /* The step was played before the cluster was first ready. */
     bool is_skipped;            /* The line that the step depends on never came. */
-    bool is_interrupted; /* The command of a run has not succeeded, but a later fault met it. */
-    bool awaits_load;    /* The power loss has reached no data, so only the load can prove it. */
+    bool is_interrupted;     /* The command of a run has not succeeded, but a later fault met it. */
+    bool is_lasting_failure; /* The command had worked, and keeps failing after all faults. */
+    bool awaits_load; /* The power loss has reached no data, so only the load can prove it. */
     enum nemesis_proof proof;
     uint64_t proved_ns;
     char *evidence; /* owned; NULL while there is none */
@@ -90,12 +91,18 @@ bool nemesis_trigger_had_effect(const char *pattern, const struct nemesis_record
 
 /* Describes the `run` steps that have one name. */
 struct nemesis_attempts {
-    size_t count;
+    size_t count, success_count;
     bool is_running;
     const struct nemesis_record *success, *failure; /* the fastest and the latest, or NULL */
 };
 struct nemesis_attempts nemesis_find_attempts(const char *name,
                                               const struct nemesis_record *records, size_t count);
+
+/* Returns the last attempt at a command that has stopped working, or NULL. With `is_repeatable`,
+ * the command has succeeded twice, so the system is to blame. Without it, the command has succeeded
+ * only once, and may be unable to do so again. */
+const struct nemesis_record *nemesis_find_lasting_failure(const struct nemesis_record *records,
+                                                          size_t count, bool is_repeatable);
 
 /* Returns whether a fault had an effect before the cluster was first ready. */
 bool nemesis_disturbed_startup(const struct nemesis_record *records, size_t count);

@@ -445,14 +445,14 @@ int nemesis_play(struct nemesis *nemesis, struct error *error)
     }
 }
 
-static int play_final_check(struct nemesis *nemesis, const struct experiment_step *step,
+int nemesis_play_final_step(struct nemesis *nemesis, struct nemesis_record record,
                             struct error *error)
 {
     size_t index = nemesis->played;
     /* It overtakes the steps that are left if the timeline has ended early. */
-    move_forward(nemesis, nemesis_enqueue(nemesis, (struct nemesis_record){.step = step}), index);
+    move_forward(nemesis, nemesis_enqueue(nemesis, record), index);
     int code = 0;
-    while (code == 0 && (nemesis->played == index || nemesis_is_checking(nemesis))) {
+    while (code == 0 && (nemesis->played == index || nemesis->records[index].commands)) {
         code = nemesis->played == index ? begin_first(nemesis, &(uint64_t){0}, error) : 0;
         if (code == 0 || code == -EAGAIN)
             code = complete_steps(nemesis, error);
@@ -471,6 +471,7 @@ int nemesis_play_final_checks(struct nemesis *nemesis, struct error *error)
     assert(nemesis->finished);
     for (size_t i = 0; code == 0 && i < experiment->step_count; i++)
         if (experiment->steps[i].is_final)
-            code = play_final_check(nemesis, &experiment->steps[i], error);
+            code = nemesis_play_final_step(
+                nemesis, (struct nemesis_record){.step = &experiment->steps[i]}, error);
     return code;
 }

@@ -572,6 +572,20 @@ static int play_final_checks(struct run *run, struct error *error)
     return code < 0 ? code : nemesis_play_final_checks(run->nemesis, error);
 }
 
+/* A cluster that does not serve has its verdict already, and cannot run its commands either. */
+static int repeat_commands(struct run *run, struct error *error)
+{
+    enum check_service service = run->load.audit.service;
+    if (service != CHECK_SERVICE_RESUMED && service != CHECK_SERVICE_NOT_AUDITED)
+        return 0;
+    int code = nemesis_repeat_commands(run->nemesis, error);
+    size_t count;
+    const struct nemesis_record *records = nemesis_records(run->nemesis, &count);
+    if (nemesis_find_lasting_failure(records, count, true))
+        experiment_imply(&run->context->experiment, EXPECT_SERVES_AGAIN);
+    return code;
+}
+
 /* Sever has not seen adopted nodes start, so it has to assume that they are slow. */
 static void measure_baseline(struct run *run)
 {
@@ -644,7 +658,7 @@ static int play(struct run *run, struct error *error)
         cluster_warn_of_shared_files(run->cluster, &report->verdicts.warnings);
         doubt_power_losses(run);
         report->observed.periods = nemesis_periods(run->nemesis);
-        code = play_final_checks(run, error);
+        code = play_final_checks(run, error) ?: repeat_commands(run, error);
     }
     if (nemesis_periods(run->nemesis)->stalled_ns)
         text_append(&report->verdicts.warnings,

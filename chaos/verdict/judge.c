@@ -107,13 +107,22 @@ static void require_commands(const struct judge *judge)
 {
     const struct experiment *experiment = judge->experiment;
     const struct observations *observed = judge->observed;
+    const struct nemesis_record *once =
+        nemesis_find_lasting_failure(observed->records, observed->record_count, false);
+    struct error error = {0};
+    if (once) {
+        error_set(&error, -EINVAL,
+                  "the command '%s' succeeded only once, and must work again after the faults: "
+                  "check that it can be repeated; at the last attempt: %s",
+                  once->step->name, once->evidence);
+        verdict_set_run_error(judge->findings, &error);
+    }
     if (!experiment->nemesis.is_random || !observed->periods)
         return;
     for (size_t i = 0; i < experiment->command_count && !judge->findings->run_error[0]; i++) {
         const char *name = experiment->commands[i].name;
         struct nemesis_attempts attempts =
             nemesis_find_attempts(name, observed->records, observed->record_count);
-        struct error error = {0};
         if (attempts.success)
             continue;
         if (attempts.failure)
@@ -191,8 +200,17 @@ void judge_qualify(const struct judge *judge, const struct experiment_expectatio
     const struct experiment *experiment = judge->experiment;
     const struct observations *observed = judge->observed;
     const char *trigger = find_idle_trigger(judge);
-    if (observed->startup_failed &&
-        (type->demand == DEMAND_EVENTUAL_SERVICE || type->demand == DEMAND_RECOVERY)) {
+    const struct nemesis_record *broken =
+        nemesis_find_lasting_failure(observed->records, observed->record_count, true);
+    if (broken && type->demand == DEMAND_EVENTUAL_SERVICE && result->verdict != CHECK_FAIL) {
+        result->violation = (struct check_violation){.kind = "command"};
+        check_result_set(
+            result, CAUSE_VIOLATION,
+            "the command '%s' had worked, but keeps failing on %s after the faults: %s",
+            broken->step->name, experiment->cluster.nodes[node_set_first(broken->nodes)],
+            broken->evidence);
+    } else if (observed->startup_failed &&
+               (type->demand == DEMAND_EVENTUAL_SERVICE || type->demand == DEMAND_RECOVERY)) {
         result->violation = (struct check_violation){.kind = "never-ready"};
         check_result_set(
             result, CAUSE_VIOLATION,

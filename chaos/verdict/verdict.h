@@ -10,7 +10,8 @@
  *
  * An expectation (judge.c)
  *  1. Its checker looks for a violation. Without one, it passes only if the run meets its coverage
- *     conditions. chaos/experiment/policy.h says what differs under random faults.
+ *     conditions. chaos/experiment/policy.h says what differs under random faults. A crash after
+ *     a fault, a vanished table and a command that stops working fail every experiment.
  *  2. A pass becomes unknown if the power losses missed the data, or if a trigger or the startup
  *     never got its random fault. A cluster that starts only without faults has not recovered.
  *     If the baseline cannot tell whether a lack of service is normal, the expectation is unknown

@@ -70,7 +70,7 @@ static bool excuse(struct nemesis *nemesis, size_t index, bool is_last, const ch
     const struct nemesis_record *fault =
         find_interruption(nemesis, index) ?: find_active_fault(nemesis, index);
     struct text evidence = {0};
-    if (!fault)
+    if (!fault || nemesis->records[index].step->is_final)
         return false;
     text_append(&evidence, "after '%s': %s", fault->step->text, failure);
     nemesis->records[index].is_interrupted = true;

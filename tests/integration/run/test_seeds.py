@@ -75,11 +75,44 @@ def test_mistakes_are_refused_whichever_seed_runs():
         assert message in sever(CANNOT_RUN, 'sim', 'test.yaml'), message
 
 
-def test_one_success_of_a_command_is_enough_for_a_run_and_its_replay():
-    write(nemesis=PAUSES | {'commands': {'once': 'mkdir made'}})
+def write_command(script, **sections):
+    """The script finds the number of the node's attempt in $n."""
+    command = ['sh', '-c', f'echo >>attempts; n=$(wc -l <attempts); {script}']
+    write(nemesis=PAUSES | {'commands': {'backup': command}}, audit={'within': '2s'}, **sections)
+
+
+def test_a_command_may_fail_if_it_works_again_in_a_run_and_its_replay():
+    write_command('test $n != 2')
     sever(PASS, 'run', 'test.yaml', '--out', 'out')
-    assert 'name: "once"' in Path('out/replay.yaml').read_text()
+    assert 'name: "backup"' in Path('out/replay.yaml').read_text()
     sever(PASS, 'run', 'out/replay.yaml')
+
+
+def test_a_command_that_stops_working_fails_a_run_and_its_replay():
+    write_command('test $n -le 2')
+    for words in ('test.yaml', '--out', 'out'), ('out/replay.yaml',):
+        output = sever(FAIL, 'run', *words)
+        assert "serves again: the command 'backup' had worked, but keeps failing on n1" in output
+
+
+def test_a_command_that_works_only_once_does_not_blame_the_system():
+    write_command('test $n = 1')
+    assert 'succeeded only once' in sever(CANNOT_RUN, 'run', 'test.yaml')
+    write_command('test $n = 1', format=6)
+    sever(PASS, 'run', 'test.yaml')
+
+
+def test_a_command_must_work_again_on_each_node_that_can_repeat_it():
+    def run(status, script):
+        attempt = {'name': 'a', 'run': {'node': 'all', 'command': ['sh', '-c', script]}}
+        steps = [{'at': '100ms'} | attempt, {'at': '500ms'} | attempt,
+                 {'at': '1s', 'pause': 'n1', 'for': '100ms'},
+                 {'at': '1500ms', 'run': ['touch', 'late']}]
+        write(cluster=CLUSTER | {'nodes': 3}, timeline=steps, replay=True, format=7,
+              audit={'within': '3s'})
+        return sever(status, 'run', 'test.yaml')
+    assert 'keeps failing on n2' in run(FAIL, 'test ! -e ../../late || test {name} != n2')
+    run(PASS, 'test ! -e ../../late || mkdir ../../compacted')
 
 
 def test_a_command_that_never_succeeds_is_no_pass():
