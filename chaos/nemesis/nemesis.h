@@ -51,6 +51,10 @@ void nemesis_add(struct nemesis *nemesis, struct experiment_step *step);
 /* Returns the present moment as an `at`. It goes back when the timeline is postponed. */
 uint64_t nemesis_timeline_ns(const struct nemesis *nemesis);
 
+/* Tells the random nemesis which nodes have served a request since the last call, and on which
+ * nodes one has failed. */
+void nemesis_note_requests(struct nemesis *nemesis, node_set served, node_set failed);
+
 /* Returns whether a command of the timeline runs, or may begin within this time. */
 bool nemesis_expects_command(const struct nemesis *nemesis, uint64_t within_ns);
 

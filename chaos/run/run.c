@@ -57,6 +57,7 @@ struct run {
     struct run_context *context;
     struct event_printer printer;
     struct load load;
+    uint64_t successes[EXPERIMENT_NODES_MAX], failures[EXPERIMENT_NODES_MAX]; /* at the last tick */
     bool has_short_stalls;
     struct host_disk host_disk;
     char *file_directory; /* the absolute path of the experiment's directory */
@@ -173,6 +174,19 @@ static void adjust_stalls(struct run *run)
     run->has_short_stalls = are_short;
 }
 
+static void note_requests(struct run *run, const struct workload_counts *now)
+{
+    node_set served = 0, failed = 0;
+    for (size_t i = 0; i < run->context->experiment.cluster.node_count; i++) {
+        uint64_t failures = now[i].refused + now[i].timed_out + now[i].unknown;
+        node_set_put(&served, i, now[i].ok > run->successes[i]);
+        node_set_put(&failed, i, failures > run->failures[i]);
+        run->successes[i] = now[i].ok;
+        run->failures[i] = failures;
+    }
+    nemesis_note_requests(run->nemesis, served, failed);
+}
+
 static void on_tick(void *argument, uint64_t now_ns, const uint8_t *side)
 {
     struct run *run = argument;
@@ -186,6 +200,7 @@ static void on_tick(void *argument, uint64_t now_ns, const uint8_t *side)
     host_disk_watch(&run->host_disk, &run->context->report, now_ns);
     note_outage(run);
     load_tick(&run->load, now);
+    note_requests(run, now);
     events_print_sides(&run->printer, now_ns, side, now);
 }
 

@@ -171,6 +171,9 @@ const struct experiment_step *generator_add(struct generator *generator,
     bool is_network = step_is_partition(step.action) || step_has_link_fault(step.action);
     bool has_two_groups =
         is_network && !step.shape && step_type_of(step.action)->operand != STEP_TAKES_NODES;
+    if (step_stops_nodes(step.action) && step_can_lose_data(&step) &&
+        stuck_forbids_restart(generator, victims))
+        return NULL;
     moment_aim(generator, &step, victims);
     uint64_t *length_ns = step_sends_request(step.action) ? &step.within_ns : &step.for_ns;
     uint64_t end_ns = generator->now_ns + *length_ns;
@@ -203,6 +206,8 @@ const struct experiment_step *generator_add(struct generator *generator,
         generator->burst_ns = generator->now_ns;
     if (impairs_victims && generator->healed_ns < end_ns)
         generator->healed_ns = end_ns;
+    if (impairs_victims)
+        stuck_note_fault(generator);
     if (changes_members) {
         generator->voters &= ~victims;
         generator->outsiders &= ~victims;
@@ -340,6 +345,10 @@ static void inject_on_timer(struct generator *generator)
         generator->next_fault_ns = generator->now_ns + draw_gap_ns(generator, missing);
         generator->deferred(generator, generator_below(generator, generator->node_count));
         generator->deferred = NULL;
+        return;
+    }
+    if (stuck_kill_dependency(generator)) {
+        generator->next_fault_ns = generator->now_ns + draw_gap_ns(generator, missing);
         return;
     }
     if (pattern_force_failover(generator) || (!missing && fault_free_play(generator)))

@@ -79,6 +79,14 @@ struct generator {
         uint64_t at_ns, length_ns; /* The length is 0 unless the interval is still to come. */
         bool is_next;              /* The interval only waits for the active faults to end. */
     } fault_free;
+    struct generator_service { /* what the load has shown about the nodes (stuck.c) */
+        node_set ever_served;
+        node_set served;   /* These have served since they were last started. */
+        node_set doubtful; /* These have not served since the latest fault began, or have failed. */
+        node_set stuck;    /* These have stayed doubtful throughout a rest. */
+        uint64_t fault_ns;
+        bool has_begun; /* The first fault has been chosen. */
+    } service;
     struct generator_trigger {
         struct nemesis_match pending; /* the line that is to get a reaction */
         uint64_t last_line_ns;        /* This is the cluster's time, as in a match. */
@@ -129,6 +137,13 @@ node_set moment_find_busy_disks(struct generator *generator, const struct experi
 /* Adds or plans a fault after some of the ends that are due now. Returns whether it has added
  * one, which ends the turn. */
 bool moment_follow_end(struct generator *generator);
+
+/* Returns true if the kill of a service that an application needs is the timer's first fault. */
+bool stuck_kill_dependency(struct generator *generator);
+/* Call this whenever a fault begins (stuck.c). */
+void stuck_note_fault(struct generator *generator);
+/* Returns whether a restart of these nodes might hide that an earlier fault has broken a node. */
+bool stuck_forbids_restart(const struct generator *generator, node_set victims);
 
 /* Decides whether this seed has a fault-free interval (fault_free.c). */
 void fault_free_plan(struct generator *generator, bool after_startup);

@@ -1,0 +1,86 @@
+/* Keeps the random nemesis from curing what it has broken.
+ *
+ * A restart repairs a server that never reconnects, and the run would then pass. A node that may be
+ * stuck is therefore not restarted until it has served again. If it never does, it is still stuck
+ * in the quiet time, where the expectations about recovery find it.
+ *
+ * An application may be stuck as soon as any fault has begun. The replicas of a store often fail
+ * for good reasons, and crashes during their elections find the most bugs. They count as stuck only
+ * once they have served nothing throughout a rest without faults. */
+#include "chaos/experiment/experiment.h"
+#include "chaos/experiment/format.h"
+#include "chaos/experiment/type.h"
+#include "chaos/nemesis/random/generator.h"
+
+/* A response that is counted this soon after a fault may have been sent before it. */
+#define REPORTING_NS (2 * NEMESIS_TICK_NS)
+
+static bool is_application(const struct experiment *experiment)
+{
+    return !experiment->cluster.leader_line &&
+           (experiment->cluster.clientless || experiment->cluster.is_stack ||
+            !experiment_workload_has_clients(&experiment->workload));
+}
+
+void nemesis_note_requests(struct nemesis *nemesis, node_set served, node_set failed)
+{
+    struct generator *generator = nemesis->generator;
+    const struct experiment *experiment = nemesis->setup.experiment;
+    if (!generator || !format_has(experiment, FORMAT_SPARES_STUCK_NODES))
+        return;
+    struct generator_service *service = &generator->service;
+    uint64_t now_ns = generator->now_ns;
+    uint64_t rested_ns =
+        generator->healed_ns + (REST_INTERVALS - 1) * generator->options->interval_ns;
+    service->served = (service->served | served) & ~nemesis->state.restarting;
+    service->ever_served |= served;
+    if (now_ns > service->fault_ns + REPORTING_NS)
+        service->doubtful &= ~served;
+    service->stuck &= service->doubtful;
+    if (is_application(experiment))
+        service->doubtful |= failed;
+    /* If only the leader serves, a former leader is not stuck. */
+    else if (now_ns >= rested_ns &&
+             service->ever_served == (generator->all & ~experiment->cluster.clientless))
+        service->stuck = service->doubtful;
+}
+
+void stuck_note_fault(struct generator *generator)
+{
+    generator->service.fault_ns = generator->now_ns;
+    generator->service.doubtful = generator->all;
+}
+
+/* A node without clients may be the one that keeps another from serving. */
+bool stuck_forbids_restart(const struct generator *generator, node_set victims)
+{
+    const struct nemesis *nemesis = generator->nemesis;
+    const struct generator_service *service = &generator->service;
+    node_set stuck = is_application(nemesis->setup.experiment) ? service->doubtful : service->stuck;
+    stuck &= service->served;
+    for (size_t node = 0; node < generator->node_count; node++)
+        if (nemesis->cluster->state(nemesis->context, node) == CLUSTER_DOWN)
+            stuck &= ~node_set_of(node);
+    bool is_overdue = generator->needs_proof && generator->now_ns > generator->end_ns / 3 * 2;
+    return stuck && !generator->target && !is_overdue && victims & (stuck | ~service->ever_served);
+}
+
+/* Later on, the application is rarely known to serve, so few kills are allowed. Consecutive seeds
+ * take turns, and one of them leaves this fault out. */
+bool stuck_kill_dependency(struct generator *generator)
+{
+    const struct nemesis_setup *setup = &generator->nemesis->setup;
+    node_set nodes =
+        (setup->experiment->cluster.clientless ?: generator->all) & ~generator->options->spared;
+    if (generator->service.has_begun || !generator->service.served)
+        return false;
+    generator->service.has_begun = true;
+    for (uint64_t skipped = setup->seed % (node_set_count(nodes) + 1); skipped > 0; skipped--)
+        nodes &= nodes - 1;
+    if (!nodes || !is_application(setup->experiment) || !generator_allows(generator, NEMESIS_KILL))
+        return false;
+    generator->target = node_set_of(node_set_first(nodes));
+    pattern_inject_simple(generator, 1U << NEMESIS_KILL, node_set_first(nodes));
+    generator->target = 0;
+    return true;
+}

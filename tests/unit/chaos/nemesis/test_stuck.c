@@ -1,0 +1,145 @@
+/* Plays random faults against a fake application that depends on a fake database. */
+#include "tests/lib/test.h"
+
+#include <string.h>
+
+#include "chaos/experiment/experiment.h"
+#include "chaos/nemesis/nemesis.h"
+#include "proxy/base/monotonic.h"
+
+enum { DB = 1, APP = 2, SEEDS = 300, PROBE_MS = 200 };
+
+struct fake {
+    bool reconnects;
+    bool is_connected, is_broken;
+    uint64_t now_ms, probed_ms;
+    node_set down, paused, killed;
+    struct nemesis *nemesis;
+};
+
+static uint64_t now(void *context)
+{
+    return NS_PER_S + ((struct fake *)context)->now_ms * NS_PER_MS;
+}
+
+static int wait_until(void *context, uint64_t until_ns, struct error *error)
+{
+    (void)error;
+    ((struct fake *)context)->now_ms = (until_ns - NS_PER_S + NS_PER_MS - 1) / NS_PER_MS;
+    return 0;
+}
+
+static enum cluster_node_state node_state(void *context, size_t node)
+{
+    const struct fake *fake = context;
+    if (node_set_has(fake->down, node))
+        return CLUSTER_DOWN;
+    return node_set_has(fake->paused, node) ? CLUSTER_PAUSED : CLUSTER_RUNNING;
+}
+
+static int change_network(void *context, const struct cluster_change *change, struct error *error)
+{
+    (void)context, (void)change, (void)error;
+    return 0;
+}
+
+static int measure(void *context, struct cluster_rule *rule, struct text *evidence,
+                   struct error *error)
+{
+    (void)context, (void)rule, (void)evidence, (void)error;
+    return 1;
+}
+
+/* Only a kill of the database breaks the connection, and a kill of the application repairs it. */
+static int send_signal(void *context, const struct experiment_step *step, node_set nodes,
+                       struct error *error)
+{
+    struct fake *fake = context;
+    node_set killed = step->action == EXPERIMENT_KILL ? nodes : 0;
+    (void)error;
+    fake->down = (fake->down & ~nodes) | killed;
+    fake->paused = step->action == EXPERIMENT_PAUSE ? fake->paused | nodes : fake->paused & ~nodes;
+    fake->killed |= killed;
+    fake->is_broken |= killed & DB && fake->is_connected && !fake->reconnects;
+    if (killed & APP)
+        fake->is_broken = fake->is_connected = false;
+    return 0;
+}
+
+static int confirm(void *context, const struct experiment_step *step, size_t node,
+                   struct cluster_outcome *outcome, struct error *error)
+{
+    (void)context, (void)step, (void)node, (void)outcome, (void)error;
+    return 0;
+}
+
+static void probe(void *context, uint64_t now_ns, const uint8_t *side)
+{
+    struct fake *fake = context;
+    bool is_due = fake->now_ms >= fake->probed_ms + PROBE_MS;
+    bool serves = !fake->is_broken && !fake->down && !fake->paused && !side[0] && !side[1];
+    (void)now_ns;
+    fake->probed_ms = is_due ? fake->now_ms : fake->probed_ms;
+    fake->is_connected |= is_due && serves;
+    nemesis_note_requests(fake->nemesis, is_due && serves ? APP : 0, is_due && !serves ? APP : 0);
+}
+
+static struct fake play(uint64_t seed, bool reconnects)
+{
+    static const struct cluster_operations operations = {.now = now,
+                                                         .wait = wait_until,
+                                                         .state = node_state,
+                                                         .change_network = change_network,
+                                                         .measure = measure,
+                                                         .signal = send_signal,
+                                                         .confirm = confirm};
+    static const char text[] =
+        "cluster: {network: lab, nodes: [db, app], command: [server], ports: {client: 80},\n"
+        "          without_clients: {db: non-voting}}\n"
+        "probes: {up: {shell: check}}\n"
+        "nemesis: {faults: [partition, kill, pause, delay]}\n";
+    struct fake fake = {.reconnects = reconnects};
+    struct experiment experiment;
+    struct error error = {0};
+    if (experiment_parse(text, strlen(text), "test", &experiment, &error) < 0)
+        fail_msg("%s", error.message);
+    fake.nemesis = nemesis_create(
+        &(struct nemesis_setup){.experiment = &experiment,
+                                .cluster = {&operations, &fake, .has_unknown_timeouts = true},
+                                .seed = seed,
+                                .start_ns = now(&fake),
+                                .events = {.context = &fake, .on_tick = probe}});
+    assert_int_equal(nemesis_play(fake.nemesis, &error), 0);
+    nemesis_destroy(fake.nemesis);
+    experiment_free(&experiment);
+    return fake;
+}
+
+static void any_three_seeds_leave_a_stuck_application_stuck(void **state)
+{
+    (void)state;
+    for (uint64_t seed = 1, misses = 0; seed <= SEEDS; seed++) {
+        misses = play(seed, false).is_broken ? 0 : misses + 1;
+        assert_compare(misses, <, 3);
+    }
+}
+
+static void a_healthy_application_is_still_killed(void **state)
+{
+    size_t with_app = 0;
+    (void)state;
+    for (uint64_t seed = 1; seed <= SEEDS; seed++) {
+        node_set killed = play(seed, true).killed;
+        assert_int_not_equal(killed, 0);
+        with_app += (killed & APP) != 0;
+    }
+    assert_compare(with_app, >, SEEDS / 2);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(any_three_seeds_leave_a_stuck_application_stuck),
+        cmocka_unit_test(a_healthy_application_is_still_killed)};
+    return cmocka_run_group_tests_name("stuck", tests, NULL, NULL);
+}
