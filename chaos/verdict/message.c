@@ -68,12 +68,14 @@ static size_t measure_varying(const char *line, const char *at)
                : 0;
 }
 
-/* Only the name of a file counts, and not even that if it is a temporary one. */
+/* Only the name of a file counts, and not even that if it is a temporary one or the run's
+ * directory. That directory may contain spaces. */
 static size_t skip_path(const char *at, const char *directory)
 {
-    size_t length = strcspn(at, PATH_ENDS), name = length;
-    if (*directory && strncmp(at, directory, strlen(directory)) == 0)
-        return strlen(directory);
+    size_t known = strncmp(at, directory, strlen(directory)) == 0 ? strlen(directory) : 0;
+    size_t length = known + strcspn(at + known, PATH_ENDS), name = length;
+    if (length == known)
+        return length;
     while (at[name - 1] != '/')
         name--;
     bool is_temporary =
