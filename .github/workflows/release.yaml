@@ -1,6 +1,6 @@
 # Pushing the tag vVERSION publishes a release with the archive, the package and the images, for
 # x86-64 and arm64. Those for x86-64 include the kernel for --virtual, whose source is a separate
-# file of the release. The images also go to the repository's container registry.
+# file of the release.
 name: release
 on:
   push: {tags: ["v*"]}
@@ -43,20 +43,13 @@ jobs:
     needs: [ci, build]
     runs-on: ubuntu-24.04
     timeout-minutes: 30
-    permissions: {contents: write, packages: write}
+    permissions: {contents: write}
     steps:
       - uses: actions/checkout@v6
         with: {persist-credentials: false}
       - uses: actions/download-artifact@v7
         with: {pattern: release-*, merge-multiple: true, path: build/release}
-      # The release comes first, because it has the source of the kernel in the images.
       - name: Publish the release
         env:
           GH_TOKEN: ${{ github.token }}
         run: gh release create "$GITHUB_REF_NAME" --verify-tag --generate-notes build/release/*
-      - name: Publish the multi-platform images
-        env:
-          TOKEN: ${{ github.token }}
-        run: |
-          docker login ghcr.io --username "$GITHUB_ACTOR" --password-stdin <<<"$TOKEN"
-          .ci/push-images build/release "ghcr.io/$GITHUB_REPOSITORY" "${GITHUB_REF_NAME#v}"
