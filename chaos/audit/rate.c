@@ -1,8 +1,8 @@
 /* Waits until a node's rate of success is back at the baseline's.
  *
  * One success proves little if a node fails most requests. If the end of the load shows a lower
- * rate, the audit goes on sending requests, until a run of them fits the baseline's rate much better
- * than the lower one (Page's cumulative sum test), or until its time is over. */
+ * rate, the audit goes on sending requests, until a run of them fits the baseline's rate much
+ * better than the lower one (Page's cumulative sum test), or until its time is over. */
 #include <inttypes.h>
 #include <math.h>
 #include <stdio.h>

@@ -22,7 +22,8 @@ bool audit_may_serve_in_part(const struct audit *audit)
     return !fault_policy_of(audit->experiment)->demands_full_recovery &&
            !audit->findings->service_is_expected &&
            !(audit->experiment->expectation_count &&
-             audit->experiment->expectations->has_default_deadline);
+             audit->experiment->expectations->has_default_deadline &&
+             audit->experiment->expectations->kind == EXPECT_RECOVERS);
 }
 
 /* Pauses before another attempt. If the time is over, it reports the failure and returns false. */

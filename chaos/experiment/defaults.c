@@ -40,7 +40,8 @@ void defaults_note_expectations(struct experiment *experiment)
     struct experiment_nemesis *nemesis = &experiment->nemesis;
     experiment->has_default_deadline =
         !experiment_expected_names(&experiment->expected, experiment->expectations->text);
-    experiment->expectations->has_default_deadline = is_default(experiment, INPUT_REQUESTS);
+    experiment->expectations->has_default_deadline =
+        is_default(experiment, INPUT_REQUESTS) || is_default(experiment, INPUT_ROLES);
     if (!is_default(experiment, INPUT_ROLES))
         return;
     defaults_follow_election(experiment, system_type_of(experiment->cluster.system)->any_voter_leads

@@ -83,6 +83,23 @@ static bool ends_overlap(const struct check_period *period, node_set leaders)
            leaders & period->alive & ~next->alive;
 }
 
+/* Returns the period after which a step would have ended the overlap, or the last one. */
+static const struct check_period *find_limit(const struct check_timeline *timeline,
+                                             const struct overlap *overlap)
+{
+    const struct check_period *period = timeline->periods, *last = period + timeline->count - 1;
+    while (period < last &&
+           (period->end_ns <= overlap->begin_ns || !ends_overlap(period, overlap->leaders)))
+        period++;
+    return period;
+}
+
+bool overlap_has_settled(const struct check_timeline *timeline, const struct overlap *overlap)
+{
+    return has_resigned(timeline, overlap->leaders, overlap->begin_ns,
+                        find_limit(timeline, overlap)->end_ns);
+}
+
 static void look_at_overlap(const struct check_timeline *timeline, const struct overlap *overlap,
                             struct evidence *evidence)
 {
@@ -90,9 +107,8 @@ static void look_at_overlap(const struct check_timeline *timeline, const struct 
     while (period < last && period->end_ns <= overlap->begin_ns)
         period++;
     bool is_provoked = period->partitioned || (period->degraded && !evidence->isolations);
-    while (period < last && !ends_overlap(period, overlap->leaders))
-        period++;
-    if (has_resigned(timeline, overlap->leaders, overlap->begin_ns, period->end_ns)) {
+    period = find_limit(timeline, overlap);
+    if (overlap_has_settled(timeline, overlap)) {
         evidence->settled += is_provoked;
     } else if (period < last && overlap->begin_ns >= timeline->periods->begin_ns) {
         evidence->cut_short++;

@@ -188,20 +188,32 @@ static const char *list_names(const struct checker *checker, node_set nodes, str
     return text_get(out);
 }
 
+/* A default tolerance is only a guess, so it is enough if a leader resigns later by itself. */
+static bool have_settled_later(const struct checker *checker, const struct overlaps *overlaps)
+{
+    for (size_t i = 0; i < overlaps->count; i++)
+        if (length_ns(&overlaps->items[i]) > checker->expectation->within_ns &&
+            !overlap_has_settled(checker->timeline, &overlaps->items[i]))
+            return false;
+    return checker->expectation->has_default_deadline;
+}
+
 void checker_single_leader(struct checker *checker)
 {
     struct sweep sweep = sweep_phase(checker);
     struct overlap proven = find_longest(checker, &sweep.proven);
     struct overlap possible = find_longest(checker, &sweep.possible);
     uint64_t within_ns = checker->expectation->within_ns;
-    bool fails = length_ns(&proven) > within_ns;
+    bool is_late = length_ns(&proven) > within_ns;
+    bool fails = is_late && !have_settled_later(checker, &sweep.proven);
+    checker->result->is_warning = is_late && !fails;
     struct text names = {0};
     if (!fails && is_unresolved(&sweep))
         checker_untested(checker, CAUSE_EXPERIMENT,
                          "the run ended with several leaders, before their %.3g s were over; make "
                          "the 'duration' longer",
                          checker_seconds(within_ns));
-    else if (!fails && length_ns(&possible) > within_ns + GAP_NS)
+    else if (!fails && length_ns(&possible) > (is_late ? length_ns(&proven) : within_ns) + GAP_NS)
         checker_untested(
             checker, CAUSE_EXPERIMENT,
             "a second leader could have gone unnoticed from %.2f s to %.2f s, because the role of "

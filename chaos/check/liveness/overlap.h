@@ -17,5 +17,8 @@ struct overlaps {
 
 /* Returns the overlaps of the whole run that the observations prove. */
 struct overlaps overlaps_find(const struct check_timeline *timeline);
+/* Returns whether one of its leaders resigned before a step could have ended the overlap. This is
+ * in chaos/check/coverage/conditions_overlap.c. */
+bool overlap_has_settled(const struct check_timeline *timeline, const struct overlap *overlap);
 
 #endif

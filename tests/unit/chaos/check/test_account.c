@@ -112,7 +112,7 @@ static struct experiment_expectation draw_share(struct random_stream *stream)
         .random_faults = draw(stream, 2)};
 }
 
-/* Turns a success that was due at or after from_ms into a refusal, a timeout or an unsent request. */
+/* Turns a success that is not before from_ms into a refusal, a timeout or an unsent request. */
 static void spoil_success(struct random_stream *stream, struct service_run *run, uint64_t from_ms,
                           uint64_t timeout_ms)
 {

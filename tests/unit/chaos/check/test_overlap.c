@@ -18,11 +18,13 @@
 
 enum { SPANS = 4 };
 static struct check_period periods[3];
+static bool has_default_deadline;
 
 static int reset_periods(void **state)
 {
     static const uint64_t times_s[] = {0, 5, 12, 18};
     (void)state;
+    has_default_deadline = false;
     for (size_t i = 0; i < 3; i++)
         periods[i] = (struct check_period){times_s[i] * NS_PER_S, times_s[i + 1] * NS_PER_S,
                                            .faulty = i == 1, .alive = node_set_all(2)};
@@ -33,8 +35,10 @@ static enum check_verdict evaluate(enum experiment_phase phase, uint64_t within_
                                    const struct check_role_span *spans)
 {
     static const char names[2][RULESET_NAME_MAX] = {"n1", "n2"};
-    struct experiment_expectation expectation = {
-        .kind = EXPECT_SINGLE_LEADER, .phase = phase, .within_ns = within_ms * NS_PER_MS};
+    struct experiment_expectation expectation = {.kind = EXPECT_SINGLE_LEADER,
+                                                 .phase = phase,
+                                                 .within_ns = within_ms * NS_PER_MS,
+                                                 .has_default_deadline = has_default_deadline};
     struct check_timeline timeline = {.periods = periods,
                                       .count = 3,
                                       .nodes = names,
@@ -133,6 +137,18 @@ static void a_partition_without_a_failover_must_outlast_the_tolerance(void **sta
     }
 }
 
+static void a_default_tolerance_is_met_by_a_leader_that_resigns_before_the_heal(void **state)
+{
+    (void)state;
+#define LATE LEADS(0, 0, 9000), FOLLOWS(0, 9100, 18000), FOLLOWS(1, 0, 5900), LEADS(1, 6000, 18000)
+    periods[1].partitioned = true;
+    periods[1].side[0] = CHECK_SIDE_MINORITY;
+    EXPECT(CHECK_FAIL, ALL, 1000, LATE);
+    has_default_deadline = true;
+    EXPECT(CHECK_PASS, ALL, 1000, LATE);
+    EXPECT(CHECK_FAIL, ALL, 1000, SPLIT_BRAIN);
+}
+
 static void a_phase_without_a_leader_does_not_pass(void **state)
 {
     (void)state;
@@ -153,6 +169,8 @@ int main(void)
         cmocka_unit_test_setup(a_run_that_ends_in_a_tolerated_overlap_does_not_pass, reset_periods),
         cmocka_unit_test_setup(a_heal_that_ends_a_tolerated_overlap_prevents_a_pass, reset_periods),
         cmocka_unit_test_setup(a_partition_without_a_failover_must_outlast_the_tolerance,
+                               reset_periods),
+        cmocka_unit_test_setup(a_default_tolerance_is_met_by_a_leader_that_resigns_before_the_heal,
                                reset_periods),
         cmocka_unit_test_setup(a_phase_without_a_leader_does_not_pass, reset_periods),
     };
