@@ -7,6 +7,7 @@
  * A failure under the thread stalls of virtual time is also checked again, with their delays
  * forgiven. chaos/verdict/stalls.h has the rule. A deadlock still fails, because it misses even a
  * much later deadline, or the audit, which has no stalls. */
+#include <ctype.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -71,15 +72,23 @@ static enum check_verdict check_later_deadlines(struct checker checker)
     return verdict == CHECK_PASS ? CHECK_PASS : CHECK_UNKNOWN;
 }
 
-/* A server or a proxy may report a timeout of its own. */
+static bool has_word(const char *text, const char *word)
+{
+    for (const char *at = text; (at = strstr(at, word)); at++)
+        if ((at == text || at[-1] == ' ') && !isalnum((unsigned char)at[strlen(word)]))
+            return true;
+    return false;
+}
+
+/* A server or a proxy may report a timeout of its own, in words or as an HTTP status. */
 static bool is_timeout(const struct history_operation *operation)
 {
-    static const char *const phrases[] = {"timeout",  "timed out", "time-out",
-                                          "deadline", "504",       "408"};
+    static const char *const phrases[] = {"timeout", "timed out", "time-out", "deadline"};
     for (size_t i = 0; i < sizeof(phrases) / sizeof(phrases[0]); i++)
         if (strcasestr(operation->reason, phrases[i]))
             return true;
-    return operation->timed_out;
+    return operation->timed_out || has_word(operation->reason, "504") ||
+           has_word(operation->reason, "408");
 }
 
 /* A node that is down has sent no response, and stalls may have made its start longer. */

@@ -1,5 +1,6 @@
 #include "chaos/process/private_view.h"
 
+#include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <limits.h>
@@ -12,6 +13,7 @@
 #include <sys/mount.h>
 #include <sys/syscall.h>
 #include <sys/wait.h>
+#include <sys/xattr.h>
 #include <unistd.h>
 
 #include "chaos/process/tree_copy.h"
@@ -22,6 +24,7 @@
 #include "proxy/base/subordinate.h"
 
 enum { PROJECT_ENTRIES = 10000, PROJECT_BYTES = 8 << 20, OTHER_ENTRIES = 2000, NAME_BYTES = 160 };
+enum { MOUNT_SET_ATTRIBUTES = 442, RECURSIVELY = 0x8000 }; /* Older headers lack these. */
 
 static bool is_within(const char *path, const char *directory)
 {
@@ -32,10 +35,10 @@ static bool is_within(const char *path, const char *directory)
 /* ---- preparing ------------------------------------------------------------------------------- */
 
 /* The roots are sorted so that each comes after those that contain it. */
-static void add_root(struct private_view *view, const char *given, bool is_project)
+static void add_root(struct private_view *view, const char *given, bool is_project, size_t entries)
 {
     char *path = given ? realpath(given, NULL) : NULL;
-    bool is_needed = path && (is_project || path[1]);
+    bool is_needed = path && (is_project || path[1]) && view->count < PRIVATE_VIEW_ROOTS;
     for (size_t i = 0; is_needed && i < view->count; i++)
         is_needed = view->roots[i].is_project ? !is_within(path, view->roots[i].path)
                                               : strcmp(path, view->roots[i].path) != 0;
@@ -47,19 +50,36 @@ static void add_root(struct private_view *view, const char *given, bool is_proje
     for (; at > 0 && strlen(view->roots[at - 1].path) > strlen(path); at--)
         view->roots[at] = view->roots[at - 1];
     view->roots[at] = (struct private_root){.path = path, .is_project = is_project};
-    struct tree_snapshot_limits limits = {is_project ? PROJECT_ENTRIES : OTHER_ENTRIES,
-                                          is_project ? PROJECT_BYTES : 0, view->results};
+    struct tree_snapshot_limits limits = {entries, is_project ? PROJECT_BYTES : 0, view->results};
     view->roots[at].snapshot = tree_snapshot_take(path, limits);
 }
 
-/* A working directory that contains the project may be as large as a home directory. */
+static int is_users_directory(const struct dirent *entry)
+{
+    static const char *const of_system[] = {"bin", "boot", "dev",  "etc", "nix", "proc",
+                                            "run", "sbin", "snap", "sys", "usr", "var"};
+    bool is_users =
+        entry->d_type == DT_DIR && entry->d_name[0] != '.' && strncmp(entry->d_name, "lib", 3) != 0;
+    for (size_t i = 0; i < sizeof(of_system) / sizeof(of_system[0]); i++)
+        is_users &= strcmp(entry->d_name, of_system[i]) != 0;
+    return is_users;
+}
+
 void private_view_prepare(struct private_view *view, const char *project, const char *work)
 {
-    add_root(view, project, true);
-    add_root(view, work, work[1] && !is_within(project, work));
-    add_root(view, "/tmp", false);
-    add_root(view, getenv("TMPDIR"), false);
-    add_root(view, getenv("HOME"), false);
+    struct dirent **tops = NULL;
+    add_root(view, project, true, PROJECT_ENTRIES);
+    add_root(view, work, work[1], PROJECT_ENTRIES);
+    add_root(view, "/tmp", false, OTHER_ENTRIES);
+    add_root(view, getenv("TMPDIR"), false, OTHER_ENTRIES);
+    add_root(view, getenv("HOME"), false, OTHER_ENTRIES);
+    for (int i = scandir("/", &tops, is_users_directory, NULL); i-- > 0;) {
+        char path[NAME_MAX + 2];
+        snprintf(path, sizeof(path), "/%s", tops[i]->d_name);
+        add_root(view, path, false, 0);
+        free(tops[i]);
+    }
+    free(tops);
 }
 
 void private_view_free(struct private_view *view)
@@ -137,10 +157,18 @@ static bool would_hide_mount(const struct private_view *view, const char *root)
     return hides;
 }
 
-/* The working directory is the scratch directory. The changes go to a file system in memory. */
-static bool mount_overlay(const char *root, const char *target)
+/* Without extended attributes, an overlay cannot replace a directory. In a user namespace it needs
+ * those of users, which tmpfs has only since Linux 6.6. Returns NULL if there are none. */
+static const char *choose_options(void)
 {
-    static const char *const variants[] = {",redirect_dir=on", ",userxattr", ""};
+    if (setxattr("layers", "trusted.sever", "1", 1, 0) == 0)
+        return ",redirect_dir=on";
+    return setxattr("layers", "user.sever", "1", 1, 0) == 0 ? ",userxattr" : NULL;
+}
+
+/* The working directory is the scratch directory. The changes go to a file system in memory. */
+static bool mount_overlay(const char *root, const char *target, const char *extra)
+{
     char upper[NAME_BYTES / 4], work[NAME_BYTES / 4], options[NAME_BYTES];
     struct stat status;
     int lower = open(root, O_PATH | O_DIRECTORY | O_CLOEXEC);
@@ -150,12 +178,9 @@ static bool mount_overlay(const char *root, const char *target)
                     mkdir(work, 0700) == 0 && chmod(upper, status.st_mode & ALLPERMS) == 0 &&
                     (chown(upper, status.st_uid, status.st_gid) == 0 || errno == EINVAL) &&
                     mkdir(target, 0700) == 0;
-    bool is_mounted = false;
-    for (size_t i = 0; is_ready && !is_mounted && i < sizeof(variants) / sizeof(variants[0]); i++) {
-        snprintf(options, sizeof(options), "lowerdir=/proc/self/fd/%d,upperdir=%s,workdir=%s%s",
-                 lower, upper, work, variants[i]);
-        is_mounted = mount("overlay", target, "overlay", 0, options) == 0;
-    }
+    snprintf(options, sizeof(options), "lowerdir=/proc/self/fd/%d,upperdir=%s,workdir=%s%s", lower,
+             upper, work, extra);
+    bool is_mounted = is_ready && mount("overlay", target, "overlay", 0, options) == 0;
     if (!is_mounted)
         rmdir(target);
     kernel_close(&lower);
@@ -170,7 +195,9 @@ static int stage(struct private_view *view, size_t index, bool has_layers)
     text_format_decimal((int64_t)index, name);
     if (!root->path[1])
         return -EFBIG;
-    if (!has_layers || would_hide_mount(view, root->path) || !mount_overlay(root->path, name)) {
+    const char *extra = has_layers ? choose_options() : NULL;
+    if (!has_layers || (!extra && root->is_project) || would_hide_mount(view, root->path) ||
+        !mount_overlay(root->path, name, extra ?: "")) {
         int code = root->is_project ? tree_copy(root->path, name, view->results) : -ENOTSUP;
         if (code < 0)
             return code;
@@ -178,7 +205,10 @@ static int stage(struct private_view *view, size_t index, bool has_layers)
     int fd = open(name, O_PATH | O_DIRECTORY | O_CLOEXEC);
     if (fd < 0)
         return -errno;
-    view->is_inexact |= !tree_snapshot_restore(&root->snapshot, fd) && root->is_project;
+    bool is_restored = tree_snapshot_restore(&root->snapshot, fd);
+    view->is_inexact |=
+        root->is_project &&
+        (!is_restored || tree_snapshot_misses_change(&root->snapshot, root->path, view->results));
     return fd;
 }
 
@@ -207,6 +237,18 @@ static void share_channels(const struct private_root *root, int original_fd)
     }
 }
 
+/* A run needs its temporary directory, so that one stays writable. */
+static void make_read_only(const char *path)
+{
+    const uint64_t attributes[4] = {MS_RDONLY};
+    if (strcmp(path, "/tmp") == 0 || strcmp(path, getenv("TMPDIR") ?: "") == 0 ||
+        mount(path, path, NULL, MS_BIND | MS_REC, NULL) < 0)
+        return;
+    if (syscall(MOUNT_SET_ATTRIBUTES, (long)AT_FDCWD, path, (long)RECURSIVELY, attributes,
+                sizeof(attributes)) < 0)
+        mount(NULL, path, NULL, MS_REMOUNT | MS_BIND | MS_RDONLY, NULL);
+}
+
 /* Everything is opened first, because each mount hides the paths below it. */
 static int cover(struct private_view *view)
 {
@@ -225,6 +267,8 @@ static int cover(struct private_view *view)
             share_channels(&view->roots[i], originals[i]);
         else if (view->roots[i].is_project)
             code = bound;
+        else
+            make_read_only(view->roots[i].path);
         kernel_close(&staged[i]);
         kernel_close(&originals[i]);
     }

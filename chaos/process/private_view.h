@@ -11,15 +11,17 @@
  *  3. Without a mount namespace, the process works in a copy that has another path. It may write
  *     only there and to a few places of the system, so an absolute path cannot change the project.
  *
- * In each case, the snapshot then undoes what has happened since it was taken. The temporary and
- * the home directory are covered only in the first way, and only lose their new entries. */
+ * In each case, the snapshot then undoes what has happened since it was taken. The working
+ * directory counts as a project. The temporary and home directories, and all top-level directories
+ * but those of the system, get an overlay too, or else become read-only. The first two also lose
+ * their new entries. */
 #ifndef SEVER_CHAOS_PROCESS_PRIVATE_VIEW_H
 #define SEVER_CHAOS_PROCESS_PRIVATE_VIEW_H
 
 #include "chaos/process/tree_snapshot.h"
 #include "proxy/base/error.h"
 
-enum { PRIVATE_VIEW_ROOTS = 5 };
+enum { PRIVATE_VIEW_ROOTS = 64 };
 
 /* All paths are absolute and have no symbolic links. The view starts zeroed, apart from the
  * members that the caller sets. */

@@ -3,15 +3,17 @@
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <fts.h>
 #include <stdlib.h>
 #include <string.h>
+#include <time.h>
 #include <unistd.h>
 
 #include "proxy/base/array.h"
 #include "proxy/base/file_tree.h"
 #include "proxy/base/kernel.h"
 
-enum { FILE_BYTES_MAX = 256 * 1024, READ_BYTES = 16 * 1024 };
+enum { FILE_BYTES_MAX = 256 * 1024, READ_BYTES = 16 * 1024, SCANNED_ENTRIES_MAX = 500000 };
 
 static const char *name_of(const struct tree_snapshot_entry *entry)
 {
@@ -76,11 +78,17 @@ static void add_entry(struct tree_snapshot *snapshot, size_t directory, int fd, 
     text_free(&path);
 }
 
+static bool is_ignored(const char *name)
+{
+    return strcmp(name, ".git") == 0 || strcmp(name, ".hg") == 0 ||
+           strcmp(name, "node_modules") == 0;
+}
+
 static bool is_skipped(const char *root, const struct tree_snapshot_entry *directory,
                        const char *skipped)
 {
     size_t length = strlen(root);
-    return strcmp(name_of(directory), ".git") == 0 || strcmp(name_of(directory), ".hg") == 0 ||
+    return is_ignored(name_of(directory)) ||
            (skipped && strncmp(skipped, root, length) == 0 && skipped[length] == '/' &&
             strcmp(skipped + length + 1, directory->path) == 0);
 }
@@ -108,6 +116,7 @@ static void list_directory(struct tree_snapshot *snapshot, size_t index, int roo
 struct tree_snapshot tree_snapshot_take(const char *root, struct tree_snapshot_limits limits)
 {
     struct tree_snapshot snapshot = {0};
+    clock_gettime(CLOCK_REALTIME_COARSE, &snapshot.taken); /* Files get their times from it. */
     int root_fd = open(root, O_PATH | O_DIRECTORY | O_CLOEXEC);
     ARRAY_APPEND(snapshot.entries, snapshot.count,
                  (struct tree_snapshot_entry){.path = memory_copy_text("."), .mode = S_IFDIR});
@@ -191,6 +200,42 @@ bool tree_snapshot_restore(const struct tree_snapshot *snapshot, int root_fd)
         if (S_ISDIR(snapshot->entries[i].mode) && snapshot->entries[i].is_known)
             is_exact &= restore_directory(snapshot, &snapshot->entries[i], root_fd);
     return is_exact;
+}
+
+static bool has_changed_since(char *path, struct timespec time, const char *skipped,
+                              size_t *scanned)
+{
+    FTS *walk = fts_open((char *[]){path, NULL}, FTS_PHYSICAL | FTS_NOCHDIR | FTS_XDEV, NULL);
+    bool has_changed = !walk;
+    for (FTSENT *entry; !has_changed && (entry = fts_read(walk));) {
+        if (is_ignored(entry->fts_name) || (skipped && strcmp(entry->fts_path, skipped) == 0)) {
+            fts_set(walk, entry, FTS_SKIP);
+        } else if (entry->fts_info != FTS_NS && entry->fts_info != FTS_ERR) {
+            struct timespec changed = entry->fts_statp->st_ctim;
+            has_changed = ++*scanned > SCANNED_ENTRIES_MAX || changed.tv_sec > time.tv_sec ||
+                          (changed.tv_sec == time.tv_sec && changed.tv_nsec >= time.tv_nsec);
+        }
+    }
+    if (walk)
+        fts_close(walk);
+    return has_changed;
+}
+
+bool tree_snapshot_misses_change(const struct tree_snapshot *snapshot, const char *root,
+                                 const char *skipped)
+{
+    size_t scanned = 0;
+    bool misses = false;
+    for (size_t i = 0; !misses && i < snapshot->count; i++) {
+        const struct tree_snapshot_entry *entry = &snapshot->entries[i];
+        struct text path = {0};
+        if (!S_ISDIR(entry->mode) || entry->is_known)
+            continue;
+        text_append(&path, "%s%s%s", root, i ? "/" : "", i ? entry->path : "");
+        misses = has_changed_since(path.data, snapshot->taken, skipped, &scanned);
+        text_free(&path);
+    }
+    return misses;
 }
 
 bool tree_snapshot_mentions(const struct tree_snapshot *snapshot, const char *text)

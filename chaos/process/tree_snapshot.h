@@ -3,7 +3,8 @@
  *
  * A snapshot is taken before every run that may need it, so it has to be cheap. It lists the
  * directories breadth first, and keeps the contents of small files in memory, until it reaches its
- * limits. It does not look into other file systems, or into the directories of version control. */
+ * limits. It does not look into other file systems, and it ignores version control and
+ * node_modules. */
 #ifndef SEVER_CHAOS_PROCESS_TREE_SNAPSHOT_H
 #define SEVER_CHAOS_PROCESS_TREE_SNAPSHOT_H
 
@@ -25,6 +26,7 @@ struct tree_snapshot_entry {
 struct tree_snapshot {
     struct tree_snapshot_entry *entries;
     size_t count;
+    struct timespec taken;
 };
 
 struct tree_snapshot_limits {
@@ -37,6 +39,10 @@ struct tree_snapshot tree_snapshot_take(const char *root, struct tree_snapshot_l
 /* Removes what is new below the open directory, and writes back what has changed or is missing.
  * Returns false if a difference remains. It must never be called on the user's own files. */
 bool tree_snapshot_restore(const struct tree_snapshot *snapshot, int root_fd);
+/* Returns whether something may have changed below a directory that the snapshot has not listed.
+ * `root` and `skipped` are those with which it was taken. */
+bool tree_snapshot_misses_change(const struct tree_snapshot *snapshot, const char *root,
+                                 const char *skipped);
 /* Returns whether a known file or link contains the text. */
 bool tree_snapshot_mentions(const struct tree_snapshot *snapshot, const char *text);
 void tree_snapshot_free(struct tree_snapshot *snapshot);

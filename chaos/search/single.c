@@ -64,7 +64,7 @@ static void perform(struct single *single, enum run_purpose purpose)
     default:
         /* The variations have stalls again, if the first run had them. */
         context->experiment.virtual.forbids_stalls &= !runs->is_done[RUN_WITHOUT_STALLS];
-        variations_run(context, runs);
+        variations_run(context, runs, single->view.count > 0);
     }
 }
 

@@ -236,7 +236,7 @@ static void copy_default_deadline(struct run_context *context)
         memory_copy_text(text_get(&context->result.expectations->text));
 }
 
-void variations_run(struct run_context *context, struct verdict_runs *runs)
+void variations_run(struct run_context *context, struct verdict_runs *runs, bool shares_files)
 {
     copy_default_deadline(context);
     const struct run_options *options = &context->options;
@@ -258,12 +258,13 @@ void variations_run(struct run_context *context, struct verdict_runs *runs)
                     recorded->nemesis.is_random ? "other seeds"
                                                 : "its faults with other seeds and times",
                     count);
-    children_run(&(struct planner){.context = &variations,
-                                   .next = next_variation,
-                                   .work = run_variation,
-                                   .take = take_variation,
-                                   .show_progress = show_progress,
-                                   .jobs = children_choose_jobs(recorded, options)});
+    children_run(
+        &(struct planner){.context = &variations,
+                          .next = next_variation,
+                          .work = run_variation,
+                          .take = take_variation,
+                          .show_progress = show_progress,
+                          .jobs = shares_files ? 1 : children_choose_jobs(recorded, options)});
     run_context_show_progress(context, NULL, 0);
     run_result_free(&variations.tally);
     for (size_t i = 0; i < PATHS_COUNT; i++)

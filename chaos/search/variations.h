@@ -9,7 +9,8 @@
 unsigned variations_count(const struct experiment *experiment, const struct run_options *options);
 /* Fills in the facts of the plan that concern variations. The plan borrows from the experiment. */
 void variations_prepare(const struct run_context *context, struct verdict_plan *plan);
-/* Runs them until one fails, and adds their results. The conditions of children.h apply. */
-void variations_run(struct run_context *context, struct verdict_runs *runs);
+/* Runs them until one fails, and adds their results. The conditions of children.h apply. With
+ * `shares_files`, they run one at a time, so that none overwrites the failed one's report. */
+void variations_run(struct run_context *context, struct verdict_runs *runs, bool shares_files);
 
 #endif

@@ -12,7 +12,7 @@
 #define PATH_ENDS " \t\"'`:,;()[]<>"
 
 enum { KEPT_LINES = 120, COMPARED_LINES = 40, HASH_BYTES = 9 };
-enum { LONG_NUMBER = 5, LONG_HEX = 8 }; /* Identifiers and ephemeral ports have this many digits. */
+enum { TIMESTAMP_DIGITS = 10, IDENTIFIER_DIGITS = 8, PORT_DIGITS_MIN = 4, PORT_DIGITS_MAX = 5 };
 
 static bool is_one_of(const char *word, size_t length, const char *const *list)
 {
@@ -24,9 +24,9 @@ static bool is_one_of(const char *word, size_t length, const char *const *list)
 
 static bool has_unit(const char *after)
 {
-    static const char *const units[] = {"ns",           "us",   "ms",      "s",
-                                        "sec",          "secs", "second",  "seconds",
-                                        "milliseconds", "min",  "minutes", NULL};
+    static const char *const units[] = {"ns",     "us",      "ms",           "s", "sec", "secs",
+                                        "second", "seconds", "milliseconds", "m", "min", "minutes",
+                                        NULL};
     size_t length = 0;
     after += *after == ' ';
     while (isalpha((unsigned char)after[length]))
@@ -47,25 +47,37 @@ static bool has_label(const char *line, const char *number)
     return is_one_of(begin, (size_t)(end - begin), labels);
 }
 
+/* Returns the length of a hexadecimal address or identifier, or of a date, that begins here. */
+static size_t measure_identifier(const char *at)
+{
+    size_t length = strspn(at, DIGITS "abcdefx-");
+    bool is_mixed = strcspn(at, DIGITS) < length && strspn(at + 1, DIGITS) + 1 < length;
+    return length >= IDENTIFIER_DIGITS && is_mixed ? length : 0;
+}
+
 /* Returns the length of a number that differs from run to run, or 0 if none begins here. */
 static size_t measure_varying(const char *line, const char *at)
 {
-    bool begins_word = at == line || !isalnum((unsigned char)at[-1]);
-    size_t hex = strspn(at, DIGITS "abcdefx-"), digits = strspn(at, DIGITS), length = digits;
-    if (begins_word && hex >= LONG_HEX && strcspn(at, DIGITS) < hex)
-        return hex;
-    if (!digits || (at > line && isdigit((unsigned char)at[-1])))
+    unsigned char before = at > line ? (unsigned char)at[-1] : ' ';
+    size_t digits = strspn(at, DIGITS), length = digits, dots = 0, colons = 0;
+    if (!isalnum(before) && measure_identifier(at))
+        return measure_identifier(at);
+    if (!digits || isdigit(before))
         return 0;
-    while (at[length] && strchr(length > digits ? ".:," : ".:", at[length]) &&
-           isdigit((unsigned char)at[length + 1]))
+    while (at[length] && strchr(colons ? ".:," : ".:", at[length]) &&
+           isdigit((unsigned char)at[length + 1])) {
+        dots += at[length] == '.';
+        colons += at[length] == ':';
         length += 1 + strspn(at + length + 1, DIGITS);
-    char before = at > line ? at[-1] : ' ', after = at[length];
-    bool is_tagged = before == ':' || (before == '[' && after == ']') ||
-                     (before == '(' && after == ')' && digits > 2);
-    return length > digits || digits >= LONG_NUMBER || is_tagged || has_unit(at + length) ||
-                   has_label(line, at)
-               ? length
-               : 0;
+    }
+    bool is_time = (colons && digits == 2) || colons > 1 || digits >= TIMESTAMP_DIGITS ||
+                   has_unit(at + length);
+    bool follows_host = before == ':' && at - line > 1 &&
+                        (isalnum((unsigned char)at[-2]) || at[-2] == ']') &&
+                        digits >= PORT_DIGITS_MIN && digits <= PORT_DIGITS_MAX;
+    bool is_pid =
+        before == '[' && at[length] == ']' && at - line > 1 && isalpha((unsigned char)at[-2]);
+    return is_time || dots == 3 || follows_host || is_pid || has_label(line, at) ? length : 0;
 }
 
 /* Only the name of a file counts, and not even that if it is a temporary one or the run's

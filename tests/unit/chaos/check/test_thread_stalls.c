@@ -52,6 +52,7 @@ static void an_error_response_stands(void **state)
     (void)state;
     assert_int_equal(classify(&available, "HTTP 500", 1000), STANDS);
     assert_int_equal(classify(&available, "page.tmp is gone", 7000), STANDS);
+    assert_int_equal(classify(&available, "db:45041 has lost row 4080", 1000), STANDS);
     assert_int_equal(classify(&available, "NOLEADER", 4000), MAY_BE_RACE);
 }
 

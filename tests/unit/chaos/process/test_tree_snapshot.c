@@ -34,7 +34,8 @@ static bool restores(const char *script, size_t entries, size_t bytes)
     assert_int_equal(chdir(work), 0);
     assert_int_equal(tree_copy(root, "view", results), 0);
     int fd = open("view", O_PATH | O_DIRECTORY | O_CLOEXEC);
-    bool is_exact = tree_snapshot_restore(&snapshot, fd);
+    bool is_exact = tree_snapshot_restore(&snapshot, fd) &&
+                    !tree_snapshot_misses_change(&snapshot, root, results);
     close(fd);
     tree_snapshot_free(&snapshot);
     return is_exact;
@@ -58,10 +59,10 @@ static void a_change_to_a_file_that_was_not_saved_is_reported(void **state)
     assert_false(restores("echo more >>report", 100, 0));
 }
 
-static void the_limit_leaves_out_the_deepest_directories(void **state)
+static void a_change_beyond_the_limit_is_reported(void **state)
 {
     (void)state;
-    assert_true(restores("touch new deep/er/new", 6, 1000));
+    assert_false(restores("touch new deep/er/new", 6, 1000));
     shell("test ! -e view/new && test -e view/deep/er/new && test -e view/deep/er/data");
 }
 
@@ -87,7 +88,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(every_kind_of_change_is_undone_in_the_copy_alone),
         cmocka_unit_test(a_change_to_a_file_that_was_not_saved_is_reported),
-        cmocka_unit_test(the_limit_leaves_out_the_deepest_directories),
+        cmocka_unit_test(a_change_beyond_the_limit_is_reported),
     };
     return cmocka_run_group_tests_name("snapshot", tests, begin, end);
 }
