@@ -181,10 +181,10 @@ static void shrinking_replaces_node_names_with_roles(void **state)
 {
     (void)state;
     /* n1 still claims to lead after n3 has taken over. */
-    const struct check_role roles[] = {{0, 0, true, 1},
-                                       {2500 * NS_PER_MS, 2, true, 2},
-                                       {6 * NS_PER_S, 0, false, 2},
-                                       {6 * NS_PER_S, 2, false, 3}};
+    const struct check_role roles[] = {{0, 0, true, 1, false},
+                                       {2500 * NS_PER_MS, 2, true, 2, false},
+                                       {6 * NS_PER_S, 0, false, 2, false},
+                                       {6 * NS_PER_S, 2, false, 3, false}};
     struct fixture fixture = create("- {at: 1s, split: 'n1,n4 / n2,n3,n5', name: a}\n"
                                     "- {at: 2s, pause: n2}\n"
                                     "- {at: 3s, cut: n1->n3, name: b}\n"
@@ -212,7 +212,7 @@ static void a_single_node_keeps_its_name(void **state)
     shrinker_free(&fixture.shrinker);
     struct experiment single = fixture.experiment;
     single.cluster.node_count = 1;
-    fixture.shrinker = shrinker_create(&single, &(struct check_role){0, 0, true, 1}, 1, 0);
+    fixture.shrinker = shrinker_create(&single, &(struct check_role){0, 0, true, 1, false}, 1, 0);
     shrinker_begin_sweep(&fixture.shrinker);
     assert_int_not_equal(fixture.shrinker.changes[0].kind, SHRINKER_ALL_ROLES);
     expect_timeline(&fixture, "{at: 1s, kill: \"n1\"}\n");
