@@ -74,13 +74,14 @@ def test_a_loop_is_noticed_while_a_client_waits_for_its_last_operation():
 
 
 def test_a_node_that_responds_only_after_the_load_has_come_back():
-    for sentence, status in ('all nodes come back', PASS), ('all nodes come back within 1s', UNKNOWN):
+    for deadline, status in ('', PASS), (' within 1s', UNKNOWN):
         Path('restart.yaml').write_text(json.dumps({
             'name': 'a slow start', 'duration': '1s',
             'cluster': {'nodes': 1, 'ports': {'client': 6379}, 'ready': {'within': '30s'},
                         'command': ['sh', '-c', f'mkdir once || sleep 2; exec {SERVER}']},
             'workload': {'kind': 'register', 'clients': 1, 'timeout': '200ms'},
-            'timeline': [{'at': '600ms', 'restart': 'n1'}], 'expect': [sentence]}))
+            'timeline': [{'at': '600ms', 'restart': 'n1'}],
+            'expect': ['all nodes come back' + deadline]}))
         sever(status, 'run', 'restart.yaml')
 
 
