@@ -6,12 +6,12 @@
 #include <fts.h>
 #include <stdlib.h>
 #include <string.h>
-#include <time.h>
 #include <unistd.h>
 
 #include "proxy/base/array.h"
 #include "proxy/base/file_tree.h"
 #include "proxy/base/kernel.h"
+#include "proxy/base/monotonic.h"
 
 enum { FILE_BYTES_MAX = 256 * 1024, READ_BYTES = 16 * 1024, SCANNED_ENTRIES_MAX = 500000 };
 
@@ -116,7 +116,8 @@ static void list_directory(struct tree_snapshot *snapshot, size_t index, int roo
 struct tree_snapshot tree_snapshot_take(const char *root, struct tree_snapshot_limits limits)
 {
     struct tree_snapshot snapshot = {0};
-    clock_gettime(CLOCK_REALTIME_COARSE, &snapshot.taken); /* Files get their times from it. */
+    /* Files get their times from a clock that lags by up to a tick. */
+    snapshot.taken_ns = wall_now_ns() - 10 * (int64_t)NS_PER_MS;
     int root_fd = open(root, O_PATH | O_DIRECTORY | O_CLOEXEC);
     ARRAY_APPEND(snapshot.entries, snapshot.count,
                  (struct tree_snapshot_entry){.path = memory_copy_text("."), .mode = S_IFDIR});
@@ -202,8 +203,7 @@ bool tree_snapshot_restore(const struct tree_snapshot *snapshot, int root_fd)
     return is_exact;
 }
 
-static bool has_changed_since(char *path, struct timespec time, const char *skipped,
-                              size_t *scanned)
+static bool has_changed_since(char *path, int64_t time_ns, const char *skipped, size_t *scanned)
 {
     FTS *walk = fts_open((char *[]){path, NULL}, FTS_PHYSICAL | FTS_NOCHDIR | FTS_XDEV, NULL);
     bool has_changed = !walk;
@@ -212,8 +212,8 @@ static bool has_changed_since(char *path, struct timespec time, const char *skip
             fts_set(walk, entry, FTS_SKIP);
         } else if (entry->fts_info != FTS_NS && entry->fts_info != FTS_ERR) {
             struct timespec changed = entry->fts_statp->st_ctim;
-            has_changed = ++*scanned > SCANNED_ENTRIES_MAX || changed.tv_sec > time.tv_sec ||
-                          (changed.tv_sec == time.tv_sec && changed.tv_nsec >= time.tv_nsec);
+            has_changed = ++*scanned > SCANNED_ENTRIES_MAX ||
+                          changed.tv_sec * (int64_t)NS_PER_S + changed.tv_nsec >= time_ns;
         }
     }
     if (walk)
@@ -232,7 +232,7 @@ bool tree_snapshot_misses_change(const struct tree_snapshot *snapshot, const cha
         if (!S_ISDIR(entry->mode) || entry->is_known)
             continue;
         text_append(&path, "%s%s%s", root, i ? "/" : "", i ? entry->path : "");
-        misses = has_changed_since(path.data, snapshot->taken, skipped, &scanned);
+        misses = has_changed_since(path.data, snapshot->taken_ns, skipped, &scanned);
         text_free(&path);
     }
     return misses;

@@ -26,7 +26,7 @@ struct tree_snapshot_entry {
 struct tree_snapshot {
     struct tree_snapshot_entry *entries;
     size_t count;
-    struct timespec taken;
+    int64_t taken_ns; /* This is a time of the wall clock. */
 };
 
 struct tree_snapshot_limits {

@@ -191,9 +191,9 @@ static void add_test(struct plan *plan, struct run_context *context, size_t firs
         }
     }
     unsigned variations = variations_count(experiment, &context->options);
-    bool is_simulated = cluster_mode_of(context->options.mode)->runs_in_process;
-    uint64_t timeout_ns = is_simulated ? 0 : CHILDREN_NO_LIMIT; /* See single_run_as_child. */
-    for (uint64_t i = 0; is_simulated && i < (plan->options->seeds ?: SUITE_SEARCH_SEEDS); i++) {
+    bool runs_in_process = cluster_mode_of(context->options.mode)->runs_in_process;
+    uint64_t timeout_ns = runs_in_process ? 0 : CHILDREN_NO_LIMIT; /* See single_run_as_child. */
+    for (uint64_t i = 0; runs_in_process && i < (plan->options->seeds ?: SUITE_SEARCH_SEEDS); i++) {
         uint64_t seed_ns = run_context_timeout_ns(context, experiment->seed + i);
         timeout_ns = seed_ns > timeout_ns ? seed_ns : timeout_ns;
     }

@@ -61,14 +61,14 @@ struct run_result {
     bool is_complete;    /* The timeline and the audit were played to their end. */
     bool has_lost_data;  /* The audit has found that. */
     bool ends_in_outage; /* The cluster should have served at the end, and did not. */
+    bool was_refused;    /* This control run did not begin, for lack of a private view. */
+    bool saw_leftovers;  /* The files of this control run were not as before the first run. */
     uint64_t crashes, thread_stalls;
     uint64_t failover; /* an enum failover */
     struct check_conditions conditions;
     struct test_suspect *suspects;
     size_t suspect_count;
     json_t *succeeded_steps; /* This has the suspect's `id` of each check and `run` that did. */
-    bool was_refused;        /* This control run did not begin, for lack of a private view. */
-    bool saw_leftovers;      /* The files of this control run were not as before the first run. */
     /* If the writes have no baseline, this says whether each node accepted one at the end. */
     json_t *final_writers;
     json_t *faults; /* the number of faults of each kind */

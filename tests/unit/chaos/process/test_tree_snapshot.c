@@ -9,6 +9,7 @@
 
 #include "chaos/process/tree_copy.h"
 #include "chaos/process/tree_snapshot.h"
+#include "tests/lib/child.h"
 #include "tests/lib/files.h"
 
 static char work[] = "/tmp/sever-snapshot-XXXXXX";
@@ -16,8 +17,11 @@ static char root[PATH_MAX + 16], results[PATH_MAX + 32];
 
 static void shell(const char *script)
 {
-    /* NOLINTNEXTLINE(cert-env33-c): The scripts are constants. */
-    assert_int_equal(system(script), 0);
+    struct child child;
+    struct text output = {0};
+    child_start(&child, (const char *[]){"/bin/sh", "-c", script, NULL}, NULL);
+    assert_int_equal(child_finish(&child, &output), 0);
+    text_free(&output);
 }
 
 /* Runs the script in the project, and returns whether a copy can then be put back. */
