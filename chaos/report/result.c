@@ -183,8 +183,8 @@ static struct result_expectation describe_expectation(const struct report *repor
         return item;
     const struct check_result *found = &report->verdicts.results[index];
     item.is_checked = true;
-    item.is_implied =
-        report->experiment->expectations[index].is_implied && !report->experiment->random_faults;
+    item.is_implied = report->experiment->expectations[index].is_implied &&
+                      !fault_policy_of(report->experiment)->demands_full_recovery;
     item.subject = judge_subject(&report->experiment->expectations[index], &report->observed);
     item.dependencies = judge_dependencies(&report->experiment->expectations[index]);
     item.may_be_race = found->may_be_race;

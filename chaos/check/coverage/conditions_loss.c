@@ -14,7 +14,7 @@ struct outage {
 };
 
 /* A cluster that keeps serving cannot help writing while some of its nodes restart. Such a write
- * belongs to the data that the restart must not lose, unless the new process has acknowledged it. */
+ * belongs to the data that the restart must not lose, unless the new process answered it. */
 static bool went_around(const struct outage *outage, const struct history_operation *write)
 {
     node_set clientless = outage->checker->timeline->clientless;
