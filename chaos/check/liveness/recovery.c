@@ -300,7 +300,8 @@ static bool recovers_later(const struct recovery *recovery, const struct quiet_t
 }
 
 /* Sever has only guessed a default deadline. A cluster that misses it passes with a warning if it
- * recovers later, which the audit must confirm. If a restart has come first, nobody knows whether the node would have recovered. */
+ * recovers later, which the audit must confirm. If a restart has come first, nobody knows whether
+ * the node would have recovered. */
 static void reconsider_default(struct recovery *recovery, const struct quiet_time *quiet,
                                const struct outage *outage)
 {

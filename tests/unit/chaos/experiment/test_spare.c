@@ -9,7 +9,7 @@
 
 #define FILE_WITH(cluster, faults)                                                                 \
     "name: t\nduration: 30s\nprobes: {up: {shell: check}}\n"                                       \
-    "cluster: {network: lab, nodes: [lb, a, b], ports: {client: 80}, " cluster "}\n" faults          \
+    "cluster: {network: lab, nodes: [lb, a, b], ports: {client: 80}, " cluster "}\n" faults        \
     "\nexpect: [availability at least 99%]\n"
 #define SPARE "nemesis: {spare: [lb]}"
 #define PEERS "command: server, peers: '{address}'"
