@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "chaos/audit/internal.h"
+#include "chaos/experiment/expect/type.h"
 #include "chaos/experiment/type.h"
 
 #define RECENT_NS (500 * NS_PER_MS)
@@ -23,7 +24,7 @@ bool audit_may_serve_in_part(const struct audit *audit)
            !audit->findings->service_is_expected &&
            !(audit->experiment->expectation_count &&
              audit->experiment->expectations->has_default_deadline &&
-             audit->experiment->expectations->kind == EXPECT_RECOVERS);
+             expectation_type_of(audit->experiment->expectations->kind)->demand == DEMAND_RECOVERY);
 }
 
 /* Pauses before another attempt. If the time is over, it reports the failure and returns false. */

@@ -350,6 +350,9 @@ int private_view_enter(struct private_view *view, const char *scratch, const cha
                    : 0;
     if (code == 0)
         code = mounts ? cover(view) : move_to_copies(view, scratch, commands);
+    /* The results may lie in the project, where the user's tools would find the staged copies. */
+    if (code == 0 && mounts && mount("tmpfs", scratch, "tmpfs", 0, "mode=755") < 0)
+        code = -errno;
     if (mounts && geteuid() != 0)
         drop_capabilities();
     char *moved = code == 0 ? private_view_locate(view, work) : NULL;

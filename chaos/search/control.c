@@ -12,8 +12,8 @@
 #include "chaos/search/repeat.h"
 #include "proxy/base/array.h"
 
-#define BARE_DIRECTORY "control+2" /* No node can have these names. */
-#define VIEW_DIRECTORY "control+view"
+#define BARE_DIRECTORY "control+2"     /* No node can have these names. */
+#define VIEW_DIRECTORY ".control+view" /* Test runners do not search hidden directories. */
 
 struct control {
     const struct run_context *context;

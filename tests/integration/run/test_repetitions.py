@@ -56,7 +56,7 @@ def run_tests_that_write(directory='{experiment_dir}', network='lab', **options)
     result = run(FAIL, **options)
     assert Path('report').read_text() == 'failed\n' and Path('state').read_text() == 'dirty\n'
     assert Path('screenshots').is_dir() and Path('lock').is_dir() and not Path('input').exists()
-    assert not list(Path('out').glob('control+*'))
+    assert not list(Path('out').glob('*control+*'))
     return result
 
 
@@ -84,6 +84,12 @@ def refuse_landlock():
 def test_a_control_run_neither_changes_the_project_nor_sees_leftovers():
     for directory in '{experiment_dir}', os.getcwd():
         assert run_tests_that_write(directory)['control'] == {'verdict': 'pass', 'directory': None}
+
+
+@also_as_nobody
+def test_a_tool_that_searches_the_project_finds_no_second_copy():
+    write(KILL, check('find {experiment_dir} -name e.yaml; exit 2'))
+    assert run(CANNOT_RUN)['control']['verdict'] == 'fail'
 
 
 def test_a_copy_covers_a_project_that_contains_a_mount():
