@@ -162,6 +162,9 @@ static void follow_node(struct client_thread *self)
     self->workload->driver->close(self->connection);
     self->target = target;
     open_connection(self);
+    if (self->workload->driver == &driver_probe) /* Otherwise its next probe would be lost. */
+        driver_probe.await(self->connection, monotonic_now_ns() + setup->start_within_ns,
+                           &(struct error){0});
 }
 
 /* The time that a client's program takes to start for the next node is part of the failover. */

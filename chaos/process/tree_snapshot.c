@@ -78,10 +78,11 @@ static void add_entry(struct tree_snapshot *snapshot, size_t directory, int fd, 
     text_free(&path);
 }
 
+/* Other runs may be writing their results meanwhile. */
 static bool is_ignored(const char *name)
 {
     return strcmp(name, ".git") == 0 || strcmp(name, ".hg") == 0 ||
-           strcmp(name, "node_modules") == 0;
+           strcmp(name, "node_modules") == 0 || strcmp(name, "sever-results") == 0;
 }
 
 static bool is_skipped(const char *root, const struct tree_snapshot_entry *directory,

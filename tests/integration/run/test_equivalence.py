@@ -41,14 +41,15 @@ def expect_everywhere(verdict, keys):
         keys | unrelated, indent=2, sort_keys=True))
     first = {'run': ['run', 'plain.yaml'], 'suite': ['test', '--no-skips', 'plain.yaml'],
              'search': ['run', 'plain.yaml', '--search', '1']}
-    second = {'replay': ['run', 'run/replay.yaml'], 'unrelated-keys': ['run', 'decorated.yaml']}
+    second = {'replay': ['run', 'sever-results/run/replay.yaml'], 'unrelated-keys': ['run', 'decorated.yaml']}
     if (Path(shutil.which('sever')).parent.parent / 'lib/sever-linux').exists():
         second['virtual'] = ['run', 'plain.yaml', '--virtual']
     else:
         note_omission('--virtual needs the kernel of "make virtual"')
     with ThreadPoolExecutor() as pool:
         for ways in first, second:
-            verdicts = dict(zip(ways, pool.map(lambda way: verdict_of(way, *ways[way]), ways)))
+            verdicts = dict(zip(ways, pool.map(
+                lambda way: verdict_of(f'sever-results/{way}', *ways[way]), ways)))
             assert set(verdicts.values()) == {verdict}, verdicts
 
 

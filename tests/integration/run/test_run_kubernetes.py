@@ -219,7 +219,7 @@ def test_doubtful_reports_never_allow_a_pass():
         (2, 'CANNOT RUN', once(lambda c: c.put_pod('db-1', '127.0.0.12'))),
         (2, 'db-2 has appeared', once(lambda c: c.put_pod('db-2', '127.0.0.12'))),
         (2, 'containers has exited', once(lambda c: c.put_pod('db-2', '127.0.0.12', restarts=1))),
-        (2, 'db-1', once(lambda c: c.put_pod('db-1', '127.0.0.11', restarts=1))),
+        (1, 'db-1', once(lambda c: c.put_pod('db-1', '127.0.0.11', restarts=1))),
         (2, 'has deleted the Ruleset', lambda cluster, spec, _: (
             cluster.dropped and cluster.store.put(cluster.key, None))),
         (2, 'NO EFFECT', lambda cluster, spec, report: report.update(links=[])),
