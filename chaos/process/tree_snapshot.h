@@ -3,7 +3,7 @@
  *
  * A snapshot is taken before every run that may need it, so it has to be cheap. It lists the
  * directories breadth first, and keeps the contents of small files in memory, until it reaches its
- * limits. It does not look into other file systems, and it ignores version control and
+ * limits. It does not look into other file systems, and it ignores version control,
  * node_modules and sever-results. */
 #ifndef SEVER_CHAOS_PROCESS_TREE_SNAPSHOT_H
 #define SEVER_CHAOS_PROCESS_TREE_SNAPSHOT_H

@@ -233,7 +233,7 @@ static void a_minority_that_crashes_prevents_a_pass(void **state)
         const char *says;
     } cases[] = {
         {"crash", "kill -SEGV $$", "", shuts_down, FAIL, " did not shut down cleanly"},
-        {"lost", "echo $(printf \"\\033[2J\")writes are lost; exit 9", "", "", CANNOT_RUN,
+        {"lost", "echo $(printf \"\\033[2J\")writes are lost; exit 9", "", "", FAIL,
          "ended by itself, exit status 9: \\x1b[2Jwrites are lost"},
         {"named", "exit 9", "  minority_exit: [9]\n", shuts_down, PASS,
          "ended by itself, exit status 9"},
@@ -644,7 +644,7 @@ static void a_node_that_exits_after_a_fault_fails(void **state)
 static void a_node_that_is_killed_from_outside_does_not_fail(void **state)
 {
     (void)state;
-    expect_of_hiding("victim",
+    expect_of_hiding("outside",
                      "[sh, -c, '$SERVER & n=$(date +%s);\n"
                      "    while [ $(date +%s) -lt $((n + 3000)) ]; do sleep 0.2; done;\n"
                      "    sleep 1; kill -KILL $!; wait $!']",
@@ -705,7 +705,8 @@ static void runs_write_only_to_their_directories(void **state)
                                        "hiding-clock", "loss",         "crash",
                                        "lost",         "named",        "reborn",
                                        "moved",        "beside",       "hiding-allowed",
-                                       "hiding-later", "hiding-waits", "never-stepped"};
+                                       "hiding-later", "hiding-waits", "never-stepped",
+                                       "outside"};
     DIR *directory = opendir(test_directory);
     assert_non_null(directory);
     for (struct dirent *entry; (entry = readdir(directory));) {
