@@ -78,8 +78,10 @@ def test_a_suite_reports_a_fix_and_a_different_failure():
 
 def test_a_server_that_stays_down_is_no_fix():
     record_failure()
-    output = follow_plan(UNKNOWN, 'run bug.yaml --variations 2 --jobs 1', WORK, 'exit 1')
-    assert 'variation 1 has no verdict' in output and Path('out/variation-1/n1/log').exists()
+    output = follow_plan(FAIL, 'run bug.yaml --variations 2 --jobs 1', WORK, 'exit 1')
+    assert 'in variation 1, n1 crashed' in output and Path('out/variation-1/n1/log').exists()
+    output = follow_plan(UNKNOWN, 'run bug.yaml --variations 2 --jobs 1', WORK, 'kill -9 $$')
+    assert 'variation 1 has no verdict' in output
 
 
 def test_a_replay_of_the_last_release_gets_variations():
