@@ -160,7 +160,9 @@ char *project_find_top(const struct run_context *context)
     char *directory = copy(experiment->file_directory);
     if (!directory && directory_of_file(context->options.file, &directory, NULL) < 0)
         directory = resolve(".", ".");
-    char *top = copy(experiment->project_directory) ?: project_find_repository(directory);
+    /* Without a marker, the paths are absolute, so project_directory is only the root. */
+    char *top = experiment->paths[PATHS_MARKER] ? copy(experiment->project_directory) : NULL;
+    top = top ?: project_find_repository(directory);
     if (!top)
         return directory;
     free(directory);

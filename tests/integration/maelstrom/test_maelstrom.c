@@ -124,7 +124,7 @@ static void exit_codes_match_maelstrom(void **state)
     expect(254, "no such file", TEST "--bin ./nothing");
     expect(254, "put arguments last", TEST "--bin 'python3 node.py'");
     expect(254, "chmod +x", TEST "--bin " NODES "node.py");
-    expect(254, "Not a directory", TEST "--bin sh --out /dev/null/where");
+    expect(254, "No such file", TEST "--bin sh --out /proc/no/where");
     expect(254, "does not accept demo", "\"$SEVER\" maelstrom demo");
     expect(254, "does not accept --port", "\"$SEVER\" maelstrom serve --port 80");
     expect(255, "n0 exited before the end of the test: exit status 3",
