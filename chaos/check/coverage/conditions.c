@@ -155,6 +155,18 @@ static bool each_fault_was_met(struct coverage *coverage, bool is_share)
     return true;
 }
 
+/* Returns the restarted nodes whose data neither the load nor the audit has seen. */
+static node_set find_unseen_restarts(const struct checker *checker)
+{
+    const struct check_timeline *timeline = checker->timeline;
+    if (!timeline->audit || checker->history->final.read ||
+        !fault_policy_of(checker->expectation)->needs_every_fault ||
+        expectation_type_of(checker->expectation->kind)->input != INPUT_VALUES)
+        return 0;
+    return timeline->periods[timeline->count - 1].restarting &
+           ~(timeline->audit->read | timeline->clientless);
+}
+
 bool coverage_has_only_startup_faults(struct coverage *coverage)
 {
     return !coverage->checker.faults && coverage->checker.timeline->disturbed_startup &&
@@ -187,6 +199,12 @@ bool coverage_fault_was_exercised(struct coverage *coverage)
                                 "nothing that could show the effect of the last membership change "
                                 "was answered after it; give the new members clients, and let the "
                                 "run go on for longer");
+    node_set unseen = find_unseen_restarts(checker);
+    if (unseen)
+        return coverage_missing(coverage, CAUSE_EXPERIMENT,
+                                "%s was still starting when the load ended, so nothing shows what "
+                                "it has kept; make the 'duration' longer",
+                                checker->timeline->nodes[node_set_first(unseen)]);
     size_t at = 0;
     /* Random faults may follow each other without a gap, so they are taken as a whole. */
     bool outage = !fault_policy_of(checker->expectation)->faults_overlap &&

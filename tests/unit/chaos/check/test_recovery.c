@@ -11,7 +11,7 @@ struct failures {
     node_set nodes;
     unsigned kinds;
     uint64_t from_ms, until_ms;
-    unsigned failing, cycle; /* All fail if these are 0. */
+    unsigned failing, cycle; /* The first `failing` of every `cycle` requests fail. */
 };
 
 /* Each must recover within 3 s. */
@@ -24,7 +24,7 @@ static const struct scenario {
     size_t shortfalls;
     bool has_default_deadline;
 } scenarios[] = {
-    {"healthy", CHECK_PASS, "all 3 live nodes", .failures = {{N1, BOTH, 4000, HEAL + 1000}}},
+    {"healthy", CHECK_PASS, "all 3 live nodes", .failures = {{N1, BOTH, 4000, HEAL + 1000, 1, 1}}},
     {"a pool that stays mostly broken", CHECK_FAIL, "n2 answered only",
      .failures = {{N2, BOTH, HEAL, FOREVER, 3, 4}}},
     {"a pool with one broken connection", CHECK_FAIL, "reads (40 of 40 before the faults)",
@@ -40,46 +40,52 @@ static const struct scenario {
     {"a node that always fails some", CHECK_PASS, "all 3",
      .failures = {{N2, BOTH, 200, FOREVER, 1, 4}}},
     {"a second election", CHECK_PASS, "all 3",
-     .failures = {{ALL_NODES, BOTH, HEAL, HEAL + 1000},
-                  {ALL_NODES, BOTH, HEAL + 5000, HEAL + 7000}}},
+     .failures = {{ALL_NODES, BOTH, HEAL, HEAL + 1000, 1, 1},
+                  {ALL_NODES, BOTH, HEAL + 5000, HEAL + 7000, 1, 1}}},
     {"elections without end", CHECK_FAIL, "answered only",
      .failures = {{ALL_NODES, BOTH, HEAL, FOREVER, 20, 25}}},
     {"only the leader serves", CHECK_PASS, "as before the faults",
-     .failures = {{N2 | N3, BOTH, 0, FOREVER}}},
+     .failures = {{N2 | N3, BOTH, 0, FOREVER, 1, 1}}},
     {"another leader serves", CHECK_PASS, "n3 last",
-     .failures = {{N2, BOTH, 0, FOREVER}, {N3, BOTH, 0, 6000}, {N1, BOTH, 4000, FOREVER}}},
+     .failures = {{N2, BOTH, 0, FOREVER, 1, 1},
+                  {N3, BOTH, 0, 6000, 1, 1},
+                  {N1, BOTH, 4000, FOREVER, 1, 1}}},
     {"the leader moves in the quiet time", CHECK_PASS, "as before the faults",
-     .failures = {{N2, BOTH, 0, FOREVER}, {N3, BOTH, 0, 14500}, {N1, BOTH, 14000, FOREVER}}},
+     .failures = {{N2, BOTH, 0, FOREVER, 1, 1},
+                  {N3, BOTH, 0, 14500, 1, 1},
+                  {N1, BOTH, 14000, FOREVER, 1, 1}}},
     {"the leader moves before the faults", CHECK_PASS, "as before the faults",
-     .failures = {{N2, BOTH, 0, FOREVER}, {N3, BOTH, 0, 1000}, {N1, BOTH, 1000, FOREVER}},
+     .failures = {{N2, BOTH, 0, FOREVER, 1, 1},
+                  {N3, BOTH, 0, 1000, 1, 1},
+                  {N1, BOTH, 1000, FOREVER, 1, 1}},
      .shortfalls = 2},
     {"no leader serves", CHECK_FAIL, "no other node took over",
-     .failures = {{N2 | N3, BOTH, 0, FOREVER}, {N1, BOTH, 4000, FOREVER}}},
+     .failures = {{N2 | N3, BOTH, 0, FOREVER, 1, 1}, {N1, BOTH, 4000, FOREVER, 1, 1}}},
     {"the new leader fails most writes", CHECK_FAIL, "n3 answered only",
-     .failures = {{N2, WRITES, 0, FOREVER},
-                  {N3, WRITES, 0, 6000},
-                  {N1, WRITES, 4000, FOREVER},
+     .failures = {{N2, WRITES, 0, FOREVER, 1, 1},
+                  {N3, WRITES, 0, 6000, 1, 1},
+                  {N1, WRITES, 4000, FOREVER, 1, 1},
                   {N3, WRITES, HEAL, FOREVER, 3, 4}}},
     {"a replica stops serving reads", CHECK_FAIL, "n2 served nothing",
-     .failures = {{N2 | N3, WRITES, 0, FOREVER}, {N2, READS, 4000, FOREVER}}},
+     .failures = {{N2 | N3, WRITES, 0, FOREVER, 1, 1}, {N2, READS, 4000, FOREVER, 1, 1}}},
     {"one of two replicas is lost", CHECK_FAIL, "no other node took over",
-     .failures = {{N1, BOTH, 0, FOREVER}, {N2, BOTH, 4000, FOREVER}}},
+     .failures = {{N1, BOTH, 0, FOREVER, 1, 1}, {N2, BOTH, 4000, FOREVER, 1, 1}}},
     {"a node stops serving only reads", CHECK_FAIL, "n2 served",
-     .failures = {{N2, READS, 4000, FOREVER}}},
+     .failures = {{N2, READS, 4000, FOREVER, 1, 1}}},
     {"no baseline, and all serve", CHECK_PASS, "all 3", .fault_ms = 1},
     {"no baseline, and some refuse", CHECK_PASS, "all 3",
-     .failures = {{N2 | N3, WRITES, 0, FOREVER}}, .fault_ms = 1, .shortfalls = 1},
+     .failures = {{N2 | N3, WRITES, 0, FOREVER, 1, 1}}, .fault_ms = 1, .shortfalls = 1},
     {"no baseline, and none serves", CHECK_FAIL, "acknowledged no write",
-     .failures = {{ALL_NODES, WRITES, HEAL, FOREVER}}, .fault_ms = 1},
+     .failures = {{ALL_NODES, WRITES, HEAL, FOREVER, 1, 1}}, .fault_ms = 1},
     {"late for a default", CHECK_PASS, "it recovered later",
-     .failures = {{N1, BOTH, 4000, HEAL + 6000}}, .has_default_deadline = true},
+     .failures = {{N1, BOTH, 4000, HEAL + 6000, 1, 1}}, .has_default_deadline = true},
     {"a relapse is not merely late", CHECK_FAIL, "but then stopped",
-     .failures = {{N1, BOTH, HEAL + 4000, HEAL + 8000}}, .has_default_deadline = true},
+     .failures = {{N1, BOTH, HEAL + 4000, HEAL + 8000, 1, 1}}, .has_default_deadline = true},
     {"a late node does not hide a relapse", CHECK_FAIL, "but then stopped",
-     .failures = {{N1, BOTH, HEAL + 4000, HEAL + 8000}, {N2, BOTH, 4000, HEAL + 6000}},
+     .failures = {{N1, BOTH, HEAL + 4000, HEAL + 8000, 1, 1}, {N2, BOTH, 4000, HEAL + 6000, 1, 1}},
      .has_default_deadline = true},
     {"a burst among many failures", CHECK_PASS, "all 3",
-     .failures = {{N2, READS, 100, FOREVER, 1, 4}, {N2, READS, HEAL + 5000, HEAL + 5600}}},
+     .failures = {{N2, READS, 100, FOREVER, 1, 4}, {N2, READS, HEAL + 5000, HEAL + 5600, 1, 1}}},
 };
 
 static const struct experiment_expectation recovers = {.kind = EXPECT_RECOVERS,
@@ -102,7 +108,7 @@ static void each_node_owes_what_was_served_before_the_faults(void **state)
         struct service_run run;
         service_begin(&run, scenario->fault_ms ?: 4000, scenario->end_ms ?: END_MS);
         for (const struct failures *f = scenario->failures; f < scenario->failures + 4; f++)
-            service_fail(&run, f->nodes, f->kinds, f->from_ms, f->until_ms, f->failing ?: 1,
+            service_fail(&run, f->nodes, f->kinds, f->from_ms, f->until_ms, f->failing,
                          f->cycle ?: 1);
         expectation.has_default_deadline = scenario->has_default_deadline;
         if (service_check(&run, &expectation) != scenario->verdict ||
