@@ -338,8 +338,9 @@ def of_seeds(runs):
 
 
 def with_named_failure(run, verdicts):
-    """A suite may reject a crash that its file does not name, as it rejects a pass."""
-    is_unnamed = run.find('crash') and run.cell.expectation != 'no-crash'
+    """A suite may reject an outage or a crash that its file does not name, like a pass."""
+    is_dip = run.cell.expectation in ('availability', 'write-availability', 'latency')
+    is_unnamed = run.dead and is_dip or run.find('crash') and run.cell.expectation != 'no-crash'
     return verdicts | {PASS} if is_unnamed else verdicts
 
 

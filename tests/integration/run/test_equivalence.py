@@ -41,7 +41,8 @@ def expect_everywhere(verdict, keys):
         keys | unrelated, indent=2, sort_keys=True))
     first = {'run': ['run', 'plain.yaml'], 'suite': ['test', '--no-skips', 'plain.yaml'],
              'search': ['run', 'plain.yaml', '--search', '1']}
-    second = {'replay': ['run', 'sever-results/run/replay.yaml'], 'unrelated-keys': ['run', 'decorated.yaml']}
+    second = {'replay': ['run', 'sever-results/run/replay.yaml'],
+              'unrelated-keys': ['run', 'decorated.yaml']}
     if (Path(shutil.which('sever')).parent.parent / 'lib/sever-linux').exists():
         second['virtual'] = ['run', 'plain.yaml', '--virtual']
     else:
