@@ -220,7 +220,9 @@ static void await_unknown_writers(struct audit *audit)
     struct check_audit *findings = audit->findings;
     const struct duty *before = &audit->services[AUDIT_WRITES].duty;
     struct outcomes after = find_outcomes(audit, &audit->services[AUDIT_WRITES]);
-    node_set unknown = after.failed & ~(before->serving | before->refusing) & find_obliged(audit);
+    /* A node that was not asked may have been a writer all along, so it replaces no other. */
+    node_set unasked = find_obliged(audit) & before->asked & ~(before->serving | before->refusing);
+    node_set unknown = unasked ? after.failed & find_obliged(audit) : 0;
     bool has_one_writer = findings->baseline.has_leader && node_set_count(after.served) < 2 &&
                           (before->serving || !system_type_of(cluster->system)->answers_by_program);
     if (!unknown || has_one_writer || findings->service != CHECK_SERVICE_RESUMED ||

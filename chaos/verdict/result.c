@@ -314,7 +314,8 @@ static void copy_fields(const struct field *field, void *owner)
             continue;
         struct text *text = member, shared = *text;
         *text = (struct text){0};
-        text_append_bytes(text, text_get(&shared), shared.length);
+        if (shared.data)
+            text_append_bytes(text, shared.data, shared.length);
     }
 }
 

@@ -174,7 +174,7 @@ static bool is_good(const struct question *question, const struct account_reques
     if (!request->is_answered || !expectation->at_most)
         return latency_ns(request) <= (expectation->within_ns ?: HISTORY_NEVER - 1);
     const struct check_period *period = period_at(timeline, request->due_ns);
-    while (++period < timeline->periods + timeline->count &&
+    while (period && ++period < timeline->periods + timeline->count &&
            period->begin_ns <= request->operation->return_ns)
         if (!is_on_side_in_phase(question, request, period->begin_ns))
             return false;
