@@ -133,7 +133,7 @@ def test_parts_merge_only_if_their_compose_files_agree():
         (checkout / ".env").write_text(f"PASSWORD={SECRET}-{seed}\n")
         (checkout / "chaos.yaml").write_text(
             "name: parts\nduration: 1s\ncluster: {compose: compose.yaml}\n"
-            "timeline: [{at: 200ms, kill: web, for: 100ms}]\nexpect: [no node crashes]\n")
+            "expect: [no node crashes]\n")
         sever(PASS, "run", "chaos.yaml", "--search", 1, "--seed", seed, "--out", f"../parts/{seed}",
               cwd=checkout)
     for seed, script in (1, SERVER), (2, SERVER), (3, "echo changed; " + SERVER):
