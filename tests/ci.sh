@@ -5,12 +5,12 @@
 # The later builds and clang-tidy run in the background at idle priority, so they use only the
 # processor time that the tests leave.
 set -u
-# This commit has passed every check, so lint and the slower sanitized tests cover only what has
-# changed since then. When CI gets slow, move it to a later commit that has passed. ALL=1 checks
-# everything, as the weekly workflow does, and so does a clone that lacks the commit.
-passed=31709560
-[ "${ALL-}" != 1 ] || passed=
-export LINT_SINCE=${LINT_SINCE-$passed} TEST_SINCE=${TEST_SINCE-$passed} STRICT=${STRICT-1}
+# These commits have passed lint and the sanitized tests, so the slower of those checks cover only
+# what has changed since then. When CI gets slow, move them to later commits that have passed. ALL=1
+# checks everything, as the weekly workflow does, and so does a clone that lacks the commits.
+linted=31709560 tested=9049c9e0
+[ "${ALL-}" != 1 ] || linted='' tested=''
+export LINT_SINCE=${LINT_SINCE-$linted} TEST_SINCE=${TEST_SINCE-$tested} STRICT=${STRICT-1}
 jobs=$(nproc)
 work=$(mktemp -d)
 later= # the process groups in the background
