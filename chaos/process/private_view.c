@@ -20,7 +20,6 @@
 #include "chaos/process/write_limit.h"
 #include "proxy/base/file_tree.h"
 #include "proxy/base/kernel.h"
-#include "proxy/base/kernel_file.h"
 #include "proxy/base/subordinate.h"
 
 enum { PROJECT_ENTRIES = 10000, PROJECT_BYTES = 8 << 20, OTHER_ENTRIES = 2000, NAME_BYTES = 160 };
@@ -94,25 +93,12 @@ void private_view_free(struct private_view *view)
 
 /* ---- the namespaces -------------------------------------------------------------------------- */
 
-static int map_id(const char *path, unsigned inside, unsigned outside)
-{
-    char map[64];
-    if (*kernel_file_read(path, map, sizeof(map)))
-        return 0;
-    snprintf(map, sizeof(map), "%u %u 1", inside, outside);
-    return kernel_file_write(path, map);
-}
-
 static int enter_user_namespace(bool needs_users)
 {
     unsigned uid = geteuid(), gid = getegid();
     bool is_root = needs_users && subordinate_has_ranges();
     int code = is_root ? subordinate_enter_namespace() : unshare(CLONE_NEWUSER) < 0 ? -errno : 0;
-    if (code < 0)
-        return code;
-    kernel_file_write("/proc/self/setgroups", "deny");
-    return map_id("/proc/self/uid_map", is_root ? 0 : uid, uid)
-               ?: map_id("/proc/self/gid_map", is_root ? 0 : gid, gid);
+    return code ?: subordinate_map_own_ids(uid, gid, is_root);
 }
 
 static bool enter_namespaces(bool needs_users)
@@ -122,15 +108,20 @@ static bool enter_namespaces(bool needs_users)
            mount(NULL, "/", NULL, MS_REC | MS_SLAVE, NULL) == 0;
 }
 
+static bool has_succeeded(pid_t child)
+{
+    int status = -1;
+    return child > 0 && TEMP_FAILURE_RETRY(waitpid(child, &status, 0)) == child && status == 0;
+}
+
 /* A security module may allow a user namespace but no mounts in it. There is no way back from such
  * a namespace, so a child tries it first. */
 static bool can_mount(bool needs_users)
 {
-    int status = -1;
     pid_t child = fork();
     if (child == 0)
         _exit(!enter_namespaces(needs_users));
-    return child > 0 && TEMP_FAILURE_RETRY(waitpid(child, &status, 0)) == child && status == 0;
+    return has_succeeded(child);
 }
 
 /* The run must be no more privileged than the first one was. */
@@ -371,4 +362,13 @@ int private_view_enter(struct private_view *view, const char *scratch, const cha
                          strerror(-code));
     return code < 0 ? error_set(error, code, "the project cannot be covered: %s", strerror(-code))
                     : 0;
+}
+
+bool private_view_keeps_paths(struct private_view *view, const char *scratch)
+{
+    pid_t child = fork();
+    if (child == 0)
+        _exit(!can_mount(view->needs_users) ||
+              private_view_enter(view, scratch, "", &(struct error){0}) < 0);
+    return has_succeeded(child);
 }

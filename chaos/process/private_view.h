@@ -47,6 +47,9 @@ void private_view_prepare(struct private_view *view, const char *project, const 
  * which the user's programs are started. After an error, the process must run none of them. */
 int private_view_enter(struct private_view *view, const char *scratch, const char *commands,
                        struct error *error);
+/* Tries the view in a child process, with a `scratch` as above. Returns whether it can be entered
+ * in one of the ways that keep all paths. */
+bool private_view_keeps_paths(struct private_view *view, const char *scratch);
 /* Returns the path by which the process reaches an existing file in the view, or NULL if that is
  * the file's own path. The caller frees it. */
 char *private_view_locate(const struct private_view *view, const char *path);

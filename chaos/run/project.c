@@ -154,11 +154,10 @@ static char *find_project(const char *file, char *const *paths)
     return project;
 }
 
-char *project_find_top(const struct run_context *context)
+char *project_find_top(const struct experiment *experiment, const char *file)
 {
-    const struct experiment *experiment = &context->experiment;
     char *directory = copy(experiment->file_directory);
-    if (!directory && directory_of_file(context->options.file, &directory, NULL) < 0)
+    if (!directory && directory_of_file(file, &directory, NULL) < 0)
         directory = resolve(".", ".");
     /* Without a marker, the paths are absolute, so project_directory is only the root. */
     char *top = experiment->paths[PATHS_MARKER] ? copy(experiment->project_directory) : NULL;

@@ -28,7 +28,7 @@ void project_describe(const struct run_context *context, char *paths[PATHS_COUNT
 
 /* Returns the top of the experiment's project, which is its repository or else its directory. The
  * caller frees it. */
-char *project_find_top(const struct run_context *context);
+char *project_find_top(const struct experiment *experiment, const char *file);
 /* Replaces the directory at the beginning of each path, and returns the number of replacements. */
 size_t project_relocate(struct text *text, const char *from, const char *to);
 

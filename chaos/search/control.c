@@ -3,12 +3,10 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "chaos/experiment/image.h"
 #include "chaos/experiment/type.h"
 #include "chaos/experiment/write.h"
-#include "chaos/image/cache.h"
 #include "chaos/nemesis/cluster.h"
-#include "chaos/run/project.h"
+#include "chaos/search/project_view.h"
 #include "chaos/search/repeat.h"
 #include "proxy/base/array.h"
 
@@ -28,44 +26,15 @@ static bool is_command(const struct experiment_step *step)
     return step_type_of(step->action)->family == STEP_COMMAND;
 }
 
-/* A node works in its own directory, so it counts only if the experiment tells it of the
- * project. */
-static bool may_use_project(const struct run_context *context, const char *project)
-{
-    const struct experiment *experiment = &context->experiment;
-    bool uses = strstr(text_get(&context->text), "{" TEMPLATE_DIRECTORY "}") ||
-                strstr(text_get(&context->text), project) || experiment->workload.command.count ||
-                experiment->probe_count ||
-                system_type_of(experiment->cluster.system)->answers_by_program;
-    for (size_t i = 0; i < experiment->step_count; i++)
-        uses |= is_command(&experiment->steps[i]);
-    return uses;
-}
-
 static const char *name_directory(const struct experiment_cluster *cluster)
 {
     return nemesis_find_node(cluster, "control") < cluster->node_count ? "control+1" : "control";
-}
-
-static void prepare_view(const struct run_context *context, struct private_view *view)
-{
-    const struct experiment *experiment = &context->experiment;
-    char *project = project_find_top(context);
-    char *work = realpath(experiment->program_directory ?: ".", NULL);
-    view->results = context->options.results;
-    view->needs_users = experiment_has_images(&experiment->cluster);
-    view->cache = *image_cache_directory() ? image_cache_directory() : NULL;
-    if (may_use_project(context, project))
-        private_view_prepare(view, project, work ?: "/");
-    free(project);
-    free(work);
 }
 
 void control_prepare(const struct run_context *context, struct verdict_plan *plan,
                      struct private_view *view)
 {
     const struct experiment *experiment = &context->experiment;
-    const struct cluster_mode_type *mode = cluster_mode_of(context->options.mode);
     plan->is_adopted = cluster_type_of(experiment->cluster.network)->adopts_nodes;
     plan->has_faults = experiment->nemesis.is_random;
     for (size_t i = 0; i < experiment->step_count; i++) {
@@ -73,9 +42,8 @@ void control_prepare(const struct run_context *context, struct verdict_plan *pla
         plan->has_faults |= !is_command(step);
         plan->has_run_steps |= is_command(step) && !step_is_check(step->action);
     }
-    if (!mode->runs_in_process && !mode->runs_in_guest && !plan->is_adopted &&
-        (plan->has_faults || plan->has_run_steps))
-        prepare_view(context, view);
+    if (plan->has_faults || plan->has_run_steps)
+        project_view_prepare(experiment, text_get(&context->text), &context->options, view);
 }
 
 /* ---- in the child, which frees nothing ------------------------------------------------------- */

@@ -242,7 +242,7 @@ static void add_options(json_t *identity, const struct run_context *context, con
 
 json_t *identity_describe(const struct run_context *context)
 {
-    char *project = project_find_top(context);
+    char *project = project_find_top(&context->experiment, context->options.file);
     json_t *identity =
         json_pack("{s:s, s:o, s:i}", "the version of Sever", version_with_commit,
                   "the experiment file", hash_text(project, text_get(&context->text)),

@@ -25,6 +25,7 @@
 #include "chaos/search/candidate.h"
 #include "chaos/search/children.h"
 #include "chaos/search/failed_run.h"
+#include "chaos/search/project_view.h"
 #include "chaos/search/shrunk_file.h"
 #include "chaos/terminal/signals.h"
 #include "chaos/terminal/terminal.h"
@@ -56,6 +57,7 @@ struct shrink {
     struct error error;                      /* An error here stops the shrinking. */
     char *scratch, *scratch_absolute;        /* the directory for real runs */
     int scratch_fd, lock_fd;
+    struct private_view view; /* Each real run begins with the project as it is now. */
     uint64_t started; /* Each run gets a new directory, because a mount may keep an old one. */
     char file[SHRUNK_FILE_NAME_MAX];
     /* For guests, this maps a candidate's text to its verdict, or to null while it is running. */
@@ -262,10 +264,22 @@ static struct run_result simulate(struct shrink *shrink, const struct text *text
     return report_result(&report);
 }
 
-static struct run_result run_text(const struct shrink *shrink, const struct text *text)
+/* Only a child calls this. */
+static int enter_view(struct shrink *shrink, const char *commands)
+{
+    struct text path = {0};
+    text_append(&path, "%s/.view%" PRIu64, shrink->scratch_absolute, shrink->started);
+    int code = private_view_enter(&shrink->view, text_get(&path), commands, &shrink->error);
+    text_free(&path);
+    return code;
+}
+
+static struct run_result run_text(struct shrink *shrink, const struct text *text)
 {
     struct run_options options = shrink->run.options;
     struct text out = {0};
+    if (shrink->view.count && enter_view(shrink, text_get(text)) < 0)
+        return describe_error(shrink);
     text_append(&out, "%s/%" PRIu64, shrink->scratch, shrink->started);
     options.text = text_get(text);
     options.out = text_get(&out);
@@ -392,6 +406,23 @@ static void repeat_result(struct shrink *shrink, json_t *summary)
 
 /* ---- the beginning and the end --------------------------------------------------------------- */
 
+/* A replay names the project's own path, so a copy in another place would not protect it. */
+static void prepare_view(struct shrink *shrink)
+{
+    struct run_options options = shrink->run.options;
+    struct text path = {0};
+    options.results = shrink->scratch_absolute;
+    project_view_prepare(&shrink->run.experiment, text_get(&shrink->run.replay), &options,
+                         &shrink->view);
+    text_append(&path, "%s/.view", shrink->scratch_absolute);
+    if (shrink->view.count && !private_view_keeps_paths(&shrink->view, text_get(&path))) {
+        private_view_free(&shrink->view);
+        terminal_print_line(stderr, "warning: the project cannot be covered in a mount namespace, "
+                                    "so the runs of shrinking may change its files");
+    }
+    text_free(&path);
+}
+
 static int prepare(struct shrink *shrink)
 {
     struct shrink_setup *setup = &shrink->setup;
@@ -428,7 +459,10 @@ static int prepare(struct shrink *shrink)
     shrink->scratch_fd = directory_make(text_get(&path), NULL, &shrink->scratch,
                                         &shrink->scratch_absolute, &shrink->error);
     text_free(&path);
-    return shrink->scratch_fd < 0 ? shrink->scratch_fd : 0;
+    if (shrink->scratch_fd < 0)
+        return shrink->scratch_fd;
+    prepare_view(shrink);
+    return 0;
 }
 
 static void summarize(const struct shrink *shrink, const struct minimizer_tally *tally,
@@ -537,6 +571,7 @@ json_t *shrink_run(const struct shrink_setup *setup)
     }
     signals_catch(false);
     kernel_close(&shrink.lock_fd);
+    private_view_free(&shrink.view);
     minimizer_free(&shrink.minimizer);
     optional_free(&shrink.relaxed);
     failed_run_free(&shrink.run);

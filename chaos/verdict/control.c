@@ -222,12 +222,9 @@ bool verdict_apply_control(struct run_result *result, const struct run_result *c
         if (!is_open(suspect))
             continue;
         enum trial trial = combine_trials(control, bare, suspect);
-        bool is_same = trial == TRIAL_SAME_FAILURE;
         trials |= 1u << trial;
-        suspect->is_broken = is_same && !suspect->may_need_fault;
-        suspect->may_be_broken = trial == TRIAL_UNFINISHED || (is_same && suspect->may_need_fault);
-        if (is_same && suspect->may_need_fault)
-            plain_append_line(&result->warnings, "%s", text_get(&suspect->reason));
+        suspect->is_broken = trial == TRIAL_SAME_FAILURE;
+        suspect->may_be_broken = trial == TRIAL_UNFINISHED;
         note_trial(result, suspect, trial, control);
     }
     for (size_t i = 0; has_finished(control) && i < result->expectation_count; i++)

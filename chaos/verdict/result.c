@@ -127,7 +127,6 @@ static const struct field suspect_fields[] = {
     {"id", AT(id), TYPE_NUMBER, EMPTY_OMITTED},
     {"status", AT(status), TYPE_NUMBER, EMPTY_OMITTED},
     {"needs_fault", AT(needs_fault), TYPE_FLAG, EMPTY_OMITTED},
-    {"may_need_fault", AT(may_need_fault), TYPE_FLAG, EMPTY_OMITTED},
     {"line", AT(line), TYPE_NUMBER, EMPTY_OMITTED},
     {"column", AT(column), TYPE_NUMBER, EMPTY_OMITTED},
     {"nodes", AT(nodes), TYPE_NUMBER, EMPTY_OMITTED},

@@ -194,6 +194,12 @@ static bool looks_at_effect(const struct judge *judge, const struct nemesis_reco
            (period->partitioned || !fault_policy_of(judge->experiment)->seed_draws_faults);
 }
 
+/* A check that was killed has a negative status, and may have been waiting for the effect. */
+static bool says_no(const struct nemesis_record *check)
+{
+    return check->is_silent && check->status <= ANSWERED_NO;
+}
+
 static uint64_t hash_command(const struct experiment_step *step, uint64_t hash)
 {
     for (size_t i = 0; i < step->command.count; i++)
@@ -244,11 +250,8 @@ static void suspect_step(const struct judge *judge, const struct nemesis_record 
         suspect.part = TEST_CHECK;
         suspect.status = record->status;
         suspect.log = record->output;
-        /* A check that was killed may have been waiting for the effect. */
-        suspect.may_need_fault = record->status <= ANSWERED_NO && looks_at_effect(judge, record);
-        suspect.needs_fault =
-            step->needs_fault || has_passed_earlier(judge, record) ||
-            (suspect.may_need_fault && record->status == ANSWERED_NO && record->is_silent);
+        suspect.needs_fault = step->needs_fault || has_passed_earlier(judge, record) ||
+                              (says_no(record) && looks_at_effect(judge, record));
         judge_suspect(judge->findings, suspect,
                       "the check on line %u fails without any fault too: correct it, or add "
                       "'needs_fault: true' if it looks for the effect of a fault; a script beside "

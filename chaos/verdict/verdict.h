@@ -69,7 +69,7 @@ uint64_t verdict_open_suspects(const struct run_result *result);
 uint64_t verdict_unproved_parts(const struct run_result *result);
 /* Returns whether an open suspect has failed in the same way in the control run. */
 bool verdict_control_fails(const struct run_result *result, const struct run_result *control);
-/* Returns whether an expectation has passed only for the lack of a baseline. */
+/* Returns whether an expectation is unknown until a control run provides a baseline. */
 bool verdict_needs_baseline(const struct run_result *result);
 /* Amends the result, and returns whether a suspect has failed in the control too. `bare` is a
  * second control that also lacked the `run` steps, or NULL. */

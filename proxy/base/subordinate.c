@@ -85,3 +85,20 @@ bool subordinate_has_other_ids(void)
 {
     return maps_several("/proc/self/uid_map") && maps_several("/proc/self/gid_map");
 }
+
+static int map_id(const char *path, unsigned inside, unsigned outside)
+{
+    char map[64];
+    if (*kernel_file_read(path, map, sizeof(map)))
+        return 0;
+    snprintf(map, sizeof(map), "%u %u 1", inside, outside);
+    return kernel_file_write(path, map);
+}
+
+int subordinate_map_own_ids(unsigned uid, unsigned gid, bool is_root)
+{
+    /* Mapping our group requires this. It has no effect once subordinate groups are mapped. */
+    kernel_file_write("/proc/self/setgroups", "deny");
+    return map_id("/proc/self/uid_map", is_root ? 0 : uid, uid)
+               ?: map_id("/proc/self/gid_map", is_root ? 0 : gid, gid);
+}

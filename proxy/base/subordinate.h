@@ -17,6 +17,9 @@ bool subordinate_has_ranges(void);
  * subordinate IDs are the users and groups from 1 on. A map that this cannot set up stays empty.
  * Returns 0, or -errno if there is no new namespace. */
 int subordinate_enter_namespace(void);
+/* Fills the empty maps of a new user namespace with the IDs that the caller had outside it. They
+ * become root's or stay the same. This needs no privileges. Returns 0 or -errno. */
+int subordinate_map_own_ids(unsigned uid, unsigned gid, bool is_root);
 /* Returns whether the caller's user namespace has more than one user and more than one group. */
 bool subordinate_has_other_ids(void);
 

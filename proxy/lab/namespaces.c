@@ -7,7 +7,6 @@
 #include <sys/mount.h>
 #include <unistd.h>
 
-#include "proxy/base/kernel_file.h"
 #include "proxy/base/subordinate.h"
 #include "proxy/lab/advice.h"
 
@@ -19,16 +18,6 @@ static int refuse(const struct advice_facts *facts, int code, const char *what, 
                      advice);
 }
 
-/* Maps the caller's own ID, unless the map has been written. This needs no privileges. */
-static int map_id(const char *path, unsigned inside, unsigned outside)
-{
-    char map[64];
-    if (*kernel_file_read(path, map, sizeof(map)))
-        return 0;
-    snprintf(map, sizeof(map), "%u %u 1", inside, outside);
-    return kernel_file_write(path, map);
-}
-
 static int enter_user_namespace(const struct advice_facts *facts, bool maps_root,
                                 struct error *error)
 {
@@ -36,10 +25,7 @@ static int enter_user_namespace(const struct advice_facts *facts, bool maps_root
     int result = maps_root ? subordinate_enter_namespace() : unshare(CLONE_NEWUSER) ? -errno : 0;
     if (result)
         return refuse(facts, result, "a user namespace", error);
-    /* Mapping our group requires this. It has no effect once subordinate groups are mapped. */
-    kernel_file_write("/proc/self/setgroups", "deny");
-    result = map_id("/proc/self/uid_map", maps_root ? 0 : uid, uid);
-    result = result ?: map_id("/proc/self/gid_map", maps_root ? 0 : gid, gid);
+    result = subordinate_map_own_ids(uid, gid, maps_root);
     if (result)
         return refuse(facts, result, "the ID map of a user namespace", error);
     if (unshare(CLONE_NEWNET | CLONE_NEWNS))

@@ -75,11 +75,10 @@ def test_some_checks_get_no_control():
         assert 'control' not in result_of(FAIL)
 
 
-def test_a_mistake_in_a_check_during_a_fault_is_no_known_failure():
+def test_a_mistake_in_a_check_during_a_fault_is_a_broken_test():
     mistake = {'at': '400ms', 'check': [sys.executable, '-c', 'import nosuch']}
     write(KILL | {'for': '500ms'}, mistake, expected='fail checks pass')
-    test = result_of(UNKNOWN, 'test')['tests'][0]
-    assert 'fails without any fault too' in str(test)
+    assert "add 'needs_fault: true'" in str(result_of(CANNOT_RUN, 'test')['tests'][0])
 
 
 def test_a_control_provides_the_baseline_after_a_fault_at_the_start():

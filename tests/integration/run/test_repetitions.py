@@ -9,7 +9,7 @@ from pathlib import Path
 
 import pytest
 
-from harness import CANNOT_RUN, FAIL, UNKNOWN, also_as_nobody, sever
+from harness import CANNOT_RUN, FAIL, PASS, UNKNOWN, also_as_nobody, sever
 
 REQUIRES = ['namespaces']
 RAFTKV = ('raftkv --id {name} --bind {address} --peer-port 16379 --peers {name}={address}:16379 '
@@ -90,6 +90,15 @@ def test_a_control_run_neither_changes_the_project_nor_sees_leftovers():
 def test_a_tool_that_searches_the_project_finds_no_second_copy():
     write(KILL, check('find {experiment_dir} -name e.yaml; exit 2'))
     assert run(CANNOT_RUN)['control']['verdict'] == 'fail'
+
+
+def test_shrinking_leaves_the_files_of_the_failed_run():
+    write(KILL, check('wc -l <{dir}/n1/data/starts | tee -a {experiment_dir}/report | grep -qx 1'),
+          duration='500ms')
+    run(FAIL)
+    assert sever(PASS, 'shrink', 'out', '--json', '--time', '10s')['reproduced']
+    assert Path('report').read_text() == '2\n'
+    assert not list(Path('out').glob('try-*'))
 
 
 def test_a_copy_covers_a_project_that_contains_a_mount():

@@ -175,8 +175,6 @@ static void a_control_run_says_what_it_has_tried(void **state)
 {
     (void)state;
     const struct test_suspect check = {TEST_CHECK, .id = 1, .status = 1};
-    const struct test_suspect of_effect = {TEST_CHECK, .id = 1, .status = 1,
-                                           .may_need_fault = true};
     struct run_result passed = make("."), refused = {.was_refused = true};
     struct run_result other = with(make("k"), check), tainted = with(make("k"), check);
     passed.succeeded_steps = json_pack("[i]", 1);
@@ -186,7 +184,6 @@ static void a_control_run_says_what_it_has_tried(void **state)
     assert_int_equal(grade_after(check, make("."), "was not tried"), SUITE_EXPECTED_FAIL);
     assert_int_equal(grade_after(check, other, "in another way"), SUITE_EXPECTED_FAIL);
     assert_int_equal(grade_after(check, with(make("k"), check), "same failure"), SUITE_CANNOT_RUN);
-    assert_int_equal(grade_after(of_effect, with(make("k"), check), "same failure"), SUITE_UNKNOWN);
     assert_int_equal(grade_after(check, (struct run_result){0}, "did not finish"), SUITE_UNKNOWN);
     assert_int_equal(grade_after(check, refused, "was not tried"), SUITE_UNKNOWN);
     assert_int_equal(grade_after(check, tainted, "may be broken"), SUITE_UNKNOWN);

@@ -1,0 +1,40 @@
+#include "chaos/search/project_view.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "chaos/experiment/image.h"
+#include "chaos/experiment/type.h"
+#include "chaos/image/cache.h"
+#include "chaos/run/project.h"
+
+/* A node works in its own directory, so it counts only if the experiment tells it of the
+ * project. */
+static bool may_use_project(const struct experiment *experiment, const char *text,
+                            const char *project)
+{
+    bool uses = strstr(text, "{" TEMPLATE_DIRECTORY "}") || strstr(text, project) ||
+                experiment->workload.command.count || experiment->probe_count ||
+                system_type_of(experiment->cluster.system)->answers_by_program;
+    for (size_t i = 0; i < experiment->step_count; i++)
+        uses |= step_type_of(experiment->steps[i].action)->family == STEP_COMMAND;
+    return uses;
+}
+
+void project_view_prepare(const struct experiment *experiment, const char *text,
+                          const struct run_options *options, struct private_view *view)
+{
+    const struct cluster_mode_type *mode = cluster_mode_of(options->mode);
+    if (mode->runs_in_process || mode->runs_in_guest ||
+        cluster_type_of(experiment->cluster.network)->adopts_nodes)
+        return;
+    char *project = project_find_top(experiment, options->file);
+    char *work = realpath(experiment->program_directory ?: ".", NULL);
+    view->results = options->results;
+    view->needs_users = experiment_has_images(&experiment->cluster);
+    view->cache = *image_cache_directory() ? image_cache_directory() : NULL;
+    if (may_use_project(experiment, text, project))
+        private_view_prepare(view, project, work ?: "/");
+    free(project);
+    free(work);
+}
