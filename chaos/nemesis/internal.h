@@ -20,6 +20,7 @@ struct nemesis_node {
     size_t process_record;         /* the last step that killed, paused, resumed or restarted it */
     bool unconfirmed;              /* That step is not complete yet. */
     size_t previous_record;        /* the process_record before the latest signal */
+    bool was_starting;             /* It had not responded yet when a step last stopped it. */
     uint64_t signalled_ns;
     uint64_t child_killed_ns;  /* when a step last killed one of its child processes, or 0 */
     size_t replacement_record; /* the last step that replaced its pod */

@@ -39,21 +39,18 @@ static const struct experiment_step *signalled_step(const struct nemesis_record 
     return record->step->disk.kind || record->step->disk.aim.during ? record->named : record->step;
 }
 
-/* Ends the node's restart, if one is in progress. Triggers, startup faults and steps with `during`
- * are meant to hit nodes that are starting, so the restart then counts. */
+/* Ends the node's restart, if one is in progress. The restart has had its effect, because the step
+ * has met the new process. A pause only suspends the start, which goes on after the resume. */
 static void interrupt_restart(struct nemesis *nemesis, size_t node,
                               const struct experiment_step *step)
 {
     size_t restart = nemesis->nodes[node].previous_record;
     bool was_restarting = node_set_has(nemesis->state.restarting, node);
     nemesis->state.restarting &= ~node_set_of(node);
-    if (!was_restarting || !step_starts_nodes(nemesis->records[restart].step->action))
-        return;
-    if (!nemesis->is_starting && !step_has_trigger(step) &&
-        !step_uses(step, EXPERIMENT_NODE_WRITER) && !step->disk.aim.during)
-        nemesis_set_proof(nemesis, restart, NEMESIS_UNPROVED,
-                          "the node was stopped again before it responded");
-    else if (nemesis->records[restart].proof == NEMESIS_PENDING)
+    if (step_type_of(step->action)->signal.result != STEP_NODE_CONTINUES)
+        nemesis->nodes[node].was_starting = was_restarting && !nemesis->is_starting;
+    if (was_restarting && step_starts_nodes(nemesis->records[restart].step->action) &&
+        nemesis->records[restart].proof == NEMESIS_PENDING)
         nemesis_set_proof(nemesis, restart, NEMESIS_PROVED,
                           "the node was starting when the next fault came");
 }
@@ -172,9 +169,10 @@ static void note_outcome(struct nemesis *nemesis, size_t node, struct cluster_ou
         interrupt_restart(nemesis, node, record->step);
     nemesis->nodes[node].unconfirmed = false;
     nemesis_release_processes(nemesis, node, record->step->process[0] ? NULL : record->step);
-    node_set_put(&nemesis->state.alive, node,
-                 step_type_of(action)->signal.result == STEP_NODE_CONTINUES);
-    node_set_put(&nemesis->state.restarting, node, step_starts_nodes(action));
+    bool continues = step_type_of(action)->signal.result == STEP_NODE_CONTINUES;
+    bool starts = step_starts_nodes(action) || (continues && nemesis->nodes[node].was_starting);
+    node_set_put(&nemesis->state.alive, node, continues && !starts);
+    node_set_put(&nemesis->state.restarting, node, starts);
     nemesis->state.exit[node] = CHECK_EXIT_NONE;
     nemesis->state.changing = is_stopping_slowly(nemesis);
     if (outcome->earliest_ns > nemesis->nodes[node].signalled_ns)

@@ -788,9 +788,47 @@ static void a_node_may_finish_starting_after_the_run(void **state)
     forget(&fake);
 }
 
+#define RESTARTED "{at: 1s, kill: n1, for: 100ms}, "
+
+static void a_step_may_stop_a_node_that_is_still_starting(void **state)
+{
+    (void)state;
+    static const char *const timelines[] = {
+        RESTARTED "{at: 2s, kill: n1, for: 100ms}", RESTARTED "{at: 2s, stop: n1, for: 100ms}",
+        RESTARTED "{at: 2s, pause: n1, for: 100ms}", RESTARTED "{at: 2s, restart: n1}"};
+    for (size_t i = 0; i < sizeof(timelines) / sizeof(timelines[0]); i++) {
+        struct fake fake = {.is_single = true};
+        size_t count;
+        assert_int_equal(play(&fake, timelines[i]), 0);
+        const struct nemesis_record *records = nemesis_records(fake.nemesis, &count);
+        for (size_t k = 0; k < count; k++)
+            assert_int_not_equal(records[k].proof, NEMESIS_UNPROVED);
+        /* The node is not alive before it responds, even if the last step has only resumed it. */
+        const struct periods *periods = nemesis_periods(fake.nemesis);
+        const struct check_period *last = &periods->items[periods->count - 1];
+        assert_true(last->alive && last[-1].restarting);
+        assert_compare(last->begin_ns, >, (START_MS + 5000) * NS_PER_MS);
+        forget(&fake);
+    }
+}
+
+static void the_last_restart_of_a_node_needs_a_response(void **state)
+{
+    (void)state;
+    struct fake fake = {.is_single = true};
+    size_t count;
+    assert_int_equal(play(&fake, "{at: 8s, restart: n1}, {at: 9s, restart: n1}"), 0);
+    const struct nemesis_record *records = nemesis_records(fake.nemesis, &count);
+    assert_int_equal(records[0].proof, NEMESIS_PROVED);
+    assert_int_equal(records[1].proof, NEMESIS_UNPROVED);
+    forget(&fake);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(a_step_may_stop_a_node_that_is_still_starting),
+        cmocka_unit_test(the_last_restart_of_a_node_needs_a_response),
         cmocka_unit_test(a_node_may_finish_starting_after_the_run),
         cmocka_unit_test(a_short_search_slows_the_disk_of_a_single_node),
         cmocka_unit_test(the_power_often_fails_in_the_middle_of_a_slow_fsync),

@@ -232,14 +232,14 @@ static void a_fault_on_a_link_without_traffic_is_unproved(void **state)
     forget(&played);
 }
 
-static void a_restart_without_a_response_is_unproved(void **state)
+static void a_restart_that_a_pause_interrupts_is_proved(void **state)
 {
     (void)state;
     struct played played;
     play(APKV REGISTER "timeline:\n  - {at: 1s, kill: n1}\n  - {at: 3s, restart: n1}\n"
                        "  - {at: 3s, pause: n1}\nexpect: [linearizable]\n",
          1, &played);
-    assert_int_equal(played.result.records[1].proof, NEMESIS_UNPROVED);
+    assert_int_equal(played.result.records[1].proof, NEMESIS_PROVED);
     forget(&played);
 }
 
@@ -414,7 +414,7 @@ int main(void)
         cmocka_unit_test(a_link_fault_with_the_rest_selector_applies_to_each_link),
         cmocka_unit_test(a_fault_on_a_link_without_traffic_is_unproved),
         cmocka_unit_test(a_clock_that_never_moved_is_unproved),
-        cmocka_unit_test(a_restart_without_a_response_is_unproved),
+        cmocka_unit_test(a_restart_that_a_pause_interrupts_is_proved),
         cmocka_unit_test(operations_of_one_client_never_overlap),
         cmocka_unit_test(an_exit_without_a_majority_is_excused),
         cmocka_unit_test(nodes_are_started_as_the_experiment_says),
