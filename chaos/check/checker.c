@@ -3,22 +3,19 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "chaos/check/liveness/progress.h"
 #include "chaos/history/txn.h"
 
 struct checker checker_begin(const struct experiment_expectation *expectation,
                              const struct history *history, const struct check_timeline *timeline)
 {
-    struct checker checker = {.expectation = expectation, .history = history, .timeline = timeline};
-    for (size_t i = 0; i < timeline->count; i++) {
-        const struct check_period *period = &timeline->periods[i];
-        if (!period->faulty)
-            continue;
-        if (!checker.faults)
-            checker.begin_ns = period->begin_ns;
-        checker.end_ns = period->end_ns;
-        checker.faults = true;
-    }
-    return checker;
+    struct progress_faults faults = progress_find_all_faults(timeline);
+    return (struct checker){.expectation = expectation,
+                            .history = history,
+                            .timeline = timeline,
+                            .faults = faults.exist,
+                            .begin_ns = faults.begin_ns,
+                            .end_ns = faults.end_ns};
 }
 
 size_t checker_node_index(const struct checker *checker, const char *name)

@@ -37,11 +37,16 @@ static struct progress_faults find_faults(const struct check_timeline *timeline,
     return faults;
 }
 
+struct progress_faults progress_find_all_faults(const struct check_timeline *timeline)
+{
+    return find_faults(timeline, 0);
+}
+
 struct progress_faults progress_find_faults(const struct check_timeline *timeline)
 {
     struct progress_faults faults = find_faults(
         timeline, timeline->count ? timeline->periods[timeline->count - 1].initial_faults : 0);
-    return faults.exist ? faults : find_faults(timeline, 0);
+    return faults.exist ? faults : progress_find_all_faults(timeline);
 }
 
 bool progress_is_in_majority(const struct check_period *period, size_t node)

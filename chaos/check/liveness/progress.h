@@ -18,6 +18,8 @@ struct progress_faults {
     unsigned lasting;          /* This many link faults belong to the baseline. */
 };
 struct progress_faults progress_find_faults(const struct check_timeline *timeline);
+/* Does the same, but counts the lasting link faults like any others. */
+struct progress_faults progress_find_all_faults(const struct check_timeline *timeline);
 bool progress_has_fault(const struct progress_faults *faults, const struct check_period *period);
 /* Returns whether all faults have ended, although restarted nodes may not respond yet. */
 bool progress_is_quiet(const struct progress_faults *faults, const struct check_period *period);
