@@ -13,7 +13,7 @@ vars: {delay: 3s, verdict: fail terms rise by at most 0}
 matrix:
   - {}
   - {delay: 100ms, verdict: pass}
-expected: "{var.verdict}"
+expected: ["{var.verdict}"]
 cluster:
   network: lab
   system: etcd

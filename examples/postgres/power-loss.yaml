@@ -14,7 +14,7 @@ vars: {synchronous_commit: "on", verdict: pass}
 matrix:
   - {}
   - {synchronous_commit: "off", verdict: fail no acknowledged write lost}
-expected: "{var.verdict}"
+expected: ["{var.verdict}"]
 cluster:
   network: lab
   system: postgres

@@ -14,7 +14,7 @@ vars: {appendfsync: everysec, verdict: fail no acknowledged write lost}
 matrix:
   - {}
   - {appendfsync: always, verdict: pass}
-expected: "{var.verdict}"
+expected: ["{var.verdict}"]
 cluster:
   network: lab
   system: redis

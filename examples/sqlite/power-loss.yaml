@@ -17,7 +17,7 @@ matrix:
   - {}
   - {synchronous: normal, verdict: fail no acknowledged write lost}
   - {journal: delete, synchronous: extra}
-expected: "{var.verdict}"
+expected: ["{var.verdict}"]
 cluster:
   network: lab
   system: client

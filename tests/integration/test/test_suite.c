@@ -113,6 +113,15 @@ static void only_the_named_failure_is_an_expected_one(void **state)
                   CANNOT_RUN, "'linearizable' is not in the list 'expect'");
 }
 
+static void a_matrix_chooses_between_a_pass_and_a_listed_failure(void **state)
+{
+    (void)state;
+    expect_script("experiment a.yaml 'expected: [\"{var.verdict}\"]\n"
+                  "matrix: {verdict: [pass, fail availability at least 10%]}'\n"
+                  "sever test a.yaml --sim",
+                  FAIL, "1 unexpected pass\n1 pass");
+}
+
 /* With so few operations, only some seeds have a stale read. */
 static void one_failing_seed_shows_a_defect(void **state)
 {
@@ -230,6 +239,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_directory_gets_one_table_and_one_set_of_files),
         cmocka_unit_test(only_a_search_refuses_several_jobs_for_adopted_nodes),
+        cmocka_unit_test(a_matrix_chooses_between_a_pass_and_a_listed_failure),
         cmocka_unit_test(only_a_real_failure_is_an_expected_one),
         cmocka_unit_test(only_the_named_failure_is_an_expected_one),
         cmocka_unit_test(one_failing_seed_shows_a_defect),
