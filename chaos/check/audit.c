@@ -73,12 +73,43 @@ static void report_violation(const struct checker *checker, struct check_result 
         check_result_add_evidence(result, (size_t)(garbage - checker->history->operations));
 }
 
+/* Returns the members that owe service. Those without clients serve by running, and so do all nodes
+ * if no request has shown which of them serve. */
+static node_set find_servers(const struct check_timeline *timeline)
+{
+    const struct check_baseline *baseline = &timeline->audit->baseline;
+    node_set nodes = baseline->reads | baseline->writes;
+    for (size_t i = 0; i < EXPERIMENT_PROBES_MAX; i++)
+        nodes |= baseline->probes[i];
+    nodes = nodes ? nodes | timeline->clientless : node_set_all(timeline->node_count);
+    for (size_t node = 0; timeline->count && node < timeline->node_count; node++)
+        if (!check_belongs(timeline->periods[timeline->count - 1].membership[node]))
+            nodes &= ~node_set_of(node);
+    return nodes;
+}
+
+/* The audit and the checkers ask only the nodes that run, but a crash is no excuse. */
+static void report_dead_server(const struct check_timeline *timeline, struct check_result *result)
+{
+    const struct check_crash *crash = checker_find_lasting_crash(timeline, find_servers(timeline));
+    if (!crash || result->verdict == CHECK_FAIL)
+        return;
+    check_result_free(result);
+    result->violation =
+        (struct check_violation){.kind = "crash", .status = crash->status, .at_ns = crash->at_ns};
+    check_result_set(result, CAUSE_VIOLATION, "%s crashed and stayed down, so it no longer serves",
+                     timeline->nodes[crash->node]);
+}
+
 /* If no expectation fails for a cluster that has stopped serving, none may pass either. */
 void checker_apply_audit(const struct checker *checker, struct check_result *result)
 {
     const struct check_audit *audit = checker->timeline->audit;
-    if (expectation_type_of(checker->expectation->kind)->input == INPUT_VALUES)
+    const struct expectation_type *type = expectation_type_of(checker->expectation->kind);
+    if (type->input == INPUT_VALUES)
         report_violation(checker, result);
+    if (audit && (type->demand == DEMAND_RECOVERY || type->demand == DEMAND_EVENTUAL_SERVICE))
+        report_dead_server(checker->timeline, result);
     if (audit && audit->warning[0] && result->verdict == CHECK_PASS &&
         expectation_concerns_final_data(checker->expectation))
         check_result_append(result, "; warning: %s", audit->warning);

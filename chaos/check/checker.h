@@ -62,8 +62,9 @@ size_t checker_node_index(const struct checker *checker, const char *name);
 size_t checker_end_of_stay(const struct check_timeline *timeline, size_t node, size_t begin);
 /* Returns when the last fault ended: 0 if there was none, HISTORY_NEVER if it never did. */
 uint64_t checker_last_heal_ns(const struct checker *checker);
-/* Returns the last crash of a node that was still down at the end of the load, or NULL. */
-const struct check_crash *checker_find_lasting_crash(const struct check_timeline *timeline);
+/* Returns the last crash after which one of the nodes stayed down until the load ended, or NULL. */
+const struct check_crash *checker_find_lasting_crash(const struct check_timeline *timeline,
+                                                     node_set nodes);
 /* Returns how often a leader was lost in the way that the expectation describes. */
 size_t checker_count_lost_leaders(const struct checker *checker);
 /* Changes the result according to the audit and to any garbage in the history. */

@@ -31,11 +31,13 @@ void checker_no_crash(struct checker *checker)
     text_free(&more);
 }
 
-const struct check_crash *checker_find_lasting_crash(const struct check_timeline *timeline)
+const struct check_crash *checker_find_lasting_crash(const struct check_timeline *timeline,
+                                                     node_set nodes)
 {
     for (size_t i = timeline->crash_count; timeline->count && i-- > 0;)
-        if (timeline->periods[timeline->count - 1].exit[timeline->crashes[i].node] ==
-            CHECK_EXIT_UNEXPECTED)
+        if (node_set_has(nodes, timeline->crashes[i].node) &&
+            timeline->periods[timeline->count - 1].exit[timeline->crashes[i].node] ==
+                CHECK_EXIT_UNEXPECTED)
             return &timeline->crashes[i];
     return NULL;
 }
@@ -94,8 +96,10 @@ void checker_come_back(struct checker *checker)
         return;
     }
     const struct check_period *last = &timeline->periods[timeline->count - 1];
-    if (checker_find_lasting_crash(timeline)) {
-        blame_crash(checker, checker_find_lasting_crash(timeline), " and stayed down");
+    const struct check_crash *crash =
+        checker_find_lasting_crash(timeline, node_set_all(timeline->node_count));
+    if (crash) {
+        blame_crash(checker, crash, " and stayed down");
         return;
     }
     checker_conclude(checker, CAUSE_NONE, "every %s was running at the end",

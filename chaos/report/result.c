@@ -1,5 +1,6 @@
 /* Condenses the report of a run into its result. */
 #include <inttypes.h>
+#include <string.h>
 
 #include "chaos/experiment/type.h"
 #include "chaos/experiment/variables.h"
@@ -187,6 +188,8 @@ static struct result_expectation describe_expectation(const struct report *repor
                       !fault_policy_of(report->experiment)->demands_full_recovery;
     item.subject = judge_subject(&report->experiment->expectations[index], &report->observed);
     item.dependencies = judge_dependencies(&report->experiment->expectations[index]);
+    if (strcmp(found->violation.kind ?: "", "crash") == 0)
+        item.dependencies |= TEST_JOB; /* The node may be a job that the file does not declare. */
     item.may_be_race = found->may_be_race;
     item.needs_baseline = found->shortfalls.count > 0;
     item.shortfalls = item.needs_baseline ? shortfalls_encode(report->experiment, found) : NULL;

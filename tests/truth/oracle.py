@@ -144,7 +144,8 @@ def serves_again(run):
 
 
 def recovers(run):
-    return in_time(run, run.dead and run.defect.at < run.end - 1.3 and not run.find('crash'),
+    may_exit = run.find('crash') and run.find('rejection')  # Its disk has failed.
+    return in_time(run, run.dead and run.defect.at < run.end - 1.3 and not may_exit,
                    run.longest_outage_s() < 0.9)
 
 

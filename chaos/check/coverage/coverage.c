@@ -262,7 +262,8 @@ void check_coverage(const struct experiment_expectation *expectation, const stru
     if (cause == CAUSE_NO_SERVICE && cause != result->cause &&
         fault_policy_of(expectation)->seed_draws_faults)
         check_result_append(result, "; the system was not serving when the run ended");
-    const struct check_crash *crash = checker_find_lasting_crash(run->timeline);
+    const struct check_crash *crash =
+        checker_find_lasting_crash(run->timeline, node_set_all(run->timeline->node_count));
     if (crash && check_cause_is_untested(cause) &&
         expectation_type_of(expectation->kind)->demand == DEMAND_RECOVERY)
         check_result_set(result, cause, "not tested: %s crashed and stayed down",

@@ -72,12 +72,37 @@ static void a_crash_after_a_fault_fails_whatever_is_expected(void **state)
            FIXED KILL_TWO "]\nexpect: [no node crashes]", EXITS);
     EXPECT(VERDICT_FAIL, "FAIL     no node crashes: n3 crashed at ",
            FIXED KILL_TWO ", {at: 5s, pause: n3}]\nexpect: [no node crashes]", EXITS);
-    EXPECT(VERDICT_FAIL, "not tested: n3 crashed and stayed down",
-           FIXED KILL_TWO "]\nexpect: [recovers within 1s]", EXITS);
     EXPECT(VERDICT_FAIL, "and stayed down: ended by itself, exit status 3",
            FIXED KILL_TWO "]\nexpect: [all nodes come back]", EXITS);
     EXPECT(VERDICT_PASS, "no node exited unexpectedly", FIXED ISOLATE "expect: [no node crashes]",
            EXITS);
+}
+
+#define BRIEFLY FIXED KILL_TWO ", {at: 4s, restart: 'n1,n2'}"
+
+static void forget_that_n3_served(struct report *report)
+{
+    static struct check_audit audit;
+    audit = *report->observed.audit;
+    audit.baseline.reads &= ~node_set_of(2);
+    audit.baseline.writes &= ~node_set_of(2);
+    report->observed.audit = &audit;
+}
+
+static void a_crashed_node_owes_the_service_of_its_baseline(void **state)
+{
+    (void)state;
+    EXPECT(VERDICT_FAIL, "FAIL     serves again: n3 crashed and stayed down",
+           BRIEFLY "]\nexpect: [serves again]", EXITS);
+    EXPECT(VERDICT_FAIL, "FAIL     recovers within 1s: n3 crashed and stayed down",
+           BRIEFLY "]\nexpect: [recovers within 1s]", EXITS);
+    EXPECT(VERDICT_FAIL, "PASS     serves again",
+           BRIEFLY ", {at: 4s, restart: n3}]\nexpect: [serves again]", EXITS);
+    EXPECT(VERDICT_FAIL, "PASS     serves again", BRIEFLY "]\nexpect: [serves again]", EXITS,
+           .change = forget_that_n3_served);
+    EXPECT(VERDICT_FAIL, "not tested: n3 crashed and stayed down",
+           BRIEFLY "]\nexpect: [recovers within 1s]", EXITS, .change = forget_that_n3_served);
+    EXPECT(VERDICT_PASS, "PASS     serves again", FIXED ISOLATE "expect: [serves again]", EXITS);
 }
 
 static void each_scripted_fault_needs_its_own_evidence(void **state)
@@ -410,6 +435,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_crash_after_a_fault_fails_whatever_is_expected),
+        cmocka_unit_test(a_crashed_node_owes_the_service_of_its_baseline),
         cmocka_unit_test(each_scripted_fault_needs_its_own_evidence),
         cmocka_unit_test(a_violation_outranks_an_aborted_run),
         cmocka_unit_test(restarted_nodes_must_come_back),
