@@ -45,11 +45,18 @@ static bool is_covered(const struct run_result *result, const struct experiment_
     return false;
 }
 
+/* A node that stays down after a crash fails the expectations about service too. */
+static bool follows_from_crash(const struct result_expectation *item)
+{
+    return item->subject == SUBJECT_CRASH ? item->is_implied
+                                          : strcmp(text_get(&item->violation.kind), "crash") == 0;
+}
+
 bool verdict_is_unexpected(const struct run_result *result,
                            const struct experiment_expected *expected,
                            const struct result_expectation *item)
 {
-    bool must_be_named = expected->is_list && !(item->is_implied && item->subject == SUBJECT_CRASH);
+    bool must_be_named = expected->is_list && !follows_from_crash(item);
     return item->verdict == CHECK_FAIL && !is_named(expected, item) &&
            (must_be_named || !is_covered(result, expected, item));
 }

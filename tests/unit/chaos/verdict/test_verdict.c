@@ -109,6 +109,18 @@ static void a_known_dip_never_covers_a_lasting_outage(void **state)
     }
 }
 
+static void a_known_crash_covers_the_service_that_it_ends(void **state)
+{
+    (void)state;
+    for (size_t known = 0; known < 2; known++) {
+        struct run_result result = make("cs");
+        text_append(&result.expectations[1].violation.kind, "crash");
+        result.expectations[1].has_violation = true;
+        assert_int_equal(grade(result, known ? "c" : "a", true),
+                         known ? SUITE_EXPECTED_FAIL : SUITE_FAIL);
+    }
+}
+
 static void known_duplicates_never_cover_a_loss(void **state)
 {
     (void)state;
@@ -254,6 +266,7 @@ int main(void)
         cmocka_unit_test(only_the_same_failure_in_the_control_breaks_a_test),
         cmocka_unit_test(a_missed_condition_must_be_met_by_another_seed),
         cmocka_unit_test(a_known_dip_never_covers_a_lasting_outage),
+        cmocka_unit_test(a_known_crash_covers_the_service_that_it_ends),
         cmocka_unit_test(known_duplicates_never_cover_a_loss),
         cmocka_unit_test(a_control_run_says_what_it_has_tried),
         cmocka_unit_test(a_suite_draws_seeds_while_all_are_untested),
