@@ -17,7 +17,7 @@ FNR == 1 { in_comment = 0 }
     gsub(/\/\*.*\*\//, "", line); sub(/\/\/.*/, "", line)
     if (line ~ /\/\*/) { sub(/\/\*.*/, "", line); in_comment = 1 }
     clock_file = FILENAME ~ /^proxy\/base\/(monotonic|log)\.c$/ || FILENAME ~ /proxy\/clock\//
-    if (FILENAME ~ /clock_fixture\.[ch]$|test_clock(_[a-z]+)?\.c$|tests\/integration\/severd\/clock\/|tests\/bench\/clock\.c$|tests\/unit\/proxy\/clock\//) clock_file = 1
+    if (FILENAME ~ /clock_fixture\.[ch]$|simulated_clock\.c$|test_clock(_[a-z]+)?\.c$|tests\/integration\/severd\/clock\/|tests\/bench\/clock\.c$|tests\/unit\/proxy\/clock\//) clock_file = 1
     rest = line
     while (match(rest, /[A-Za-z_][A-Za-z_0-9]*[ ]*\(/)) {
         name = substr(rest, RSTART, RLENGTH); sub(/[ ]*\($/, "", name)

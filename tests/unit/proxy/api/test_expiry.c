@@ -9,16 +9,27 @@ static void wait_until_gone(const char *path)
         assert_compare(monotonic_now_ns(), <, end_ns);
 }
 
+static uint64_t begin_ns; /* The rules were set after this time. */
+
+/* Checks the remaining time that follows `prefix` in the response. */
+static void assert_time_left(const char *prefix, uint64_t for_ns)
+{
+    assert_has(prefix);
+    uint64_t left_ns = strtoull(strstr(text_get(&text), prefix) + strlen(prefix), NULL, 10);
+    assert_in_range(left_ns, for_ns - (monotonic_now_ns() - begin_ns), for_ns - 1);
+}
+
 static void set_both(void)
 {
+    begin_ns = monotonic_now_ns();
     assert_int_equal(
         call_api("POST", "/v1/partitions", "{\"links\":[\"n1->n2\"],\"for_ns\":30000000000}"), 0);
-    assert_has("\"for_ns\":30000000000,\"left_ns\":29");
+    assert_time_left("\"for_ns\":30000000000,\"left_ns\":", 30 * NS_PER_S);
     assert_int_equal(call_api("POST", "/v1/faults",
                               "{\"type\":\"loss\",\"link\":\"n1->n2\",\"probability\":0.5,"
                               "\"for_ns\":60000000000}"),
                      0);
-    assert_has("\"for_ns\":60000000000,\"left_ns\":59");
+    assert_time_left("\"for_ns\":60000000000,\"left_ns\":", 60 * NS_PER_S);
     assert_int_equal(call_api("POST", "/v1/partitions", "{\"isolate\":\"n2\"}"), 0);
 }
 
@@ -27,8 +38,9 @@ static void each_rule_expires_after_its_duration(void **state)
     (void)state;
     set_both();
     assert_int_equal(call_api("GET", "/v1/status", NULL), 0);
-    assert_has("\"ending\":[{\"kind\":\"partition\",\"name\":\"cut-1\",\"left_ns\":29");
-    assert_has("{\"kind\":\"fault\",\"name\":\"loss-1\",\"left_ns\":59");
+    assert_time_left("\"ending\":[{\"kind\":\"partition\",\"name\":\"cut-1\",\"left_ns\":",
+                     30 * NS_PER_S);
+    assert_time_left("{\"kind\":\"fault\",\"name\":\"loss-1\",\"left_ns\":", 60 * NS_PER_S);
     atomic_store(&fixture->skew_ns, 31 * NS_PER_S);
     wait_until_gone("/v1/partitions/cut-1");
     assert_int_equal(call_api("GET", "/v1/faults/loss-1", NULL), 0);
@@ -61,11 +73,13 @@ static void a_failed_expiry_is_retried_after_a_pause(void **state)
 {
     (void)state;
     set_both();
+    atomic_store(&fixture->stopped_ns, monotonic_now_ns()); /* The pause cannot end yet. */
     atomic_store(&fixture->fail_code, -ENOMEM);
     atomic_store(&fixture->skew_ns, 31 * NS_PER_S);
     while (atomic_load(&fixture->fail_code))
         assert_int_equal(call_api("GET", "/v1/status", NULL), 0);
     assert_int_equal(call_api("GET", "/v1/partitions/cut-1", NULL), 0);
+    atomic_store(&fixture->stopped_ns, 0);
     wait_until_gone("/v1/partitions/cut-1");
 }
 

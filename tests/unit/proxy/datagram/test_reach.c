@@ -2,6 +2,8 @@
  * session's ordinal, start time and opposite direction, which the plane must supply. */
 #include "tests/unit/proxy/datagram/rig.h"
 
+#include "tests/lib/simulated_clock.h"
+
 static struct ruleset_fault lose_all(void)
 {
     return (struct ruleset_fault){
@@ -88,11 +90,13 @@ static void a_fault_start_delay_counts_from_the_first_datagram(void **state)
     fault.after_ns = 50 * NS_PER_MS;
     rig_open(&rig, (struct rig_options){0});
     rig_add_fault(&rig, fault);
-    uint64_t begin_ns = monotonic_now_ns();
+    simulated_clock_start();
+    simulated_clock_advance(2 * fault.after_ns);
     assert_true(crosses(&rig, rig.client, &session));
-    while (crosses(&rig, rig.client, &session))
-        assert_compare(monotonic_now_ns() - begin_ns, <, 20 * NS_PER_S);
-    assert_compare(monotonic_now_ns() - begin_ns, >=, fault.after_ns);
+    simulated_clock_advance(fault.after_ns - NS_PER_MS);
+    assert_true(crosses(&rig, rig.client, &session));
+    simulated_clock_advance(NS_PER_MS);
+    assert_false(crosses(&rig, rig.client, &session));
     int late = rig_connect(&rig.route_address);
     assert_true(crosses(&rig, late, &session));
     assert_false(crosses(&rig, rig.client, &session));
@@ -130,7 +134,8 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(toxicity_spares_whole_sessions),
         cmocka_unit_test(first_connections_limits_a_fault_to_the_first_new_sessions),
-        cmocka_unit_test(a_fault_start_delay_counts_from_the_first_datagram),
+        cmocka_unit_test_teardown(a_fault_start_delay_counts_from_the_first_datagram,
+                                  simulated_clock_stop),
         cmocka_unit_test(two_sessions_share_one_rate_limit),
     };
     return cmocka_run_group_tests_name("proxy/datagram/reach", tests, NULL, NULL);

@@ -12,8 +12,9 @@
 #include "proxy/base/random.h"
 #include "proxy/io/busy_poll.h"
 #include "proxy/io/loop.h"
+#include "tests/lib/simulated_clock.h"
 
-enum { WATCHES = 8, ATTEMPTS = 1000 };
+enum { WATCHES = 8 };
 
 /* Holds socket pairs, whose near ends the loop watches. */
 struct fixture {
@@ -59,19 +60,12 @@ static int open_fixture(void **state)
 
 static int close_fixture(void **state)
 {
-    (void)state;
     for (int i = 0; i < WATCHES; i++) {
         close(fixture.near[i]);
         close(fixture.far[i]);
     }
     loop_destroy(fixture.loop);
-    return 0;
-}
-
-static void open_again(void)
-{
-    close_fixture(NULL);
-    open_fixture(NULL);
+    return simulated_clock_stop(state);
 }
 
 static void poke_all(void)
@@ -301,15 +295,13 @@ static void count_run(struct loop_timer *timer)
 /* Controls the fake sched_yield below, which imitates other threads using the core. */
 static struct others {
     int calls;
-    uint64_t keeps_ns; /* how long each yield takes */
+    uint64_t keeps_ns; /* how long each yield takes on the simulated clock */
     bool responds;     /* Each yield makes an event arrive. */
 } others;
 
 int sched_yield(void)
 {
-    uint64_t end_ns = monotonic_now_ns() + others.keeps_ns;
-    while (monotonic_now_ns() < end_ns)
-        ;
+    simulated_clock_advance(others.keeps_ns);
     others.calls++;
     if (others.responds)
         poke_all();
@@ -325,64 +317,38 @@ static int poll_turn(uint64_t wait_ns)
     return others.calls;
 }
 
-/* Returns how often a poll yields before it times out. A real preemption ends a poll early, so this
- * takes the maximum of many attempts. */
-static int poll_until_timeout(void)
-{
-    int most = 0;
-    for (int i = 0; i < ATTEMPTS && (i < 50 || most < 2); i++, open_again()) {
-        int calls = poll_turn(2 * BUSY_POLL_NS);
-        most = calls > most ? calls : most;
-    }
-    return most;
-}
-
-/* Returns how many consecutive turns poll, up to `turns`. */
-static int count_polling_turns(int turns)
-{
-    int count = 0;
-    while (count < turns && poll_turn(2 * BUSY_POLL_NS) > 0)
-        count++;
-    return count;
-}
-
 static void busy_polling_continues_until_an_event_arrives(void **state)
 {
     (void)state;
-    enum { TURNS = 3 * BUSY_POLL_ROUND };
-    int count = 0;
+    simulated_clock_start();
     others = (struct others){.keeps_ns = BUSY_POLL_PREEMPTED_NS / 3};
-    assert_in_range(poll_until_timeout(), 2, BUSY_POLL_NS / others.keeps_ns + 1);
+    assert_in_range(poll_turn(2 * BUSY_POLL_NS), 2, BUSY_POLL_NS / others.keeps_ns + 1);
     others = (struct others){.responds = true};
-    for (int i = 0; i < ATTEMPTS && count < TURNS; i++) {
-        open_again();
-        count = count_polling_turns(TURNS);
-        assert_in_range(total_calls(), count * WATCHES, (count + 1) * WATCHES);
+    for (int turn = 1; turn <= 3 * BUSY_POLL_ROUND; turn++) {
+        assert_int_equal(poll_turn(2 * BUSY_POLL_NS), 1); /* It succeeds, so it never backs off. */
+        assert_int_equal(total_calls(), turn * WATCHES);
     }
-    assert_int_equal(count, TURNS); /* Polling succeeded, so it never backed off. */
 }
 
 static void busy_polling_yields_periodically(void **state)
 {
     (void)state;
+    simulated_clock_start();
     others = (struct others){0};
-    assert_in_range(poll_until_timeout(), 2, BUSY_POLL_NS / BUSY_POLL_YIELD_NS);
+    assert_int_equal(poll_turn(2 * BUSY_POLL_NS), BUSY_POLL_NS / BUSY_POLL_YIELD_NS);
 }
 
-/* A turn that had no time left to poll also counts as skipped, so the count can exceed the
- * pause. */
 static void busy_polling_stops_on_a_contended_core(void **state)
 {
     (void)state;
-    int skipped = 0;
+    simulated_clock_start();
     others = (struct others){.keeps_ns = BUSY_POLL_PREEMPTED_NS};
-    assert_int_equal(poll_turn(NS_PER_S / 10), 1);
-    open_again();
+    assert_int_equal(poll_turn(2 * BUSY_POLL_NS), 1);
     others.keeps_ns = BUSY_POLL_CONTENDED_NS;
-    assert_int_equal(poll_turn(NS_PER_S / 10), 1);
-    while (skipped < ATTEMPTS && poll_turn(2 * BUSY_POLL_NS) == 0)
-        skipped++;
-    assert_in_range(skipped, 3 * BUSY_POLL_ROUND, ATTEMPTS - 1);
+    assert_int_equal(poll_turn(2 * BUSY_POLL_NS), 1);
+    for (int skipped = 0; skipped < 3 * BUSY_POLL_ROUND; skipped++)
+        assert_int_equal(poll_turn(2 * BUSY_POLL_NS), 0);
+    assert_int_equal(poll_turn(2 * BUSY_POLL_NS), 1);
 }
 
 static void busy_polling_is_skipped_shortly_before_a_timer(void **state)
