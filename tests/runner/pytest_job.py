@@ -1,10 +1,16 @@
 """Runs pytest in the process of a job, and prints the results as outcome.py expects them."""
+import gc
 import importlib
 import os
 import sys
 
 import pytest
 from _pytest.config import default_plugins
+
+# Each job would spend time on registering these plugins, which no test uses.
+UNUSED_PLUGINS = ('debugging', 'doctest', 'freeze_support', 'junitxml', 'legacypath', 'logging',
+                  'nose', 'pastebin', 'setuponly', 'setupplan', 'stepwise')
+OPTIONS = ['-qq', *(f'-pno:{plugin}' for plugin in UNUSED_PLUGINS)]
 
 
 def say(tag, text):
@@ -44,10 +50,12 @@ def prepare(cache):
     for plugin in default_plugins:
         importlib.import_module(f'_pytest.{plugin}')
     os.environ['PYTEST_DISABLE_PLUGIN_AUTOLOAD'] = '1'
+    # A job's garbage collector would otherwise visit, and thereby copy, all inherited objects.
+    gc.freeze()
 
     def run(target, is_listing):
         sys.pycache_prefix, sys.dont_write_bytecode = cache, not is_listing
         if is_listing:
-            return int(pytest.main(['-qq', '--collect-only', target], [Listing()]))
-        return int(pytest.main(['-qq', '--capture=no', target], [Results()]))
+            return int(pytest.main([*OPTIONS, '--collect-only', target], [Listing()]))
+        return int(pytest.main([*OPTIONS, '--capture=no', target], [Results()]))
     return run

@@ -2,6 +2,8 @@
  * `test_pipeline_property SEED [COUNT]` runs COUNT seeds from that one, or one by default. */
 #include "tests/unit/proxy/fault/trial.h"
 
+#include <malloc.h>
+
 #include "tests/lib/seeds.h"
 
 enum { SEEDS = 600 };
@@ -22,6 +24,9 @@ int main(int argc, char **argv)
 {
     const struct CMUnitTest tests[] = {cmocka_unit_test_teardown(
         random_fault_chains_keep_the_pipeline_invariants, seeds_print_failure)};
+    /* Every trial allocates megabytes. Returning them to the kernel would double the time. */
+    mallopt(M_MMAP_THRESHOLD, 32 << 20);
+    mallopt(M_TRIM_THRESHOLD, 256 << 20);
     seeds_read(argc, argv, SEEDS);
     return cmocka_run_group_tests_name("proxy/fault/pipeline_property", tests, NULL, NULL);
 }
