@@ -4,6 +4,7 @@
 #include <fcntl.h>
 #include <poll.h>
 #include <signal.h>
+#include <stdbool.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -42,18 +43,32 @@ become(const char *const argv[], const char *const environment[], int input, int
     _exit(CHILD_NOT_FOUND);
 }
 
-void child_needs(const char *program)
+static bool is_in_directories(const char *program, const char *directory)
 {
-    const char *directory = getenv("PATH");
-    while (directory && *directory) {
+    while (*directory) {
         char path[512];
         size_t length = strcspn(directory, ":");
         snprintf(path, sizeof(path), "%.*s/%s", (int)length, directory, program);
         if (access(path, X_OK) == 0)
-            return;
+            return true;
         directory += length + (directory[length] == ':');
     }
-    fail_msg("%s is missing: `make deps`, as root, installs what the tests need", program);
+    return false;
+}
+
+/* On Debian, the PATH of an ordinary user lacks the sbin directories. They are added when needed. */
+void child_needs(const char *program)
+{
+    static const char administration[] = "/usr/sbin:/sbin";
+    const char *path = getenv("PATH");
+    if (path && is_in_directories(program, path))
+        return;
+    if (!is_in_directories(program, administration))
+        fail_msg("%s is missing: `make deps`, as root, installs what the tests need", program);
+    struct text longer = {0};
+    text_append(&longer, "%s:%s", path ? path : "/usr/bin:/bin", administration);
+    setenv("PATH", text_get(&longer), 1);
+    text_free(&longer);
 }
 
 void child_start(struct child *child, const char *const argv[], const char *const environment[])

@@ -268,6 +268,7 @@ static void the_caller_of_a_set_id_program_cannot_choose_its_clock(void **state)
                   "-7200000\n3600000\n3600000\n3600000\n0\n");
 }
 
+/* Outside a lab, an ordinary user's run shifts the clock with the library alone. */
 static void a_run_without_a_clock_step_leaves_its_programs_alone(void **state)
 {
     expect_output(
@@ -284,7 +285,7 @@ static void a_run_without_a_clock_step_leaves_its_programs_alone(void **state)
         "traced\n"
         "  rm -r x x.yaml log\n"
         "done; rm show",
-        "0\n3\ntraced\n");
+        geteuid() == 0 ? "0\n3\ntraced\n" : "0\n3\n");
 }
 
 static void the_dynamic_linker_does_not_count_as_static(void **state)

@@ -22,7 +22,7 @@ static int set_up(void **state)
 static int tear_down(void **state)
 {
     (void)state;
-    if (geteuid() != 0 && seteuid(0))
+    if (seteuid(getuid())) /* A failed test may still be another user. */
         return -1;
     text_free(&answer.text);
     child_kill(&server.child);

@@ -10,7 +10,6 @@ import http.client
 import os
 import resource
 import select
-import shutil
 import socket
 import subprocess
 import sys
@@ -317,8 +316,7 @@ def test_the_server_sees_a_cut_on_a_route():
 
 
 def test_a_route_reaches_a_server_whose_port_is_translated():
-    if not shutil.which('nft'):
-        skip('nft is not in PATH')
+    os.environ['PATH'] += ':/usr/sbin:/sbin'  # An ordinary user's PATH does not include nft.
     serve(7001)
     shell('nft "table ip t { chain c { type nat hook output priority -100; '
           'tcp dport 7000 redirect to 7001; }; }"')

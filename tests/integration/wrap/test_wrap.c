@@ -382,7 +382,9 @@ static void a_node_gets_its_config_file_and_private_directories(void **state)
     start_program(&child, words);
     expect_code(child_finish(&child, &output), PASS, &output);
     char *id = read_file(name, "n2/data/id");
-    assert_string_equal(id, "65534\n");
+    char expected[32]; /* Only root can run the nodes as another user. */
+    snprintf(expected, sizeof(expected), "%u\n", geteuid() == 0 ? 65534 : geteuid());
+    assert_string_equal(id, expected);
     free(id);
     text_free(&output);
 }

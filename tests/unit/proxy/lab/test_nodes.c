@@ -454,7 +454,7 @@ static void tunnel_and_sctp_offloads_are_disabled(void **state)
     struct lab_node node;
     (void)state;
     rig_add(lab, "n1", &node);
-    const char *lines = rig_shell(&node, "ethtool -k eth0");
+    const char *lines = rig_shell(&node, "PATH=$PATH:/usr/sbin:/sbin; ethtool -k eth0");
     assert_non_null(strstr(lines, "tx-udp_tnl-segmentation: off"));
     assert_non_null(strstr(lines, "tx-sctp-segmentation: off"));
     assert_non_null(strstr(lines, "tx-checksum-sctp: off"));
