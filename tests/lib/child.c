@@ -56,7 +56,7 @@ static bool is_in_directories(const char *program, const char *directory)
     return false;
 }
 
-/* On Debian, the PATH of an ordinary user lacks the sbin directories. They are added when needed. */
+/* An ordinary user's PATH may lack the sbin directories, so this adds them when needed. */
 void child_needs(const char *program)
 {
     static const char administration[] = "/usr/sbin:/sbin";
