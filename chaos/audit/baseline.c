@@ -10,6 +10,7 @@
 
 #include "chaos/audit/internal.h"
 #include "chaos/check/liveness/progress.h"
+#include "chaos/experiment/expect/type.h"
 #include "chaos/experiment/type.h"
 
 /* The nodes whose last request after the faults succeeded, and those whose last one failed. */
@@ -254,12 +255,10 @@ static void await_unknown_writers(struct audit *audit)
     text_free(&reason);
 }
 
-void audit_compare_with_baseline(struct audit *audit)
+static void compare(struct audit *audit)
 {
     const struct experiment *experiment = audit->experiment;
     const struct check_baseline *baseline = &audit->findings->baseline;
-    if (audit_may_serve_in_part(audit) || audit->findings->found_garbage)
-        return;
     if (experiment->workload.is_absent && !audit->up)
         audit_report_outage(audit, "");
     if ((experiment->workload.is_absent || experiment->cluster.is_stack) &&
@@ -274,4 +273,37 @@ void audit_compare_with_baseline(struct audit *audit)
     if (baseline->has_leader)
         await_leader(audit);
     await_unknown_writers(audit);
+}
+
+static bool expects_availability(const struct experiment *experiment)
+{
+    for (size_t i = 0; i < experiment->expectation_count; i++)
+        if (expectation_type_of(experiment->expectations[i].kind)->subject == SUBJECT_AVAILABILITY)
+            return true;
+    return false;
+}
+
+/* A lack of availability may be a dip or a lasting outage, and a known failure covers only a dip. */
+static void compare_for_warning(struct audit *audit)
+{
+    struct check_audit *findings = audit->findings;
+    compare(audit);
+    findings->serves_in_part = findings->service == CHECK_SERVICE_LOST;
+    if (findings->serves_in_part)
+        snprintf(findings->warning, sizeof(findings->warning),
+                 "%.380s; to make this a failure, expect 'serves again'", findings->outage);
+    findings->service = CHECK_SERVICE_RESUMED;
+    findings->outage[0] = '\0';
+    findings->shortfalls.count = 0;
+}
+
+void audit_compare_with_baseline(struct audit *audit)
+{
+    if (audit->findings->found_garbage)
+        return;
+    if (!audit_may_serve_in_part(audit))
+        compare(audit);
+    else if (audit->findings->service == CHECK_SERVICE_RESUMED &&
+             expects_availability(audit->experiment))
+        compare_for_warning(audit);
 }

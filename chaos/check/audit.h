@@ -36,6 +36,7 @@ struct check_audit {
     bool found_data; /* Some node returned a value that a client had written. */
     enum check_service service;
     bool service_is_expected; /* The experiment has the expectation "serves again". */
+    bool serves_in_part;      /* It lacks that, and a node has stayed below its baseline. */
     bool found_garbage;       /* The violation is a value that no client wrote. */
     bool has_vanished;        /* The violation is that a table or the like no longer exists. */
     uint64_t began_ns, ended_ns;

@@ -250,7 +250,8 @@ static void add_facts(const struct report *report, struct run_result *result)
     if (failover_warning(failover))
         text_append(&result->warnings, "%s\n", failover_warning(failover));
     result->is_complete = observed->periods && findings->results;
-    result->ends_in_outage = observed->audit && (observed->audit->service == CHECK_SERVICE_LOST ||
+    result->ends_in_outage = observed->audit && (observed->audit->serves_in_part ||
+                                                 observed->audit->service == CHECK_SERVICE_LOST ||
                                                  observed->audit->service == CHECK_SERVICE_NEVER);
     result->has_lost_data = observed->audit && observed->audit->violation[0];
     if (observed->audit && !report->experiment->startup_ns)

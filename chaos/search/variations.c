@@ -17,6 +17,7 @@
 #include "chaos/run/project.h"
 #include "chaos/search/children.h"
 #include "chaos/search/single.h"
+#include "chaos/terminal/signals.h"
 #include "chaos/verdict/regression.h"
 #include "proxy/base/monotonic.h"
 #include "proxy/base/text_file.h"
@@ -173,8 +174,11 @@ static struct run_result run_variation(void *argument, uint64_t number)
     int code = write_variation(variations, options.seed, &text, &error);
     if (cluster_mode_of(options.mode)->runs_in_guest)
         virtual_record_append(&options.virtual, NULL, NULL, &text);
+    signals_catch(true); /* A signal must not leave half of a file behind. */
     code = code ?: report_write_file(&place, strrchr(options.file, '/') + 1, &text, &error);
     text_free(&text);
+    signals_catch(false);
+    signals_die();
     if (code == 0)
         single_run_as_child(&options);
     run_result_set_error(&refusal, error.message);

@@ -145,6 +145,14 @@ def test_a_node_must_serve_what_it_served_before():
     assert result_of(PASS)['baseline']['nodes']['n1']['probes'] == []
 
 
+def test_a_known_dip_does_not_cover_one_node_that_never_serves_again():
+    dip = 'availability at least 99%'
+    probe = {'shell': STARTED_ONCE, 'on_node': True, 'every': '50ms', 'timeout': '10s'}
+    write(KILL, probes={'up': probe}, cluster={'nodes': 2}, audit={'within': '1s'}, expect=[dip],
+          expected=['fail ' + dip])
+    assert 'n1 had answered the probe up' in str(result_of(FAIL, 'test'))
+
+
 def test_a_suite_keeps_the_data_of_one_passing_seed():
     write(KILL)
     runs = result_of(PASS, 'test', '--seeds', '2')['tests'][0]['runs']
