@@ -4,7 +4,7 @@
 #include "ctl/connect.h"
 #include "ctl/kubernetes.h"
 #include "ctl/lib/fault_words.h"
-#include "ctl/lib/synonyms.h"
+#include "ctl/words/synonyms.h"
 
 #include "proxy/base/plain.h"
 #include "proxy/base/version.h"

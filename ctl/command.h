@@ -7,8 +7,8 @@
 #include <stdbool.h>
 #include <stddef.h>
 
-#include "ctl/lib/arguments.h"
 #include "ctl/lib/session.h"
+#include "ctl/words/arguments.h"
 #include "proxy/base/text.h"
 
 struct command {

@@ -11,7 +11,7 @@
  * - sever run and sever sim use run_command.c, and their members are in chaos/run/run.h.
  * - Other subcommands use chaos/cli/NAME_command.c, wrap_options.c or chaos/maelstrom/options.c.
  * - severd uses proxy/daemon/options.c.
- * - severctl uses ctl/lib/arguments.h, where the row also defines the member.
+ * - severctl uses ctl/words/arguments.h, where the row also defines the member.
  *   ctl/command_table.c says which commands take it. */
 #ifndef SEVER_CHAOS_CLI_COMMANDS_H
 #define SEVER_CHAOS_CLI_COMMANDS_H

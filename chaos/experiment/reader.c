@@ -6,6 +6,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "chaos/experiment/advice.h"
 #include "chaos/experiment/shorthand.h"
 #include "proxy/base/text.h"
 #include "proxy/base/units.h"
@@ -87,10 +88,20 @@ static const char *kind_name(const struct document_node *node)
 static int refuse_key(const struct reader *reader, const struct document_node *key,
                       const char *what, const char *const *known, size_t count)
 {
+    enum { LISTED_MAX = 12 }; /* An example helps more than a longer list. */
+    const struct advice *advice = advice_find(what, key->text);
+    if (advice)
+        return reader_refuse(reader, key, "unknown key '%s' in %s: use '%s', as in %s", key->text,
+                             what, advice->key, advice->example);
     const char *nearest = reader_nearest(key->text, known, count);
     if (nearest)
         return reader_refuse(reader, key, "unknown key '%.60s' in %s: did you mean '%s'?",
                              key->text, what, nearest);
+    advice = advice_find(what, NULL);
+    if (advice && count > LISTED_MAX)
+        return reader_refuse(reader, key,
+                             "unknown key '%.60s' in %s: %s lists the keys, and an example is %s",
+                             key->text, what, advice->key, advice->example);
     struct text list = {0};
     for (size_t i = 0; i < count; i++)
         text_append(&list, "%s%s", i ? ", " : "", known[i]);
@@ -103,6 +114,9 @@ static int refuse_key(const struct reader *reader, const struct document_node *k
 int reader_check_map(const struct reader *reader, const struct document_node *node,
                      const char *what, const char *const *known, size_t count, size_t required)
 {
+    if (node->kind != DOCUMENT_MAP && advice_find(what, NULL))
+        return reader_refuse(reader, node, "%s is %s, but must be a map, as in %s", what,
+                             kind_name(node), advice_find(what, NULL)->example);
     if (node->kind != DOCUMENT_MAP)
         return reader_refuse(
             reader, node,

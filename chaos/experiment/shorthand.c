@@ -4,11 +4,11 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "chaos/experiment/step/step.h"
+#include "chaos/experiment/step/words.h"
 #include "proxy/base/units.h"
 
-static struct document_node *add_like(struct document *scratch, enum document_kind kind,
-                                      const struct document_node *original)
+struct document_node *shorthand_add_like(struct document *scratch, enum document_kind kind,
+                                         const struct document_node *original)
 {
     struct document_node *node = document_add(scratch, kind);
     node->line = original->line;
@@ -19,12 +19,12 @@ static struct document_node *add_like(struct document *scratch, enum document_ki
 /* ---- a command as one string ----------------------------------------------------------------- */
 
 /* Appends the argument at *at to `word` and advances *at. Returns 0, or the character that can't be
- * handled: shell syntax, or a quote that is not closed. */
-static char read_argument(const char **at, struct text *word)
+ * handled: a quote that is not closed, or shell syntax in a command. */
+static char read_argument(const char **at, bool is_command, struct text *word)
 {
     const char *p = *at;
     char quote = 0;
-    if (*p == '~' || *p == '#')
+    if (is_command && (*p == '~' || *p == '#'))
         return *p;
     for (; *p && (quote || !strchr(" \t\n", *p)); p++) {
         bool escapes = *p == '\\' && p[1] && quote != '\'' && (!quote || strchr("\"\\$`\n", p[1]));
@@ -33,7 +33,7 @@ static char read_argument(const char **at, struct text *word)
             text_append_bytes(word, p, *p != '\n');
         } else if (quote ? *p == quote : *p == '"' || *p == '\'') {
             quote = quote ? '\0' : *p;
-        } else if (quote != '\'' && strchr(quote ? "$`" : "$`|&;<>()*", *p)) {
+        } else if (is_command && quote != '\'' && strchr(quote ? "$`" : "$`|&;<>()*", *p)) {
             return *p;
         } else {
             text_append_bytes(word, p, 1);
@@ -71,22 +71,16 @@ static bool is_assignment(const char *word)
     return length > 0 && word[length] == '=';
 }
 
-int shorthand_split_command(const struct reader *reader, const struct document_node **node,
-                            struct document *scratch)
+static int split(const struct reader *reader, const struct document_node **node, bool is_command,
+                 struct document *scratch)
 {
     const struct document_node *command = *node;
-    if (command->kind != DOCUMENT_SCALAR || command->empty)
-        return 0;
     const char *at = skip_spaces(command->text);
-    if (is_assignment(at))
-        return reader_refuse(reader, command,
-                             "the command begins with a variable assignment, but no shell runs "
-                             "it: put 'env' in front, or use the key 'environment'");
-    struct document_node *list = add_like(scratch, DOCUMENT_LIST, command);
+    struct document_node *list = shorthand_add_like(scratch, DOCUMENT_LIST, command);
     for (; at[strspn(at, " \t\n")]; at = skip_spaces(at)) {
         struct text word = {0};
-        char found = *at == '\n' ? '\n' : read_argument(&at, &word);
-        struct document_node *argument = add_like(scratch, DOCUMENT_SCALAR, command);
+        char found = *at == '\n' ? '\n' : read_argument(&at, is_command, &word);
+        struct document_node *argument = shorthand_add_like(scratch, DOCUMENT_SCALAR, command);
         argument->text = memory_copy_text(text_get(&word));
         text_free(&word);
         if (found)
@@ -95,6 +89,25 @@ int shorthand_split_command(const struct reader *reader, const struct document_n
     }
     *node = list;
     return 0;
+}
+
+int shorthand_split_command(const struct reader *reader, const struct document_node **node,
+                            struct document *scratch)
+{
+    const struct document_node *command = *node;
+    if (command->kind != DOCUMENT_SCALAR || command->empty)
+        return 0;
+    if (is_assignment(skip_spaces(command->text)))
+        return reader_refuse(reader, command,
+                             "the command begins with a variable assignment, but no shell runs "
+                             "it: put 'env' in front, or use the key 'environment'");
+    return split(reader, node, true, scratch);
+}
+
+int shorthand_split_words(const struct reader *reader, const struct document_node **node,
+                          struct document *scratch)
+{
+    return split(reader, node, false, scratch);
 }
 
 /* ---- commas and braces ----------------------------------------------------------------------- */
@@ -114,15 +127,17 @@ bool shorthand_follows_comma(const struct document_node *map, size_t index)
 /* A word that is not a member of a group may be a key whose value was forgotten. */
 static bool continues_group(const struct reader *reader, const char *text)
 {
-    return strpbrk(text, "/>+") || reader_is_node(reader, text) || reader_is_group(reader, text) ||
+    return strpbrk(text, "/>+ ") || reader_is_node(reader, text) || reader_is_group(reader, text) ||
            step_selector_kind(text) != EXPERIMENT_NODE_NAMED;
 }
 
 static bool takes_nodes(const char *key)
 {
     const struct step_type *type = step_type_find(key);
-    return type && (type->operand == STEP_TAKES_NODES || type->operand == STEP_TAKES_GROUPS ||
-                    type->operand == STEP_TAKES_SIDES);
+    if (!type)
+        return words_is_fault_key(key);
+    return type->operand == STEP_TAKES_NODES || type->operand == STEP_TAKES_GROUPS ||
+           type->operand == STEP_TAKES_SIDES || type->operand == STEP_TAKES_LINK;
 }
 
 const struct document_node *shorthand_join_groups(const struct reader *reader,
@@ -131,7 +146,7 @@ const struct document_node *shorthand_join_groups(const struct reader *reader,
 {
     if (step->kind != DOCUMENT_MAP)
         return step;
-    struct document_node *joined = add_like(scratch, DOCUMENT_MAP, step);
+    struct document_node *joined = shorthand_add_like(scratch, DOCUMENT_MAP, step);
     for (size_t i = 0; i < step->count;) {
         struct document_node *key = step->items[i], *value = step->items[i + 1];
         bool has_groups = takes_nodes(key->text);
@@ -141,7 +156,7 @@ const struct document_node *shorthand_join_groups(const struct reader *reader,
              i += 2)
             text_append(&text, "%s,%s", text.length ? "" : value->text, step->items[i]->text);
         if (text.length) {
-            value = add_like(scratch, DOCUMENT_SCALAR, value);
+            value = shorthand_add_like(scratch, DOCUMENT_SCALAR, value);
             value->text = text.data;
         }
         document_append(joined, key);

@@ -12,6 +12,13 @@
  * as in a shell. No shell runs the command, so other shell syntax is refused with -EINVAL. */
 int shorthand_split_command(const struct reader *reader, const struct document_node **node,
                             struct document *scratch);
+/* Splits a scalar in the same way, but gives no meaning to characters such as > and *. */
+int shorthand_split_words(const struct reader *reader, const struct document_node **node,
+                          struct document *scratch);
+
+/* Adds a value to `scratch` that has the position of `original`. */
+struct document_node *shorthand_add_like(struct document *scratch, enum document_kind kind,
+                                         const struct document_node *original);
 
 /* Returns true if the key at map->items[index] looks like the rest of the previous value, which an
  * unquoted comma has ended. YAML reads {a: x,y} as {a: x, y: null}. */

@@ -7,7 +7,7 @@
 
 #include <jansson.h>
 
-#include "ctl/lib/arguments.h"
+#include "ctl/words/arguments.h"
 #include "proxy/base/error.h"
 #include "proxy/base/text.h"
 #include "proxy/fault/ruleset.h"

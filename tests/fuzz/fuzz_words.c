@@ -4,8 +4,8 @@
 #include "tests/fuzz/fuzz.h"
 
 #include "ctl/lib/fault_words.h"
-#include "ctl/lib/synonyms.h"
 #include "ctl/lib/target.h"
+#include "ctl/words/synonyms.h"
 #include "proxy/wire/codec.h"
 
 enum { WORDS_MAX = 64 };

@@ -6,6 +6,7 @@
 #include <string.h>
 #include <strings.h>
 
+#include "chaos/experiment/advice.h"
 #include "chaos/experiment/expect/optional.h"
 #include "chaos/experiment/expect/phrases.h"
 #include "chaos/experiment/expect/sentence.h"
@@ -266,6 +267,13 @@ static int take_in_any_order(const struct sentence *sentence,
     if (accept_words(&attempt, sentence->words, sentence->count) ||
         phrases_try_orders(sentence->words, sentence->count, accept_words, &attempt))
         return 0;
+    for (size_t i = 0; i < sentence->count; i++) {
+        const struct advice *advice = advice_find(ADVICE_EXPECTATION, sentence->words[i]);
+        if (advice)
+            return reader_refuse(sentence->reader, sentence->node,
+                                 "unknown expectation '%.60s': did you mean '%s'?",
+                                 sentence->node->text, advice->key);
+    }
     attempt.sentence.reader = sentence->reader;
     return accept_words(&attempt, sentence->words, sentence->count) ? 0 : -EINVAL;
 }

@@ -50,16 +50,22 @@ static int read_exceptions(const struct reader *reader, const struct document_no
     return result;
 }
 
-static int read_clock(const struct reader *reader, const struct document_node *value,
-                      struct experiment_step *step)
+int step_require_clocks(const struct reader *reader, const struct document_node *value)
 {
-    bool changes = false;
     if (reader_adopts(reader))
         return reader_refuse(
             reader, value,
             "the clock of an adopted node can't be shifted, because its processes are already "
             "running: remove the step, or let sever start the cluster");
-    int result = reader_check_map(reader, value, "clock", keys, KEYS, 1);
+    return 0;
+}
+
+static int read_clock(const struct reader *reader, const struct document_node *value,
+                      struct experiment_step *step)
+{
+    bool changes = false;
+    int result = step_require_clocks(reader, value)
+                     ?: reader_check_map(reader, value, "clock", keys, KEYS, 1);
     for (size_t i = FIRST_PART; !result && i <= FREEZE; i++) {
         const struct document_node *part = document_get(value, keys[i]);
         changes |= part != NULL;

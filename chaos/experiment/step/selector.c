@@ -1,5 +1,5 @@
 /* Reads the nodes of a step: one list, the groups or the shape of a partition, or the two ends of a
- * link. All of them are made of the same comma-separated lists. Words such as `leader` are resolved
+ * link. All of them are made of the same lists, in which commas or spaces separate the names. Words such as `leader` are resolved
  * when the step runs (see chaos/nemesis/select.h), so this file refuses only what is wrong in every
  * run. */
 #include <ctype.h>
@@ -148,17 +148,26 @@ static const char *find_separator(const struct reader *reader, const char *text,
     return NULL;
 }
 
-/* Adds the members of a comma-separated list to the step's last group. */
+/* Returns the length of the first member of a list, with the spaces around it. A comma ends the
+ * member, and so does a space if another name follows. */
+static size_t member_length(const struct reader *reader, const char *text, size_t length)
+{
+    size_t end = strspn(text, " ");
+    end += reader_group_length(reader, text + end);
+    end += strcspn(text + end, ", ");
+    end += strspn(text + end, " ");
+    return end < length ? end : length;
+}
+
+/* Adds the members of a list to the step's last group. */
 static int read_list(const struct reader *reader, const struct document_node *node,
                      const char *text, size_t length, struct experiment_step *step)
 {
     struct experiment_group *group = &step->groups[step->group_count - 1];
-    size_t begin = 0;
-    for (size_t i = 0; i <= length; i++) {
-        const char *comma = find_separator(reader, text + begin, ',');
-        i = comma && comma < text + length ? (size_t)(comma - text) : length;
+    for (size_t begin = 0, end = 0; begin == 0 || end < length; begin = end + (text[end] == ',')) {
+        end = begin + member_length(reader, text + begin, length - begin);
         struct experiment_selector member = {0};
-        int result = read_member(reader, node, text + begin, i - begin, step, &member);
+        int result = read_member(reader, node, text + begin, end - begin, step, &member);
         if (!result)
             result = check_overlap(reader, node, step, &member);
         if (result)
@@ -167,7 +176,6 @@ static int read_list(const struct reader *reader, const struct document_node *no
             return reader_refuse(reader, node, "a group has more members than a cluster can have");
         group->members = memory_resize(group->members, group->count + 1, sizeof(group->members[0]));
         group->members[group->count++] = member;
-        begin = i + 1;
     }
     return 0;
 }

@@ -18,6 +18,9 @@ int selector_read_map(const struct reader *reader, const struct document_node *v
 int timeline_read_within(const struct reader *reader, const struct document_node *value,
                          uint64_t default_ns, struct experiment_step *step);
 
+/* Refuses `value` if the clocks of the nodes cannot be shifted. */
+int step_require_clocks(const struct reader *reader, const struct document_node *value);
+
 /* Reads the optional keys `during`, `class`, `skip` and `within`. */
 step_read_fn step_read_aim;
 /* Appends the nodes of a kill or a power loss, in a map if it has other keys. */

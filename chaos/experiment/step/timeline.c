@@ -12,6 +12,7 @@
 
 #include "chaos/experiment/shorthand.h"
 #include "chaos/experiment/step/syntax.h"
+#include "chaos/experiment/step/words.h"
 #include "proxy/base/monotonic.h"
 #include "proxy/base/text.h"
 #include "proxy/base/units.h"
@@ -29,7 +30,7 @@ struct action {
     enum experiment_action action;
     step_read_fn *read;
 };
-enum { ACTIONS_MAX = EXPERIMENT_ACTIONS * (1 + STEP_SHORT_FORMS_MAX) };
+enum { ACTIONS_MAX = EXPERIMENT_ACTIONS * (1 + STEP_SHORT_FORMS_MAX) + RULESET_FAULT_TYPES };
 
 struct timeline {
     const struct reader *reader;
@@ -94,6 +95,23 @@ static int read_end(struct timeline *timeline, const struct document_node *value
     return 0;
 }
 
+static int refuse_structure(const struct reader *reader, const struct document_node *value,
+                            struct experiment_step *step)
+{
+    (void)step;
+    return reader_refuse(reader, value,
+                         "this fault takes the words of its severctl command, as in flap: n1 n2 2s "
+                         "500ms; for a map, write fault: {type: flap, link: n1->n2, ...}");
+}
+
+static const struct action *find_word(const struct timeline *timeline, const char *word)
+{
+    for (size_t i = 0; i < timeline->action_count; i++)
+        if (strcmp(timeline->actions[i].word, word) == 0)
+            return &timeline->actions[i];
+    return NULL;
+}
+
 static void list_actions(struct timeline *timeline)
 {
     for (enum experiment_action action = 0; action < EXPERIMENT_ACTIONS; action++) {
@@ -104,16 +122,20 @@ static void list_actions(struct timeline *timeline)
         timeline->actions[timeline->action_count++] =
             (struct action){type->key, action, type->read};
     }
+    for (enum ruleset_fault_type type = 0; type < RULESET_FAULT_TYPES; type++) {
+        const char *key = words_fault_key(type);
+        if (key && !find_word(timeline, key))
+            timeline->actions[timeline->action_count++] =
+                (struct action){key, EXPERIMENT_FAULT, refuse_structure};
+    }
 }
 
-static int refuse_no_action(const struct timeline *timeline, const struct document_node *node)
+/* `limit` is a fault if it names a link, and otherwise it belongs to `until`. */
+static bool limits_wait(const char *key, const struct document_node *value)
 {
-    struct text list = {0};
-    for (size_t i = 0; i < timeline->action_count; i++)
-        text_append(&list, "%s%s", i ? ", " : "", timeline->actions[i].word);
-    reader_refuse(timeline->reader, node, "the step has no action: add one of %s", text_get(&list));
-    text_free(&list);
-    return -EINVAL;
+    return strcmp(key, "limit") == 0 &&
+           (!value->text || units_parse_duration(value->text, &(uint64_t){0}, NULL) == 0 ||
+            !strpbrk(value->text, " >"));
 }
 
 /* Finds the step's only action and its value. */
@@ -123,33 +145,37 @@ static int find_action(const struct timeline *timeline, const struct document_no
     const struct reader *reader = timeline->reader;
     const struct action *actions = timeline->actions;
     size_t count = timeline->action_count;
-    const char *keys[ACTIONS_MAX + 7] = {"at"};
+    const char *keys[ACTIONS_MAX + 6] = {"at"};
     for (size_t i = 0; i < count; i++)
         keys[i + 1] = actions[i].word;
     keys[count + 1] = "name";
     keys[count + 2] = "for";
     keys[count + 3] = "when";
     keys[count + 4] = "until";
-    keys[count + 5] = "limit";
-    keys[count + 6] = "leader";
+    keys[count + 5] = "leader";
     int result =
-        reader_check_map(reader, node, "a step", keys, count + 7, !document_get(node, "when"));
+        reader_check_map(reader, node, "a step", keys, count + 6, !document_get(node, "when"));
     if (result)
         return result;
     *action = NULL;
-    for (size_t i = 0; i < node->count; i += 2)
-        for (size_t a = 0; a < count; a++) {
-            if (strcmp(node->items[i]->text, actions[a].word) != 0)
-                continue;
-            if (*action)
-                return reader_refuse(reader, node->items[i],
-                                     "a step may have only one action, and this one already has "
-                                     "'%s': write two steps with the same 'at'",
-                                     (*action)->word);
-            *action = &actions[a];
-            *value = node->items[i + 1];
-        }
-    return *action ? 0 : refuse_no_action(timeline, node);
+    for (size_t i = 0; i < node->count; i += 2) {
+        const struct action *found = find_word(timeline, node->items[i]->text);
+        if (!found || limits_wait(found->word, node->items[i + 1]))
+            continue;
+        if (*action)
+            return reader_refuse(reader, node->items[i],
+                                 "a step may have only one action, and this one already has '%s': "
+                                 "write two steps with the same 'at'",
+                                 (*action)->word);
+        *action = found;
+        *value = node->items[i + 1];
+    }
+    if (*action)
+        return 0;
+    reader_refuse(reader, node,
+                  "the step has no action: add one, as in {at: 2s, isolate: leader, for: 3s} or "
+                  "{at: 2s, delay: n1 n2 80ms}");
+    return -EINVAL;
 }
 
 /* Appends a value on one line, without quotes. The document limits the depth of the recursion. */
@@ -259,6 +285,8 @@ static int read_until(const struct reader *reader, const struct document_node *n
 {
     const struct document_node *until = document_get(node, "until");
     const struct document_node *limit = document_get(node, "limit");
+    if (limit && !limits_wait("limit", limit))
+        limit = NULL;
     if (!until)
         return limit ? reader_refuse(reader, limit, "'limit' needs 'until: new leader'") : 0;
     if (!until->text || strcmp(until->text, "new leader") != 0)
@@ -314,7 +342,7 @@ static int read_leader(const struct reader *reader, const struct document_node *
 }
 
 static int read_step(struct timeline *timeline, const struct document_node *node,
-                     uint64_t previous_ns)
+                     uint64_t previous_ns, struct document *scratch)
 {
     const struct reader *reader = timeline->reader;
     struct experiment *experiment = reader->experiment;
@@ -348,7 +376,10 @@ static int read_step(struct timeline *timeline, const struct document_node *node
             units_format_duration(experiment->duration_ns, before));
     expire_names(&timeline->partitions, step->at_ns);
     expire_names(&timeline->faults, step->at_ns);
-    result = action->read ? action->read(reader, value, step) : read_end(timeline, value, step);
+    if (words_apply(step->action, value))
+        result = words_read(reader, action->word, &node, step, scratch);
+    else
+        result = action->read ? action->read(reader, value, step) : read_end(timeline, value, step);
     if (!result)
         result = trigger_read(reader, node, step);
     if (!result && document_get(node, "for"))
@@ -421,7 +452,7 @@ int experiment_read_timeline(const struct reader *reader, const struct document_
     for (size_t i = 0; i < node->count && !result; i++) {
         struct document scratch = {0};
         result = read_step(timeline, shorthand_join_groups(reader, node->items[i], &scratch),
-                           previous_ns);
+                           previous_ns, &scratch);
         document_free(&scratch);
         previous_ns = experiment->steps[i].at_ns;
     }

@@ -6,7 +6,7 @@ SIM_PAGE := $(BUILD)/share/sever/page.html
 
 # chaos/sim and all that it may use, except what reads files or needs a kernel.
 WASM_DIRECTORIES := $(addprefix chaos/,sim audit workload nemesis check check/register disk experiment) proxy/fault \
-    proxy/fault/ruleset proxy/fault/stage \
+    proxy/fault/ruleset proxy/fault/stage ctl/words \
     chaos/experiment/step chaos/nemesis/step chaos/nemesis/random \
     examples/common examples/common/store examples/apkv/core examples/raftkv/core examples/raftkv/node
 WASM_DIRECTORIES += $(addprefix chaos/,check/coverage check/data check/kv check/liveness check/txn experiment/expect)

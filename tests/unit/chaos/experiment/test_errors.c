@@ -28,9 +28,8 @@ static const struct refusal bad[] = {
     {"name: test\n", "", "1:1: the experiment needs the key 'name'"},
     {"seed: 7", "sede: 7", "2:1: unknown key 'sede' in the experiment: did you mean 'seed'?"},
     {"seed: 7", "zebra: 7",
-     "2:1: unknown key 'zebra' in the experiment: write one of name, duration, cluster, workload, "
-     "expect, seed, timeline, nemesis, replay, paths, vars, matrix, expected, requires, probes, "
-     "audit, startup, arguments, virtual, format, failure, digests, stalls"},
+     "2:1: unknown key 'zebra' in the experiment: EXPERIMENTS.md lists the keys, and an example is "
+     "timeline: [{at: 2s, kill: n1, for: 3s}]"},
     {"seed: 7", "seed: -1",
      "2:7: '-1' is not a valid seed: write a whole number from 0 to 9223372036854775807"},
     {"seed: 7", "seed: 1.5",
@@ -164,17 +163,15 @@ static const struct refusal bad[] = {
      "21:10: 'pause' can have no effect at the very end of the run: the duration is 20s"},
     {"{at: 12s, heal: all}", "{heal: all}", "21:5: a step needs the key 'at'"},
     {"{at: 12s, heal: all}", "{at: 12s}",
-     "21:5: the step has no action: add one of split, isolate, cut, heal, clear, delay, loss, "
-     "rate, fault, clock, kill, pause, resume, restart, stop, run, power-off, disk, add, remove, "
-     "transfer, snapshot, check, delete, rollout"},
+     "21:5: the step has no action: add one, as in {at: 2s, isolate: leader, for: 3s} or {at: 2s, "
+     "delay: n1 n2 80ms}"},
     {"{at: 12s, heal: all}", "{at: 12s, heal: all, kill: n1}",
      "21:26: a step may have only one action, and this one already has 'heal': write two steps "
      "with the same 'at'"},
     {"{at: 12s, heal: all}", "{at: 12s, heall: all}",
      "21:15: unknown key 'heall' in a step: did you mean 'heal'?"},
     {"{at: 12s, heal: all}", "heal",
-     "21:5: a step is a single value, but must be a map: write 'key: value' pairs with keys such "
-     "as at"},
+     "21:5: a step is a single value, but must be a map, as in {at: 2s, isolate: leader, for: 3s}"},
     {"{at: 12s, heal: all}", "{at: 12s, heal: brian}",
      "21:21: no partition named 'brian' is active at this step: write one of all, brain"},
     {"{at: 12s, heal: all}", "{at: 12s, heal: all, name: x}",
@@ -240,7 +237,7 @@ static const struct refusal bad[] = {
      "'gaussian'"},
     {"distribution: normal", "distribution: table",
      "18:68: experiments do not support link traces or distribution tables"},
-    {"{at: 12s, heal: all}", "{at: 12s, fault: corrupt}",
+    {"{at: 12s, heal: all}", "{at: 12s, fault: rot}",
      "21:22: a fault needs a type, as in {type: corrupt, link: n1->n2, probability: 1%}"},
     {"{at: 12s, heal: all}", "{at: 12s, fault: {type: noop}}",
      "21:22: the fault needs the key 'link'"},
@@ -266,7 +263,8 @@ static const struct refusal bad[] = {
      "21:5: the flap fault has no effect for the first 2s, but ends after 2s: make it act sooner, "
      "or end it later"},
     {"distribution: normal", "jitter: 3",
-     "18:54: unknown key 'jitter' in delay: write one of link, by, distribution, match"},
+     "18:54: unknown key 'jitter' in delay: use 'by', as in {at: 2s, delay: {link: n1<->n2, by: "
+     "80ms±20ms}}"},
     {"by: 80ms±20ms, ", "", "18:21: delay needs the key 'by'"},
     {"{at: 12s, heal: all}", "{at: 12s, loss: {link: n1->n2, by: 120%}}",
      "21:40: '120%' is not a probability: write 0% to 100%, such as 5% or 0.1%"},
@@ -290,7 +288,7 @@ static const struct refusal bad[] = {
     {"50ppm", "50",
      "19:53: '50' is not a drift: write 50ppm, -20ppm or 100ppb (at most 100%), or 0x to 10x"},
     {"{node: n3, offset: -2ms, drift: 50ppm}", "[a, [b]]",
-     "19:21: clock is a list, but must be a map: write 'key: value' pairs with keys such as node"},
+     "19:21: clock is a list, but must be a map, as in {at: 2s, clock: {node: n2, offset: +2s}}"},
     {"node: n3", "node: n5",
      "19:28: unknown node 'n5': write one of n1, n2, n3, leader, follower, followers, "
      "rest, all, minority, majority"},
@@ -299,9 +297,15 @@ static const struct refusal bad[] = {
     {"{at: 12s, heal: all}", "{at: 12s, pause: [[n1]]}",
      "21:23: the node is a list: write a single value"},
     {"timeline:", "timeline: all\nx:",
-     "17:1: unknown key 'x' in the experiment: write one of name, duration, cluster, workload, "
-     "expect, seed, timeline, nemesis, replay, paths, vars, matrix, expected, requires, probes, "
-     "audit, startup, arguments, virtual, format, failure, digests, stalls"},
+     "17:1: unknown key 'x' in the experiment: EXPERIMENTS.md lists the keys, and an example is "
+     "timeline: [{at: 2s, kill: n1, for: 3s}]"},
+    {"- linearizable", "- no split brain",
+     "23:5: unknown expectation 'no split brain': did you mean 'at most one leader'?"},
+    {"- linearizable", "- no data loss",
+     "23:5: unknown expectation 'no data loss': did you mean 'no acknowledged write lost'?"},
+    {"  environment:", "  env:",
+     "9:3: unknown key 'env' in the cluster: use 'environment', as in cluster: {nodes: 3, command: "
+     "./server, ports: {client: 8000}, environment: {ID: \"{name}\"}}"},
     {"- linearizable", "- linearisable",
      "23:5: unknown expectation 'linearisable': did you mean 'linearizable'?"},
     {"- linearizable", "- it works",

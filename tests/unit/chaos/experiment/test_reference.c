@@ -10,11 +10,28 @@
 
 #include <cmocka.h>
 
-#include "chaos/experiment/experiment.h"
+#include "chaos/experiment/reader.h"
 #include "proxy/fault/ruleset_parameter_text.h"
 #include "tests/lib/child.h"
 
 static const char *self;
+static struct text known_keys; /* the keys of the map that the parser has just refused */
+
+int __real_reader_check_map(const struct reader *reader, const struct document_node *node,
+                            const char *what, const char *const *known, size_t count,
+                            size_t required);
+__typeof__(__real_reader_check_map) __wrap_reader_check_map;
+
+/* An error shows an example in place of a long list of keys, but reference.py needs the list. */
+int __wrap_reader_check_map(const struct reader *reader, const struct document_node *node,
+                            const char *what, const char *const *known, size_t count,
+                            size_t required)
+{
+    int result = __real_reader_check_map(reader, node, what, known, count, required);
+    for (size_t i = 0; result && document_get(node, "zzzzzzzz") && i < count; i++)
+        text_append(&known_keys, "%s%s", i ? ", " : "zzzzzzzz: write one of ", known[i]);
+    return result;
+}
 
 /* Reads NUL-terminated experiments from standard input, and prints one line for each: the error
  * message, or "ok", the number of kinds of expectation, and the kind of the first expectation. */
@@ -26,11 +43,12 @@ static int serve_parser(void)
         struct experiment experiment;
         struct error error = {0};
         if (experiment_parse(text, strlen(text), "experiment", &experiment, &error) < 0)
-            printf("%s\n", error.message);
+            printf("%s\n", known_keys.length ? text_get(&known_keys) : error.message);
         else
             printf("ok %d %d\n", EXPERIMENT_EXPECTATIONS,
                    experiment.expectation_count ? (int)experiment.expectations[0].kind : -1);
         fflush(stdout);
+        text_free(&known_keys);
         experiment_free(&experiment);
     }
     free(text);

@@ -62,7 +62,7 @@ static void impossible_steps_are_refused(void **state)
         {"kill: {node: n1, during: sync, class: log.1}", "# in place of each number"},
         {"kill: {node: n1, during: sync, process: x}", "remove 'process'"},
         {"disk: {node: n1, fault: corrupt, during: sync}", "does not take 'during'"},
-        {"disk: n1", "map"},
+        {"disk: n1", "as in disk: n1,n2 slow-fsync 2s"},
         {"disk: {node: n1, fault: slow}", "write one of slow-read"},
         {"disk: {node: n1, fault: power-off}", "write power-off: NODES"},
         {"disk: {node: n1, fault: slow-read}", "needs a delay"},

@@ -1,9 +1,9 @@
 /* Recognizes the words that users of Toxiproxy, tc-netem and Jepsen try. A word either selects the
  * equivalent command, or is refused with advice that names it. */
-#ifndef SEVER_CTL_LIB_SYNONYMS_H
-#define SEVER_CTL_LIB_SYNONYMS_H
+#ifndef SEVER_CTL_WORDS_SYNONYMS_H
+#define SEVER_CTL_WORDS_SYNONYMS_H
 
-#include "ctl/lib/arguments.h"
+#include "ctl/words/arguments.h"
 
 /* Replaces the command word (or the word after "help") if it is a synonym of a command. */
 void synonyms_resolve(struct arguments *arguments);

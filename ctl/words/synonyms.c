@@ -1,8 +1,8 @@
-#include "ctl/lib/synonyms.h"
+#include "ctl/words/synonyms.h"
 
 #include <string.h>
 
-#include "ctl/lib/fault_words.h"
+#include "ctl/words/fault.h"
 
 struct synonym {
     const char *words; /* separated by spaces */

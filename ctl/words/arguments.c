@@ -1,13 +1,13 @@
 /* Reads the command line of severctl. An option may be given only once, and a unit may follow its
  * number as a word of its own. */
-#include "ctl/lib/arguments.h"
+#include "ctl/words/arguments.h"
 
 #include <errno.h>
 #include <stddef.h>
 #include <stdio.h>
 #include <string.h>
 
-#include "ctl/lib/synonyms.h"
+#include "ctl/words/synonyms.h"
 #include "proxy/base/units.h"
 #include "proxy/fault/ruleset_text.h"
 

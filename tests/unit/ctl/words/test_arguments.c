@@ -3,7 +3,7 @@
 #include <errno.h>
 #include <string.h>
 
-#include "ctl/lib/arguments.h"
+#include "ctl/words/arguments.h"
 
 static struct arguments arguments;
 static struct error error;

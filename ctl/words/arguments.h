@@ -1,7 +1,7 @@
 /* Splits severctl's command line into options, which may stand anywhere, and the other words.
  * The strings point into argv, except for values that were joined from several words. */
-#ifndef SEVER_CTL_LIB_ARGUMENTS_H
-#define SEVER_CTL_LIB_ARGUMENTS_H
+#ifndef SEVER_CTL_WORDS_ARGUMENTS_H
+#define SEVER_CTL_WORDS_ARGUMENTS_H
 
 #include <stdbool.h>
 #include <stddef.h>
