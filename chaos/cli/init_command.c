@@ -131,6 +131,15 @@ static void append_client(const struct init_client *client, json_t *cluster, str
     text_append(out, "%s", rest);
 }
 
+/* Puts the request of --role in place of the client's own, which is its last line. */
+static void replace_role(const json_t *role, struct text *out)
+{
+    char *text = memory_must(json_dumps(role, JSON_ENCODE_ANY));
+    out->length = (size_t)(strstr(out->data, "\n    role: ") - out->data);
+    text_append(out, "\n    role: %s\n", text);
+    free(text);
+}
+
 static void append_experiment(const struct wrap_options *options, const struct init_client *client,
                               const char *name, struct text *out)
 {
@@ -143,8 +152,14 @@ static void append_experiment(const struct wrap_options *options, const struct i
                 "duration: 25s\n"
                 "cluster:\n",
                 name);
+    json_t *role = json_incref(json_object_get(json_object_get(cluster, "client"), "role"));
+    json_object_del(cluster, "system");
+    json_object_del(cluster, "client");
     append_cluster(cluster, out);
     append_client(client, cluster, out);
+    if (role)
+        replace_role(role, out);
+    json_decref(role);
     text_append(out,
                 "workload:\n"
                 "  kind: register\n"
@@ -287,6 +302,14 @@ static int find_client(const char *type, const struct init_client **client, stru
     return error_set(error, -EINVAL, "--client takes program, shell or http, not '%s'", type);
 }
 
+/* The form of --role shows how the nodes are reached. */
+static const char *choose_client(const struct wrap_options *options)
+{
+    if (options->client || !options->role)
+        return options->client;
+    return wrap_is_url(options->role) ? "http" : "shell";
+}
+
 /* Refuses options that would have no effect on the files that are written. */
 static int check(const struct wrap_options *options, struct error *error)
 {
@@ -294,6 +317,10 @@ static int check(const struct wrap_options *options, struct error *error)
         return error_set(error, -EINVAL,
                          "--clients, --subnet and --page apply only to sever wrap. Leave them out, "
                          "and edit the experiment instead");
+    if (options->role && options->client && strcasecmp(options->client, "program") == 0)
+        return error_set(error, -EINVAL,
+                         "a client program reports the roles itself. Leave out --role, or choose "
+                         "--client http or --client shell");
     if (options->file && (options->command_count || options->client))
         return error_set(error, -EINVAL,
                          "the example '%s' has its own command and client. Leave out %s",
@@ -312,7 +339,7 @@ int cli_init(int argc, char **argv)
         code = error_set(&error, -EINVAL,
                          "name an example or give a command; `sever init --help` shows all forms");
     if (code == 0)
-        code = find_client(options.client, &client, &error);
+        code = find_client(choose_client(&options), &client, &error);
     if (code == 0)
         code = check(&options, &error);
     const struct init_system *system = code == 0 && options.file ? find_system(options.file) : NULL;

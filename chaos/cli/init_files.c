@@ -99,13 +99,15 @@ const struct init_client init_clients[] = {
      "    # Replace these requests with your own. 2xx means success, and 404 no value.\n"
      "    read: {get: \"http://{address}:@PORT@/keys/{key}\"}\n"
      "    write: {put: \"http://{address}:@PORT@/keys/{key}\", body: \"{value}\"}\n"
-     "    # Optional: a response that proves that an operation had no effect.\n"
-     "    # refused: \"^HTTP 429\"\n"
+     "    # To read a field of a JSON response, end the URL with a pointer such as #/value.\n"
+     "    # A response that matches this pattern proves that an operation had no effect.\n"
+     "    refused: \"[Nn]ot[ _-]?(the )?[Ll]eader\"\n"
      "    # Optional: succeeds when the node can serve clients.\n"
      "    # ready: {get: \"http://{address}:@PORT@/health\"}\n"
      "    # Optional: creates tables or buckets before the workload starts.\n"
      "    # setup: {put: \"http://{address}:@PORT@/buckets/test\"}\n"
-     "    # This returns \"leader\" or another word. `isolate: leader` needs it.\n"
+     "    # This returns \"leader\" or another word, or JSON with a role. `isolate: leader` needs "
+     "it.\n"
      "    role: {get: \"http://{address}:@PORT@/role\"}\n",
      8080,
      {0}},

@@ -54,6 +54,10 @@ const struct option_row wrap_cluster_options[] = {
      "After all nodes have started, run this shell command on the first node until it succeeds. "
      "Use it to form the cluster.",
      option_read_nonempty, AT(once)},
+    {"--role", "REQUEST",
+     "A URL or a shell command that returns a node's role as a word or in JSON, for example "
+     "'http://{address}:8000/role'. It lets faults select the leader.",
+     option_read_nonempty, AT(role)},
     {0}};
 static const struct option_row lab_options[] = {
     {"--clients", "K",
@@ -132,15 +136,16 @@ static int check(const struct wrap_options *options, struct error *error)
                          "wrap FILE");
     bool describes_cluster = options->nodes || options->port_count || options->peers ||
                              options->file_count || options->private_count || options->user ||
-                             options->privileged || options->once || options->one_by_one;
+                             options->privileged || options->once || options->one_by_one ||
+                             options->role;
     if (!options->file || !describes_cluster)
         return 0;
     if (!wrap_names_experiment(options->file))
         return wrap_refuse_missing_dashes(options->file, error);
     return error_set(error, -EINVAL,
                      "--nodes, --port, --peers, --file, --user, --private, --privileged, "
-                     "--one-by-one and --once can't be combined with an experiment file: set them "
-                     "in its cluster section");
+                     "--one-by-one, --once and --role can't be combined with an experiment file: "
+                     "set them in its cluster section");
 }
 
 int wrap_parse_options(const struct command_line *line, int argc, char **argv,
@@ -203,6 +208,17 @@ static json_t *encode_texts(const char *const *texts, size_t count)
     return list;
 }
 
+bool wrap_is_url(const char *request)
+{
+    return strstr(request, "http://") == request || strstr(request, "https://") == request;
+}
+
+static json_t *encode_client(const char *role)
+{
+    return json_pack("{s:o}", "role",
+                     wrap_is_url(role) ? json_pack("{s:s}", "get", role) : json_string(role));
+}
+
 json_t *wrap_encode_cluster(const struct wrap_options *options)
 {
     json_t *cluster = json_object();
@@ -225,6 +241,10 @@ json_t *wrap_encode_cluster(const struct wrap_options *options)
         json_object_set_new(cluster, "start", json_string("one by one"));
     if (options->once)
         json_object_set_new(cluster, "once", json_pack("[s, s, s]", "sh", "-c", options->once));
+    if (options->role) { /* The parser refuses the system if the request is not UTF-8. */
+        json_object_set_new(cluster, "system", json_string("client"));
+        json_object_set_new(cluster, "client", encode_client(options->role));
+    }
     json_object_set_new(
         cluster, "command",
         encode_texts((const char *const *)options->command, options->command_count));

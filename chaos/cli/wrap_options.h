@@ -26,6 +26,7 @@ struct wrap_options {                        /* points into argv */
     size_t private_count;
     const char *peers, *subnet, *user, *out; /* NULL if not given */
     const char *once;                        /* a shell command, or NULL */
+    const char *role;                        /* a URL or a shell command, or NULL */
     bool privileged, one_by_one, json, disks;
     unsigned clients;
     unsigned page_port; /* the web UI's port, or 0 */
@@ -47,6 +48,8 @@ bool wrap_names_experiment(const char *name);
 /* Returns -EINVAL, with the advice to write -- before `command`. */
 int wrap_refuse_missing_dashes(const char *command, struct error *error);
 
+/* Returns whether the value of --role is a URL, and not a shell command. */
+bool wrap_is_url(const char *request);
 /* Returns a new reference to the options, encoded as an experiment's `cluster` section. */
 json_t *wrap_encode_cluster(const struct wrap_options *options);
 /* Builds the cluster for a command line without a file. An unnamed port is named after its number.

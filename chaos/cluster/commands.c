@@ -19,6 +19,7 @@
 #include "chaos/cluster/internal.h"
 #include "chaos/cluster/local/images.h"
 #include "chaos/cluster/local/node.h"
+#include "chaos/cluster/script.h"
 #include "chaos/experiment/experiment.h"
 #include "chaos/experiment/step/step.h"
 #include "chaos/experiment/virtual.h"
@@ -80,7 +81,8 @@ static int expand(const struct real_cluster *cluster, const struct experiment_st
     placeholders_free_words(words.items);
     if (code < 0)
         return code;
-    return cluster_resolve_program(cluster, node, *arguments, NULL, error);
+    return cluster_resolve_program(cluster, node, *arguments, NULL, error)
+               ?: script_resolve(cluster, node, *arguments, error);
 }
 
 int commands_check(const struct real_cluster *cluster, const struct experiment_step *step,

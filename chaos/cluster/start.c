@@ -10,9 +10,11 @@
 
 #include "chaos/cluster/internal.h"
 #include "chaos/cluster/local/disks.h"
+#include "chaos/cluster/local/internal.h"
 #include "chaos/cluster/local/node.h"
 #include "chaos/cluster/local/power.h"
 #include "chaos/cluster/nodes.h"
+#include "chaos/cluster/script.h"
 #include "chaos/experiment/experiment.h"
 #include "chaos/experiment/placeholders.h"
 #include "proxy/base/monotonic.h"
@@ -178,6 +180,8 @@ typedef node_set start_progress[AFTER_CONDITIONS];
 static int begin(struct real_cluster *cluster, size_t i, uint64_t deadline_ns, struct error *error)
 {
     int code = run_init(cluster, i, deadline_ns, error);
+    if (code == 0) /* This follows `init`, which may create the script. */
+        code = script_resolve(cluster, i, cluster->nodes[i].local->arguments, error);
     if (code == 0 && i < cluster->node_count)
         code = power_save(cluster, i, error) ?: cluster_begin_disk(cluster, i, error);
     cluster->plays_startup = cluster->play_startup != NULL;

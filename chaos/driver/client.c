@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include "chaos/driver/driver.h"
+#include "chaos/driver/external/answer.h"
 #include "chaos/driver/external/programs.h"
 #include "chaos/driver/protocol.h"
 #include "chaos/experiment/type.h"
@@ -75,6 +76,15 @@ static int call_program(struct client *self, json_t *request, uint64_t deadline_
     return error->code;
 }
 
+/* An operation that was redirected counts for the node that has answered it. */
+static void credit_node(const struct client *self, const json_t *response,
+                        struct history_operation *operation)
+{
+    const char *node = json_string_value(json_object_get(response, ANSWER_NODE));
+    if (node && programs_client(self->endpoint.programs)->command.count == 0)
+        snprintf(operation->node, sizeof(operation->node), "%s", node);
+}
+
 static int operate(void *client, struct history_operation *operation, uint64_t deadline_ns)
 {
     struct error error;
@@ -83,6 +93,7 @@ static int operate(void *client, struct history_operation *operation, uint64_t d
     int code = call_program(client, protocol_build_request(operation), deadline_ns, &response,
                             &sent, &error);
     protocol_interpret_response(operation, sent, response, error.message);
+    credit_node(client, response, operation);
     json_decref(response);
     return code;
 }
@@ -96,6 +107,7 @@ static int list(void *client, struct history_operation *operation, int64_t **ele
     int code = call_program(client, protocol_build_request(operation), deadline_ns, &response,
                             &sent, &error);
     protocol_interpret_list(operation, response, error.message, elements, count);
+    credit_node(client, response, operation);
     json_decref(response);
     return code;
 }
@@ -109,6 +121,7 @@ static int transact(void *client, struct history_operation *operation, struct tx
     int code = call_program(client, protocol_build_txn(txns, txns->count - 1), deadline_ns,
                             &response, &sent, &error);
     protocol_interpret_txn(operation, sent, response, error.message, txns);
+    credit_node(client, response, operation);
     json_decref(response);
     return code;
 }

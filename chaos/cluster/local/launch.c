@@ -16,6 +16,7 @@
 #include "chaos/cluster/local/images.h"
 #include "chaos/cluster/local/internal.h"
 #include "chaos/cluster/local/node.h"
+#include "chaos/cluster/script.h"
 #include "chaos/experiment/experiment.h"
 #include "chaos/experiment/placeholders.h"
 #include "chaos/nemesis/cluster.h"
@@ -153,7 +154,8 @@ int cluster_launch_prepare_program(struct real_cluster *cluster, size_t i,
                 node->directory, log_name);
     *log = memory_copy_text(text_get(&path));
     text_free(&path);
-    return cluster_resolve_program(cluster, i, *arguments, what, error);
+    return cluster_resolve_program(cluster, i, *arguments, what, error)
+               ?: script_resolve(cluster, i, *arguments, error);
 }
 
 int cluster_launch_prepare(struct real_cluster *cluster, size_t i, struct error *error)

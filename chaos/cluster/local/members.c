@@ -13,6 +13,7 @@
 #include <unistd.h>
 
 #include "chaos/cluster/local/internal.h"
+#include "chaos/cluster/script.h"
 #include "chaos/experiment/experiment.h"
 
 #define COMMAND_TIMEOUT_NS (30 * NS_PER_S)
@@ -55,7 +56,8 @@ static int expand(const struct real_cluster *cluster, const struct experiment_wo
     placeholders_free_words(words.items);
     if (code < 0)
         return code;
-    return cluster_resolve_program(cluster, leader, *arguments, "cluster.membership", error);
+    return cluster_resolve_program(cluster, leader, *arguments, "cluster.membership", error)
+               ?: script_resolve(cluster, leader, *arguments, error);
 }
 
 static void free_job(struct job *job)

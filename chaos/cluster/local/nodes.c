@@ -22,6 +22,7 @@
 #include "chaos/cluster/local/node.h"
 #include "chaos/cluster/local/power.h"
 #include "chaos/cluster/nodes.h"
+#include "chaos/cluster/script.h"
 #include "chaos/experiment/experiment.h"
 #include "chaos/experiment/placeholders.h"
 #include "proxy/base/monotonic.h"
@@ -123,6 +124,9 @@ static int prepare(struct real_cluster *cluster, size_t i, json_t *pages, struct
     add_clock(cluster, json_string_value(json_object_get(pages, described->nodes[i])), node);
     if (!node->local->image)
         environment_inherit(cluster->user ? described->user : NULL, &node->local->environment);
+    /* Python buffers what it prints to a pipe, and loses that when a signal ends it. */
+    const char *unbuffered = node->local->image ? NULL : getenv("PYTHONUNBUFFERED");
+    environment_add_value(&node->local->environment, "PYTHONUNBUFFERED", unbuffered ?: "1");
     return cluster_launch_prepare(cluster, i, error);
 }
 
@@ -393,6 +397,11 @@ static bool has_ended(struct real_cluster *cluster, size_t i, char *what, size_t
     describe_exit(cluster, process,
                   k ? cluster->experiment->cluster.launches[i].also[k - 1].name : "",
                   k ? node->local->sidecars[k - 1].log_path : node->log_path, what, size);
+    struct text advice = {0};
+    if (k == 0 && WIFEXITED(node->status) && WEXITSTATUS(node->status) != 0)
+        script_append_advice(cluster, i, node->local->arguments, node->log_path, &advice);
+    snprintf(what + strlen(what), size - strlen(what), "%s", text_get(&advice));
+    text_free(&advice);
     return true;
 }
 

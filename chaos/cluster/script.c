@@ -1,0 +1,212 @@
+#include "chaos/cluster/script.h"
+
+#include <limits.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+
+#include "chaos/cluster/environment.h"
+#include "chaos/cluster/local/images.h"
+#include "chaos/cluster/local/internal.h"
+#include "chaos/experiment/experiment.h"
+#include "chaos/nemesis/cluster.h"
+#include "chaos/process/log_tail.h"
+
+/* ---- the command line ------------------------------------------------------------------------ */
+
+/* Each list consists of words that are separated by spaces. */
+struct interpreter {
+    const char *names;          /* A name may be followed by a version, as in python3.12. */
+    const char *skipped;        /* These subcommands come before the script. */
+    const char *valued;         /* The next argument is the value of such an option. */
+    const char *inline_letters; /* With one of these short options, there is no script. */
+    bool has_modules;
+};
+
+static const struct interpreter interpreters[] = {
+    {"python pypy", "", "-W -X", "c", true},
+    {"node nodejs bun deno tsx", "run", "-r --require --import --loader", "ep", false},
+    {"java", "", "-cp -classpath --class-path -p --module-path --add-opens --add-modules", "",
+     false},
+    {"sh bash dash ash ksh mksh zsh", "", "-o +o -O -eo -euo -euxo", "cs", false},
+    {"ruby perl", "", "-I -r", "e", false},
+    {"php", "", "-c -d -S -t", "r", false},
+    {"lua luajit", "", "-l", "e", false},
+};
+
+static bool has_word(const char *words, const char *word, size_t length)
+{
+    for (size_t size; *words; words += size + (words[size] == ' ')) {
+        size = strcspn(words, " ");
+        if (size == length && memcmp(words, word, length) == 0)
+            return true;
+    }
+    return false;
+}
+
+static const char *base_name(const char *path)
+{
+    return strrchr(path, '/') ? strrchr(path, '/') + 1 : path;
+}
+
+static const struct interpreter *find_interpreter(const char *program)
+{
+    const char *name = base_name(program);
+    size_t length = strcspn(name, "0123456789");
+    if (name[length + strspn(name + length, "0123456789.")])
+        return NULL;
+    for (size_t i = 0; i < sizeof(interpreters) / sizeof(interpreters[0]); i++)
+        if (has_word(interpreters[i].names, name, length))
+            return &interpreters[i];
+    return NULL;
+}
+
+size_t script_find_argument(char *const *arguments, bool *is_module)
+{
+    size_t i = 0;
+    *is_module = false;
+    if (strcmp(base_name(arguments[0]), "env") == 0)
+        for (i = 1; arguments[i] && strchr(arguments[i], '=');)
+            i++;
+    const struct interpreter *interpreter = arguments[i] ? find_interpreter(arguments[i]) : NULL;
+    while (interpreter && arguments[++i]) {
+        const char *word = arguments[i];
+        size_t length = strlen(word);
+        bool is_short = word[0] == '-' && word[1] != '-' &&
+                        !word[1 + strspn(word + 1, "abcdefghijklmnopqrstuvwxyzBEIOPS")];
+        if (has_word(interpreter->valued, word, length) && arguments[i + 1]) {
+            i++;
+        } else if (is_short && strpbrk(word, interpreter->inline_letters)) {
+            return 0;
+        } else if (is_short && interpreter->has_modules && word[length - 1] == 'm') {
+            *is_module = true;
+            return arguments[i + 1] ? i + 1 : 0;
+        } else if (word[0] != '-' && !has_word(interpreter->skipped, word, length)) {
+            return i;
+        }
+    }
+    return 0;
+}
+
+/* ---- the files ------------------------------------------------------------------------------- */
+
+static bool exists(const char *directory, const char *name, const char *suffix, mode_t *mode)
+{
+    struct text path = {0};
+    struct stat status = {0};
+    text_append(&path, "%s/%s%s", directory, name, suffix);
+    bool found = stat(text_get(&path), &status) == 0;
+    text_free(&path);
+    *mode = status.st_mode;
+    return found;
+}
+
+/* Of a module such as store.server, only the first name has to be there. */
+static bool directory_has(const char *directory, const char *name, bool is_module)
+{
+    mode_t mode;
+    return (is_module && exists(directory, name, ".py", &mode)) ||
+           (exists(directory, name, "", &mode) && (!is_module || S_ISDIR(mode)));
+}
+
+/* The host cannot see the files on a disk that can fail, so this checks the templates too. */
+static bool node_has(const struct real_cluster *cluster, size_t node, const char *name,
+                     bool is_module)
+{
+    char own[PATH_MAX];
+    if (node == CLUSTER_HOST)
+        return directory_has(cluster->directory, name, is_module);
+    const struct experiment_words *files = &cluster->experiment->cluster.launches[node].files;
+    const char *plain = strncmp(name, "./", 2) == 0 ? name + 2 : name;
+    for (size_t i = 0; i < files->count; i++) {
+        const char *file = base_name(files->items[i]);
+        if (strncmp(file, plain, strlen(plain)) == 0 &&
+            strcmp(file + strlen(plain), is_module ? ".py" : "") == 0)
+            return true;
+    }
+    return directory_has(cluster_own_path(cluster, cluster->nodes[node].directory, own), name,
+                         is_module);
+}
+
+/* Returns the absolute path of the user's directory that has a file which the node lacks, or NULL.
+ * The caller frees it. A replay from an unknown checkout has no working directory. */
+static char *find_directory(const struct real_cluster *cluster, size_t node, const char *name,
+                            bool is_module)
+{
+    const struct experiment *experiment = cluster->experiment;
+    const char *directories[] = {cluster->file_directory, experiment->program_directory
+                                                              ?: experiment->paths[PATHS_MARKER]
+                                                                 ? NULL
+                                                                 : "."};
+    if (!name[0] || name[0] == '/' || cluster->type->runs_in_pod ||
+        (node != CLUSTER_HOST && images_process(&cluster->nodes[node])))
+        return NULL;
+    for (size_t i = 0; i < 2; i++)
+        if (directories[i] && directory_has(directories[i], name, is_module))
+            return node_has(cluster, node, name, is_module) ? NULL : realpath(directories[i], NULL);
+    return NULL;
+}
+
+static void add_module_directory(const char *directory, char ***environment)
+{
+    static const char variable[] = "PYTHONPATH=";
+    for (char **word = *environment; word && *word; word++) {
+        const char *value = *word + (strstr(*word, variable) == *word ? strlen(variable) : 0);
+        if (strncmp(value, directory, strlen(directory)) == 0 &&
+            strchr(":", value[strlen(directory)]))
+            return;
+    }
+    environment_put_first("PYTHONPATH", directory, environment);
+}
+
+int script_resolve(const struct real_cluster *cluster, size_t node, char **arguments,
+                   struct error *error)
+{
+    bool is_module;
+    size_t index = script_find_argument(arguments, &is_module);
+    if (index == 0 || (is_module && node == CLUSTER_HOST))
+        return 0;
+    char *name =
+        memory_must(strndup(arguments[index], strcspn(arguments[index], is_module ? "." : "")));
+    char *directory = find_directory(cluster, node, name, is_module);
+    struct text path = {0};
+    int code = 0;
+    if (directory) {
+        text_append(&path, "%s/%s%s", directory, name, is_module ? ".py" : "");
+        code = node == CLUSTER_HOST ? 0 : cluster_check_visible(cluster, text_get(&path), error);
+    }
+    if (directory && is_module) {
+        add_module_directory(directory, &cluster->nodes[node].local->environment);
+    } else if (directory) {
+        free(arguments[index]);
+        arguments[index] = memory_copy_text(text_get(&path));
+    }
+    text_free(&path);
+    free(directory);
+    free(name);
+    return code;
+}
+
+void script_append_advice(const struct real_cluster *cluster, size_t node, char *const *arguments,
+                          const char *log_path, struct text *out)
+{
+    char own[PATH_MAX];
+    for (size_t i = 1; arguments[i]; i++) {
+        const char *name = strchr(arguments[i], '=') ? strchr(arguments[i], '=') + 1 : arguments[i];
+        char *directory = find_directory(cluster, node, name, false);
+        bool is_missed =
+            directory && process_log_tail_has(cluster_own_path(cluster, log_path, own), name);
+        if (is_missed)
+            text_append(out,
+                        " (the node runs in its own directory, which has no %.80s: write "
+                        "%.160s/%.80s if all nodes may share it)",
+                        name,
+                        directory_has(cluster->file_directory, name, false) ? "{experiment_dir}"
+                                                                            : directory,
+                        name);
+        free(directory);
+        if (is_missed)
+            return;
+    }
+}
