@@ -41,6 +41,16 @@ static void add_state(struct table *table, json_t *node)
     text_free(&cell);
 }
 
+/* A user who kills this PID means the node's program. Killing its init would destroy the node. */
+static void add_pid(struct table *table, json_t *node)
+{
+    int64_t pid = format_number(json_object_get(node, "process") ?: node, "pid");
+    if (pid)
+        table_add(table, TABLE_PLAIN, "%" PRId64, pid);
+    else
+        table_add(table, TABLE_PLAIN, "-");
+}
+
 static void append_restart_hint(struct text *text, json_t *lab)
 {
     json_t *node;
@@ -70,7 +80,7 @@ static void append_nodes(struct text *text, json_t *lab, bool colour)
         table_add(&table, TABLE_PLAIN, "%s", json_text_at(node, "kind"));
         add_state(&table, node);
         add_addresses(&table, node);
-        table_add(&table, TABLE_PLAIN, "%" PRId64, format_number(node, "pid"));
+        add_pid(&table, node);
         table_add(&table, lost ? TABLE_RED : TABLE_PLAIN, "%" PRId64, lost);
     }
     table_end(&table, colour, text);

@@ -2,6 +2,7 @@
 #ifndef SEVER_LAB_INTERNAL_H
 #define SEVER_LAB_INTERNAL_H
 
+#include "proxy/lab/follower.h"
 #include "proxy/lab/lab.h"
 #include "proxy/lab/subnet.h"
 #include "proxy/lab/supervisor.h"
@@ -12,6 +13,7 @@ struct lab_member {
     uint64_t serial;
     bool on_host;
     struct address addresses[LAB_NODE_ADDRESSES];
+    int lookup_fd, interface; /* The socket is a duplicate of that in struct lab_node, or -1. */
 };
 
 struct lab_port {
@@ -43,6 +45,7 @@ struct lab {
     struct lab_member members[LAB_NODES_MAX]; /* Node number k has the index k - 1. */
     struct address ipv4[LAB_NODES_MAX];       /* the address of each number; all are different */
     struct lab_port ports[LAB_PORTS_MAX];     /* indexed by slot */
+    struct follower *follower;                /* It exists while there is a port to follow. */
     char ended[LAB_NAME_MAX];                 /* the name that lab_check last returned */
 };
 

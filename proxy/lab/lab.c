@@ -1,6 +1,7 @@
 #include "proxy/lab/lab.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -114,6 +115,9 @@ void lab_destroy(struct lab *lab)
     if (!lab)
         return;
     lab_ports_forget_node(lab, LAB_GATEWAY);
+    for (size_t i = 0; i < LAB_NODES_MAX; i++)
+        if (lab->members[i].used)
+            message_close_fds(&lab->members[i].lookup_fd, 1);
     lab_supervisor_end(&lab->supervisor);
     message_close_fds(&lab->poll, 1);
     free(lab);
@@ -291,7 +295,11 @@ static int add_node(struct lab *lab, const char *name, bool on_host,
     }
     fill_node(node, &request, &reply, fds);
     struct lab_member *member = &lab->members[device->number - 1];
-    *member = (struct lab_member){.used = true, .serial = request.serial, .on_host = on_host};
+    *member = (struct lab_member){.used = true,
+                                  .serial = request.serial,
+                                  .on_host = on_host,
+                                  .lookup_fd = fcntl(node->lookup_fd, F_DUPFD_CLOEXEC, 0),
+                                  .interface = node->interface};
     memcpy(member->name, request.name, sizeof(member->name));
     memcpy(member->addresses, device->addresses, sizeof(member->addresses));
     return 0;
@@ -324,6 +332,7 @@ int lab_add_host(struct lab *lab, struct lab_node *node, struct error *error)
 static void forget_member(struct lab *lab, struct lab_member *member)
 {
     lab_ports_forget_node(lab, member->name);
+    message_close_fds(&member->lookup_fd, 1);
     member->used = false; /* The name is kept, so that the node can get its number back. */
 }
 

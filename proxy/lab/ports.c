@@ -111,6 +111,14 @@ int lab_add_port(struct lab *lab, const struct address *listen, const char *node
     request.upstream = member->addresses[0];
     address_set_port(&request.upstream, port);
     result = call_relay(lab->gateway, &request, fd, error);
+    if (result == 0)
+        follower_add(
+            &lab->follower, request.slot,
+            &(struct follower_port){.listener = fd,
+                                    .lookup_fd = member->lookup_fd,
+                                    .interface = member->interface,
+                                    .server = request.upstream,
+                                    .client = lab_find_member(lab, LAB_GATEWAY)->addresses[0]});
     close(fd);
     if (result)
         return result;
@@ -124,6 +132,7 @@ static int remove_slot(struct lab *lab, unsigned slot, struct error *error)
 {
     struct gateway_request request = {.slot = (uint16_t)slot};
     lab->ports[slot].used = false;
+    follower_remove(&lab->follower, slot);
     return call_relay(lab->gateway, &request, -1, error);
 }
 
@@ -259,10 +268,12 @@ void lab_ports_forget_node(struct lab *lab, const char *name)
 {
     bool all = strcmp(name, LAB_GATEWAY) == 0;
     for (unsigned slot = 0; slot < LAB_PORTS_MAX; slot++) {
-        if (lab->ports[slot].used && all)
+        if (lab->ports[slot].used && all) {
             lab->ports[slot].used = false;
-        else if (lab->ports[slot].used && strcmp(lab->ports[slot].node, name) == 0)
+            follower_remove(&lab->follower, slot);
+        } else if (lab->ports[slot].used && strcmp(lab->ports[slot].node, name) == 0) {
             remove_slot(lab, slot, NULL);
+        }
     }
     if (!all)
         return;

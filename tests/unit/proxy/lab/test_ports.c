@@ -261,7 +261,10 @@ static void removing_a_node_removes_its_ports(void **state)
     assert_int_equal(lab_remove_port(fixture.lab, &one, NULL), -ENOENT);
     int fd = socket_connect(&two, NULL, NULL);
     /* The port is forwarded, but nothing listens in the node. */
-    assert_int_equal(expect_end(fd), -ECONNRESET);
+    await_event(fd, POLLOUT);
+    int code = socket_take_error(fd);
+    assert_true(code == -ECONNREFUSED || code == -ECONNRESET); /* It depends on CAP_NET_RAW. */
+    close(fd);
     assert_int_equal(lab_remove_node(fixture.lab, LAB_GATEWAY, NULL), 0);
     assert_int_equal(lab_remove_port(fixture.lab, &two, NULL), -ENOENT);
     assert_int_equal(lab_add_port(fixture.lab, &any, "n2", 1, &two, &error), -ENOENT);
