@@ -10,6 +10,7 @@
 
 #include "chaos/cli/commands.h"
 #include "chaos/cli/lessons.h"
+#include "chaos/report/report.h"
 #include "chaos/run/directory.h"
 #include "chaos/search/single.h"
 #include "chaos/terminal/terminal.h"
@@ -45,9 +46,36 @@ static void print_paragraph(const char *text)
     }
 }
 
+/* A command in an example names the example's file, or the usual directory of the lesson. This
+ * prints it with the place where the lesson has really put them. */
+static void print_command(const struct lesson *lesson, const char *directory, const char *line,
+                          size_t length)
+{
+    struct text out = {0}, usual = {0}, path = {0};
+    char *copy = memory_must(strndup(line, length));
+    text_append(&usual, "sever-results/lesson-%s/", lesson->name);
+    for (char *rest = copy; rest; text_append(&out, "%s", rest ? " " : "")) {
+        const char *word = strsep(&rest, " ");
+        bool is_inside = strncmp(word, text_get(&usual), usual.length) == 0;
+        if (!is_inside && strcmp(word, lesson->files[0].name) != 0) {
+            text_append(&out, "%s", word);
+            continue;
+        }
+        text_clear(&path);
+        text_append(&path, "%s/%s", directory, word + (is_inside ? usual.length : 0));
+        report_append_shell_word(&out, text_get(&path));
+    }
+    terminal_print_line(stdout, "%s", text_get(&out));
+    text_free(&out);
+    text_free(&usual);
+    text_free(&path);
+    free(copy);
+}
+
 /* Prints the comment that begins at `at`, up to a paragraph that begins with `until` (may be
  * NULL). Indented lines are commands, and stay whole. Returns where it has stopped. */
-static const char *print_comment(const char *at, const char *until)
+static const char *print_comment(const struct lesson *lesson, const char *directory, const char *at,
+                                 const char *until)
 {
     struct text paragraph = {0};
     for (; *at == '#'; at += strcspn(at, "\n") + 1) {
@@ -61,7 +89,7 @@ static const char *print_comment(const char *at, const char *until)
         }
         print_paragraph(text_get(&paragraph));
         text_clear(&paragraph);
-        terminal_print_line(stdout, "%.*s", length, line);
+        print_command(lesson, directory, line, (size_t)length);
     }
     print_paragraph(text_get(&paragraph));
     text_free(&paragraph);
@@ -87,7 +115,7 @@ static enum verdict_outcome play(const struct lesson *lesson, const char *direct
     text_append(&out, "%s/run", directory);
     struct run_options options = {.file = file.data,
                                   .out = out.data,
-                                  .verbose = true,
+                                  .keeps_progress = true,
                                   .extra = (char **)(uintptr_t)lesson->arguments};
     while (lesson->arguments[options.extra_count])
         options.extra_count++;
@@ -144,7 +172,7 @@ static enum verdict_outcome add_to_page(const struct lesson *lesson, const char 
     text_append(&file, "%s/run/lesson.json", directory);
     if (json_dump_file(json, text_get(&file), JSON_INDENT(1)) == 0) {
         char name[] = "report", *argv[] = {name, run.data, NULL};
-        printf("\nOpen in a browser: ");
+        printf("\nOpen this page in a browser:\n");
         outcome = (enum verdict_outcome)cli_report(2, argv);
     } else {
         terminal_print_line(stderr, "sever: cannot write %s: %s", text_get(&file), strerror(errno));
@@ -158,7 +186,7 @@ static enum verdict_outcome add_to_page(const struct lesson *lesson, const char 
 /* The header from "The lesson" on gives the answer away, so it is printed after the run. */
 static enum verdict_outcome teach(const struct lesson *lesson, const char *directory)
 {
-    const char *rest = print_comment(lesson->files[0].content, "The lesson");
+    const char *rest = print_comment(lesson, directory, lesson->files[0].content, "The lesson");
     ask(lesson);
     printf("\n");
     enum verdict_outcome outcome = play(lesson, directory);
@@ -169,7 +197,7 @@ static enum verdict_outcome teach(const struct lesson *lesson, const char *direc
         print_paragraph("The lesson expected a different verdict. See the run's report.html.");
         return VERDICT_FAIL;
     }
-    print_comment(rest, NULL);
+    print_comment(lesson, directory, rest, NULL);
     printf("\n");
     print_paragraph(lesson->question);
     print_paragraph(lesson->answer);

@@ -50,9 +50,11 @@ static void print_briefly(const struct event_log *event_log, enum event_log_kind
     bool is_progress =
         kind == EVENT_LOG_PROGRESS ||
         (event_log->has_random_faults && kind != EVENT_LOG_PLAIN && kind != EVENT_LOG_BAD);
-    terminal_show_status(event_log->out, is_progress ? line : "");
-    if (is_progress)
-        return;
+    if (!event_log->keeps_progress) {
+        terminal_show_status(event_log->out, is_progress ? line : "");
+        if (is_progress)
+            return;
+    }
     struct text wrapped = {0};
     char time[TIME_COLUMNS + 1];
     snprintf(time, sizeof(time), "%.*s", TIME_COLUMNS, line);

@@ -24,6 +24,7 @@ struct event_log {
     FILE *out; /* the stream to print to, or NULL */
     bool colour;
     bool is_brief;          /* Lines are wrapped, and progress appears only in the status line. */
+    bool keeps_progress;    /* The brief form prints progress like any other event. */
     bool has_random_faults; /* Faults and roles then count as progress, because they are many. */
     uint64_t origin_ns;     /* While this is 0, lines have no timestamp. */
     struct text lines;      /* all lines so far, without colour */

@@ -40,6 +40,7 @@ void run_context_open(struct run_context *context, const struct run_options *opt
     context->options = *options;
     event_log_init(&context->event_log, options->json || options->quiet ? NULL : stdout);
     context->event_log.is_brief = run_is_brief(options);
+    context->event_log.keeps_progress = options->keeps_progress;
     if (options->origin) {
         context->event_log.colour = true;
         context->event_log.out = options->origin->events;

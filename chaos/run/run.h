@@ -51,6 +51,7 @@ struct run_options { /* The strings are borrowed. */
     bool has_network;
     enum experiment_network network;
     bool json, quiet, verbose;
+    bool keeps_progress; /* On a terminal, the counts of operations are not overwritten. */
     char **extra; /* These are appended to each node's command. NULL selects those of the file. */
     size_t extra_count;
     const struct run_origin *origin; /* This is NULL outside a pod or guest. */

@@ -6,9 +6,9 @@
 #
 # The lesson: at PostgreSQL's default isolation level, read committed, two transfers can read the
 # same balance before either writes it. The second then overwrites the first. This is a lost update,
-# and a read of all accounts finds more or less than 500. The experiment passes with these arguments
-# after the file name:
-#     -- -c default_transaction_isolation='repeatable read'
+# and a read of all accounts finds more or less than 500. The experiment passes with a stronger
+# isolation level:
+#     sever run bank.yaml -- -c default_transaction_isolation='repeatable read'
 #
 # At that level the server aborts the second transfer. The price of the stronger level is that the
 # application has to retry some transactions.

@@ -39,7 +39,7 @@ def on_terminal(command, status, **options):
     assert child.wait() == status, child.returncode
     for line in re.split('\n|\r\033\\[K', text):
         assert len(line) <= WIDTH or len(line.split()) == 1 or '--verbose' in command or \
-            line.startswith(('next: ', 'page: ', 'summary: ', 'again: ')), line
+            line.startswith(('next: ', 'page: ', 'summary: ', 'again: ', '    sever ')), line
     return screen
 
 
@@ -170,3 +170,10 @@ def test_the_verdict_does_not_repeat_a_crash_in_a_restart():
                workload={'kind': 'register', 'clients': 1, 'rate': 20})
     screen = on_terminal('sever run e.yaml --out out', FAIL)
     assert 'FAIL     no node crashes' in screen and '\nNO EFFECT' not in screen
+
+
+def test_a_lesson_fits_and_its_suggested_command_works():
+    screen = on_terminal('sever lesson shutdown', PASS, stdin=subprocess.DEVNULL)
+    assert 'minority n4,n5: 0 ok' in screen
+    command = re.search('^ +(sever sim .*)', screen, re.M)[1]
+    on_terminal(command, FAIL)
