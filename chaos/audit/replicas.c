@@ -82,6 +82,16 @@ static void describe_unreadable(const struct audit *audit, node_set nodes, struc
     text_free(&names);
 }
 
+/* Returns the nodes that have to be readable because they were before. If only the leader was, a
+ * former leader has passed that duty on. */
+static node_set find_former_servers(const struct audit *audit, const struct round *round)
+{
+    const struct check_baseline *baseline = &audit->findings->baseline;
+    bool has_moved = baseline->has_single_leader && node_set_count(baseline->reads) == 1 &&
+                     round->leaders && !(round->leaders & baseline->reads);
+    return has_moved ? 0 : audit->served | baseline->reads;
+}
+
 static void read_nodes(struct audit *audit, const struct rules *rules, struct round *round)
 {
     struct error election = {0};
@@ -90,8 +100,8 @@ static void read_nodes(struct audit *audit, const struct rules *rules, struct ro
                   audit_find_leaders(audit, &round->leaders, &election);
     if (rules->is_set && is_led)
         round->authority = rules->named || node_set_count(nodes) == 1 ? nodes : round->leaders;
-    node_set serving = audit->served | audit->findings->baseline.reads | round->leaders |
-                       round->authority | find_full_replicas(audit, round, true);
+    node_set serving = find_former_servers(audit, round) | round->leaders | round->authority |
+                       find_full_replicas(audit, round, true);
     for (size_t node = 0; node < audit->experiment->cluster.node_count; node++) {
         if (!node_set_has(nodes, node))
             continue;

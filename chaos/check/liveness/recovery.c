@@ -210,11 +210,13 @@ static node_set find_live_nodes(const struct check_timeline *timeline,
 }
 
 /* A node that hangs on one kind of request keeps its clients from sending the other. Each node that
- * owes a service must therefore also answer something, and so must one that was never asked. */
+ * owes a service must therefore also answer something, and so must one that was never asked, unless it
+ * is known to send its clients to another node. */
 static struct finding examine_services(struct recovery *recovery, const struct quiet_time *quiet,
                                        node_set live)
 {
-    node_set all = live & ~(recovery->reads.asked | recovery->writes.asked);
+    node_set all = live & ~(recovery->reads.asked | recovery->writes.asked) &
+                   ~(recovery->reads.refusing & recovery->writes.refusing);
     struct finding finding = examine_service(recovery, quiet, &recovery->writes, live, &all);
     node_set writers = live & recovery->writes.asked;
     if (writers && !finding.is_exercised) /* However rare writes are, one has to succeed in time. */

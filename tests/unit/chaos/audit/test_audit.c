@@ -61,6 +61,7 @@ static struct scenario scenarios[] = {
     {"node that served reads before", SERVES, .readable = ALL, .silent = N3, .silent_s = NEVER,
      .warning = "of n3", .outage = "n3 had served reads"},
     {"node that never served", SERVES, .readable = N1 | N2, .silent = N3, .silent_s = NEVER},
+    {"former leader that refuses reads", SERVES, .readable = N2, .silent = N2, .silent_s = NEVER},
     {"node that is slow to serve again", SERVES, .readable = ALL, .silent = N3, .silent_s = 8},
     {"writable role that has moved", SERVES, .read_only = N1},
     {"writable role that is lost", SERVES, .read_only = N2 | N3,

@@ -153,6 +153,27 @@ static void roles_stand_in_for_a_missing_baseline(void **state)
     history_free(&run.history);
 }
 
+/* n1 answers for all nodes until the fault, and n2 from then on. */
+static void a_former_leader_may_redirect_its_requests(void **state)
+{
+    (void)state;
+    const struct check_role roles[] = {{.node = 0, .leads = true}, {.node = 1}, {.node = 2}};
+    struct service_run run;
+    service_begin(&run, 4000, END_MS);
+    for (size_t i = 0; i < run.history.count; i++) {
+        struct history_operation *operation = &run.history.operations[i];
+        strcpy(operation->node, operation->invoke_ns < 4 * NS_PER_S ? "n1" : "n2");
+    }
+    run.timeline.roles = roles;
+    run.timeline.role_count = 3;
+    run.timeline.servers = CHECK_SERVERS_UNKNOWN;
+    run.timeline.readable = run.audit.baseline.reads = N1;
+    expect(&run, &recovers, CHECK_PASS, "served as before");
+    run.timeline.readable = run.audit.baseline.reads = ALL_NODES;
+    assert_int_not_equal(service_check(&run, &recovers), CHECK_PASS);
+    history_free(&run.history);
+}
+
 static void a_node_that_lets_few_requests_through_has_not_recovered(void **state)
 {
     (void)state;
@@ -215,6 +236,7 @@ int main(void)
         cmocka_unit_test(each_node_owes_what_was_served_before_the_faults),
         cmocka_unit_test(a_default_deadline_fails_if_the_audit_finds_no_recovery),
         cmocka_unit_test(roles_stand_in_for_a_missing_baseline),
+        cmocka_unit_test(a_former_leader_may_redirect_its_requests),
         cmocka_unit_test(a_node_that_lets_few_requests_through_has_not_recovered),
         cmocka_unit_test(two_lasting_leaders_have_not_recovered),
         cmocka_unit_test(a_delay_that_lasts_the_whole_run_belongs_to_the_baseline),
