@@ -1,6 +1,7 @@
 /* Finds the command that the user asked for, and runs it or prints its help. The completion script
  * reads the lists under "Commands:", "Options:" and "Types:" from that help. */
 #include "ctl/command.h"
+#include "ctl/commands/steps.h"
 #include "ctl/connect.h"
 #include "ctl/kubernetes.h"
 #include "ctl/lib/fault_words.h"
@@ -172,7 +173,9 @@ static int run_command(struct session *session, const struct command *command,
         code = ctl_kubernetes_run(&kubernetes, session, command, arguments);
     else if (!code)
         code = command->run(session, arguments);
-    if (!code && arguments->given & OPTION_WAIT)
+    if (code == SESSION_REFUSED)
+        code = steps_retry(session, command, arguments);
+    if (!code && arguments->given & OPTION_WAIT && session->expiring[0])
         code = session_wait_for_expiry(session);
     ctl_kubernetes_close(&kubernetes);
     wire_client_destroy(session->client);

@@ -71,6 +71,10 @@ int ctl_run_clock(struct session *session, const struct arguments *arguments);
 int ctl_run_exec(struct session *session, const struct arguments *arguments);
 /* lab.c */
 int ctl_run_lab(struct session *session, const struct arguments *arguments);
+/* steps.c */
+int ctl_run_signal(struct session *session, const struct arguments *arguments);
+int ctl_run_wait(struct session *session, const struct arguments *arguments);
+int ctl_run_logs(struct session *session, const struct arguments *arguments);
 /* disks.c */
 int ctl_run_power_off(struct session *session, const struct arguments *arguments);
 int ctl_run_disk(struct session *session, const struct arguments *arguments);

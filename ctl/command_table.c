@@ -15,11 +15,17 @@
 
 enum { FAULT_WORDS = 32 }; /* the most positional arguments that a fault command takes */
 
+#define NODES_OF_WRAP                                                                              \
+    "This needs a cluster that sever wrap has started. NODE is a name, or a word such as leader, " \
+    "follower, followers, minority or all."
+
 /* The fault commands are not listed here, because each fault type defines its own. */
 static const struct command others[] = {
-    {"status", "", "show the state of severd and the active partitions",
-     "The output has the ruleset version, the active partitions, the mechanism that cuts links on "
-     "routes and in a lab, the number of connections, and how late severd's timers fire.",
+    {"status", "", "show the state of severd and every active fault",
+     "The output lists partitions, faults on links, skewed clocks, faulty disks, and nodes that "
+     "are "
+     "down or paused. It also has the ruleset version, the mechanism that cuts links, the number "
+     "of connections, and how late severd's timers fire.",
      "severctl status", 0, 0, 0, ctl_run_status},
     {"doctor", "", "check which features work on this machine, and suggest fixes",
      "severd tests each requirement and cleans up afterwards. MISSING means that severd itself "
@@ -132,13 +138,43 @@ static const struct command others[] = {
          OPTION_LISTEN | OPTION_ANYWAY | OPTION_PRIVILEGED | OPTION_PRIVATE | OPTION_HOST |
          OPTION_HOST_PORT | OPTION_OUT,
      0, ARGUMENTS_WORDS_MAX, ctl_run_lab},
+    {"kill", "NODE...", "kill the processes of nodes with SIGKILL",
+     "A node stays down until you restart it, or for the time of --for. " NODES_OF_WRAP,
+     "severctl kill leader --for 3s", OPTION_FOR | OPTION_WAIT, 1, RULESET_NODES_MAX,
+     ctl_run_signal},
+    {"stop", "NODE...", "shut nodes down gracefully",
+     "The command returns when the nodes have exited. They stay down until you restart them, or "
+     "for the time of --for. " NODES_OF_WRAP,
+     "severctl stop n3", OPTION_FOR | OPTION_WAIT, 1, RULESET_NODES_MAX, ctl_run_signal},
+    {"pause", "NODE...", "freeze the processes of nodes",
+     "A node stays frozen until you resume it, or for the time of --for. " NODES_OF_WRAP,
+     "severctl pause n2 --for 5s", OPTION_FOR | OPTION_WAIT, 1, RULESET_NODES_MAX, ctl_run_signal},
+    {"resume", "NODE...", "let paused nodes go on", NODES_OF_WRAP, "severctl resume n2", 0, 1,
+     RULESET_NODES_MAX, ctl_run_signal},
+    {"restart", "NODE...", "start nodes again, after killing those that run",
+     "The command returns when the processes have started, and severctl wait ready waits until "
+     "they serve. " NODES_OF_WRAP,
+     "severctl restart n3", 0, 1, RULESET_NODES_MAX, ctl_run_signal},
+    {"wait", "leader|ready|log PATTERN [NODE...]",
+     "wait for a leader, for ready nodes or for a log line",
+     "This needs a cluster that sever wrap has started. The command prints the names of the nodes, "
+     "and exits with 1 if the time is over.\n\n"
+     "  wait leader       a node leads, and is not cut off from the majority\n"
+     "  wait ready        all nodes serve, except those that you have stopped\n"
+     "  wait log PATTERN  a line since your last fault matches this expression",
+     "severctl wait leader --within 10s", OPTION_WITHIN, 1, RULESET_NODES_MAX, ctl_run_wait},
+    {"logs", "NODE", "print the output of a node's command",
+     "This needs a cluster that sever wrap has started. The log includes earlier starts of the "
+     "node.",
+     "severctl logs n1 --follow", OPTION_FOLLOW, 1, 1, ctl_run_logs},
     {"power-off", "NODE...", "cut the power of nodes, so that unsynced writes are lost",
      "This works in a cluster that sever wrap --disks has started. All processes of the nodes are "
      "killed at once, and whatever they wrote below {dir} but did not sync is lost. The command "
      "prints which files lost how many bytes. NODE can be all. A node is silent until severctl "
-     "lab restart NODE, or for the time of --for.",
-     "severctl power-off all --for 2s", OPTION_FOR | OPTION_TORN | OPTION_PATH | OPTION_SEED, 1,
-     RULESET_NODES_MAX, ctl_run_power_off},
+     "restart NODE, or for the time of --for.",
+     "severctl power-off all --for 2s",
+     OPTION_FOR | OPTION_WAIT | OPTION_TORN | OPTION_PATH | OPTION_SEED, 1, RULESET_NODES_MAX,
+     ctl_run_power_off},
     {"disk", "[NODES FAULT [AMOUNT]]", "make disks slow, full or faulty, or damage a file",
      "This works in a cluster that sever wrap --disks has started. NODES is all, or names with "
      "commas between them. Without arguments, the command lists the active faults. A disk has one "
@@ -152,8 +188,8 @@ static const struct command others[] = {
      "  none               end the active fault\n"
      "  corrupt [BYTES]    invert bytes of one file of a stopped node\n"
      "  truncate [BYTES]   remove the end of one file of a stopped node",
-     "severctl disk n1 slow-fsync 2s --for 10s", OPTION_FOR | OPTION_PATH | OPTION_SEED, 0, 3,
-     ctl_run_disk},
+     "severctl disk n1 slow-fsync 2s --for 10s",
+     OPTION_FOR | OPTION_WAIT | OPTION_PATH | OPTION_SEED, 0, 3, ctl_run_disk},
     {"adopt", "[[NODE=]WHAT...]", "turn running containers into nodes",
      "All packets of the containers then pass through severd, and partitions, faults and captures "
      "work as in a lab. The containers keep their addresses, names and ports. WHAT is a Docker or "

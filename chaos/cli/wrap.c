@@ -1,395 +1,162 @@
-/* `sever wrap` runs any cluster in a lab, without an experiment.
+/* `sever wrap` runs any cluster in a lab, while the user injects faults with severctl.
  *
- * Theory of operation. It starts what a run starts: severd, the lab and the nodes' commands. Then
- * it stays in the foreground and supervises them (wrap_watch.h), because they all end with this
- * process (chaos/process). The user injects faults with severctl, through severd's socket
- * in the output directory. The first signal asks the nodes to exit, and a second one kills them. */
+ * It is an ordinary run whose steps arrive from outside (chaos/run/wrap.h). This file decides when
+ * that run ends. The first signal asks it to finish, and a second one kills the nodes. */
+#include "chaos/cli/wrap.h"
+
 #include <errno.h>
 #include <fcntl.h>
-#include <stdarg.h>
+#include <poll.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
 #include "chaos/cli/commands.h"
-#include "chaos/cli/wrap_json.h"
-#include "chaos/cli/wrap_options.h"
-#include "chaos/cli/wrap_watch.h"
-#include "chaos/cluster/cluster.h"
-#include "chaos/compose/compose.h"
-#include "chaos/experiment/experiment.h"
-#include "chaos/experiment/type.h"
-#include "chaos/process/postgres_path.h"
-#include "chaos/process/process.h"
+#include "chaos/nemesis/nemesis.h"
 #include "chaos/run/directory.h"
 #include "chaos/run/images.h"
-#include "chaos/run/project.h"
+#include "chaos/run/publish.h"
 #include "chaos/terminal/signals.h"
 #include "chaos/terminal/terminal.h"
-#include "proxy/base/address.h"
-#include "proxy/base/json_text.h"
+#include "proxy/base/kernel.h"
 #include "proxy/base/monotonic.h"
-#include "proxy/base/text_file.h"
-#include "proxy/wire/lab.h"
-#include "proxy/wire/wrap_record.h"
 
-struct wrap {
-    struct wrap_options options;
-    struct experiment experiment;
-    json_t *stack;    /* This is NULL without a Compose file. See chaos/experiment/stack.h. */
-    char *directory;  /* the output directory's path for display */
-    int directory_fd; /* its descriptor */
-    bool kept;        /* The directory already existed. */
-    char *absolute;
-    char *file_directory; /* NULL without a file */
-    int abort_fd;
-    int json_fd; /* With --json, this is the original standard output. */
-    struct wrap_record record;
-    struct wrap_disks disks;
-    struct real_cluster *cluster;
-    bool begun; /* The directory holds output from a node or from severd's exit. */
-};
+#define STOP_TIMEOUT_NS (10 * NS_PER_S)
+#define PROGRESS_NS (2 * NS_PER_S)
+enum { END_PAUSE_MS = 20 };
 
-/* ---- output ---------------------------------------------------------------------------------- */
+/* ---- while the cluster runs ------------------------------------------------------------------ */
 
-/* Prints the node's own port number only if it differs from the published one. */
-static void print_ports(const struct wire_lab *made, const char *node)
+static int on_created(void *context, struct real_cluster *cluster, struct error *error)
 {
-    for (size_t i = 0; i < made->port_count; i++) {
-        const struct wire_lab_port *port = &made->ports[i];
-        const char *colon = strrchr(port->listen, ':');
-        if (strcmp(port->node, node) != 0)
-            continue;
-        printf("  %s", port->listen);
-        if (!colon || strtoul(colon + 1, NULL, 10) != port->port)
-            printf(" -> :%u", port->port);
-    }
-}
-
-static void print_nodes(const struct wrap *wrap, const struct wire_lab *made)
-{
-    printf("\n");
-    for (size_t i = 0; i < made->node_count; i++) {
-        const struct wire_lab_node *node = &made->nodes[i];
-        printf("  %-10s %-15s", node->name, node->address_count ? node->addresses[0] : "");
-        for (size_t k = 0; k < cluster_node_count(wrap->cluster); k++) {
-            if (strcmp(cluster_node_name(wrap->cluster, k), node->name) == 0)
-                printf(" pid %-8d", (int)cluster_node_pid(wrap->cluster, k));
-        }
-        print_ports(made, node->name);
-        printf("\n");
-    }
-    printf("\nLogs are in %s/NODE/log.\n", wrap->directory);
-    const struct wire_lab_node *gateway = wire_lab_find_node(made, WIRE_LAB_GATEWAY);
-    if (made->port_count && gateway)
-        printf(
-            "The addresses on the right are published on this host. Nodes see those connections\n"
-            "coming from the node 'gateway'. The addresses on the left %s\n",
-            gateway->host ? "also work from this host."
-                          : "work only inside the lab.\n"
-                            "From this host they may lead to another lab or another machine.");
-}
-
-static void print_hint(const char *comment, const char *format, ...)
-    __attribute__((format(printf, 2, 3)));
-static void print_hint(const char *comment, const char *format, ...)
-{
-    char words[3 * RULESET_NAME_MAX];
-    va_list arguments;
-    va_start(arguments, format);
-    vsnprintf(words, sizeof(words), format, arguments);
-    va_end(arguments);
-    int width = 29 + (strstr(words, "±") != NULL); /* "±" takes two bytes but one column. */
-    printf("  severctl %-*s  # %s\n", width, words, comment);
-}
-
-static void print_hints(const struct wrap *wrap)
-{
-    const char *first = cluster_node_name(wrap->cluster, 0);
-    if (wrap->options.page_port)
-        printf("\nOpen the web UI in a browser:\n  http://127.0.0.1:%u/#token=%s\n"
-               "To keep the token out of the browser's list of visited pages, leave out the part\n"
-               "from # on, and enter the token in the page.\n",
-               wrap->options.page_port, cluster_token(wrap->cluster));
-    struct text directory = {0};
-    report_append_shell_word(&directory, wrap->absolute);
-    printf("\n%s:\n  export SEVER_URL=unix:%s/severd.sock\n",
-           wrap->record.path.length
-               ? "severctl finds this lab by itself. If you also run severd or another lab, select "
-                 "it with"
-               : "To select this lab for severctl, run",
-           text_get(&directory));
-    printf("\nTo inject faults, run these commands in another terminal:\n");
-    text_free(&directory);
-    if (cluster_node_count(wrap->cluster) > 1) {
-        const char *second = cluster_node_name(wrap->cluster, 1);
-        print_hint("partition one node from the others", "isolate %s", first);
-        print_hint("cut one link in both directions", "cut %s %s", first, second);
-        print_hint("cut it in one direction", "cut '%s->%s'", first, second);
-        print_hint("add latency and jitter", "delay %s %s 80ms±20ms", first, second);
-        print_hint("add packet loss", "loss %s %s 5%%", first, second);
-    }
-    print_hint("remove all partitions", "heal");
-    print_hint("remove all other faults", "faults clear");
-    print_hint("show the active faults", "status");
-    print_hint("show which nodes are running", "lab status");
-    print_hint("start a node that has exited", "lab restart %s", first);
-    if (wrap->experiment.cluster.has_disks) {
-        print_hint("lose what is not synced", "power-off %s --for 2s", first);
-        print_hint("delay each fsync", "disk %s slow-fsync 1s", first);
-    }
-    print_hint("list TCP connections", "lab connections");
-    print_hint("run a command inside the lab", "lab exec %s -- COMMAND",
-               wrap->options.clients ? "client-1" : first);
-}
-
-/* Returns the errno of an attempt to bind the address, or 0. */
-static int try_binding(const char *listen)
-{
-    struct address address;
-    int on = 1, fd = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
-    if (fd < 0)
-        return errno;
-    setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &on, sizeof(on));
-    int code = address_parse(listen, &address, NULL)                           ? EINVAL
-               : bind(fd, (struct sockaddr *)&address.storage, address.length) ? errno
-                                                                               : 0;
-    close(fd);
+    struct wrap *wrap = context;
+    wrap->cluster = cluster;
+    int code = wrap_publish_ports(wrap, error);
+    wrap->has_begun = code == 0;
     return code;
 }
 
-static void print_moved_port(const struct wire_lab_port *port, const char *usual)
+static int on_started(void *context, struct real_cluster *cluster, struct error *error)
 {
-    enum { REDIS_PORT = 6379 };
-    const char *colon = strrchr(port->listen, ':');
-    int code = try_binding(usual);
-    if (code == EADDRINUSE)
-        printf("WARNING: %s belongs to ANOTHER PROGRAM, not to %s.\n", usual, port->node);
-    else
-        printf("WARNING: %s does not lead to %s (%s).\n", usual, port->node,
-               code ? strerror(code) : "it was in use");
-    if (port->port == REDIS_PORT && colon)
-        printf("  To reach %s, use: redis-cli -h %.*s -p %s\n", port->node,
-               (int)(colon - port->listen), port->listen, colon + 1);
-    else
-        printf("  To reach %s, connect to %s.\n", port->node, port->listen);
-}
-
-/* The documents name the usual addresses, so a user who follows them would send commands to
- * whatever listens there. This is printed last, where it cannot scroll out of sight. */
-static void print_moved_ports(const struct wire_lab *made)
-{
-    bool any = false;
-    for (size_t i = 0; i < made->port_count; i++) {
-        const struct wire_lab_port *port = &made->ports[i];
-        const struct wire_lab_node *node = wire_lab_find_node(made, port->node);
-        char usual[WIRE_LAB_LISTEN_MAX];
-        if (!node || !node->address_count ||
-            !wrap_listen_address(node->addresses[0], port->port, usual, sizeof(usual)) ||
-            strcmp(usual, port->listen) == 0)
-            continue;
-        if (!any)
-            printf("\n");
-        any = true;
-        print_moved_port(port, usual);
-    }
-}
-
-static void print_moved_stack_ports(const json_t *published, const struct wire_lab *made)
-{
-    for (size_t i = 0; i < made->port_count; i++) {
-        const json_t *wanted = json_array_get(published, i);
-        const struct wire_lab_port *port = &made->ports[i];
-        if (json_object_get(wanted, "refusal"))
-            printf("\nWARNING: %s does not lead to %s (%s).\n  To reach %s, connect to %s.\n",
-                   json_text_at(wanted, "listen"), port->node, json_text_at(wanted, "refusal"),
-                   port->node, port->listen);
-    }
-}
-
-static int print_lab(struct wrap *wrap, struct error *error)
-{
-    json_t *response = NULL;
-    struct wire_lab *made = memory_allocate_zeroed(1, sizeof(*made));
-    int code = wire_client_request(cluster_client(wrap->cluster), "GET", "/v1/lab", NULL, &response,
-                                   error);
-    if (code == 0)
-        code = wire_decode_lab(response, made, error);
-    if (code == 0) {
-        print_nodes(wrap, made);
-        print_hints(wrap);
-        if (wrap->stack)
-            print_moved_stack_ports(json_object_get(wrap->stack, "published"), made);
-        else
-            print_moved_ports(made);
-        printf("\nCtrl-C ends everything.\n");
-        fflush(stdout);
-    }
-    if (code == 0 && wrap->options.json)
-        code = wrap_json_write(wrap->json_fd, wrap->cluster, made, wrap->absolute,
-                               wrap->options.page_port, error);
-    json_decref(response);
-    free(made);
+    struct wrap *wrap = context;
+    const char *advice = run_images_advise(&wrap->run.experiment);
+    (void)cluster;
+    int code = wrap_print_lab(wrap, error);
+    kernel_close(&wrap->json_fd);
+    if (advice)
+        terminal_print_line(stderr, "sever: warning: %s", advice);
     return code;
 }
 
-/* ---- starting -------------------------------------------------------------------------------- */
-
-/* A readable file that is not executable is an experiment, whatever its name. */
-static bool is_program(const char *name)
+static size_t count_nodes(const struct real_cluster *cluster, enum cluster_node_state state)
 {
-    if (access(name, R_OK) == 0 && access(name, X_OK) != 0)
+    size_t count = 0;
+    for (size_t i = 0; i < cluster_node_count(cluster); i++)
+        count += cluster_node_state(cluster, i) == state;
+    return count;
+}
+
+static bool is_partitioned(const struct nemesis *nemesis)
+{
+    const struct cluster_rule *rule;
+    for (size_t i = 0; (rule = nemesis_rule(nemesis, i, &(size_t){0})); i++)
+        if (!rule->fault_count)
+            return true;
+    return false;
+}
+
+/* During a partition, every node may shut down for lack of a majority, and the user will want to
+ * heal it and restart them. A program that has killed the last node wants to restart it too. */
+static bool ends_with_exit(struct wrap *wrap, const struct nemesis *nemesis,
+                           const struct nemesis_exit *exit)
+{
+    struct real_cluster *cluster = wrap->cluster;
+    bool is_last = count_nodes(cluster, CLUSTER_DOWN) == cluster_node_count(cluster);
+    if (is_last && is_partitioned(nemesis)) {
+        printf("All nodes have exited during a partition. The lab stays up: run severctl heal,\n"
+               "and then severctl restart all.\n");
         return false;
-    char *program = process_find_program(name, NULL);
-    bool found = program != NULL;
-    free(program);
-    return found;
+    }
+    if (is_last && !(wrap->options.json && exit->status < 0))
+        return true;
+    if (cluster_node_state(cluster, exit->node) == CLUSTER_DOWN)
+        printf("  To start it again, run: severctl restart %s\n",
+               cluster_node_name(cluster, exit->node));
+    return false;
 }
 
-/* Nodes are asked for their roles at the port of the workload. A file for `sever wrap` needs no
- * valid workload, and the port is then the one named "client". */
-static void choose_status_port(struct wrap *wrap, const char *content, size_t length)
+/* If severd is killed, the nodes exit well before it does, because its packet rings are slow to
+ * free. The run then has to go on until it sees severd's end. */
+static bool severd_responds(struct real_cluster *cluster)
 {
-    struct experiment whole = {0};
-    bool is_valid = experiment_parse_derived(content, length, wrap->options.file, &wrap->experiment,
-                                             &whole) == 0;
-    snprintf(wrap->experiment.workload.port, sizeof(wrap->experiment.workload.port), "%s",
-             is_valid ? whole.workload.port : "client");
-    if (is_valid)
-        experiment_free(&whole);
+    return wire_client_request(cluster_client(cluster), "GET", "/v1/status", NULL, NULL, NULL) == 0;
 }
 
-static int parse_cluster(struct wrap *wrap, const struct text *text, struct error *error)
+static bool on_tick(void *context, struct real_cluster *cluster, const struct nemesis *nemesis)
 {
-    const char *file = wrap->options.file;
-    struct experiment *experiment = &wrap->experiment;
-    char *stack = NULL;
-    int code =
-        experiment_parse_cluster(text_get(text), text->length, file, NULL, experiment, error);
-    if (code == 0)
-        code = directory_of_file(file, &wrap->file_directory, error);
-    if (code < 0 || !stack_is_awaited(&experiment->stack))
-        return code;
-    code = project_load_stack(experiment, wrap->file_directory, &stack, error);
-    experiment_free(experiment);
-    if (code < 0)
-        return code;
-    wrap->stack = json_loads(stack, 0, NULL);
-    code = experiment_parse_cluster(text_get(text), text->length, file, stack, experiment, error);
-    free(stack);
-    return code;
+    struct wrap *wrap = context;
+    size_t count;
+    const struct nemesis_exit *exits = nemesis_exits(nemesis, &count);
+    bool ends = count > wrap->exit_count && severd_responds(cluster) &&
+                ends_with_exit(wrap, nemesis, &exits[count - 1]);
+    wrap->exit_count = count;
+    if (ends)
+        printf("every command has ended\n");
+    for (size_t i = 0; ends && i < cluster_node_count(cluster); i++)
+        wrap->has_failed_commands |= cluster_node_status(cluster, i) != 0;
+    wrap_survey(cluster, &wrap->survey);
+    fflush(stdout);
+    return ends || signals_ask_to_finish();
 }
 
-static int read_cluster(struct wrap *wrap, struct error *error)
+static void print_waiting(const struct real_cluster *cluster)
 {
-    const struct wrap_options *options = &wrap->options;
-    struct text text = {0};
-    if (!options->file)
-        return wrap_make_cluster(options, &wrap->experiment, error);
-    if (!wrap_names_experiment(options->file) && is_program(options->file))
-        return wrap_refuse_missing_dashes(options->file, error);
-    int code = text_file_read(options->file, EXPERIMENT_TEXT_MAX, &text, error);
-    compose_replace_text(options->file, &text);
-    if (code == 0)
-        code = parse_cluster(wrap, &text, error);
-    if (code == 0 && options->page_port)
-        choose_status_port(wrap, text_get(&text), text.length);
-    text_free(&text);
-    const char *refusal = cluster_type_of(wrap->experiment.cluster.network)->wrap_refusal;
-    if (code == 0 && refusal)
-        return error_set_at(error, -EINVAL, options->file, "%s", refusal);
-    wrap->experiment.cluster.network = EXPERIMENT_LAB;
-    return code;
+    printf("Waiting for");
+    for (size_t i = 0; i < cluster_node_count(cluster); i++) {
+        if (cluster_node_state(cluster, i) == CLUSTER_RUNNING)
+            printf(" %s", cluster_node_name(cluster, i));
+    }
+    printf(" to exit. Press Ctrl-C again to send SIGKILL.\n");
+    fflush(stdout);
 }
 
-/* Most mistakes are in the command, so it is checked first. Its name may be a template. */
-static int check_program(const struct wrap *wrap, struct error *error)
+/* Asks the nodes to exit. Waits until they have, until 10 s have passed, or for another signal. */
+static void stop_nodes(void *context, struct real_cluster *cluster)
 {
-    const struct experiment_launch *first = wrap->experiment.cluster.launches;
-    if (system_type_of(wrap->experiment.cluster.system)->needs_postgres_path)
-        postgres_path_add("/usr");
-    if (first->image)
-        return 0;
-    const char *name = first->command.items[0];
-    char *program = strchr(name, '{') ? NULL : process_find_program(name, error);
-    int code = program || strchr(name, '{') ? 0 : -ENOENT;
-    free(program);
-    return code;
+    char what[CLUSTER_EXIT_TEXT_MAX];
+    uint64_t began_ns = monotonic_now_ns(), printed_ns = began_ns;
+    uint64_t intact_bytes[EXPERIMENT_NODES_MAX];
+    struct text warnings = {0};
+    (void)context;
+    cluster_warn_of_long_logs(cluster, &warnings, intact_bytes);
+    wrap_print_warnings(text_get(&warnings));
+    text_free(&warnings);
+    cluster_terminate(cluster);
+    while (count_nodes(cluster, CLUSTER_RUNNING) > 0 && !signals_count() &&
+           monotonic_now_ns() - began_ns < STOP_TIMEOUT_NS) {
+        while (cluster_poll_exit(cluster, what, sizeof(what)) >= 0)
+            ;
+        if (monotonic_now_ns() - printed_ns >= PROGRESS_NS) {
+            printed_ns = monotonic_now_ns();
+            print_waiting(cluster);
+        }
+        poll(NULL, 0, END_PAUSE_MS);
+    }
 }
+
+/* ---- before and after ------------------------------------------------------------------------ */
 
 static int make_directory(struct wrap *wrap, struct error *error)
 {
     struct text name = {0};
     text_append(&name, "wrap-");
     directory_append_slug(
-        wrap->options.file ? wrap->experiment.name : basename(wrap->options.command[0]), &name);
-    wrap->kept = wrap->options.out && access(wrap->options.out, F_OK) == 0;
-    wrap->directory_fd = directory_make(wrap->options.out, text_get(&name), &wrap->directory,
-                                        &wrap->absolute, error);
+        wrap->options.file ? wrap->run.experiment.name : basename(wrap->options.command[0]), &name);
+    wrap->run.directory_fd = directory_make(wrap->options.out, text_get(&name),
+                                            &wrap->run.directory, &wrap->run.absolute, error);
     text_free(&name);
-    return wrap->directory_fd < 0 ? wrap->directory_fd : 0;
-}
-
-static int ask_for_port(struct wrap *wrap, size_t node, unsigned port, const char *listen,
-                        struct error *error)
-{
-    json_t *body = json_pack("{s:s, s:s, s:i}", "listen", listen, "node",
-                             cluster_node_name(wrap->cluster, node), "port", (int)port);
-    int code = wire_client_request(cluster_client(wrap->cluster), "POST", "/v1/lab/ports", body,
-                                   NULL, error);
-    json_decref(body);
-    return code;
-}
-
-/* If the preferred address is in use, any free port will do. print_moved_ports warns of it. */
-static int publish(struct wrap *wrap, size_t node, unsigned port, struct error *error)
-{
-    char listen[WIRE_LAB_LISTEN_MAX];
-    if (wrap_listen_address(cluster_node_address(wrap->cluster, node), port, listen,
-                            sizeof(listen)) &&
-        ask_for_port(wrap, node, port, listen, NULL) == 0)
-        return 0;
-    return ask_for_port(wrap, node, port, "127.0.0.1:0", error);
-}
-
-/* Each entry of the list is the body of a request. One that gets another address is marked. */
-static int publish_stack(struct wrap *wrap, struct error *error)
-{
-    struct wire_client *client = cluster_client(wrap->cluster);
-    const json_t *published = json_object_get(wrap->stack, "published");
-    int code = 0;
-    for (size_t i = 0; code == 0 && i < json_array_size(published); i++) {
-        json_t *wanted = json_array_get(published, i);
-        struct error refusal = {0};
-        if (wire_client_request(client, "POST", "/v1/lab/ports", wanted, NULL, &refusal) == 0)
-            continue;
-        json_t *any = json_copy(wanted);
-        json_object_set_new(any, "listen", json_string("127.0.0.1:0"));
-        json_object_set_new(wanted, "refusal", json_string(refusal.message));
-        code = wire_client_request(client, "POST", "/v1/lab/ports", any, NULL, error);
-        json_decref(any);
-    }
-    return code;
-}
-
-static int publish_all(struct wrap *wrap, struct error *error)
-{
-    const struct experiment_cluster *cluster = &wrap->experiment.cluster;
-    int code = 0;
-    for (size_t i = 0; i < cluster->node_count; i++) {
-        for (size_t k = 0; code == 0 && k < cluster->port_count; k++)
-            if (experiment_node_has_port(cluster, i, k))
-                code = publish(wrap, i, cluster->ports[k].port, error);
-    }
-    return code;
-}
-
-static void print_progress(void *context, const char *what, double seconds)
-{
-    (void)context;
-    printf("%s for %.0f s\n", what, seconds);
-    fflush(stdout);
+    return wrap->run.directory_fd < 0 ? wrap->run.directory_fd : 0;
 }
 
 /* This must precede cluster_create, which may move the process into other namespaces. */
@@ -397,7 +164,7 @@ static void create_record(struct wrap *wrap)
 {
     struct text socket_path = {0};
     struct error error = {0};
-    text_append(&socket_path, "%s/severd.sock", wrap->absolute);
+    text_append(&socket_path, "%s/severd.sock", wrap->run.absolute);
     if (wrap_record_create(text_get(&socket_path), &wrap->record, &error) < 0)
         terminal_print_line(stdout, "warning: severctl will need SEVER_URL, because %s",
                             error.message);
@@ -413,103 +180,111 @@ static int reserve_output(struct wrap *wrap, struct error *error)
     return 0;
 }
 
-static int bring_up(struct wrap *wrap, struct error *error)
+static void print_test(const struct wrap *wrap, const char *file)
 {
-    struct cluster_setup setup = {
-        .experiment = &wrap->experiment,
-        .directory = wrap->absolute,
-        .directory_fd = wrap->directory_fd,
-        .seed = wrap->experiment.seed,
-        .extra_arguments = wrap->options.file ? wrap->options.command : NULL,
-        .extra_count = wrap->options.file ? wrap->options.command_count : 0,
-        .abort_fd = wrap->abort_fd,
-        .file_directory = wrap->file_directory,
-        .subnet = wrap->options.subnet,
-        .control_port = wrap->options.page_port,
-        .progress = print_progress,
-    };
-    wrap->experiment.cluster.has_disks |= wrap->options.disks;
-    wrap->experiment.workload.clients = wrap->options.clients;
-    printf("Starting a lab with %zu node%s and %u client%s. Its files are in %s.\n",
-           wrap->experiment.cluster.node_count, wrap->experiment.cluster.node_count == 1 ? "" : "s",
-           wrap->options.clients, wrap->options.clients == 1 ? "" : "s", wrap->directory);
-    fflush(stdout);
-    int code = cluster_create(&setup, &wrap->cluster, error);
-    wrap->begun = code == -ECHILD;
-    if (code == 0)
-        code = wrap->stack ? publish_stack(wrap, error) : publish_all(wrap, error);
-    if (code == 0 && wrap->experiment.cluster.has_disks)
-        code = wrap_disks_listen(&wrap->disks, wrap->directory_fd, error);
-    wrap->begun |= code == 0;
-    if (code == 0)
-        code = cluster_start_nodes(
-            wrap->cluster, monotonic_now_ns() + wrap->experiment.cluster.ready_within_ns, error);
-    if (code == 0)
-        code = wrap_report_processes(wrap->cluster, error);
-    return code == 0 ? print_lab(wrap, error) : code;
+    struct text word = {0};
+    report_append_shell_word(&word, file);
+    printf("\n");
+    terminal_print_line(stdout, "The report is in %s/report.html.", wrap->run.directory);
+    terminal_print_line(stdout, "To repeat the faults as a test, run: sever run %s",
+                        text_get(&word));
+    terminal_print_line(stdout, "You can copy that file into your project, and commit it.");
+    text_free(&word);
 }
 
-static enum verdict_outcome perform(struct wrap *wrap)
+/* Without a load, the exit status is that of the commands. */
+static enum verdict_outcome conclude(struct wrap *wrap, const char *file)
 {
-    struct error error = {0};
-    enum verdict_outcome outcome = VERDICT_CANNOT_RUN;
+    struct run_context *run = &wrap->run;
+    if (wrap->options.load && run->report.observed.history)
+        return run_publish(run);
+    bool has_error = run->report.verdicts.run_error[0];
+    if (has_error)
+        terminal_print_message(run->report.verdicts.run_error);
+    if (run->report.observed.history)
+        run_publish_files(run);
+    if (run->report.observed.history && run->report.observed.record_count)
+        print_test(wrap, file);
+    return has_error ? VERDICT_CANNOT_RUN : wrap->has_failed_commands ? VERDICT_FAIL : VERDICT_PASS;
+}
+
+static enum verdict_outcome perform(struct wrap *wrap, bool had_directory)
+{
+    struct run_context *run = &wrap->run;
+    size_t nodes = run->experiment.cluster.node_count;
+    struct text file = {0};
+    run_wrap_adapt(run, wrap->options.clients);
+    unsigned clients = run->experiment.workload.clients;
     create_record(wrap);
-    int code = run_images_fetch(&wrap->experiment, wrap->options.file, &error);
-    code = code ?: bring_up(wrap, &error);
-    const char *advice = run_images_advise(&wrap->experiment);
-    if (advice)
-        terminal_print_line(stderr, "sever: warning: %s", advice);
-    if (wrap->options.json)
-        close(wrap->json_fd);
-    if (code < 0)
-        terminal_print_error(&error);
-    else
-        outcome =
-            wrap_watch(wrap->cluster, wrap->options.page_port ? &wrap->experiment.cluster : NULL,
-                       &wrap->disks, wrap->abort_fd);
-    wrap_disks_close(&wrap->disks, wrap->directory_fd);
+    printf("Starting a lab with %zu node%s and %u client%s. Its files are in %s.\n", nodes,
+           nodes == 1 ? "" : "s", clients, clients == 1 ? "" : "s", run->directory);
+    fflush(stdout);
+    run_context_begin(run);
+    text_append(&file, "%s/replay.yaml", run->directory);
+    run->report.options.file = file.data; /* It has the network and the arguments too. */
+    run->report.options.extra_arguments = NULL;
+    run->report.options.extra_count = 0;
+    run_perform(run);
     wrap_record_remove(&wrap->record);
-    if (outcome != VERDICT_PASS && wrap->begun)
-        directory_print_if_closed(wrap->absolute, wrap->experiment.cluster.user);
-    if (wrap->cluster) {
-        wrap_stop_nodes(wrap->cluster);
-        cluster_destroy(wrap->cluster);
-    }
-    if (!wrap->begun)
-        directory_discard(wrap->directory_fd, wrap->absolute, wrap->kept);
+    enum verdict_outcome outcome = conclude(wrap, file.data);
+    if (outcome != VERDICT_PASS && wrap->has_begun)
+        directory_print_if_closed(run->absolute, run->experiment.cluster.user);
+    run_context_forget(run);
+    run_wrap_restore(run);
+    if (!wrap->has_begun)
+        directory_discard(run->directory_fd, run->absolute, had_directory);
+    text_free(&file);
     return outcome;
+}
+
+static void open_run(struct wrap *wrap)
+{
+    const struct wrap_options *options = &wrap->options;
+    wrap->hooks = (struct run_wrap){.has_load = options->load,
+                                    .subnet = options->subnet,
+                                    .context = wrap,
+                                    .on_created = on_created,
+                                    .on_started = on_started,
+                                    .on_tick = on_tick,
+                                    .on_end = stop_nodes};
+    bool has_extra = options->file && options->command_count;
+    run_context_open(&wrap->run,
+                     &(struct run_options){.file = options->file ?: "sever wrap",
+                                           .mode = CLUSTER_MODE_REAL,
+                                           .page_port = options->page_port,
+                                           .verbose = !options->load,
+                                           .extra = has_extra ? options->command : NULL,
+                                           .extra_count = has_extra ? options->command_count : 0,
+                                           .wrap = &wrap->hooks});
 }
 
 int cli_wrap(int argc, char **argv)
 {
-    struct wrap wrap = {.disks.listener = -1};
+    struct wrap wrap = {.json_fd = -1};
     struct error error = {0};
     enum verdict_outcome outcome = VERDICT_CANNOT_RUN;
     int code = wrap_parse_options(&wrap_command_line, argc, argv, &wrap.options, &error);
     if (code != 0)
         return command_stop(&wrap_command_line, code, &error);
+    bool had_directory = wrap.options.out && access(wrap.options.out, F_OK) == 0;
     code = wrap.options.json ? reserve_output(&wrap, &error) : 0;
+    open_run(&wrap);
     if (code == 0)
-        code = wrap.abort_fd = signals_open(&error);
+        code = wrap.run.abort_fd = signals_open(&error);
     if (code >= 0)
-        code = read_cluster(&wrap, &error);
-    if (code == 0)
-        code = check_program(&wrap, &error);
-    if (code == 0)
-        code = make_directory(&wrap, &error);
-    if (code < 0) {
+        code = wrap_read_experiment(&wrap, &error);
+    signals_catch(code == 0);
+    code = code ?: run_images_fetch(&wrap.run.experiment, wrap.options.file, &error);
+    code = code ?: make_directory(&wrap, &error);
+    if (code < 0)
         terminal_print_error(&error);
-    } else {
-        signals_catch(true);
-        outcome = perform(&wrap);
-    }
+    else
+        outcome = perform(&wrap, had_directory);
+    kernel_close(&wrap.json_fd);
     signals_close();
-    experiment_free(&wrap.experiment);
-    if (wrap.directory_fd > 0)
-        close(wrap.directory_fd);
+    run_context_free(&wrap.run);
     json_decref(wrap.stack);
-    free(wrap.directory);
-    free(wrap.absolute);
-    free(wrap.file_directory);
+    text_free(&wrap.text);
+    text_free(&wrap.survey.warnings);
     return (int)terminal_end_output(outcome);
 }

@@ -71,6 +71,9 @@ static const struct option_row lab_options[] = {
     {"--disks", NULL,
      "Put each node's {dir} on a FUSE file system, for severctl power-off and severctl disk.",
      option_read_flag, AT(disks)},
+    {"--load", NULL,
+     "Also run the workload and the probes of FILE, and give the verdict at the end.",
+     option_read_flag, AT(load)},
     {"--page", "PORT", "Serve a web UI for injecting faults on 127.0.0.1:PORT.",
      option_read_integer, AT(page_port), .minimum = 1, .maximum = UINT16_MAX},
     {"--out", "DIR",
@@ -84,17 +87,19 @@ static const struct option_row lab_options[] = {
     {0}};
 
 const struct command_line wrap_command_line = {
-    .usage = "usage: sever wrap [OPTION]... -- COMMAND...\n"
-             "       sever wrap FILE [--clients K] [--subnet NETWORK] [--page PORT] [--out DIR]\n"
-             "                  [--disks] [--json] [-- ARGUMENT...]\n\n"
-             "Runs COMMAND once in each node of a lab. Each node has its own network namespace,\n"
-             "and all traffic between nodes passes through severd. From another terminal, use\n"
-             "severctl to inject partitions, latency and packet loss. Ctrl-C stops everything.\n"
-             "\n"
-             "Example:\n"
-             "  sever wrap --nodes 3 --port 6379 -- redis-server --protected-mode no --dir {dir}\n",
+    .usage =
+        "usage: sever wrap [OPTION]... -- COMMAND...\n"
+        "       sever wrap FILE [--clients K] [--subnet NETWORK] [--page PORT] [--out DIR]\n"
+        "                  [--disks] [--load] [--json] [-- ARGUMENT...]\n\n"
+        "Runs COMMAND once in each node of a lab. Each node has its own network namespace,\n"
+        "and all traffic between nodes passes through severd. From another terminal, use\n"
+        "severctl to cut links, add latency, or kill and pause nodes. Ctrl-C stops everything,\n"
+        "and leaves a report and an experiment that repeats your faults.\n"
+        "\n"
+        "Example:\n"
+        "  sever wrap --nodes 3 --port 6379 -- redis-server --protected-mode no --dir {dir}\n",
     .options = {wrap_cluster_options, lab_options},
-    .notes = "FILE is a Compose file, or an experiment of which only the cluster is used.\n"
+    .notes = "FILE is a Compose file, or an experiment whose own faults are not played.\n"
              "The ARGUMENTs are appended to the cluster's command.\n\n"
              "Variables in COMMAND:\n"
              "  {name}, {id}        The node's name and number.\n"
@@ -103,11 +108,11 @@ const struct command_line wrap_command_line = {
              "  {experiment_dir}    The directory of the cluster's file, or the current one.\n"
              "  {peers}             The list of all nodes.\n"
              "\n"
-             "If a node exits, the others keep running. severctl lab status shows its exit\n"
-             "status, and severctl lab restart NODE starts it again. sever wrap ends when the\n"
-             "last node exits, unless a partition is active at that time.\n"
+             "If a node exits, the others keep running. severctl status shows why, and\n"
+             "severctl restart NODE starts it again. sever wrap ends when the last node exits\n"
+             "by itself, unless a partition is active at that time.\n"
              "\n"
-             "Exit status:\n"
+             "Exit status (with --load, it is that of sever run):\n"
              "  0  It was stopped by a signal, or every command exited with status 0.\n"
              "  1  All commands have ended, and at least one of them failed.\n"
              "  2  The cluster could not be run.\n",

@@ -27,7 +27,7 @@ struct wrap_options {                        /* points into argv */
     const char *peers, *subnet, *user, *out; /* NULL if not given */
     const char *once;                        /* a shell command, or NULL */
     const char *role;                        /* a URL or a shell command, or NULL */
-    bool privileged, one_by_one, json, disks;
+    bool privileged, one_by_one, json, disks, load;
     unsigned clients;
     unsigned page_port; /* the web UI's port, or 0 */
     const char *client; /* --client of `sever init` */

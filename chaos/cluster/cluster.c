@@ -11,6 +11,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/socket.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -22,6 +23,7 @@
 #include "chaos/experiment/type.h"
 #include "chaos/process/postgres_path.h"
 #include "chaos/process/proc.h"
+#include "proxy/base/kernel.h"
 #include "proxy/base/monotonic.h"
 #include "proxy/wire/token.h"
 
@@ -54,6 +56,11 @@ static int choose_token(char token[WIRE_TOKEN_MAX], struct error *error)
     if (code == 0 && !token[0])
         code = wire_token_make(token, error);
     return code;
+}
+
+struct wire_channel *cluster_channel(struct real_cluster *cluster)
+{
+    return &cluster->channel;
 }
 
 const char *cluster_token(const struct real_cluster *cluster)
@@ -89,11 +96,18 @@ int cluster_start_severd(struct real_cluster *cluster, const struct cluster_setu
     if (code == 0 && mkdir(cluster_own_path(cluster, text_get(&pages), own), 0755) < 0)
         code =
             error_set_at(error, -errno, text_get(&pages), "can't be created: %s", strerror(errno));
+    int ends[2] = {-1, -1};
+    if (code == 0 && setup->is_supervised &&
+        socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, ends) < 0)
+        code = error_set(error, -errno, "cannot create a socket for severd: %s", strerror(errno));
+    cluster->channel = (struct wire_channel){.fd = ends[0], .is_open = ends[0] >= 0};
     struct severd_setup severd = {
         .options = {"--listen", listen.data, "--run-dir", pages.data,
                     setup->control_port ? on_port : NULL,
                     setup->is_port_read_only ? "--tcp-read-only" : NULL,
-                    needs_stalls(cluster->experiment) ? "--stall-only" : NULL},
+                    needs_stalls(cluster->experiment) ? "--stall-only" : NULL,
+                    setup->is_supervised ? "--supervisor-fd=0" : NULL},
+        .input = ends[1] < 0 ? 0 : ends[1],
         .seed = cluster->seed,
         .token = cluster->token,
         .directory = cluster->directory,
@@ -103,8 +117,11 @@ int cluster_start_severd(struct real_cluster *cluster, const struct cluster_setu
     if (code == 0)
         code = severd_start(&severd, &cluster->severd, error);
     snprintf(socket, sizeof(socket), "unix:/proc/self/fd/%d/severd.sock", cluster->directory_fd);
+    kernel_close(&ends[1]);
     if (code == 0)
-        code = wire_client_create(socket, "sever", &cluster->client, error);
+        code = wire_client_create(socket, WIRE_BY_EXPERIMENT, &cluster->client, error);
+    if (code == 0 && setup->is_supervised)
+        code = wire_client_create(socket, WIRE_BY_STEP, &cluster->step_client, error);
     wire_token_forget();
     if (code == 0)
         wire_client_set_timeout(cluster->client, CONTROL_TIMEOUT_NS);
@@ -193,6 +210,8 @@ void cluster_destroy(struct real_cluster *cluster)
     crash_watch_free(&cluster->crashes);
     cluster_free_nodes(cluster);
     wire_client_destroy(cluster->client);
+    wire_client_destroy(cluster->step_client);
+    wire_channel_close(&cluster->channel);
     end_severd(cluster);
     proc_kill_children(ORPHAN_TIMEOUT_NS);
     cluster->backend->release(cluster);

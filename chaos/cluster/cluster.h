@@ -16,6 +16,7 @@
 #include "proxy/base/error.h"
 #include "proxy/base/text.h"
 #include "proxy/fault/ruleset.h"
+#include "proxy/wire/channel.h"
 #include "proxy/wire/client.h"
 
 /* A run on Kubernetes leaves its last GET /v1/adopted in this file of its directory. */
@@ -50,6 +51,7 @@ struct cluster_setup {
     unsigned control_port;           /* an additional port on 127.0.0.1 for severd's API, or 0 */
     bool is_port_read_only;          /* severd refuses all changes on that port. */
     bool is_unattended;              /* No user needs the path of severd's socket. */
+    bool is_supervised;              /* severd passes steps on to cluster_channel. */
     void (*prepare_server)(void);    /* If set, each server calls this before its exec. */
     cluster_progress_fn progress;    /* This may be NULL. */
     cluster_adoption_fn on_adoption; /* This is required if the nodes are adopted. */
@@ -86,6 +88,8 @@ int cluster_wait_ready(struct real_cluster *cluster, bool needs_leader, uint64_t
 /* Works like cluster_node_responds. A node without a system serves once one of its ports is
  * open. */
 bool cluster_node_serves(struct real_cluster *cluster, size_t node, uint64_t timeout_ns);
+/* Asks once whether a node is ready, as cluster_wait_ready does. If it is not, *error says why. */
+int cluster_check_ready(struct real_cluster *cluster, size_t node, struct error *error);
 /* A client without `ready` may call a node ready that is still starting. This gives such nodes some
  * seconds to open a port. They need not, because they may be standbys. */
 void cluster_await_ports(struct real_cluster *cluster, node_set nodes);
@@ -100,6 +104,8 @@ int cluster_query_info(const struct real_cluster *cluster, size_t node, uint64_t
                        struct text *info);
 
 struct wire_client *cluster_client(struct real_cluster *cluster);
+/* Returns our end of the channel to severd (proxy/api/supervisor.h), which may be closed. */
+struct wire_channel *cluster_channel(struct real_cluster *cluster);
 /* Returns the token that requests to the control port must carry. */
 const char *cluster_token(const struct real_cluster *cluster);
 /* Appends a description such as "127.20.7.0/24". */
@@ -135,6 +141,9 @@ void cluster_append_side(const struct real_cluster *cluster, size_t node, json_t
 const char *cluster_node_address(const struct real_cluster *cluster, size_t node);
 /* Returns bytes, or -1 if there is no log. Process 0 is the command, and the sidecars follow it. */
 int64_t cluster_node_log_size(const struct real_cluster *cluster, size_t node, size_t process);
+/* Appends what the node's command has logged after *position, and advances that. */
+void cluster_read_log(const struct real_cluster *cluster, size_t node, uint64_t *position,
+                      struct text *out);
 /* the PID of its command */
 pid_t cluster_node_pid(const struct real_cluster *cluster, size_t node);
 /* Returns the wait status of a node that is CLUSTER_DOWN. It is that of the node's command, or of

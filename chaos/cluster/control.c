@@ -28,6 +28,7 @@
 #define RESPONSE_TIMEOUT_NS (100 * NS_PER_MS)
 #define INTERCEPTION_INTERVAL_NS (200 * NS_PER_MS)
 #define BYPASS_INTERVAL_NS NS_PER_S
+enum { LOG_MARKS_MAX = 1 << 16 };
 
 static struct real_cluster *cluster_of(void *context)
 {
@@ -44,8 +45,12 @@ static int wait_until(void *context, uint64_t until_ns, struct error *error)
 {
     uint64_t now_ns = monotonic_now_ns(), left_ns = until_ns > now_ns ? until_ns - now_ns : 0;
     struct timespec timeout = {(time_t)(left_ns / NS_PER_S), (long)(left_ns % NS_PER_S)};
-    struct pollfd abort = {.fd = cluster_of(context)->abort_fd, .events = POLLIN};
-    return ppoll(&abort, 1, &timeout, NULL) == 1 ? error_set(error, -ECANCELED, "interrupted") : 0;
+    const struct cluster_control *control = context;
+    const struct wire_channel *channel = &control->cluster->channel;
+    struct pollfd fds[] = {{.fd = control->cluster->abort_fd, .events = POLLIN},
+                           {.fd = channel->fd, .events = POLLIN}};
+    ppoll(fds, control->wakes_for_steps && channel->is_open ? 2 : 1, &timeout, NULL);
+    return fds[0].revents ? error_set(error, -ECANCELED, "interrupted") : 0;
 }
 
 static enum cluster_node_state state(void *context, size_t node)
@@ -125,8 +130,14 @@ static void plan_restart(void *context, size_t node, uint64_t at_ns)
     cluster_plan_restart(cluster_of(context), node, at_ns);
 }
 
+/* A long run keeps every second mark, which makes the times of its lines less exact. */
 static void note_length(struct nemesis_log *log, int64_t size)
 {
+    if (log->count == LOG_MARKS_MAX) {
+        log->count /= 2;
+        for (size_t i = 0; i < log->count; i++)
+            log->marks[i] = log->marks[2 * i + 1];
+    }
     if (size >= 0 && (!log->count || log->marks[log->count - 1].length != (uint64_t)size))
         ARRAY_APPEND(log->marks, log->count,
                      (struct nemesis_log_mark){monotonic_now_ns(), (uint64_t)size});
@@ -394,6 +405,16 @@ void cluster_control_end_startup(struct cluster_control *control)
 {
     control->cluster->plays_startup = false;
     cluster_note_workload(control->cluster);
+}
+
+void cluster_control_forget_logs(struct cluster_control *control)
+{
+    for (size_t i = 0; i < EXPERIMENT_NODES_MAX; i++) {
+        control->logs[i].count = 0;
+        for (size_t k = 0; k < EXPERIMENT_FILES_MAX; k++)
+            control->sidecar_logs[i][k].count = 0;
+    }
+    note_logs(control);
 }
 
 void cluster_control_free(struct cluster_control *control)

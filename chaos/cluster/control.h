@@ -19,13 +19,16 @@ struct cluster_control {
     uint64_t next_interception_ns, next_bypass_ns;
     struct starvation_times scheduled[EXPERIMENT_NODES_MAX];
     struct status_client status_clients[EXPERIMENT_NODES_MAX];
-    node_set leaders; /* These nodes claimed to lead when they were last asked. */
+    bool wakes_for_steps; /* A message from severd ends a wait. */
+    node_set leaders;     /* These nodes claimed to lead when they were last asked. */
 };
 
 struct nemesis_cluster cluster_control_open(struct cluster_control *control,
                                             struct real_cluster *cluster);
 /* Call this when the workload begins, if the interface was opened while the cluster started. */
 void cluster_control_end_startup(struct cluster_control *control);
+/* Forgets when the logs have grown so far. */
+void cluster_control_forget_logs(struct cluster_control *control);
 void cluster_control_free(struct cluster_control *control);
 
 #endif

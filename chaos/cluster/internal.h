@@ -97,6 +97,8 @@ struct real_cluster {
     struct severd severd;
     char *severd_log;
     struct wire_client *client;
+    struct wire_client *step_client; /* It sets the faults of external steps, unless it is NULL. */
+    struct wire_channel channel;
     json_t *status;
     struct cluster_node *nodes;
     size_t node_count;

@@ -61,6 +61,10 @@ static char **make_environment(const struct real_cluster *cluster,
     }
     add_variable(&environment, "NODES", "", text_get(&names));
     add_variable(&environment, "ADDRESSES", "", text_get(&addresses));
+    text_clear(&names);
+    text_append(&names, "unix:%s/severd.sock", cluster->directory);
+    add_variable(&environment, "URL", "", text_get(&names));
+    add_variable(&environment, "TOKEN", "", cluster->token);
     cluster_add_client_environment(&environment);
     text_free(&names);
     text_free(&addresses);

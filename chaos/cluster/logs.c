@@ -1,5 +1,6 @@
-/* Warns about logs that have exceeded their size limit, and finds a busy port in them. */
+/* Reads logs, warns about those that exceed their size limit, and finds a busy port in them. */
 #include <limits.h>
+#include <string.h>
 #include <unistd.h>
 
 #include "chaos/cluster/internal.h"
@@ -8,6 +9,17 @@
 #include "chaos/process/log_file.h"
 #include "chaos/process/log_tail.h"
 #include "proxy/base/safe_path.h"
+
+void cluster_read_log(const struct real_cluster *cluster, size_t node, uint64_t *position,
+                      struct text *out)
+{
+    const char *name = cluster->nodes[node].log_path + strlen(cluster->directory) + 1;
+    int fd = safe_path_open_beneath(cluster->directory_fd, cluster->directory, name, NULL);
+    if (fd < 0)
+        return;
+    log_file_read_new(fd, position, out);
+    close(fd);
+}
 
 /* Returns whether the middle of the log was dropped. `name` is relative to the run's directory. */
 static bool warn_if_long(const struct real_cluster *cluster, const char *name,

@@ -133,8 +133,9 @@ static void record_span(struct watched *self, int code, const struct text *info,
                                    .leads = leads};
     memcpy(span.role, now.role, sizeof(span.role));
     pthread_mutex_lock(&observer->lock);
-    struct check_role_span *open =
-        is_consecutive(self, query) ? &observer->spans[self->span] : NULL;
+    struct check_role_span *open = self->span < observer->span_count && is_consecutive(self, query)
+                                       ? &observer->spans[self->span]
+                                       : NULL;
     if (open && open->leads == span.leads && strcmp(open->role, span.role) == 0 &&
         (!span.leads || strcmp(self->state.term, now.term) == 0)) {
         open->end_ns = query.sent_ns;
@@ -278,6 +279,15 @@ int observer_start(struct real_cluster *cluster, enum experiment_system system, 
     }
     *out = self;
     return 0;
+}
+
+void observer_forget(struct observer *self)
+{
+    pthread_mutex_lock(&self->lock);
+    self->span_count = 0;
+    for (size_t i = 0; i < self->started; i++)
+        self->nodes[i].span = SIZE_MAX;
+    pthread_mutex_unlock(&self->lock);
 }
 
 struct check_role_span *observer_copy_spans(struct observer *self, size_t *count)

@@ -32,6 +32,8 @@ int observer_start(struct real_cluster *cluster, enum experiment_system system, 
                    void *context, struct observer **observer, struct error *error);
 /* Returns a copy of the spans in which the nodes have kept their roles. The caller frees it. */
 struct check_role_span *observer_copy_spans(struct observer *observer, size_t *count);
+/* Drops all spans so far. */
+void observer_forget(struct observer *observer);
 void observer_stop(struct observer *observer);
 
 #endif

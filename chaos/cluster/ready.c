@@ -36,7 +36,7 @@ bool cluster_is_watched_by_listener(const struct real_cluster *cluster, size_t n
 {
     const struct experiment_cluster *section = &cluster->experiment->cluster;
     return !cluster_is_queried(cluster, node) ||
-           (section->is_stack && !section->has_system &&
+           (!section->has_system &&
             (cluster->nodes[node].health.arguments || !experiment_node_has_ports(section, node)));
 }
 
@@ -177,6 +177,11 @@ static int report_not_ready(struct real_cluster *cluster, size_t i, struct error
     text_free(&info);
     text_free(&why);
     return -ETIMEDOUT;
+}
+
+int cluster_check_ready(struct real_cluster *cluster, size_t node, struct error *error)
+{
+    return is_ready(cluster, node) ? 0 : report_not_ready(cluster, node, error);
 }
 
 /* Returns whether its ports show that a node is ready for others to join. A client's check of the

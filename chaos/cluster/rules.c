@@ -314,7 +314,7 @@ int rules_change(struct wire_client *client, const struct cluster_change *change
         cuts |= change->added[i]->link_count > 0;
     }
     int code = cuts ? get_cut_counters(client, is_strict, "blocked", &before, error) : 0;
-    for (int i = 0; i < REPLACE_ATTEMPTS && code == (i ? -ESTALE : 0); i++)
+    for (int i = 0; !change->is_applied && i < REPLACE_ATTEMPTS && code == (i ? -ESTALE : 0); i++)
         code = replace_ruleset(client, change, error);
     if (code == 0 && cuts)
         code = get_cut_counters(client, is_strict, "held", &after, error);
@@ -434,13 +434,17 @@ int cluster_change_rules(struct real_cluster *cluster, const struct cluster_chan
                          struct error *error)
 {
     const struct experiment *experiment = cluster->experiment;
+    struct wire_client *client = cluster->client;
     for (size_t i = 0; i < change->added_count; i++) {
-        expand_partition(cluster, change->added[i]);
-        change->added[i]->is_strict = workload_type_of(experiment->workload.kind)->runs_command &&
-                                      fault_policy_of(experiment)->needs_every_fault;
+        struct cluster_rule *rule = change->added[i];
+        expand_partition(cluster, rule);
+        client = rule->is_external ? cluster->step_client : client;
+        rule->is_strict = !rule->is_external &&
+                          workload_type_of(experiment->workload.kind)->runs_command &&
+                          fault_policy_of(experiment)->needs_every_fault;
     }
     return cluster->backend->translate_end ? change_translated(cluster, change, error)
-                                           : rules_change(cluster->client, change, error);
+                                           : rules_change(client, change, error);
 }
 
 int cluster_measure_rule(struct real_cluster *cluster, struct cluster_rule *rule,

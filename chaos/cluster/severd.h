@@ -5,7 +5,7 @@
 
 #include "chaos/process/process.h"
 
-enum { SEVERD_OPTIONS_MAX = 7, SEVERD_URL_MAX = 128 };
+enum { SEVERD_OPTIONS_MAX = 8, SEVERD_URL_MAX = 128 };
 
 struct severd_setup {
     const char *options[SEVERD_OPTIONS_MAX]; /* Entries that are NULL are skipped. */

@@ -402,7 +402,8 @@ int experiment_read_other_load(const struct reader *reader, const struct documen
         .weights = {1},
         .side = reader_adopts(reader) ? EXPERIMENT_WITH_NODE : EXPERIMENT_WITH_MAJORITY};
     int result = reader_check_map(reader, map, "a workload without a 'kind'", keys, 5, 0);
-    if (!result && !cluster->has_system && !cluster->is_stack && cluster->port_count == 0)
+    if (!result && !cluster->has_system && !cluster->is_stack && cluster->port_count == 0 &&
+        !workload->is_absent)
         return reader_refuse(reader, document_get(root, "cluster"),
                              "sever can't detect when a node has started: add 'ports', as in "
                              "ports: {http: 8080}");

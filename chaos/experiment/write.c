@@ -168,6 +168,30 @@ int experiment_write(const char *text, size_t length, const struct experiment *e
     return 0;
 }
 
+int experiment_write_without_load(const char *text, size_t length, const struct experiment *cluster,
+                                  struct text *out, struct error *error)
+{
+    static const char *const keys[] = {"format", "vars", "matrix", "cluster"};
+    struct document document;
+    int code = document_parse(text, length, cluster->name, &document, error);
+    if (code < 0)
+        return code;
+    for (size_t i = 0; i < sizeof(keys) / sizeof(keys[0]); i++) {
+        const struct document_node *value = document_get(document.root, keys[i]);
+        if (!value)
+            continue;
+        text_append(out, "%s: ", keys[i]);
+        append_value(out, value);
+        text_append(out, "\n");
+    }
+    text_append(out, "name: ");
+    append_string(out, cluster->name);
+    text_append(out, "\nduration: 1s\nworkload: {}\nexpect: [%sno node crashes, serves again]\n",
+                cluster->cluster.leader_line ? "at most one leader within 2s, " : "");
+    document_free(&document);
+    return 0;
+}
+
 void experiment_write_recording(const struct experiment_recording *recording, struct text *out)
 {
     char duration[UNITS_TEXT_MAX];

@@ -22,6 +22,11 @@ int experiment_write(const char *text, size_t length, const struct experiment *e
                      const struct experiment_edit *edits, size_t edit_count, struct text *out,
                      struct error *error);
 
+/* Appends an experiment that has only the name, the variables and the cluster of `text`, and no
+ * load. `cluster` is the result of experiment_parse_cluster, and decides the expectations. */
+int experiment_write_without_load(const char *text, size_t length, const struct experiment *cluster,
+                                  struct text *out, struct error *error);
+
 /* Appends the part of `text` that decides what a run does, with the variables, the duration and
  * the network of `experiment`. Comments, layout and the order of the top-level keys do not affect
  * the result, and it is its own canonical form. It lacks the seed, the paths and the like. */

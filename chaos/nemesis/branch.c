@@ -17,7 +17,7 @@ size_t branch_find(const struct experiment_recording *recording)
 
 static bool is_fault(const struct nemesis_record *record)
 {
-    return !record->is_automatic && suspects_is_fault(record->step);
+    return !record->is_automatic && !record->is_external && suspects_is_fault(record->step);
 }
 
 /* Returns the index of the first fault from `index` on, or the number of steps. */
@@ -64,8 +64,14 @@ static void replace_queue(struct nemesis *nemesis, const struct experiment_recor
 {
     uint64_t now_ns = nemesis->records[nemesis->played].step->at_ns;
     uint64_t recorded_ns = recording->steps[place].at_ns;
-    while (nemesis->record_count > nemesis->played)
-        nemesis_free_record(&nemesis->records[--nemesis->record_count]);
+    size_t kept = nemesis->played;
+    for (size_t i = nemesis->played; i < nemesis->record_count; i++) {
+        if (nemesis->records[i].is_external)
+            nemesis->records[kept++] = nemesis->records[i];
+        else
+            nemesis_free_record(&nemesis->records[i]);
+    }
+    nemesis->record_count = kept;
     nemesis->step_count = place;
     for (size_t i = 0, index = 0; i < nemesis->played; i++) {
         if (!is_fault(&nemesis->records[i]))

@@ -64,13 +64,15 @@ struct cluster_rule {
     uint64_t measured; /* A measurement raises this if it finds more significant traffic. */
     uint64_t added_ns;
     struct proof_traffic traffic_before; /* the baseline for the links of its faults */
-    bool is_strict; /* Only significant traffic is proof (see chaos/cluster/rules.h). */
+    bool is_strict;   /* Only significant traffic is proof (see chaos/cluster/rules.h). */
+    bool is_external; /* Its step has come from outside. */
 };
 
 /* One atomic change of the network. The removals come first, so that a name can be used again. */
 struct cluster_change {
     struct cluster_rule **removed, **added;
     size_t removed_count, added_count;
+    bool is_applied; /* Somebody else has made it, so the new rules only need their counters. */
 };
 
 /* The result of a step on one node. */

@@ -69,9 +69,13 @@ size_t nemesis_plan_end(struct nemesis *nemesis, size_t fault, uint64_t at_ns)
         step->groups = memory_allocate_zeroed(1, sizeof(*step->groups));
         step->groups->members = memory_allocate_zeroed(node_count, sizeof(*step->groups->members));
     }
-    return nemesis_enqueue(
-        nemesis, (struct nemesis_record){
-                     .step = step, .owned_step = step, .is_automatic = true, .fault = fault});
+    return nemesis_enqueue(nemesis,
+                           (struct nemesis_record){.step = step,
+                                                   .owned_step = step,
+                                                   .is_automatic = true,
+                                                   .is_external = record->is_external,
+                                                   .is_not_replayed = record->is_not_replayed,
+                                                   .fault = fault});
 }
 
 /* ---- overtaking ------------------------------------------------------------------------------ */
@@ -114,7 +118,8 @@ static bool find_overdue_fault(struct search *search, size_t index, size_t *faul
                 ? nemesis_rule(nemesis, i, &record) && nemesis->rules[i].stage != RULE_ENDING
                 : step_is_setting(action) &&
                       find_node_fault(nemesis, setting / EXPERIMENT_ACTIONS, action, &record);
-        if (!active || !step_is_ended_by(nemesis->records[record].step, end))
+        if (!active || !nemesis_may_end(nemesis, record, false) ||
+            !step_is_ended_by(nemesis->records[record].step, end))
             continue;
         bool overdue = is_overdue(search, record, end->at_ns);
         *fault = overdue ? record : *fault;
@@ -193,7 +198,8 @@ bool nemesis_find_overdue_end(struct nemesis *nemesis, size_t *index, uint64_t *
     struct search search = {nemesis, nemesis->origin_ns, nemesis_now(nemesis), *next_ns};
     for (size_t i = nemesis->completed; i <= nemesis->played && i < nemesis->record_count; i++) {
         uint64_t at_ns = nemesis->records[i].step->at_ns;
-        if (!nemesis->records[i].done_ns && search.now_ns > search.origin_ns + at_ns)
+        if (!nemesis->records[i].done_ns && !nemesis->records[i].is_external &&
+            search.now_ns > search.origin_ns + at_ns)
             search.origin_ns = search.now_ns - at_ns;
     }
     bool found = false, is_behind = search.origin_ns >= nemesis->setup.start_ns + NEMESIS_LATE_NS;

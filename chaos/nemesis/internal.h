@@ -77,6 +77,9 @@ struct nemesis {
     size_t step_count;           /* the number of steps, excluding automatic ones */
     uint64_t origin_ns;          /* Time 0 of the timeline, which moves when a step is late. */
     struct select_memory memory; /* what the experiment's own steps selected */
+    struct select_memory external_memory;
+    size_t external_count;
+    uint64_t adopted_ns; /* Unless this is 0, others made the change that is being played then. */
     char (*recorded_names)[RULESET_NAME_MAX]; /* whom each node stands in for (roles.h) */
     struct generator *generator;              /* the random nemesis, or NULL */
     struct triggers *triggers;                /* NULL unless the experiment has any */
@@ -114,8 +117,10 @@ static inline uint64_t nemesis_now(const struct nemesis *nemesis)
 size_t nemesis_enqueue(struct nemesis *nemesis, struct nemesis_record record);
 /* Returns whether the timeline has reached this time, and no earlier step can still postpone it. */
 bool nemesis_is_due(const struct nemesis *nemesis, uint64_t at_ns);
-/* Waits until the given time, or until a log line or the cluster ends the wait. */
-int nemesis_await_turn(struct nemesis *nemesis, uint64_t next_ns, struct error *error);
+/* Takes a record out of the queue without playing its step, and returns its new index. */
+size_t nemesis_take(struct nemesis *nemesis, size_t index);
+/* Plays an external step ahead of the queue, and returns the index of its record. */
+size_t nemesis_begin_now(struct nemesis *nemesis, struct nemesis_record record, int leader);
 /* Plays a step after nemesis_finish, and waits until its commands have ended. */
 int nemesis_play_final_step(struct nemesis *nemesis, struct nemesis_record record,
                             struct error *error);
@@ -127,10 +132,26 @@ bool nemesis_update_end(const struct nemesis *nemesis, struct nemesis_record *en
  * it lowers that time. */
 bool nemesis_find_overdue_end(struct nemesis *nemesis, size_t *index, uint64_t *next_ns);
 
+/* ---- external.c ------------------------------------------------------------------------------ */
+
+/* Returns the record of an external step that is due now. */
+struct nemesis_record external_make_record(struct nemesis *nemesis, struct experiment_step *step);
+/* Records that an external step has failed, and withdraws what it has begun. */
+void external_refuse(struct nemesis *nemesis, size_t index, const struct error *error);
+/* A step ends only the faults of its own side: that of the experiment, or the external one. */
+static inline bool nemesis_may_end(const struct nemesis *nemesis, size_t fault, bool is_external)
+{
+    return nemesis->records[fault].is_external == is_external;
+}
+
 /* ---- step/play.c, step/process.c and step/clock.c -------------------------------------------- */
 
 /* Returns the node that claims to lead in the highest term, or SELECT_NO_LEADER. */
 int nemesis_find_leader(const struct nemesis *nemesis);
+int nemesis_find_leader_among(const struct nemesis *nemesis, node_set among);
+/* Works like nemesis_preview, but says why the nodes of any step cannot be selected. */
+int nemesis_select(const struct nemesis *nemesis, const struct nemesis_record *record, int leader,
+                   node_set *nodes, struct error *error);
 /* Returns the nodes whose processes or clocks a step would act on now. The result is 0 if it acts
  * on none, or if its nodes can't be selected. */
 node_set nemesis_preview(const struct nemesis *nemesis, const struct nemesis_record *record,
@@ -197,9 +218,14 @@ bool nemesis_awaits_launch(const struct nemesis *nemesis, const struct experimen
 /* Stages an empty rule with the name of the record's step. The caller fills it in. */
 struct cluster_rule *nemesis_stage_rule(struct nemesis *nemesis, size_t record);
 /* Settles the proofs of the partitions or faults with this name ("" for all), and stages their
- * removal. */
-int nemesis_stage_end(struct nemesis *nemesis, bool partitions, const char *name,
-                      struct error *error);
+ * removal. `end` is the record of the step that ends them, or NULL at the end of the run. */
+int nemesis_stage_end(struct nemesis *nemesis, const struct nemesis_record *end, bool partitions,
+                      const char *name, struct error *error);
+/* Withdraws the rule that a record has staged. */
+void nemesis_unstage(struct nemesis *nemesis, size_t record);
+/* Looks for the effect of a rule. With `last`, a rule without one becomes unproved. */
+int nemesis_measure(struct nemesis *nemesis, struct nemesis_rule *rule, bool last,
+                    struct error *error);
 /* Applies everything that is staged as one change of the network. */
 int nemesis_commit(struct nemesis *nemesis, struct error *error);
 /* Looks for the effect of each active rule that has shown none so far. */
@@ -245,6 +271,7 @@ bool nemesis_responds(const struct nemesis *nemesis, size_t node);
 void nemesis_state_changed(struct nemesis *nemesis, uint64_t at_ns);
 void nemesis_set_proof(struct nemesis *nemesis, size_t record, enum nemesis_proof proof,
                        const char *evidence);
+void nemesis_note_effect(const struct nemesis *nemesis, size_t node, const char *evidence);
 /* Sets the proof, and adds the evidence of one node to that of the step's other nodes. */
 void nemesis_add_evidence(struct nemesis *nemesis, size_t record, enum nemesis_proof proof,
                           const char *evidence);

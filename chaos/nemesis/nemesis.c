@@ -128,6 +128,12 @@ void nemesis_set_proof(struct nemesis *nemesis, size_t index, enum nemesis_proof
         events->on_proof(events->context, record);
 }
 
+void nemesis_note_effect(const struct nemesis *nemesis, size_t node, const char *evidence)
+{
+    if (nemesis->setup.events.on_effect)
+        nemesis->setup.events.on_effect(nemesis->setup.events.context, node, evidence);
+}
+
 void nemesis_add_evidence(struct nemesis *nemesis, size_t index, enum nemesis_proof proof,
                           const char *evidence)
 {
@@ -511,9 +517,9 @@ int nemesis_finish(struct nemesis *nemesis, struct error *error)
     triggers_finish(nemesis);
     int code = nemesis_follow_membership(nemesis, true, error);
     if (code == 0)
-        code = nemesis_stage_end(nemesis, true, "", error);
+        code = nemesis_stage_end(nemesis, NULL, true, "", error);
     if (code == 0)
-        code = nemesis_stage_end(nemesis, false, "", error);
+        code = nemesis_stage_end(nemesis, NULL, false, "", error);
     for (size_t i = 0; i < nemesis->state.count; i++) {
         nemesis_note_clock(nemesis, i, &(struct clock_rule){0});
         if (code == 0 && nemesis->nodes[i].disk)

@@ -17,6 +17,8 @@ struct nemesis_events { /* Each may be NULL. A record is valid only during the c
     /* A step has been played. on_step follows when the nemesis has seen it take effect. */
     void (*on_play)(void *context, const struct nemesis_record *record);
     void (*on_step)(void *context, const struct nemesis_record *record);
+    /* A step has taken effect on one of its nodes, whose part of the evidence this is. */
+    void (*on_effect)(void *context, size_t node, const char *evidence);
     void (*on_proof)(void *context, const struct nemesis_record *record);
     /* A step with `until` has waited for a leader. `leaders` is empty if nobody has taken over. */
     void (*on_takeover)(void *context, const struct nemesis_record *record, node_set leaders,
@@ -62,6 +64,8 @@ bool nemesis_expects_command(const struct nemesis *nemesis, uint64_t within_ns);
  * *next_ns to the time of the next call, or to 0 when the timeline is over. After a failure the run
  * can't go on; if a step failed, it is the place of the error. */
 int nemesis_advance(struct nemesis *nemesis, uint64_t *next_ns, struct error *error);
+/* Waits until the given time, or until a log line or the cluster ends the wait. */
+int nemesis_await_turn(struct nemesis *nemesis, uint64_t next_ns, struct error *error);
 /* Calls nemesis_advance until the timeline is over. Returns -ECANCELED when interrupted. */
 int nemesis_play(struct nemesis *nemesis, struct error *error);
 /* Without an expectation about data, a power loss is proved if these operations met its outage,

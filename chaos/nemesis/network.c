@@ -53,13 +53,14 @@ void nemesis_derive_cuts(struct nemesis *nemesis)
         state->faults += !divides;
         const struct experiment_step *step = nemesis->records[nemesis->rules[i].record].step;
         state->initial_faults += nemesis->rules[i].rule.fault_count && !step_has_trigger(step) &&
+                                 !nemesis->rules[i].rule.is_external &&
                                  step->at_ns <= nemesis->setup.experiment->startup_ns;
     }
 }
 
 /* A rule is unproved if its final measurement shows no effect. */
-static int measure(struct nemesis *nemesis, struct nemesis_rule *rule, bool last,
-                   struct error *error)
+int nemesis_measure(struct nemesis *nemesis, struct nemesis_rule *rule, bool last,
+                    struct error *error)
 {
     assert(rule->stage != RULE_STAGED);
     struct text evidence = {0};
@@ -80,7 +81,7 @@ int nemesis_look_for_proof(struct nemesis *nemesis, struct error *error)
     int code = 0;
     for (size_t i = 0; code == 0 && i < nemesis->rule_count; i++) {
         if (nemesis->records[nemesis->rules[i].record].proof == NEMESIS_PENDING)
-            code = measure(nemesis, &nemesis->rules[i], false, error);
+            code = nemesis_measure(nemesis, &nemesis->rules[i], false, error);
     }
     return code;
 }
@@ -93,33 +94,46 @@ struct cluster_rule *nemesis_stage_rule(struct nemesis *nemesis, size_t record)
     struct nemesis_rule *staged = &nemesis->rules[nemesis->rule_count++];
     const char *name = nemesis->records[record].step->name;
     *staged = (struct nemesis_rule){.record = record, .stage = RULE_STAGED};
+    staged->rule.is_external = nemesis->records[record].is_external;
     snprintf(staged->rule.name, RULESET_NAME_MAX, "%s", name);
     snprintf(staged->rule.partition.name, RULESET_NAME_MAX, "%s", name);
     return &staged->rule;
 }
 
-static bool matches(const struct nemesis_rule *rule, bool partitions, const char *name)
+void nemesis_unstage(struct nemesis *nemesis, size_t record)
 {
-    return (rule->rule.fault_count == 0) == partitions &&
+    struct nemesis_rule *last =
+        nemesis->rule_count ? &nemesis->rules[nemesis->rule_count - 1] : NULL;
+    if (!last || last->record != record || last->stage != RULE_STAGED)
+        return;
+    cluster_rule_free(&last->rule);
+    nemesis->rule_count--;
+}
+
+static bool matches(const struct nemesis_rule *rule, const struct nemesis_record *end,
+                    bool partitions, const char *name)
+{
+    return (!end || end->is_external == rule->rule.is_external) &&
+           (rule->rule.fault_count == 0) == partitions &&
            (!*name || strcmp(rule->rule.name, name) == 0);
 }
 
-int nemesis_stage_end(struct nemesis *nemesis, bool partitions, const char *name,
-                      struct error *error)
+int nemesis_stage_end(struct nemesis *nemesis, const struct nemesis_record *end, bool partitions,
+                      const char *name, struct error *error)
 {
     bool found = !*name, staged = false;
     for (size_t i = 0; i < nemesis->rule_count; i++)
-        staged |=
-            nemesis->rules[i].stage == RULE_STAGED && matches(&nemesis->rules[i], partitions, name);
+        staged |= nemesis->rules[i].stage == RULE_STAGED &&
+                  matches(&nemesis->rules[i], end, partitions, name);
     /* A rule that ends at the instant of its beginning is still applied, and shows no effect. */
     int code = staged ? nemesis_commit(nemesis, error) : 0;
     if (code < 0)
         return code;
     for (size_t i = 0; i < nemesis->rule_count; i++) {
         struct nemesis_rule *rule = &nemesis->rules[i];
-        if (rule->stage != RULE_ACTIVE || !matches(rule, partitions, name))
+        if (rule->stage != RULE_ACTIVE || !matches(rule, end, partitions, name))
             continue;
-        code = measure(nemesis, rule, true, error);
+        code = nemesis_measure(nemesis, rule, true, error);
         if (code < 0)
             return code;
         rule->stage = RULE_ENDING;
@@ -153,14 +167,16 @@ static void note_change(struct nemesis *nemesis, const struct cluster_change *ch
         nemesis->rules[kept++] = *rule;
     }
     nemesis->rule_count = kept;
-    nemesis_state_changed(nemesis, nemesis_now(nemesis));
+    nemesis_state_changed(nemesis, nemesis->adopted_ns ?: nemesis_now(nemesis));
 }
 
 int nemesis_commit(struct nemesis *nemesis, struct error *error)
 {
     struct cluster_rule **rules =
         memory_allocate_zeroed(2 * nemesis->rule_count + 1, sizeof(struct cluster_rule *));
-    struct cluster_change change = {.removed = rules, .added = rules + nemesis->rule_count};
+    struct cluster_change change = {.removed = rules,
+                                    .added = rules + nemesis->rule_count,
+                                    .is_applied = nemesis->adopted_ns != 0};
     for (size_t i = 0; i < nemesis->rule_count; i++) {
         if (nemesis->rules[i].stage == RULE_ENDING)
             change.removed[change.removed_count++] = &nemesis->rules[i].rule;
@@ -173,7 +189,7 @@ int nemesis_commit(struct nemesis *nemesis, struct error *error)
         code = nemesis->cluster->change_network(nemesis->context, &change, error);
         nemesis_note_stall(nemesis, requested_ns);
         if (code == 0)
-            note_change(nemesis, &change, requested_ns);
+            note_change(nemesis, &change, nemesis->adopted_ns ?: requested_ns);
     }
     free(rules);
     return code;

@@ -42,7 +42,8 @@ struct nemesis_tally nemesis_count_kinds(const struct experiment_nemesis *option
     for (size_t i = 0; i < count; i++) {
         const struct experiment_step *step = records[i].owned_step;
         enum nemesis_kind kind = step ? experiment_nemesis_kind_of(step) : NEMESIS_KINDS;
-        if (kind == NEMESIS_KINDS || records[i].is_automatic || records[i].is_in_startup)
+        if (kind == NEMESIS_KINDS || records[i].is_automatic || records[i].is_external ||
+            records[i].is_in_startup)
             continue;
         tally.injected[kind]++;
         if ((records[i].proof == NEMESIS_PROVED ||

@@ -36,6 +36,9 @@ struct nemesis_record {
     struct experiment_step *named; /* Once it is played, this copy names its nodes. It is owned. */
     bool is_automatic;             /* The nemesis has added this step to end a fault. */
     size_t fault;                  /* the record of that fault */
+    bool is_external;              /* It has come from outside, or ends such a step (external.h). */
+    bool is_refused;               /* That step could not be played, as the evidence says. */
+    bool is_not_replayed;          /* It was refused, or the workload's command will repeat it. */
     size_t number;                 /* It selects the step's random choices, and counts from 0. */
     node_set nodes;                /* the selected nodes, if the step has one group */
     node_set leader;               /* the node that led, if the step had to know */

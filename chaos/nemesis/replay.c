@@ -139,7 +139,8 @@ static uint64_t find_planned_length(const struct nemesis_record *records, size_t
 {
     const struct experiment_step *fault = records[index].step;
     for (size_t i = index + 1; i < count; i++)
-        if (!records[i].is_automatic && step_ends_entirely(records[i].step, fault))
+        if (!records[i].is_automatic && !records[i].is_not_replayed &&
+            step_ends_entirely(records[i].step, fault))
             return records[i].played_ns || records[i].step->at_ns < fault->at_ns
                        ? 0
                        : records[i].step->at_ns - fault->at_ns;
@@ -167,6 +168,11 @@ void replay_timeline(const struct nemesis_record *records, size_t record_count, 
     for (; played < record_count && records[played].played_ns && !records[played].step->is_final;
          played++) {
         const struct nemesis_record *record = &records[played];
+        if (record->is_not_replayed) {
+            is_merged[played] = replay.is_over[played] = true;
+            steps[played] = (struct experiment_step){.at_ns = last_ns, .action = EXPERIMENT_RUN};
+            continue;
+        }
         uint64_t at_ns = time_of(record, start_ns + record->halted_ns, has_simulated_time);
         at_ns = at_ns > aimed_ns ? at_ns - aimed_ns : 0;
         if (!has_simulated_time &&

@@ -58,11 +58,15 @@ static bool means_its_names(const struct nemesis_record *record)
 /* Other names could hit a node that the user has spared, or has stopped by name. */
 static bool may_trade_names(const struct observations *observed, const struct experiment *replay)
 {
-    for (size_t i = 0; i < observed->record_count; i++)
-        if (means_its_names(&observed->records[i]) && step_lasts(observed->records[i].step))
+    bool has_chosen = fault_policy_of(replay)->seed_draws_faults;
+    for (size_t i = 0; i < observed->record_count; i++) {
+        const struct nemesis_record *record = &observed->records[i];
+        if (means_its_names(record) && step_lasts(record->step))
             return false;
-    return fault_policy_of(replay)->seed_draws_faults && replay->cluster.leader_line &&
-           replay->cluster.node_count > 1 && !replay->nemesis.spared;
+        has_chosen |= record->is_external && !record->is_not_replayed; /* It has seen who led. */
+    }
+    return has_chosen && replay->cluster.leader_line && replay->cluster.node_count > 1 &&
+           !replay->nemesis.spared;
 }
 
 /* A step that must follow a log line or another step at once has no time to ask who leads. */

@@ -24,6 +24,7 @@
 #include "proxy/base/units.h"
 
 #define CLEAR_WAIT_NS (5 * NS_PER_S) /* TCP may have backed off for seconds during a cut. */
+#define ENDLESS_NS (UINT64_MAX / 2)  /* A wrapped cluster has no duration. */
 
 /* ---- the queue ------------------------------------------------------------------------------- */
 
@@ -45,11 +46,17 @@ size_t nemesis_enqueue(struct nemesis *nemesis, struct nemesis_record record)
         if (before->step->at_ns < record.step->at_ns + !precedes)
             break;
     }
-    if (!record.is_automatic)
+    if (!record.is_automatic && !record.is_external)
         record.number = nemesis->step_count++;
     ARRAY_APPEND(nemesis->records, nemesis->record_count, record);
     move_forward(nemesis, nemesis->record_count - 1, place);
     return place;
+}
+
+size_t nemesis_take(struct nemesis *nemesis, size_t index)
+{
+    move_forward(nemesis, index, nemesis->played);
+    return nemesis->played++;
 }
 
 void nemesis_add(struct nemesis *nemesis, struct experiment_step *step)
@@ -73,6 +80,7 @@ static void discard(struct nemesis *nemesis, size_t index)
 
 /* ---- completing steps ------------------------------------------------------------------------ */
 
+/* Returns the error with which the run ends, or 0 if the step was external. */
 static int fail(struct nemesis *nemesis, size_t index, int code, struct error *error)
 {
     struct nemesis_record *record = &nemesis->records[index];
@@ -81,6 +89,11 @@ static int fail(struct nemesis *nemesis, size_t index, int code, struct error *e
     record->done_ns = nemesis_now(nemesis);
     if (!record->description)
         record->description = memory_copy_text(record->step->text);
+    if (record->is_external) {
+        external_refuse(nemesis, index, error);
+        *error = (struct error){0};
+        return 0;
+    }
     snprintf(error->place, sizeof(error->place), "line %u, %s", record->step->line,
              record->step->text);
     return code;
@@ -102,23 +115,30 @@ static uint64_t postponement(const struct nemesis *nemesis, const struct nemesis
     return late_ns >= NEMESIS_LATE_NS || shortens ? late_ns : 0;
 }
 
-/* Completes each step that has begun and whose signals are confirmed. */
+/* Completes a step that has begun, if its signals are confirmed. */
+static int complete_step(struct nemesis *nemesis, size_t index, struct error *error)
+{
+    const struct nemesis_events *events = &nemesis->setup.events;
+    struct nemesis_record *record = &nemesis->records[index];
+    int code = nemesis_confirm(nemesis, index, error);
+    if (code < 0)
+        return code == -EAGAIN ? 0 : fail(nemesis, index, code, error);
+    record->done_ns = record->effect_ns ? record->effect_ns : nemesis_now(nemesis);
+    record->postponed_ns =
+        nemesis->finished || record->is_external ? 0 : postponement(nemesis, record);
+    record->origin_ns = nemesis->origin_ns += record->postponed_ns;
+    if (events->on_step)
+        events->on_step(events->context, record);
+    return 0;
+}
+
 static int complete_steps(struct nemesis *nemesis, struct error *error)
 {
     assert(nemesis->completed <= nemesis->played && nemesis->played <= nemesis->record_count);
-    const struct nemesis_events *events = &nemesis->setup.events;
     for (size_t i = nemesis->completed; i < nemesis->played; i++) {
-        struct nemesis_record *record = &nemesis->records[i];
-        int code = record->done_ns ? -EAGAIN : nemesis_confirm(nemesis, i, error);
-        if (code == -EAGAIN)
-            continue;
+        int code = nemesis->records[i].done_ns ? 0 : complete_step(nemesis, i, error);
         if (code < 0)
-            return fail(nemesis, i, code, error);
-        record->done_ns = record->effect_ns ? record->effect_ns : nemesis_now(nemesis);
-        record->postponed_ns = nemesis->finished ? 0 : postponement(nemesis, record);
-        record->origin_ns = nemesis->origin_ns += record->postponed_ns;
-        if (events->on_step)
-            events->on_step(events->context, record);
+            return code;
     }
     while (nemesis->completed < nemesis->played && nemesis->records[nemesis->completed].done_ns)
         nemesis->completed++;
@@ -155,8 +175,7 @@ static int begin(struct nemesis *nemesis, size_t index, int leader, struct error
     int code = is_change_complete(nemesis, index) ? commit(nemesis, error) : 0;
     if (code < 0)
         return code;
-    move_forward(nemesis, index, nemesis->played);
-    index = nemesis->played++;
+    index = nemesis_take(nemesis, index);
     if (!nemesis->records[index].began_ns)
         nemesis->records[index].began_ns = nemesis_now(nemesis);
     code = nemesis_act(nemesis, index, leader, error);
@@ -168,6 +187,17 @@ static int begin(struct nemesis *nemesis, size_t index, int leader, struct error
         nemesis_plan_end(nemesis, index,
                          (now_ns < step->at_ns ? now_ns : step->at_ns) + step->for_ns);
     return 0;
+}
+
+size_t nemesis_begin_now(struct nemesis *nemesis, struct nemesis_record record, int leader)
+{
+    size_t index = nemesis->played;
+    struct error error = {0};
+    begin(nemesis, nemesis_enqueue(nemesis, record), leader, &error);
+    commit(nemesis, &error);
+    if (!nemesis->records[index].done_ns)
+        complete_step(nemesis, index, &error);
+    return index;
 }
 
 /* A fault on a link that is cut meets no traffic. If the timeline heals the cut and clears the
@@ -193,7 +223,8 @@ static bool awaits_traffic(const struct nemesis *nemesis, const struct experimen
 bool nemesis_is_due(const struct nemesis *nemesis, uint64_t at_ns)
 {
     for (size_t i = nemesis->completed; i < nemesis->played; i++) {
-        if (!nemesis->records[i].done_ns && nemesis->records[i].step->at_ns < at_ns)
+        if (!nemesis->records[i].done_ns && !nemesis->records[i].is_external &&
+            nemesis->records[i].step->at_ns < at_ns)
             return false;
     }
     uint64_t now_ns = nemesis->takeover.followed_ns ?: nemesis_now(nemesis);
@@ -286,7 +317,8 @@ static int begin_first(struct nemesis *nemesis, uint64_t *next_ns, struct error 
         discard(nemesis, index);
         return 0;
     }
-    if ((record->is_automatic || !record->owned_step) && awaits_traffic(nemesis, record->step)) {
+    if ((record->is_automatic || !record->owned_step) && !record->is_external &&
+        awaits_traffic(nemesis, record->step)) {
         nemesis->next_proof_ns = 0;
         return -EAGAIN;
     }
@@ -382,7 +414,7 @@ int nemesis_advance(struct nemesis *nemesis, uint64_t *next_ns, struct error *er
             code = complete_steps(nemesis, error);
     } while (code == 0 && nemesis->played > played);
     uint64_t at_ns = played < nemesis->record_count ? nemesis->records[played].step->at_ns
-                                                    : nemesis->setup.experiment->duration_ns;
+                                                    : nemesis->setup.experiment->duration_ns ?: ENDLESS_NS;
     uint64_t due_ns = nemesis->origin_ns + at_ns;
     bool is_ahead = due_ns > nemesis_now(nemesis);
     if (is_ahead && due_ns < *next_ns && !takeover_halts(nemesis))

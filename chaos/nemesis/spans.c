@@ -9,7 +9,7 @@ bool spans_is_fault(const struct nemesis_record *record)
 {
     const struct experiment_step *step = record->step;
     return !record->is_automatic && !record->is_skipped && !record->is_in_startup &&
-           step_type_of(step->action)->family != STEP_COMMAND &&
+           !record->is_external && step_type_of(step->action)->family != STEP_COMMAND &&
            (!step_ends_fault(step) || step_starts_nodes(step->action));
 }
 
@@ -31,7 +31,7 @@ uint64_t spans_find_end(const struct nemesis_record *records, size_t count, size
                 later->is_automatic ? later->fault == index : step_is_ended_by(fault, later->step);
         else if (step_changes_network(fault->action))
             ends = false;
-        if (ends)
+        if (ends && later->is_external == records[index].is_external)
             return later->done_ns;
     }
     return HISTORY_NEVER;

@@ -108,3 +108,11 @@ void event_log_print(struct event_log *event_log, uint64_t at_ns, enum event_log
     text_free(&message);
     text_free(&line);
 }
+
+void event_log_restart(struct event_log *event_log, uint64_t origin_ns)
+{
+    pthread_mutex_lock(&event_log->lock);
+    event_log->origin_ns = origin_ns;
+    text_free(&event_log->lines);
+    pthread_mutex_unlock(&event_log->lock);
+}

@@ -39,5 +39,7 @@ void event_log_print(struct event_log *event_log, uint64_t at_ns, enum event_log
 /* Logs a line that another event log has printed, with or without colour. */
 void event_log_relay(struct event_log *event_log, const char *printed);
 void event_log_set_origin(struct event_log *event_log, uint64_t origin_ns);
+/* Does the same, and drops the lines so far. */
+void event_log_restart(struct event_log *event_log, uint64_t origin_ns);
 
 #endif

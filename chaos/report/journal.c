@@ -45,13 +45,16 @@ static json_t *encode_steps(const struct report *report)
             json_boolean(step_type_of(record->step->action)->on_failure == STEP_BLOCKS_PASS));
         if (step_is_check(record->step->action))
             json_object_set_new(item, "is_check", json_true());
-        if (record->played_ns && !record->is_automatic && suspects_is_fault(record->step)) {
+        if (record->played_ns && !record->is_automatic && !record->is_not_replayed &&
+            suspects_is_fault(record->step)) {
             json_object_set_new(item, "is_fault", json_true());
             json_object_set_new(
                 item, "names_nodes",
                 json_boolean(!fault_policy_of(report->experiment)->seed_draws_faults &&
                              step_uses(record->step, EXPERIMENT_NODE_NAMED)));
         }
+        if (record->is_external)
+            json_object_set_new(item, "is_external", json_true());
         json_object_set_new(item, "line", json_integer(record->step->line));
         json_object_set_new(item, "planned_ns", json_integer((json_int_t)record->step->at_ns));
         json_object_set_new(item, "began_ns", since_start(report, record->began_ns));

@@ -27,6 +27,8 @@ void events_print_load(struct event_printer *printer, uint64_t start_ns)
     uint64_t length_ns = experiment->duration_ns - experiment->startup_ns;
     if (!experiment->startup_ns)
         event_log_set_origin(printer->event_log, start_ns);
+    if (!length_ns)
+        return; /* A wrapped cluster has no duration. */
     for (size_t i = 0; i < experiment->probe_count; i++)
         event_log_print(
             printer->event_log, start_ns, EVENT_LOG_PROGRESS, "probe %s, every %s",

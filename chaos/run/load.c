@@ -121,6 +121,10 @@ static void count_faults(struct load *load, const struct nemesis *nemesis)
     const struct nemesis_record *records = nemesis_records(nemesis, &count);
     for (size_t i = 0; i < count; i++) {
         const struct nemesis_record *record = &records[i];
+        if (record->is_external && !record->is_automatic && record->proof == NEMESIS_PROVED) {
+            load->command.faults++;
+            load->command.had_traffic = true; /* It has chosen the moment of its own fault. */
+        }
         if (!spans_is_fault(record))
             continue;
         bool in_time = record->done_ns && record->done_ns <= load->seen_ns;

@@ -1,8 +1,6 @@
-/* Shows a real run in severd's web UI, for `sever run --page`.
+/* Shows a real run in severd's web UI, and tells severd the state of the nodes' processes.
  *
- * The checkers know only the faults of the nemesis. Any other fault could fail a correct cluster,
- * and an early heal could pass a broken one. severd therefore refuses all changes on the page's
- * port. It knows the network by itself, but must be told the state of the nodes' processes. */
+ * `sever run --page` only shows an experiment, so severd refuses all changes on the page's port. */
 #ifndef SEVER_CHAOS_RUN_PAGE_H
 #define SEVER_CHAOS_RUN_PAGE_H
 

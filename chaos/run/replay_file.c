@@ -6,6 +6,7 @@
 #include "chaos/nemesis/replay.h"
 #include "chaos/nemesis/roles.h"
 #include "chaos/run/project.h"
+#include "chaos/run/wrap.h"
 #include "chaos/verdict/regression.h"
 #include "proxy/base/monotonic.h"
 
@@ -32,14 +33,18 @@ int replay_file_write(const struct run_context *context, struct error *error)
     if (!cluster_mode_of(report->options.mode)->is_model)
         roles_record(&report->observed, &replay);
     text_append(&text, FORMAT_REPLAY_HEADER "\n");
-    bool edits =
-        report->options.network_given && !cluster_type_of(replay.cluster.network)->adopts_nodes;
+    if (context->options.wrap)
+        run_wrap_make_test(context, &replay, &text);
+    bool edits = (report->options.network_given || context->options.wrap) &&
+                 !cluster_type_of(replay.cluster.network)->adopts_nodes;
     int code = experiment_write(text_get(&context->text), context->text.length, &replay, &network,
                                 edits, &text, error);
     if (code == 0)
         code = report_write_file(report, "replay.yaml", &text, error);
     text_free(&text);
     free(replay.steps);
+    if (context->options.wrap)
+        free(replay.expectations);
     for (size_t i = 0; i < PATHS_COUNT; i++)
         free(replay.paths[i]);
     return code;

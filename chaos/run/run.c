@@ -27,6 +27,7 @@
 #include "chaos/experiment/expect/type.h"
 #include "chaos/experiment/format.h"
 #include "chaos/experiment/type.h"
+#include "chaos/nemesis/external.h"
 #include "chaos/nemesis/nemesis.h"
 #include "chaos/nemesis/startup.h"
 #include "chaos/run/context.h"
@@ -36,12 +37,14 @@
 #include "chaos/run/hold.h"
 #include "chaos/run/host_disk.h"
 #include "chaos/run/images.h"
+#include "chaos/run/live/live.h"
 #include "chaos/run/load.h"
 #include "chaos/run/node_logs.h"
 #include "chaos/run/page.h"
 #include "chaos/run/pod/kubernetes.h"
 #include "chaos/run/publish.h"
 #include "chaos/run/rehearsal.h"
+#include "chaos/run/wrap.h"
 #include "chaos/terminal/signals.h"
 #include "chaos/terminal/terminal.h"
 #include "chaos/verdict/input.h"
@@ -68,10 +71,27 @@ struct run {
     struct driver_setup driver_setup;
     struct address direct[EXPERIMENT_NODES_MAX]; /* the storage for driver_setup.direct */
     struct nemesis *nemesis;
+    struct live *live; /* This is NULL unless steps can arrive from outside. */
+    bool stops;        /* The command or the wrap has ended, and so does the timeline. */
     char waiting[ERROR_MESSAGE_MAX]; /* the reason that was printed last */
     uint64_t waiting_ns;             /* when it was printed */
     pthread_mutex_t roles_lock;
 };
+
+/* Returns whether steps can arrive from outside, or a page shows the nodes. */
+static bool is_supervised(const struct run *run)
+{
+    const struct run_options *options = &run->context->options;
+    const struct experiment *experiment = &run->context->experiment;
+    return !cluster_type_of(experiment->cluster.network)->adopts_nodes &&
+           (options->wrap || options->page_port ||
+            workload_type_of(experiment->workload.kind)->runs_command);
+}
+
+static bool lacks_load(const struct run *run)
+{
+    return run->context->options.wrap && !run->context->options.wrap->has_load;
+}
 
 /* ---- the event log --------------------------------------------------------------------------- */
 
@@ -124,6 +144,11 @@ static void on_step(void *argument, const struct nemesis_record *record)
                               step_replaces_pods(record->step->action));
     note_outage(run);
     events_print_step(&run->printer, record, record->evidence);
+}
+
+static void on_effect(void *argument, size_t node, const char *evidence)
+{
+    live_note_effect(((struct run *)argument)->live, node, evidence);
 }
 
 static void on_proof(void *argument, const struct nemesis_record *record)
@@ -187,12 +212,58 @@ static void note_requests(struct run *run, const struct workload_counts *now)
     nemesis_note_requests(run->nemesis, served, failed);
 }
 
+/* The roles that the nodes have now are the first ones of the new record. */
+static void forget_past(struct run *run)
+{
+    struct observations *observed = &run->context->report.observed;
+    struct event_log *event_log = &run->context->event_log;
+    if (live_awaits_step(run->live) || !external_forget_past(run->nemesis))
+        return;
+    observed->start_ns = nemesis_periods(run->nemesis)->items->begin_ns;
+    cluster_control_forget_logs(&run->control);
+    if (run->observer)
+        observer_forget(run->observer);
+    pthread_mutex_lock(&run->roles_lock);
+    node_set seen = 0;
+    size_t first = observed->role_count;
+    for (size_t i = observed->role_count; i-- > 0;) {
+        if (node_set_has(seen, observed->roles[i].node))
+            continue;
+        seen |= node_set_of(observed->roles[i].node);
+        observed->roles[--first] = observed->roles[i];
+        observed->roles[first].at_ns = observed->start_ns;
+    }
+    observed->role_count -= first;
+    if (first)
+        memmove(observed->roles, observed->roles + first,
+                observed->role_count * sizeof(*observed->roles));
+    pthread_mutex_unlock(&run->roles_lock);
+    event_log_restart(event_log, observed->start_ns);
+    event_log_print(event_log, observed->start_ns, EVENT_LOG_PLAIN,
+                    "the record is full, so it begins again with the faults that are active");
+}
+
+/* A verdict needs the whole record, so a wrap with a load ends when that is full. */
+static bool follow_wrap(struct run *run, const struct run_wrap *wrap)
+{
+    pthread_mutex_lock(&run->roles_lock);
+    size_t role_count = run->context->report.observed.role_count;
+    pthread_mutex_unlock(&run->roles_lock);
+    bool is_full = run_wrap_is_full(run->context, run->nemesis, role_count);
+    if (is_full && wrap->has_load)
+        event_log_print(&run->context->event_log, monotonic_now_ns(), EVENT_LOG_PLAIN,
+                        "the record is full, so the load ends");
+    bool ends = wrap->on_tick(wrap->context, run->cluster, run->nemesis);
+    if (is_full && !wrap->has_load)
+        forget_past(run);
+    return ends || (is_full && wrap->has_load);
+}
+
 static void on_tick(void *argument, uint64_t now_ns, const uint8_t *side)
 {
     struct run *run = argument;
     struct workload_counts now[EXPERIMENT_NODES_MAX];
-    if (run->context->options.page_port &&
-        !cluster_type_of(run->context->experiment.cluster.network)->adopts_nodes)
+    if (!run->live && run->context->options.page_port && is_supervised(run))
         run_page_update(&run->page, run->cluster);
     adjust_stalls(run);
     if (!run->load.experiment)
@@ -202,6 +273,11 @@ static void on_tick(void *argument, uint64_t now_ns, const uint8_t *side)
     load_tick(&run->load, now);
     note_requests(run, now);
     events_print_sides(&run->printer, now_ns, side, now);
+    if (run->live)
+        live_turn(run->live, run->load.clients || run->load.probes[0] ? now : NULL);
+    run->stops |= run->load.command_ended;
+    if (run->context->options.wrap && !run->stops)
+        run->stops = follow_wrap(run, run->context->options.wrap);
 }
 
 /* ---- the run --------------------------------------------------------------------------------- */
@@ -383,12 +459,13 @@ static void begin_timeline(struct run *run, uint64_t start_ns)
         .start_ns = start_ns,
         .events = {.context = run,
                    .on_step = on_step,
+                   .on_effect = on_effect,
                    .on_proof = on_proof,
                    .on_takeover = on_takeover,
                    .on_exit = on_exit_by_itself,
                    .on_stall = on_stall,
                    .on_tick = on_tick},
-        .stop = &run->load.command_ended,
+        .stop = &run->stops,
     };
     if (run->context->options.origin)
         setup.branch = run->context->options.origin->branch;
@@ -404,10 +481,10 @@ static int start_observing(struct run *run, struct error *error)
 static int start_cluster(struct run *run, uint64_t deadline_ns, struct error *error)
 {
     int code = cluster_start_nodes(run->cluster, deadline_ns, error);
-    if (code == 0)
+    if (code == 0 && (!lacks_load(run) || run->context->experiment.cluster.leader_line))
         code = start_observing(run, error);
     fill_workload_setup(run);
-    return code < 0 ? code : prepare_load(run, deadline_ns, error);
+    return code < 0 || lacks_load(run) ? code : prepare_load(run, deadline_ns, error);
 }
 
 static int play_startup(void *argument, uint64_t for_ns, struct error *error)
@@ -454,15 +531,18 @@ static int create_cluster(struct run *run, struct error *error)
 {
     const struct experiment *experiment = &run->context->experiment;
     const struct run_origin *origin = run->context->options.origin;
+    const struct run_wrap *wrap = run->context->options.wrap;
     struct cluster_setup setup = {
         .experiment = experiment,
+        .subnet = wrap ? wrap->subnet : NULL,
         .directory = run->context->absolute,
         .directory_fd = run->context->directory_fd,
         .file_directory = run->file_directory,
         .seed = experiment->seed,
         .control_port = run->context->options.page_port,
-        .is_port_read_only = run->context->options.page_port != 0,
-        .is_unattended = !run->context->options.hold,
+        .is_port_read_only = run->context->options.page_port && !wrap,
+        .is_unattended = !run->context->options.hold && !wrap,
+        .is_supervised = is_supervised(run),
         .extra_arguments = run->context->options.extra,
         .extra_count = run->context->options.extra_count,
         .abort_fd = run->context->abort_fd,
@@ -474,7 +554,7 @@ static int create_cluster(struct run *run, struct error *error)
         .ruleset = origin ? origin->ruleset : NULL,
         .context = run,
     };
-    if (cluster_type_of(experiment->cluster.network)->creates_namespaces)
+    if (!wrap && cluster_type_of(experiment->cluster.network)->creates_namespaces)
         event_log_print(&run->context->event_log, monotonic_now_ns(), EVENT_LOG_PROGRESS,
                         "creating a lab for %zu nodes and %u clients",
                         experiment->cluster.node_count, experiment->workload.clients);
@@ -532,6 +612,24 @@ static int bring_up(struct run *run, struct error *error)
     else if (code != -ECANCELED)
         directory_print_if_closed(run->context->absolute, experiment->cluster.user);
     return code;
+}
+
+/* Without a load, nothing waits for the nodes, which may be programs that never serve. */
+static int bring_up_wrapped(struct run *run, const struct run_wrap *wrap, struct error *error)
+{
+    struct experiment *experiment = &run->context->experiment;
+    int code = create_cluster(run, error) ?: wrap->on_created(wrap->context, run->cluster, error);
+    if (code < 0)
+        return code;
+    run->context->report.severd_status = json_incref(cluster_severd_status(run->cluster));
+    uint64_t usual_ns = defaults_begin_first_start(experiment), began_ns = monotonic_now_ns();
+    code = start_cluster(run, began_ns + experiment->cluster.ready_within_ns, error);
+    defaults_end_first_start(experiment, usual_ns, monotonic_now_ns() - began_ns);
+    if (code < 0)
+        return code;
+    run_page_update(&run->page, run->cluster);
+    signals_allow_finish();
+    return wrap->on_started(wrap->context, run->cluster, error);
 }
 
 static void stop_observing(struct run *run)
@@ -631,6 +729,57 @@ static void end_stalls(struct run *run)
         run->context->report.observed.thread_stalls = stalls_end();
 }
 
+static void accept_steps(struct run *run)
+{
+    if (is_supervised(run))
+        run->live = live_create(&(struct live_setup){&run->context->experiment, &run->control,
+                                                     run->nemesis, &run->page});
+}
+
+/* The duration of a wrap is known only afterwards. */
+static void end_timeline(struct run *run)
+{
+    struct observations *observed = &run->context->report.observed;
+    live_end(run->live);
+    if (run->context->options.wrap)
+        run->context->experiment.duration_ns = monotonic_now_ns() - observed->start_ns;
+}
+
+static void collect_records(struct run *run)
+{
+    struct observations *observed = &run->context->report.observed;
+    observed->records = nemesis_records(run->nemesis, &observed->record_count);
+    observed->logs = run->control.logs;
+    observed->sidecar_logs = run->control.sidecar_logs;
+    stop_observing(run); /* The observer would record role changes caused by the shutdown. */
+}
+
+/* The nodes of a wrap may have been down for long, so nothing is awaited at the end. */
+static int play_without_load(struct run *run, struct error *error)
+{
+    const struct run_wrap *wrap = run->context->options.wrap;
+    struct observations *observed = &run->context->report.observed;
+    uint64_t next_ns = 0;
+    int code = 0;
+    run->load = (struct load){.experiment = &run->context->experiment, .cluster = run->cluster};
+    begin_timeline(run, monotonic_now_ns());
+    accept_steps(run);
+    while (code == 0 && !run->stops) {
+        code = nemesis_advance(run->nemesis, &next_ns, error);
+        if (code == 0 && !run->stops)
+            code = nemesis_await_turn(run->nemesis, next_ns, error);
+    }
+    end_timeline(run);
+    observed->history = &run->load.history;
+    observed->end_ns = monotonic_now_ns();
+    if (code == 0 && nemesis_finish(run->nemesis, &(struct error){0}) == 0)
+        observed->periods = nemesis_periods(run->nemesis);
+    collect_records(run);
+    observed->exits = nemesis_exits(run->nemesis, &observed->exit_count);
+    wrap->on_end(wrap->context, run->cluster);
+    return code;
+}
+
 static int play(struct run *run, struct error *error)
 {
     const struct experiment *experiment = &run->context->experiment;
@@ -651,7 +800,9 @@ static int play(struct run *run, struct error *error)
     }
     events_print_load(&run->printer, start_ns);
     adjust_stalls(run);
+    accept_steps(run);
     code = load_play(&run->load, run->nemesis, error);
+    end_timeline(run);
     end_stalls(run);
     if (code == 0)
         code = load_drain(&run->load, run->nemesis, error);
@@ -679,10 +830,7 @@ static int play(struct run *run, struct error *error)
         text_append(&report->verdicts.warnings,
                     "the machine was overloaded and stalled the run for %.2f s in total\n",
                     (double)nemesis_periods(run->nemesis)->stalled_ns / (double)NS_PER_S);
-    report->observed.records = nemesis_records(run->nemesis, &report->observed.record_count);
-    report->observed.logs = run->control.logs;
-    report->observed.sidecar_logs = run->control.sidecar_logs;
-    stop_observing(run); /* The observer would record role changes caused by the shutdown. */
+    collect_records(run);
     if (run->context->options.hold && !signals_count()) {
         if (code == 0)
             nemesis_check_exits(run->nemesis, NULL);
@@ -731,21 +879,26 @@ static void perform(struct run *run)
 {
     struct error error = {0};
     const struct run_origin *origin = run->context->options.origin;
+    const struct run_wrap *wrap = run->context->options.wrap;
     int code = run->context->experiment.startup_ns
                    ? rehearsal_run(run->context, rehearse, run, &error)
                    : 0;
     if (code == 0)
         code = begin_stalls(&run->context->experiment, &error);
     if (code == 0)
-        code = bring_up(run, &error);
+        code = wrap ? bring_up_wrapped(run, wrap, &error) : bring_up(run, &error);
     if (code == 0)
-        code = play(run, &error);
+        code = lacks_load(run) ? play_without_load(run, &error) : play(run, &error);
     end_stalls(run);
     host_disk_look(&run->host_disk, &run->context->report, NULL);
     if (code < 0)
         report_set_run_error(&run->context->report, &error);
     announce_shutdown(run);
-    if (run->context->holds)
+    /* A page gets its verdict from severd, which therefore stays until that is known. */
+    bool shows_verdict = run->live && run->context->options.page_port && !lacks_load(run);
+    if (shows_verdict && !run->context->holds)
+        cluster_end_nodes(run->cluster);
+    if (run->context->holds || shows_verdict)
         collect_log_tails(run);
     else
         bring_down(run);
@@ -754,6 +907,12 @@ static void perform(struct run *run)
     if (origin && origin->prepare_report)
         origin->prepare_report(run->context);
     run_context_conclude(run->context);
+    if (shows_verdict)
+        live_show_verdict(run->live, &run->context->result);
+    if (shows_verdict && !run->context->holds) {
+        cluster_destroy(run->cluster);
+        run->cluster = NULL;
+    }
 }
 
 static void release(void *state)
@@ -762,6 +921,7 @@ static void release(void *state)
     if (run->context->holds && !signals_count())
         hold_cluster(run->context, run->cluster, run->nemesis, run->context->abort_fd);
     bring_down(run);
+    live_destroy(run->live);
     nemesis_destroy(run->nemesis);
     cluster_control_free(&run->control);
     load_free(&run->load);

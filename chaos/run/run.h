@@ -8,6 +8,7 @@
 #include "chaos/report/report.h"
 
 struct run_context;
+struct run_wrap;
 struct experiment;
 struct real_cluster;
 
@@ -55,6 +56,7 @@ struct run_options { /* The strings are borrowed. */
     char **extra; /* These are appended to each node's command. NULL selects those of the file. */
     size_t extra_count;
     const struct run_origin *origin; /* This is NULL outside a pod or guest. */
+    struct run_wrap *wrap;           /* This is NULL unless the cluster is wrapped (wrap.h). */
     struct virtual_options virtual;
 };
 

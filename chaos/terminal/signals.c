@@ -12,11 +12,13 @@
 static int abort_fd = -1;
 static volatile sig_atomic_t caught; /* the last signal, or 0 */
 static volatile sig_atomic_t count;
-static atomic_bool stop;
+static atomic_bool stop, allows_finish, asks_to_finish;
 
 static void on_signal(int number)
 {
     int saved = errno;
+    if (allows_finish && !atomic_exchange(&asks_to_finish, true))
+        return;
     caught = number;
     count++;
     stop = true;
@@ -47,6 +49,16 @@ void signals_catch(bool catch)
             sigaction(numbers[i], &action, NULL);
     }
     sigaction(SIGPIPE, &ignore, NULL);
+}
+
+void signals_allow_finish(void)
+{
+    allows_finish = true;
+}
+
+bool signals_ask_to_finish(void)
+{
+    return asks_to_finish;
 }
 
 const atomic_bool *signals_stop(void)

@@ -14,6 +14,9 @@ void signals_close(void);
 /* Catches SIGINT, SIGTERM and SIGHUP, or restores their default action. A signal that was inherited
  * as ignored, as under nohup, stays ignored. SIGPIPE is ignored in either case. */
 void signals_catch(bool catch);
+/* Lets the next signal only ask the command to finish its work. It then counts as no signal. */
+void signals_allow_finish(void);
+bool signals_ask_to_finish(void);
 /* Returns a flag that a signal sets. It is for computations that never poll. */
 const atomic_bool *signals_stop(void);
 /* Returns the number of signals that were caught. */

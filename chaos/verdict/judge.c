@@ -47,14 +47,15 @@ bool judge_command_may_fail(const struct experiment *experiment,
                 .success);
 }
 
-/* Among random faults, some are bound to meet idle links or dead nodes. A command that failed, and
+/* Among random and external faults, some are bound to meet idle links or dead nodes. A command that failed, and
  * a node that never responded again, are still not acceptable. */
 bool judge_step_blocks(const struct experiment *experiment, const struct observations *observed,
                        const struct nemesis_record *record)
 {
     const struct periods *periods = observed->periods;
     enum step_failure on_failure = step_type_of(record->step->action)->on_failure;
-    if (record->proof != NEMESIS_UNPROVED || judge_command_may_fail(experiment, observed, record))
+    if (record->proof != NEMESIS_UNPROVED || record->is_external ||
+        judge_command_may_fail(experiment, observed, record))
         return false;
     if (fault_policy_of(experiment)->needs_every_fault || on_failure == STEP_BLOCKS_PASS ||
         record->is_skipped)

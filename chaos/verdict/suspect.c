@@ -271,6 +271,15 @@ static void suspect_step(const struct judge *judge, const struct nemesis_record 
     }
 }
 
+/* A command that sets faults itself would do so in the control run too. */
+static bool has_external_fault(const struct observations *observed)
+{
+    for (size_t i = 0; i < observed->record_count; i++)
+        if (observed->records[i].is_external && !observed->records[i].is_refused)
+            return true;
+    return false;
+}
+
 /* A service that exits with 0 may have finished its work. Any other crash stands by itself. */
 static void suspect_jobs(const struct judge *judge)
 {
@@ -297,7 +306,8 @@ void judge_find_suspects(const struct judge *judge)
         judge_suspect(
             judge->findings,
             (struct test_suspect){TEST_COMMAND, .status = observed->command->status,
-                                  .needs_fault = judge->experiment->workload.needs_fault},
+                                  .needs_fault = judge->experiment->workload.needs_fault ||
+                                                 has_external_fault(observed)},
             "the command fails without any fault too: make it pass without faults, or add "
             "'needs_fault: true' to the workload if it waits for the effect of a fault");
     for (size_t i = 0; i < observed->record_count; i++)

@@ -1,6 +1,34 @@
 /* Implements `severctl status`. */
+#include <string.h>
+
 #include "ctl/command.h"
 #include "ctl/format/format.h"
+
+/* Returns an empty list if severd lacks the endpoint, or keeps it from this user. */
+static json_t *get_list(struct session *session, const char *path, const char *key)
+{
+    json_t *response = NULL;
+    if (!session->kubernetes)
+        wire_client_request(session->client, "GET", path, NULL, &response, &(struct error){0});
+    json_t *list = json_incref(json_object_get(response, key)) ?: json_array();
+    json_decref(response);
+    return list;
+}
+
+static json_t *list_active(struct session *session)
+{
+    json_t *clocks = get_list(session, "/v1/clocks", "clocks");
+    json_t *nodes = get_list(session, "/v1/run", "nodes");
+    for (size_t i = json_array_size(clocks); i-- > 0;)
+        if (!format_clock_is_shifted(json_array_get(clocks, i)))
+            json_array_remove(clocks, i);
+    for (size_t i = json_array_size(nodes); i-- > 0;)
+        if (strcmp(json_text_at(json_array_get(nodes, i), "state"), "running") == 0 &&
+            !json_object_get(json_array_get(nodes, i), "disk"))
+            json_array_remove(nodes, i);
+    return json_pack("{s:o, s:o, s:o}", "faults", get_list(session, "/v1/faults", "faults"),
+                     "clocks", clocks, "nodes", nodes);
+}
 
 int ctl_run_status(struct session *session, const struct arguments *arguments)
 {
@@ -9,6 +37,8 @@ int ctl_run_status(struct session *session, const struct arguments *arguments)
     int code = session_request(session, "GET", "/v1/status", NULL, &status);
     if (code)
         return code;
+    if (!session->kubernetes)
+        json_object_set_new(status, "active", list_active(session));
     if (session->json)
         session_print_json(session, status);
     else

@@ -120,6 +120,49 @@ static void format_kubernetes(struct text *text, json_t *status, json_t *kuberne
     }
 }
 
+static void append_node_faults(struct text *text, json_t *node)
+{
+    static const char *const steps[][2] = {{"kill", "was killed"},
+                                           {"stop", "was stopped"},
+                                           {"pause", "is paused"},
+                                           {"power-off", "has no power"}};
+    const char *name = json_text_at(node, "name"), *state = json_text_at(node, "exit");
+    for (size_t i = 0; i < sizeof(steps) / sizeof(steps[0]); i++)
+        if (strcmp(json_text_at(node, "step"), steps[i][0]) == 0)
+            state = steps[i][1];
+    if (strcmp(json_text_at(node, "state"), "running") != 0)
+        text_append(text, "node         %s %s\n", name, *state ? state : "is down");
+    if (json_object_get(node, "disk"))
+        text_append(text, "disk         %s: %s\n", name, json_text_at(node, "disk"));
+}
+
+static void append_active(struct text *text, json_t *active)
+{
+    enum { FAULTS_SHOWN = 20 };
+    json_t *faults = json_object_get(active, "faults"), *item;
+    size_t i;
+    for (i = 0; i < json_array_size(faults) && i < FAULTS_SHOWN; i++) {
+        struct text parameters = {0};
+        item = json_array_get(faults, i);
+        format_fault_parameters(&parameters, item);
+        text_append(text, "fault        %s: %s on ", json_text_at(item, "name"),
+                    json_text_at(item, "type"));
+        format_fault_place(text, item);
+        text_append(text, "%s%s\n", parameters.length ? ", " : "", text_get(&parameters));
+        text_free(&parameters);
+    }
+    if (i < json_array_size(faults))
+        text_append(text, "fault        and %zu more (severctl faults)\n",
+                    json_array_size(faults) - i);
+    json_array_foreach(json_object_get(active, "clocks"), i, item)
+    {
+        text_append(text, "clock        %s: ", json_text_at(item, "node"));
+        format_clock_shift(text, item);
+        text_append(text, "\n");
+    }
+    json_array_foreach(json_object_get(active, "nodes"), i, item) append_node_faults(text, item);
+}
+
 void format_status(struct text *text, json_t *status, const char *url)
 {
     if (json_object_get(status, "kubernetes")) {
@@ -147,6 +190,7 @@ void format_status(struct text *text, json_t *status, const char *url)
     format_count(text, format_number(status, "faults"), "fault");
     text_append(text, "\n");
     append_cut_summary(text, status);
+    append_active(text, json_object_get(status, "active"));
     append_ending(text, json_object_get(status, "ending"));
     text_append(text,
                 "connections  %" PRId64 " open of %" PRId64 "; UDP sessions %" PRId64

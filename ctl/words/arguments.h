@@ -77,6 +77,8 @@
     ROW(TORN, torn, "--torn", NULL, "let some sectors of unsynced writes survive")                 \
     ROW(PATH, path, "--path", "PATTERN", "affect only matching files, such as '*.wal'")            \
     ROW(SEED, seed, "--seed", "N", "choose the torn sectors or the damage by this seed")           \
+    ROW(WITHIN, within, "--within", "DURATION", "give up after this time (default: 60s)")          \
+    ROW(FOLLOW, follow, "--follow", NULL, "keep printing new lines")                               \
     ROW(FORCE, force, "--force", NULL, "ignore the version number in the file")                    \
     ROW(ANYWAY, anyway, "--anyway", NULL, "run the program even if its clock can't be shifted")    \
     ROW(PRIVILEGED, privileged, "--privileged", NULL,                                              \

@@ -13,6 +13,9 @@ struct synonym {
 static const struct synonym commands[] = {
     {"bandwidth throttle", "rate"},
     {"packet-loss", "loss"},
+    {"crash", "kill"},
+    {"start", "restart"},
+    {"log", "logs"},
     {"node", "nodes"},
     {"link", "links"},
     {"route", "routes"},
@@ -38,8 +41,7 @@ static const struct synonym command_advice[] = {
     {"clear fast restore recover reconnect unpartition",
      "use severctl heal to remove all partitions, and severctl faults clear to remove all faults"},
     {"skew clock-skew bump drift strobe time", "use severctl clock n1 +2s drift 50ppm"},
-    {"kill crash pause resume stop start restart nemesis",
-     "process faults are steps of an experiment (sever run); in a lab, see severctl lab --help"},
+    {"nemesis", "random faults belong to an experiment (sever run)"},
     {"up down ps", "use severctl lab up, severctl lab down or severctl lab status"},
     {"tcpdump dump sniff", "use severctl capture"},
     {"run sim check report wrap init", "this is a command of sever, not of severctl"},
@@ -54,7 +56,7 @@ static const struct synonym option_advice[] = {
     {"--upstream --downstream --stream",
      ": write a one-way link ('n1->n2'), or --route NAME with --direction upstream or downstream"},
     {"--attribute", ": write KEY=VALUE, such as jitter=20ms"},
-    {"--time --timeout --ttl", ": use --for DURATION to end a fault or partition automatically"},
+    {"--time --timeout --ttl", ": use --for DURATION to end a fault, or --within to limit a wait"},
     {NULL, NULL},
 };
 

@@ -213,6 +213,8 @@ void api_configure(struct api *api, const struct api_options *options)
     api->options = *options;
     snprintf(api->token, sizeof(api->token), "%s", options->token ? options->token : "");
     api->options.token = api->token;
+    if (options->supervisor_fd)
+        api_supervisor_open(api, *options->supervisor_fd);
 }
 
 void api_destroy(struct api *api)
@@ -223,6 +225,7 @@ void api_destroy(struct api *api)
     api_doctor_close(api);
     api_lab_changes_close(api);
     api_adopted_close(api);
+    api_supervisor_close(api);
     api_listeners_close(&api->listeners);
     for (size_t i = 0; i < api->server_count; i++)
         close(api->servers[i].listener);
@@ -275,6 +278,7 @@ void api_run(struct api *api, uint64_t now_ns)
     if (api->backend.captures.take_wake)
         api_captures_run(api);
     api_doctor_run(api);
+    api_supervisor_run(api);
     api->listeners.resumed = api->resumed = false;
     accept_on_all(api);
     for (size_t i = 0; i < api->server_count; i++)

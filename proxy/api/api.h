@@ -247,6 +247,7 @@ struct api_options {
     bool tcp_read_only;   /* Changes are accepted only on Unix sockets. */
     bool proxy_metrics;   /* GET /metrics includes toxiproxy_proxy_*. */
     bool runtime_metrics; /* GET /metrics includes process_*. */
+    const int *supervisor_fd; /* the socket of supervisor.h, or NULL */
 };
 /* Copies the options. Call this before the first api_run. By default, there is no token, and the
  * Host header must be a loopback name. */

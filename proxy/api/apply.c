@@ -24,17 +24,29 @@ static int code_of_failure(int code, const char *place)
     }
 }
 
+int api_change(struct api *api, const struct ruleset *next, const char *by, struct error *error)
+{
+    const struct api_backend *backend = &api->backend;
+    json_t *changes = api_describe_changes(backend->current(backend->context), next);
+    json_t *difference = api_supervisor_describe(api, backend->current(backend->context), next, by);
+    int code = backend->change(backend->context, next, by, error);
+    if (code == 0) {
+        api_listeners_report_change(&api->listeners, backend->current(backend->context)->version,
+                                    by, changes);
+        api_supervisor_report(api, json_incref(difference));
+    }
+    json_decref(difference);
+    json_decref(changes);
+    return code;
+}
+
 int api_apply(struct api_call *call, const struct ruleset *next, struct error *error)
 {
-    struct api *api = call->api;
-    int code = api_check_change(call, next, error);
+    int code =
+        api_check_change(call, next, error) ?: api_supervisor_check_change(call, next, error);
     if (code < 0)
         return code;
-    json_t *changes = api_describe_changes(api_current(call), next);
-    code = api->backend.change(api->backend.context, next, call->by, error);
-    if (code == 0)
-        api_listeners_report_change(&api->listeners, api_current(call)->version, call->by, changes);
-    json_decref(changes);
+    code = api_change(call->api, next, call->by, error);
     return code_of_failure(code, error->place);
 }
 
@@ -54,5 +66,6 @@ void api_note_change(struct api *api, const struct ruleset *before, const struct
 {
     json_t *changes = api_describe_changes(before, after);
     api_listeners_report_change(&api->listeners, after->version, by, changes);
+    api_supervisor_report(api, api_supervisor_describe(api, before, after, by));
     json_decref(changes);
 }

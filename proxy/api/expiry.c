@@ -27,24 +27,20 @@ static bool has_expired(const struct ruleset_span *span, uint64_t now_ns)
 /* Returns false if the backend refuses the change. */
 static bool remove_expired(struct api *api)
 {
-    struct ruleset before, next;
+    struct ruleset next;
     struct error error = {0};
     char text[ERROR_PLACE_MAX + ERROR_MESSAGE_MAX];
-    ruleset_copy(&before, api->backend.current(api->backend.context));
-    ruleset_copy(&next, &before);
+    ruleset_copy(&next, api->backend.current(api->backend.context));
     for (size_t i = next.partition_count; i-- > 0;)
         if (has_expired(&next.partitions[i].span, api->now_ns))
             ruleset_remove_partition(&next, next.partitions[i].name);
     for (size_t i = next.fault_count; i-- > 0;)
         if (has_expired(&next.faults[i].span, api->now_ns))
             ruleset_remove_fault(&next, next.faults[i].name);
-    bool done = api->backend.change(api->backend.context, &next, "severd", &error) == 0;
-    if (done)
-        api_note_change(api, &before, api->backend.current(api->backend.context), "severd");
-    else
+    bool done = api_change(api, &next, "severd", &error) == 0;
+    if (!done)
         log_warn("cannot remove expired partitions and faults yet: %s",
                  error_text(&error, text, sizeof(text)));
-    ruleset_free(&before);
     ruleset_free(&next);
     return done;
 }

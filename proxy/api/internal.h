@@ -13,6 +13,7 @@
 #include "proxy/api/api.h"
 #include "proxy/api/expiry.h"
 #include "proxy/api/listeners.h"
+#include "proxy/api/supervisor.h"
 #include "proxy/api/v1/captures.h"
 #include "proxy/api/v1/doctor.h"
 #include "proxy/api/v1/lab_changes.h"
@@ -66,6 +67,7 @@ struct api {
     struct api_wait *adopting; /* the queue of adoptions and releases, whose head is in progress */
     struct api_capture_streams captures;
     struct api_doctor doctor;
+    struct api_supervisor supervisor;
     struct api_options options;
     char token[API_TOKEN_MAX]; /* options.token points here */
     struct random_stream request_ids;
@@ -161,6 +163,9 @@ void api_choose_name(const struct ruleset *ruleset, const char *prefix,
 
 /* apply.c */
 
+/* Activates `next` without asking for permissions, and notifies the listeners and the supervisor.
+ * Returns the backend's result. */
+int api_change(struct api *api, const struct ruleset *next, const char *by, struct error *error);
 /* Activates `next` and notifies the listeners. Returns 0, or a negative errno that status_of maps
  * to a fitting status. error->code may differ, and be that of the failed system call. */
 int api_apply(struct api_call *call, const struct ruleset *next, struct error *error);
@@ -218,6 +223,11 @@ int api_list_processes(struct api_call *call, struct error *error);
 int api_put_process(struct api_call *call, struct error *error);
 int api_put_lab_process(struct api_call *call, struct error *error);
 int api_restart_lab_process(struct api_call *call, struct error *error);
+int api_get_run(struct api_call *call, struct error *error);
+int api_play_step(struct api_call *call, struct error *error);
+int api_wait_for_cluster(struct api_call *call, struct error *error);
+int api_list_disks(struct api_call *call, struct error *error);
+int api_get_log(struct api_call *call, struct error *error);
 int api_add_lab_port(struct api_call *call, struct error *error);
 int api_remove_lab_port(struct api_call *call, struct error *error);
 int api_list_lab_connections(struct api_call *call, struct error *error);

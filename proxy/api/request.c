@@ -336,6 +336,8 @@ static unsigned status_of(int code)
         return MHD_HTTP_CONTENT_TOO_LARGE;
     case EBUSY:
         return MHD_HTTP_SERVICE_UNAVAILABLE;
+    case ETIME:
+        return MHD_HTTP_GATEWAY_TIMEOUT;
     case EINVAL: /* Most of the following errors come from binding an address. */
     case E2BIG:
     case EADDRINUSE:

@@ -151,7 +151,9 @@ static struct api_options api_options_of(const struct daemon *daemon)
                                 .trust_user = options->trust_user,
                                 .tcp_read_only = options->tcp_read_only,
                                 .proxy_metrics = options->proxy_metrics,
-                                .runtime_metrics = options->runtime_metrics};
+                                .runtime_metrics = options->runtime_metrics,
+                                .supervisor_fd =
+                                    options->has_supervisor_fd ? &options->supervisor_fd : NULL};
 }
 
 static void log_ready(const struct daemon *daemon)
@@ -243,6 +245,8 @@ int main(int argc, char **argv)
         result = ready_check("--ready-fd", daemon.options.ready_fd, &error);
     if (!result && daemon.options.has_change_fd)
         result = ready_check("--change-fd", daemon.options.change_fd, &error);
+    if (!result && daemon.options.has_supervisor_fd)
+        result = ready_check("--supervisor-fd", daemon.options.supervisor_fd, &error);
     if (result) {
         fprintf(stderr, "severd: %s\n", error_text(&error, text, sizeof(text)));
         return EXIT_BAD_USAGE;

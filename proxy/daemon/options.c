@@ -131,6 +131,8 @@ static const struct option_row own_rows[] = {
      option_read_integer, AT(ready_fd), .minimum = 1, .maximum = INT32_MAX},
     {"--change-fd", "N", "add 1 to the eventfd N before each change of the ruleset",
      option_read_integer, AT(change_fd), GIVEN(has_change_fd), .maximum = INT32_MAX},
+    {"--supervisor-fd", "N", "pass steps on to the sever at the other end of the socket N",
+     option_read_integer, AT(supervisor_fd), GIVEN(has_supervisor_fd), .maximum = INT32_MAX},
     {"--log-level", "LEVEL", "log at the level error, warn, info or debug [info]", read_log_level,
      AT(log_level), GIVEN(log_level_given)},
     {"--healthcheck", NULL, "exit with status 0 if a severd responds at ADDRESS", read_action,

@@ -43,6 +43,8 @@ struct options {
     int ready_fd; /* This is 0 if --ready-fd was not given. */
     int change_fd;
     bool has_change_fd;
+    int supervisor_fd;
+    bool has_supervisor_fd;
     enum log_level log_level;
     bool log_level_given;
 };

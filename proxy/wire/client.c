@@ -3,12 +3,15 @@
  * message that a user can act on: severd is not running, it is slow, another program answers on its
  * port, or severd returned its own message and location. */
 #include <errno.h>
+#include <fcntl.h>
 #include <inttypes.h>
 #include <pthread.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/un.h>
 
+#include "proxy/base/kernel.h"
 #include "proxy/base/monotonic.h"
 #include "proxy/base/text.h"
 #include "proxy/wire/client_internal.h"
@@ -62,6 +65,17 @@ static bool is_header_text(const char *text)
     return true;
 }
 
+/* A path that is too long for a socket's address is reached through a descriptor. */
+static char *name_socket(const char *path, int *fd)
+{
+    struct text name = {0};
+    if (strlen(path) < sizeof((struct sockaddr_un){0}.sun_path) ||
+        (*fd = open(path, O_PATH | O_CLOEXEC)) < 0)
+        return memory_copy_text(path);
+    text_append(&name, "/proc/self/fd/%d", *fd);
+    return name.data;
+}
+
 /* `token` is "" if there is none. */
 static struct wire_client *make_client(CURL *curl, const char *url, bool unix_socket,
                                        const char *by, const char *token)
@@ -76,7 +90,8 @@ static struct wire_client *make_client(CURL *curl, const char *url, bool unix_so
     size_t length = strlen(made->base);
     if (made->base[length - 1] == '/')
         made->base[length - 1] = '\0';
-    made->socket_path = unix_socket ? memory_copy_text(url + 5) : NULL;
+    made->socket_fd = -1;
+    made->socket_path = unix_socket ? name_socket(url + 5, &made->socket_fd) : NULL;
     made->by = memory_copy_text(by);
     made->token = token[0] ? memory_copy_text(token) : NULL;
     made->timeout_ns = DEFAULT_TIMEOUT_NS;
@@ -145,6 +160,7 @@ void wire_client_destroy(struct wire_client *client)
     free(client->url);
     free(client->base);
     free(client->socket_path);
+    kernel_close(&client->socket_fd);
     free(client->by);
     free(client->token);
     free(client);

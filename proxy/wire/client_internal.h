@@ -14,6 +14,7 @@ struct wire_client {
     char *url;         /* the given URL without its token */
     char *base;        /* the URL to which paths are appended */
     char *socket_path; /* the Unix socket's path, or NULL */
+    int socket_fd;     /* That path refers to this descriptor, unless it is -1. */
     char *by;
     char *token; /* the bearer token, or NULL */
     uint64_t timeout_ns;

@@ -3,7 +3,6 @@
 #ifndef SEVER_WIRE_LAB_DISK_H
 #define SEVER_WIRE_LAB_DISK_H
 
-#define LAB_DISK_SOCKET "disks.sock" /* sever wrap listens here, beside severd.sock. */
 #define LAB_DISK_DEVICE "/dev/fuse"
 #define LAB_DISK_ADVICE                                                                            \
     "run modprobe fuse and chmod 666 /dev/fuse as root; a Docker container needs --device "        \

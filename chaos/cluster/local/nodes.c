@@ -25,6 +25,7 @@
 #include "chaos/cluster/script.h"
 #include "chaos/experiment/experiment.h"
 #include "chaos/experiment/placeholders.h"
+#include "chaos/experiment/type.h"
 #include "proxy/base/monotonic.h"
 #include "proxy/clock/clock_page.h"
 #include "proxy/clock/clock_program.h"
@@ -79,10 +80,11 @@ static void add_clock(struct real_cluster *cluster, const char *page, struct clu
 {
     char ***words = &node->local->environment;
     const char *library = clock_library(cluster);
-    /* A run without a clock step leaves its programs alone. In wrap, which has no duration,
-     * severctl may set a clock at any time. */
+    /* A run without a clock step leaves its programs alone. In wrap, which has no duration, and
+     * under a command, severctl may set a clock at any time. */
     bool wanted = shifts_clocks(cluster->experiment);
-    if (!wanted && cluster->experiment->duration_ns != 0)
+    if (!wanted && cluster->experiment->duration_ns != 0 &&
+        !workload_type_of(cluster->experiment->workload.kind)->runs_command)
         return;
     if (!page || !library || access(library, R_OK) < 0)
         return;

@@ -295,7 +295,8 @@ static node_set find_available(const struct generator *generator)
     node_set nodes = generator->healthy;
     for (size_t i = 0; i < generator->node_count && nemesis->played; i++)
         if (nemesis->state.exit[i] == CHECK_EXIT_NONE &&
-            nemesis->records[nemesis->nodes[i].process_record].owned_step)
+            nemesis->records[nemesis->nodes[i].process_record].owned_step &&
+            !nemesis->records[nemesis->nodes[i].process_record].is_external)
             nodes |= node_set_of(i);
     return nodes;
 }

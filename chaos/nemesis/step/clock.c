@@ -18,7 +18,8 @@ int nemesis_set_clock(struct nemesis *nemesis, size_t node, const struct clock_r
                       struct error *error)
 {
     uint64_t requested_ns = nemesis_now(nemesis);
-    int code = nemesis->cluster->set_clock(nemesis->context, node, rule, error);
+    int code =
+        nemesis->adopted_ns ? 0 : nemesis->cluster->set_clock(nemesis->context, node, rule, error);
     if (code < 0)
         return code;
     nemesis_note_clock(nemesis, node, rule);

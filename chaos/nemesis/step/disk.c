@@ -103,6 +103,7 @@ static int damage_disk(struct nemesis *nemesis, size_t record, size_t index,
                  (code > 0 || nemesis->records[record].proof == NEMESIS_PENDING);
     if (code >= 0)
         add_evidence(nemesis, record, code > 0 && !waits, !waits, &evidence);
+    nemesis_note_effect(nemesis, index, text_get(&evidence));
     nemesis->nodes[index].is_damaged |= code > 0;
     text_free(&evidence);
     return code < 0 ? code : 0;

@@ -32,11 +32,14 @@ static int clear(struct play *play, struct error *error)
     static const struct clock_rule true_time;
     struct nemesis *nemesis = play->nemesis;
     const char *name = play->step->name;
-    int code = nemesis_stage_end(nemesis, false, name, error);
+    int code = nemesis_stage_end(nemesis, play->record, false, name, error);
     for (size_t i = 0; code == 0 && !*name && i < play->view.count; i++) {
-        if (!clock_rule_same(&nemesis->nodes[i].clock.rule, &true_time))
+        const struct nemesis_node *node = &nemesis->nodes[i];
+        bool is_external = play->record->is_external;
+        if (!clock_rule_same(&node->clock.rule, &true_time) &&
+            nemesis_may_end(nemesis, node->clock_record, is_external))
             code = nemesis_set_clock(nemesis, i, &true_time, error);
-        if (code == 0 && nemesis->nodes[i].disk)
+        if (code == 0 && node->disk && nemesis_may_end(nemesis, node->disk_record, is_external))
             code = nemesis_set_disk(nemesis, play->index, i, &play->step->disk, error);
     }
     return code;

@@ -48,7 +48,7 @@ static int add_partition(struct play *play, struct error *error)
 
 static int heal(struct play *play, struct error *error)
 {
-    return nemesis_stage_end(play->nemesis, true, play->step->name, error);
+    return nemesis_stage_end(play->nemesis, play->record, true, play->step->name, error);
 }
 
 const struct step_player step_player_split = {.is_supported = nemesis_has_network,

@@ -16,14 +16,14 @@ const struct step_player *nemesis_player_of(enum experiment_action action)
 }
 
 /* An old leader that is cut off may not know yet that it has been replaced. */
-int nemesis_find_leader(const struct nemesis *nemesis)
+int nemesis_find_leader_among(const struct nemesis *nemesis, node_set among)
 {
     const struct cluster_operations *cluster = nemesis->cluster;
     uint64_t best_term = 0;
     int best = SELECT_NO_LEADER;
     for (size_t i = 0; cluster->leads && i < nemesis->state.count; i++) {
         uint64_t term = 0;
-        if (cluster->state(nemesis->context, i) == CLUSTER_RUNNING &&
+        if (node_set_has(among, i) && cluster->state(nemesis->context, i) == CLUSTER_RUNNING &&
             cluster->leads(nemesis->context, i, &term) &&
             (best == SELECT_NO_LEADER || term > best_term)) {
             best = (int)i;
@@ -31,6 +31,11 @@ int nemesis_find_leader(const struct nemesis *nemesis)
         }
     }
     return best;
+}
+
+int nemesis_find_leader(const struct nemesis *nemesis)
+{
+    return nemesis_find_leader_among(nemesis, node_set_all(nemesis->state.count));
 }
 
 /* Describes the step by its selected nodes, as in "kill n1,n2" or "split n1 / n2,n3". */
@@ -81,15 +86,34 @@ static int select_now(const struct nemesis *nemesis, const struct nemesis_record
     return select_step(record->step, &view, memory, &stream, &play->selection, error);
 }
 
+static struct select_memory recall(const struct nemesis *nemesis,
+                                   const struct nemesis_record *record)
+{
+    return record->is_external ? nemesis->external_memory : nemesis->memory;
+}
+
+static bool acts_on_nodes(const struct experiment_step *step)
+{
+    return step->group_count == 1 && !step_is_partition(step->action);
+}
+
+int nemesis_select(const struct nemesis *nemesis, const struct nemesis_record *record, int leader,
+                   node_set *nodes, struct error *error)
+{
+    struct select_memory memory = recall(nemesis, record);
+    struct play play = {0};
+    int code = select_now(nemesis, record, leader, &memory, &play, error);
+    *nodes = code == 0 && acts_on_nodes(record->step) ? play.selection.groups[0] : 0;
+    return code;
+}
+
 node_set nemesis_preview(const struct nemesis *nemesis, const struct nemesis_record *record,
                          int leader)
 {
-    struct select_memory memory = nemesis->memory;
-    struct play play = {0};
-    if (record->step->group_count != 1 || step_is_partition(record->step->action) ||
-        select_now(nemesis, record, leader, &memory, &play, NULL) < 0)
-        return 0;
-    return play.selection.groups[0];
+    node_set nodes = 0;
+    if (acts_on_nodes(record->step))
+        nemesis_select(nemesis, record, leader, &nodes, NULL);
+    return nodes;
 }
 
 bool nemesis_accepts(const struct nemesis *nemesis, const struct experiment_step *step, size_t node)
@@ -120,7 +144,7 @@ int nemesis_act(struct nemesis *nemesis, size_t record, int leader, struct error
                         .index = record,
                         .record = &nemesis->records[record],
                         .step = nemesis->records[record].step};
-    struct select_memory memory = nemesis->memory;
+    struct select_memory memory = recall(nemesis, play.record);
     /* Record earlier exits first, so they are not attributed to this step. */
     nemesis_note_exits(nemesis);
     int code = select_now(nemesis, play.record, leader, &memory, &play, error);
@@ -128,6 +152,8 @@ int nemesis_act(struct nemesis *nemesis, size_t record, int leader, struct error
         return code;
     if (!play.record->owned_step)
         nemesis->memory = memory;
+    else if (play.record->is_external && !play.record->is_automatic && !nemesis->adopted_ns)
+        nemesis->external_memory = memory;
     play.record->played_ns = nemesis_now(nemesis);
     play.record->halted_ns = nemesis->periods.halted_ns;
     play.record->is_in_startup = nemesis->is_starting;

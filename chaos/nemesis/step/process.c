@@ -192,6 +192,7 @@ static void note_outcome(struct nemesis *nemesis, size_t node, struct cluster_ou
     bool has_missed = !nemesis_describe_aim(record, node, &outcome->evidence) ||
                       record->proof == NEMESIS_UNPROVED;
     bool failed = has_missed || outcome->failed;
+    nemesis_note_effect(nemesis, node, text_get(&outcome->evidence));
     record->awaits_load |=
         failed && record->step->disk.kind == DISK_POWER_OFF &&
         !expects_data(nemesis->setup.experiment, outcome->is_stateless && !has_missed);

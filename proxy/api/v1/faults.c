@@ -275,7 +275,8 @@ int api_remove_faults(struct api_call *call, struct error *error)
     ruleset_copy(&next, api_current(call));
     size_t kept = 0;
     for (size_t i = 0; i < next.fault_count; i++)
-        if (!is_selected(&selection, &next.faults[i]))
+        if (!is_selected(&selection, &next.faults[i]) ||
+            api_supervisor_guards(call, next.faults[i].set_by))
             next.faults[kept++] = next.faults[i];
     bool changed = kept < next.fault_count;
     next.fault_count = kept;

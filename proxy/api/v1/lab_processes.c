@@ -1,11 +1,8 @@
 /* Serves /v1/processes, /v1/lab/nodes/{name}/process and /v1/lab/nodes/{name}/restart.
  *
- * Theory of operation. The servers in a wrapped cluster are children of `sever wrap`, which alone
- * knows their commands and exit statuses. severd passes messages between it and everybody else.
- * `sever wrap` reports each start and exit. A restart request only changes the state from "exited"
- * to "restarting". `sever wrap` watches for that state while a process is down, starts the process,
- * and reports the result. So severd never runs a command on request. `sever run --page` reports
- * its processes too, even without a lab. */
+ * The servers of a wrapped cluster are children of severd's supervisor (supervisor.h), which
+ * reports each start and exit here. A restart request changes the state from "exited" to
+ * "restarting", and becomes a step. The supervisor's next report then shows the result. */
 #include "proxy/api/v1/lab_processes.h"
 
 #include <assert.h>
@@ -156,5 +153,6 @@ int api_restart_lab_process(struct api_call *call, struct error *error)
     slot->process.state = WIRE_PROCESS_RESTARTING;
     slot->process.error[0] = '\0';
     publish(call, slot, &slot->process);
+    api_supervisor_tell(call->api, "step", json_pack("{s:{s:s}}", "step", "restart", slot->node));
     return API_ACCEPTED;
 }

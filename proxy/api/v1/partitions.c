@@ -94,12 +94,12 @@ int api_remove_partition(struct api_call *call, struct error *error)
 int api_remove_partitions(struct api_call *call, struct error *error)
 {
     struct ruleset next;
-    if (api_current(call)->partition_count == 0)
-        return API_NO_CONTENT;
     ruleset_copy(&next, api_current(call));
-    while (next.partition_count > 0)
-        ruleset_remove_partition(&next, next.partitions[next.partition_count - 1].name);
-    int code = api_apply(call, &next, error);
+    for (size_t i = next.partition_count; i-- > 0;)
+        if (!api_supervisor_guards(call, next.partitions[i].set_by))
+            ruleset_remove_partition(&next, next.partitions[i].name);
+    bool changed = next.partition_count < api_current(call)->partition_count;
+    int code = changed ? api_apply(call, &next, error) : 0;
     ruleset_free(&next);
     return code < 0 ? code : API_NO_CONTENT;
 }

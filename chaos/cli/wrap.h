@@ -1,0 +1,42 @@
+/* Declares what the files of `sever wrap` share. */
+#ifndef SEVER_CHAOS_CLI_WRAP_H
+#define SEVER_CHAOS_CLI_WRAP_H
+
+#include "chaos/cli/wrap_options.h"
+#include "chaos/cluster/cluster.h"
+#include "chaos/run/wrap.h"
+#include "proxy/wire/wrap_record.h"
+
+/* The search for files that nodes share, and for their sockets. */
+struct wrap_survey {
+    struct text warnings;
+    uint64_t last_ns, pause_ns;
+    node_set with_sockets;
+};
+
+struct wrap {
+    struct wrap_options options;
+    struct run_context run;
+    struct run_wrap hooks;
+    struct real_cluster *cluster;
+    struct text text; /* the text of the experiment */
+    json_t *stack;    /* This is NULL without a Compose file. See chaos/experiment/stack.h. */
+    int json_fd;      /* With --json, this is the original standard output. */
+    struct wrap_record record;
+    struct wrap_survey survey;
+    size_t exit_count;        /* This many exits of nodes have been looked at. */
+    bool has_begun;           /* The nodes are about to start, so the directory is worth keeping. */
+    bool has_failed_commands; /* All nodes have exited, and one of them with an error. */
+};
+
+/* Reads the file, or makes an experiment of the options, and puts it into the run's context. */
+int wrap_read_experiment(struct wrap *wrap, struct error *error);
+/* Forwards the nodes' ports from this host. */
+int wrap_publish_ports(struct wrap *wrap, struct error *error);
+/* Prints the nodes and how to use them, and the line of JSON. */
+int wrap_print_lab(struct wrap *wrap, struct error *error);
+/* Prints a warning about nodes that share a file or seem to run outside the lab, when it is due. */
+void wrap_survey(struct real_cluster *cluster, struct wrap_survey *survey);
+void wrap_print_warnings(const char *lines);
+
+#endif

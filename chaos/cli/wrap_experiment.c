@@ -1,0 +1,153 @@
+/* Makes the experiment of `sever wrap`. A file needs no more than a cluster, and the options can
+ * describe one too. Such a cluster becomes an experiment without a load. */
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "chaos/cli/wrap.h"
+#include "chaos/compose/compose.h"
+#include "chaos/experiment/type.h"
+#include "chaos/experiment/write.h"
+#include "chaos/process/postgres_path.h"
+#include "chaos/process/process.h"
+#include "chaos/run/project.h"
+#include "proxy/base/text_file.h"
+
+/* A readable file that is not executable is an experiment, whatever its name. */
+static bool is_program(const char *name)
+{
+    if (access(name, R_OK) == 0 && access(name, X_OK) != 0)
+        return false;
+    char *program = process_find_program(name, NULL);
+    bool found = program != NULL;
+    free(program);
+    return found;
+}
+
+/* The file's own tests would set their faults again, so they are kept only if they run now. */
+static int check_whole(const struct wrap *wrap, const struct text *text, struct error *error)
+{
+    struct experiment whole;
+    int code = experiment_parse(text_get(text), text->length, wrap->options.file, &whole, error);
+    if (code == 0 && !wrap->options.load && workload_type_of(whole.workload.kind)->runs_command)
+        code = -EALREADY;
+    experiment_free(&whole);
+    return code;
+}
+
+static int read_file(struct wrap *wrap, struct error *error)
+{
+    const char *file = wrap->options.file;
+    struct experiment cluster = {0};
+    struct error reason = {0};
+    struct text text = {0};
+    if (!wrap_names_experiment(file) && is_program(file))
+        return wrap_refuse_missing_dashes(file, error);
+    int code = text_file_read(file, EXPERIMENT_TEXT_MAX, &text, error);
+    compose_replace_text(file, &text);
+    code =
+        code ?: experiment_parse_cluster(text_get(&text), text.length, file, NULL, &cluster, error);
+    const char *refusal = cluster_type_of(cluster.cluster.network)->wrap_refusal;
+    if (code == 0 && refusal)
+        code = error_set_at(error, -EINVAL, file, "%s", refusal);
+    if (code == 0 && check_whole(wrap, &text, &reason) == 0)
+        text_append(&wrap->text, "%s", text_get(&text));
+    else if (code == 0 && wrap->options.load)
+        code = (*error = reason).code;
+    else if (code == 0)
+        code = experiment_write_without_load(text_get(&text), text.length, &cluster, &wrap->text,
+                                             error);
+    experiment_free(&cluster);
+    text_free(&text);
+    return code;
+}
+
+static int describe_options(struct wrap *wrap, struct error *error)
+{
+    struct experiment cluster = {0};
+    int code = wrap_make_cluster(&wrap->options, &cluster, error);
+    if (code < 0)
+        return code;
+    json_t *file = json_pack("{s:o}", "cluster", wrap_encode_cluster(&wrap->options));
+    char *text = memory_must(json_dumps(file, 0));
+    code = experiment_write_without_load(text, strlen(text), &cluster, &wrap->text, error);
+    free(text);
+    json_decref(file);
+    experiment_free(&cluster);
+    return code;
+}
+
+/* Returns the path of a file in the current directory that the word names, or NULL. */
+static char *find_own_file(const char *word)
+{
+    static const char prefix[] = "{" TEMPLATE_DIRECTORY "}/";
+    word += strncmp(word, prefix, strlen(prefix)) == 0 ? strlen(prefix) : 0;
+    char *path = experiment_path_is_beneath(word) ? realpath(word, NULL) : NULL;
+    char *working = realpath(".", NULL);
+    if (path && (!working || strcmp(path, working) == 0)) {
+        free(path);
+        path = NULL;
+    }
+    free(working);
+    return path;
+}
+
+/* Without a file, the current directory is the experiment's. One of the cluster's own files then
+ * shows a replay which checkout it is in (chaos/run/project.h). */
+static int locate_options(struct wrap *wrap, struct error *error)
+{
+    const struct wrap_options *options = &wrap->options;
+    struct experiment *experiment = &wrap->run.experiment;
+    char *working = experiment->file_directory = realpath(".", NULL), *marker = NULL;
+    if (!working)
+        return error_set(error, -errno, "the current directory cannot be used: %s",
+                         strerror(errno));
+    for (size_t i = 0; !marker && i < options->command_count + options->file_count; i++)
+        marker =
+            find_own_file(i < options->command_count ? options->command[i]
+                                                     : options->files[i - options->command_count]);
+    char *project = marker ? project_find_repository(working) ?: memory_copy_text(working) : NULL;
+    experiment->project_directory = project;
+    experiment->paths[PATHS_MARKER] = marker ? project_make_relative(marker, project) : NULL;
+    experiment->paths[PATHS_FILES] =
+        marker ? project_make_relative(working, project) : memory_copy_text(working);
+    experiment->paths[PATHS_PROGRAMS] = memory_copy_text(experiment->paths[PATHS_FILES]);
+    free(marker);
+    return 0;
+}
+
+/* Most mistakes are in the command, so it is checked first. Its name may be a template. */
+static int check_program(const struct wrap *wrap, struct error *error)
+{
+    const struct experiment_launch *first = wrap->run.experiment.cluster.launches;
+    if (system_type_of(wrap->run.experiment.cluster.system)->needs_postgres_path)
+        postgres_path_add("/usr");
+    if (first->image || wrap->run.experiment.program_directory)
+        return 0;
+    const char *name = first->command.items[0];
+    char *program = strchr(name, '{') ? NULL : process_find_program(name, error);
+    int code = program || strchr(name, '{') ? 0 : -ENOENT;
+    free(program);
+    return code;
+}
+
+int wrap_read_experiment(struct wrap *wrap, struct error *error)
+{
+    const struct wrap_options *options = &wrap->options;
+    struct run_context *run = &wrap->run;
+    int code = options->file ? read_file(wrap, error) : describe_options(wrap, error);
+    run->options.text = text_get(&wrap->text);
+    code = code ?: run_context_read(run, error);
+    if (code == 0 && !options->file)
+        code = locate_options(wrap, error);
+    if (code == 0 && options->load && !options->file)
+        code = error_set_at(
+            error, -EINVAL, "--load",
+            "this needs an experiment with a workload or probes: sever init writes one");
+    run->options.mode = CLUSTER_MODE_REAL;
+    run->experiment.cluster.has_disks |= options->disks;
+    if (code == 0 && run->experiment.stack.text)
+        wrap->stack = json_loads(run->experiment.stack.text, 0, NULL);
+    return code ?: check_program(wrap, error);
+}

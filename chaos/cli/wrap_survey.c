@@ -1,0 +1,53 @@
+/* Looks for mistakes that would let the nodes of a wrapped cluster escape its faults. Servers open
+ * most of their files and sockets when they start, so the pauses between searches grow. */
+#include <stdio.h>
+#include <string.h>
+
+#include "chaos/cli/wrap.h"
+#include "chaos/terminal/terminal.h"
+#include "proxy/base/monotonic.h"
+
+#define FIRST_PAUSE_NS (NS_PER_S / 2)
+#define ABSENCE_PAUSE_NS (4 * NS_PER_S) /* The survey after this pause is 7.5 s after the start. */
+#define SURVEY_MAX_NS (60 * NS_PER_S)
+
+void wrap_print_warnings(const char *lines)
+{
+    for (const char *end; (end = strchr(lines, '\n')); lines = end + 1)
+        terminal_print_line(stdout, "warning: %.*s", (int)(end - lines), lines);
+    fflush(stdout);
+}
+
+/* A command such as `docker run` only asks a daemon to start the server, outside the lab. */
+static void warn_of_absent_servers(const struct real_cluster *cluster, struct wrap_survey *survey)
+{
+    struct text names = {0};
+    for (size_t i = 0; i < cluster_node_count(cluster); i++) {
+        if (node_set_has(survey->with_sockets, i) || cluster_has_sockets(cluster, i))
+            node_set_put(&survey->with_sockets, i, true);
+        else if (cluster_node_state(cluster, i) != CLUSTER_DOWN)
+            text_append(&names, "%s%s", names.length ? ", " : "", cluster_node_name(cluster, i));
+    }
+    if (names.length && survey->pause_ns == ABSENCE_PAUSE_NS)
+        text_append(&survey->warnings,
+                    "nothing listens or connects in %s yet. Faults miss a server that runs outside "
+                    "the lab, as after 'docker run'. For containers, use 'sever wrap compose.yaml' "
+                    "or 'severctl adopt'.\n",
+                    text_get(&names));
+    text_free(&names);
+}
+
+void wrap_survey(struct real_cluster *cluster, struct wrap_survey *survey)
+{
+    size_t printed = survey->warnings.length;
+    if (!survey->pause_ns)
+        *survey = (struct wrap_survey){.last_ns = monotonic_now_ns(), .pause_ns = FIRST_PAUSE_NS};
+    if (monotonic_now_ns() - survey->last_ns < survey->pause_ns)
+        return;
+    cluster_warn_of_shared_files(cluster, &survey->warnings);
+    if (survey->pause_ns <= ABSENCE_PAUSE_NS)
+        warn_of_absent_servers(cluster, survey);
+    wrap_print_warnings(text_get(&survey->warnings) + printed);
+    survey->last_ns = monotonic_now_ns();
+    survey->pause_ns = 2 * survey->pause_ns < SURVEY_MAX_NS ? 2 * survey->pause_ns : SURVEY_MAX_NS;
+}

@@ -1,0 +1,42 @@
+/* External steps come from severctl, a page or the workload's command while the timeline runs.
+ *
+ * The nemesis plays and proves them like its own, and they end the same periods. But they are no
+ * part of the timeline: they neither wait in its queue nor postpone it, a mistake in one does not
+ * end the run, and neither kind of step ends a fault of the other kind.
+ *
+ * Call these functions between two turns of the nemesis, or from on_tick. */
+#ifndef SEVER_CHAOS_NEMESIS_EXTERNAL_H
+#define SEVER_CHAOS_NEMESIS_EXTERNAL_H
+
+#include "chaos/nemesis/nemesis.h"
+
+/* Begins a step now, and sets *index to its record, which then owns the step. It is complete once
+ * the record has `done_ns`, and has failed if that record `is_refused`. After an error nothing has
+ * changed. -EAGAIN means that the step may be possible later, and *error says what it waits for. */
+int external_play(struct nemesis *nemesis, struct experiment_step *step, size_t *index,
+                  struct error *error);
+/* Returns whether the `for` of this record's fault is over, and its end is complete. */
+bool external_has_ended(const struct nemesis *nemesis, size_t index);
+
+/* These record changes that somebody else has made in the cluster at the given time. */
+void external_note_partition(struct nemesis *nemesis, const struct ruleset_partition *partition,
+                             uint64_t at_ns);
+void external_note_fault(struct nemesis *nemesis, const struct ruleset_fault *fault,
+                         uint64_t at_ns);
+void external_note_clock(struct nemesis *nemesis, const struct ruleset_clock *clock);
+void external_note_heal(struct nemesis *nemesis, const char *name, uint64_t at_ns);
+void external_note_removal(struct nemesis *nemesis, const char *name, uint64_t affected,
+                           uint64_t at_ns);
+
+/* Returns a node that leads and has not lost the majority, or SELECT_NO_LEADER. */
+int external_find_leader(const struct nemesis *nemesis, node_set among);
+/* Returns the step that has stopped or paused the node, or NULL. */
+const struct nemesis_record *external_find_stop(const struct nemesis *nemesis, size_t node);
+/* Returns the step that has given the node its present disk fault, or NULL. */
+const struct nemesis_record *external_find_disk_fault(const struct nemesis *nemesis, size_t node);
+
+/* Forgets all exits, periods and steps except for the active faults, as if the run began now. The
+ * indexes of records change. Returns false, and does nothing, while a step is incomplete. */
+bool external_forget_past(struct nemesis *nemesis);
+
+#endif

@@ -1,0 +1,60 @@
+/* Declares what the files of this directory share. */
+#ifndef SEVER_CHAOS_RUN_LIVE_INTERNAL_H
+#define SEVER_CHAOS_RUN_LIVE_INTERNAL_H
+
+#include <regex.h>
+
+#include "chaos/experiment/experiment.h"
+#include "chaos/nemesis/external.h"
+#include "chaos/run/live/live.h"
+
+struct live_request {
+    json_t *id, *body;
+    const struct live_handler *handler;
+    uint64_t deadline_ns, retry_ns;
+    node_set nodes;
+    /* A request for a step owns it until it has begun, and then has a record. */
+    struct experiment_step *step;
+    size_t record;
+    bool has_record;
+    struct live_search *search; /* A wait for a log line owns this. */
+};
+
+struct live_search {
+    regex_t pattern;
+    uint64_t positions[EXPERIMENT_NODES_MAX];
+};
+
+/* Both functions return 0 or an error. `begin` may be NULL. `poll` sets *result, or returns -EAGAIN
+ * with what it waits for, which becomes the error at the request's deadline. */
+struct live_handler {
+    const char *name;
+    int (*begin)(struct live *live, struct live_request *request, struct error *error);
+    int (*poll)(struct live *live, struct live_request *request, json_t **result,
+                struct error *error);
+};
+extern const struct live_handler live_step, live_disks, live_wait, live_log;
+
+struct live {
+    struct live_setup setup;
+    struct real_cluster *cluster;
+    struct wire_channel *channel;
+    struct live_request *requests;
+    size_t request_count;
+    struct text effects[EXPERIMENT_NODES_MAX]; /* the evidence of each node's last step */
+    struct workload_counts counts[EXPERIMENT_NODES_MAX];
+    bool has_counts, has_ended;
+    json_t *shown; /* the state that severd has */
+    uint64_t shown_ns;
+};
+
+/* Returns a JSON string, also for text that is not valid UTF-8. */
+json_t *live_encode_text(const char *text);
+/* Appends the node's disk fault, such as "slow-fsync, delay: 2s", unless it has none. */
+void live_describe_disk(const struct live *live, size_t node, struct text *out);
+/* Tells severd of whatever has changed in the state of the nodes. */
+void live_show(struct live *live);
+/* Returns how a node that is down has ended by itself, or NULL. */
+const struct nemesis_exit *live_find_exit(const struct live *live, size_t node);
+
+#endif

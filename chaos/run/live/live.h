@@ -1,0 +1,44 @@
+/* Lets severctl, a page or the workload's command take part in a run.
+ *
+ * Theory of operation
+ *
+ * The run is severd's supervisor (proxy/api/supervisor.h), and reads its messages once in each turn
+ * of the nemesis. A request for a step becomes an external step of the nemesis. A change that
+ * somebody has made directly in severd is recorded as one (chaos/nemesis/external.h). A request
+ * that cannot be answered at once stays open, so nothing here blocks the timeline.
+ *
+ * severd is told of the nodes' state before each response, so a client that asks for the status
+ * after a step sees its effect. */
+#ifndef SEVER_CHAOS_RUN_LIVE_LIVE_H
+#define SEVER_CHAOS_RUN_LIVE_LIVE_H
+
+#include "chaos/cluster/control.h"
+#include "chaos/nemesis/nemesis.h"
+#include "chaos/run/page.h"
+#include "chaos/verdict/result.h"
+#include "chaos/workload/workload.h"
+
+struct live;
+
+struct live_setup { /* All of these must outlive it. */
+    const struct experiment *experiment;
+    struct cluster_control *control;
+    struct nemesis *nemesis;
+    struct run_page *page;
+};
+
+struct live *live_create(const struct live_setup *setup);
+void live_destroy(struct live *live); /* It accepts NULL, as do the next two functions. */
+/* This takes the nemesis's event on_effect. */
+void live_note_effect(struct live *live, size_t node, const char *evidence);
+/* Records the last changes, and refuses all further requests. */
+void live_end(struct live *live);
+
+/* Call this at each tick of the nemesis. `counts` is NULL if Sever sends no requests. */
+void live_turn(struct live *live, const struct workload_counts *counts);
+/* Returns whether an open request refers to a record of the nemesis. */
+bool live_awaits_step(const struct live *live);
+/* Gives the verdict to severd, and waits briefly until an open page has fetched it. */
+void live_show_verdict(struct live *live, const struct run_result *result);
+
+#endif

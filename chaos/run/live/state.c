@@ -1,0 +1,126 @@
+/* Describes the run for GET /v1/run. */
+#include <poll.h>
+#include <stdlib.h>
+
+#include "chaos/run/live/internal.h"
+#include "chaos/verdict/verdict.h"
+#include "proxy/base/monotonic.h"
+#include "proxy/base/plain.h"
+
+#define PAGE_WAIT_NS (3 * NS_PER_S)
+enum { PAUSE_MS = 20 };
+
+json_t *live_encode_text(const char *text)
+{
+    char *plain = plain_copy(text ?: "", PLAIN_LINE);
+    json_t *string = json_string(plain);
+    free(plain);
+    return string;
+}
+
+void live_describe_disk(const struct live *live, size_t node, struct text *out)
+{
+    const struct nemesis_record *fault = external_find_disk_fault(live->setup.nemesis, node);
+    if (!fault)
+        return;
+    text_append(out, "%s", disk_fault_name(fault->step->disk.kind));
+    disk_fault_format(&fault->step->disk, out);
+}
+
+const struct nemesis_exit *live_find_exit(const struct live *live, size_t node)
+{
+    size_t count;
+    const struct nemesis_exit *exits = nemesis_exits(live->setup.nemesis, &count);
+    if (cluster_node_state(live->cluster, node) != CLUSTER_DOWN ||
+        external_find_stop(live->setup.nemesis, node))
+        return NULL;
+    while (count-- > 0)
+        if (exits[count].node == node)
+            return &exits[count];
+    return NULL;
+}
+
+static json_t *encode_requests(const struct workload_counts *counts)
+{
+    return json_pack("{s:I, s:I, s:I, s:o}", "served", (json_int_t)counts->ok, "refused",
+                     (json_int_t)counts->refused, "unanswered",
+                     (json_int_t)(counts->timed_out + counts->unknown), "reason",
+                     live_encode_text(counts->reason));
+}
+
+static json_t *encode_node(const struct live *live, size_t node, node_set minority)
+{
+    static const char *const states[] = {
+        [CLUSTER_DOWN] = "down", [CLUSTER_RUNNING] = "running", [CLUSTER_PAUSED] = "paused"};
+    const struct nemesis_record *stop = external_find_stop(live->setup.nemesis, node);
+    const struct nemesis_exit *exit = live_find_exit(live, node);
+    struct text disk = {0};
+    live_describe_disk(live, node, &disk);
+    json_t *json =
+        json_pack("{s:s, s:s, s:s, s:b, s:b, s:s*, s:o*, s:o*, s:o*, s:o*}", "name",
+                  cluster_node_name(live->cluster, node), "address",
+                  cluster_node_address(live->cluster, node), "state",
+                  states[cluster_node_state(live->cluster, node)], "leader",
+                  live->setup.page->reported[node].leads, "minority", node_set_has(minority, node),
+                  "step", stop ? step_action_name(stop->step->action) : NULL, "exit",
+                  exit ? live_encode_text(exit->what) : NULL, "shut_down",
+                  exit ? json_boolean(exit->excused) : NULL, "disk",
+                  disk.length ? live_encode_text(disk.data) : NULL, "requests",
+                  live->has_counts ? encode_requests(&live->counts[node]) : NULL);
+    text_free(&disk);
+    return json;
+}
+
+void live_show(struct live *live)
+{
+    const struct experiment *experiment = live->setup.experiment;
+    node_set minority = nemesis_find_minority(live->setup.nemesis);
+    json_t *nodes = json_array();
+    run_page_update(live->setup.page, live->cluster);
+    for (size_t i = 0; i < experiment->cluster.node_count; i++)
+        json_array_append_new(nodes, encode_node(live, i, minority));
+    json_t *state = json_pack(
+        "{s:o, s:b, s:b, s:o, s:o*}", "name", live_encode_text(experiment->name), "has_roles",
+        experiment->cluster.leader_line != NULL, "has_disks", experiment->cluster.has_disks,
+        "nodes", nodes, "ended", live->has_ended ? json_true() : NULL);
+    if (!json_equal(state, live->shown))
+        wire_channel_send(live->channel, json_pack("{s:O}", "run", state));
+    json_decref(live->shown);
+    live->shown = state;
+    live->shown_ns = monotonic_now_ns();
+}
+
+static json_t *encode_verdict(const struct run_result *result)
+{
+    json_t *expectations = json_array();
+    for (size_t i = 0; i < result->expectation_count; i++) {
+        const struct result_expectation *item = &result->expectations[i];
+        json_array_append_new(expectations,
+                              json_pack("{s:o, s:s, s:o}", "text",
+                                        live_encode_text(text_get(&item->text)), "result",
+                                        verdict_outcome_name(verdict_of_check(item->verdict)),
+                                        "summary", live_encode_text(text_get(&item->summary))));
+    }
+    return json_pack(
+        "{s:s, s:o*, s:b, s:o, s:o}", "result", verdict_outcome_name(verdict_of_run(result)),
+        "obstacle", result->run_error.length ? live_encode_text(result->run_error.data) : NULL,
+        "is_preliminary", verdict_open_suspects(result) || verdict_needs_baseline(result),
+        "directory", live_encode_text(text_get(&result->directory)), "expectations", expectations);
+}
+
+/* The nodes keep the state that they had before the run took them down. */
+void live_show_verdict(struct live *live, const struct run_result *result)
+{
+    uint64_t until_ns = monotonic_now_ns() + PAGE_WAIT_NS;
+    bool was_seen = false;
+    json_object_set_new(live->shown, "verdict", encode_verdict(result));
+    wire_channel_send(live->channel, json_pack("{s:O}", "run", live->shown));
+    while (!was_seen && live->channel->is_open && monotonic_now_ns() < until_ns) {
+        json_t *message = wire_channel_receive(live->channel);
+        was_seen = json_object_get(message, "seen") != NULL;
+        if (!message)
+            poll(&(struct pollfd){.fd = live->channel->fd, .events = POLLIN}, 1, PAUSE_MS);
+        json_decref(message);
+        wire_channel_flush(live->channel);
+    }
+}

@@ -1,0 +1,194 @@
+#include "chaos/run/wrap.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "chaos/experiment/defaults.h"
+#include "chaos/experiment/expect/type.h"
+#include "chaos/experiment/step/external.h"
+#include "chaos/experiment/type.h"
+#include "chaos/nemesis/nemesis.h"
+#include "proxy/base/array.h"
+#include "proxy/base/monotonic.h"
+#include "proxy/base/plain.h"
+
+/* With the time before and after its steps, the record still fits into an experiment. */
+#define RECORD_NS (23 * 3600 * NS_PER_S)
+#define BASELINE_NS (3 * NS_PER_S)
+#define PAUSE_NS (15 * NS_PER_S) /* the longest time without a fault between two steps */
+#define QUIET_NS (3 * NS_PER_S)
+enum { STEPS_MAX = 1000, EVENTS_MAX = 10000, OPERATIONS_MAX = 1000000 };
+
+/* ---- the experiment of the run --------------------------------------------------------------- */
+
+static bool needs_load(const struct experiment_expectation *expectation)
+{
+    const struct expectation_type *type = expectation_type_of(expectation->kind);
+    return type->demand == DEMAND_EVENTUAL_SERVICE ||
+           (type->input != INPUT_ROLES && type->input != INPUT_PROCESSES &&
+            type->input != INPUT_LOGS);
+}
+
+/* The file's `check` steps go with its timeline. */
+static bool is_kept(const struct experiment_expectation *expectation)
+{
+    return expectation_type_of(expectation->kind)->input != INPUT_CHECKS;
+}
+
+static void copy_expectations(const struct run_wrap *wrap, struct experiment *experiment)
+{
+    experiment->expectations = NULL;
+    experiment->expectation_count = 0;
+    for (size_t i = 0; i < wrap->written.expectation_count; i++) {
+        struct experiment_expectation copy = wrap->written.expectations[i];
+        if (!is_kept(&copy) || (!wrap->has_load && needs_load(&copy)))
+            continue;
+        copy.text = memory_copy_text(copy.text);
+        copy.random_faults = false;
+        ARRAY_APPEND(experiment->expectations, experiment->expectation_count, copy);
+    }
+    if (!wrap->has_load || !experiment->expectation_count)
+        experiment_imply(experiment, EXPECT_NO_CRASH);
+}
+
+void run_wrap_adapt(struct run_context *context, unsigned clients)
+{
+    struct run_wrap *wrap = context->options.wrap;
+    struct experiment *experiment = &context->experiment;
+    defaults_follow_start(experiment, NS_PER_S, true); /* Nothing has been measured yet. */
+    wrap->written = *experiment;
+    experiment->nemesis = (struct experiment_nemesis){0};
+    experiment->step_count = experiment->command_count = 0;
+    experiment->duration_ns = experiment->startup_ns = 0;
+    experiment->random_faults = experiment->has_default_deadline = experiment->has_triggers = false;
+    experiment->always_serving = 0;
+    experiment->failure.is_recorded = false;
+    experiment->cluster.network = EXPERIMENT_LAB;
+    copy_expectations(wrap, experiment);
+    if (wrap->has_load)
+        return;
+    experiment->probe_count = 0;
+    experiment->probes_health = false;
+    experiment->workload = (struct experiment_workload){.kind = EXPERIMENT_PROBES,
+                                                        .is_absent = true,
+                                                        .clients = clients,
+                                                        .weights = {1},
+                                                        .side = EXPERIMENT_WITH_ALL};
+    memcpy(experiment->workload.port, wrap->written.workload.port, RULESET_NAME_MAX);
+    memcpy(experiment->workload.sentinel, wrap->written.workload.sentinel, RULESET_NAME_MAX);
+}
+
+void run_wrap_restore(struct run_context *context)
+{
+    const struct experiment *written = &context->options.wrap->written;
+    struct experiment *experiment = &context->experiment;
+    for (size_t i = 0; i < experiment->expectation_count; i++)
+        free(experiment->expectations[i].text);
+    free(experiment->expectations);
+    experiment->expectations = written->expectations;
+    experiment->expectation_count = written->expectation_count;
+    experiment->step_count = written->step_count;
+    experiment->command_count = written->command_count;
+    experiment->probe_count = written->probe_count;
+    experiment->workload = written->workload;
+}
+
+static uint64_t find_longest_record_ns(const struct experiment *experiment)
+{
+    uint64_t per_hour = 3600 * (uint64_t)experiment->workload.rate_per_s;
+    for (size_t i = 0; i < experiment->probe_count; i++)
+        per_hour += 3600 * NS_PER_S * experiment->cluster.node_count /
+                    experiment->probes[i].workload.interval_ns;
+    uint64_t longest_ns = per_hour ? 3600 * NS_PER_S * OPERATIONS_MAX / per_hour : RECORD_NS;
+    return longest_ns < RECORD_NS ? longest_ns : RECORD_NS;
+}
+
+bool run_wrap_is_full(const struct run_context *context, const struct nemesis *nemesis,
+                      size_t role_count)
+{
+    size_t steps, exits;
+    const struct periods *periods = nemesis_periods(nemesis);
+    nemesis_records(nemesis, &steps);
+    nemesis_exits(nemesis, &exits);
+    size_t active = 0;
+    while (nemesis_rule(nemesis, active, &(size_t){0}))
+        active++;
+    return steps >= STEPS_MAX + 2 * active ||
+           exits + role_count + periods->count + periods->stall_count >= EVENTS_MAX ||
+           monotonic_now_ns() - context->report.observed.start_ns >=
+               find_longest_record_ns(&context->experiment);
+}
+
+/* ---- the experiment that it leaves ----------------------------------------------------------- */
+
+static void leave_out_steps(struct experiment *replay, struct text *comments)
+{
+    size_t count = 0;
+    for (size_t i = 0; i < replay->step_count; i++) {
+        const struct experiment_step *step = &replay->steps[i];
+        if (count < EXPERIMENT_STEPS_MAX && step_can_be_written(replay, step))
+            replay->steps[count++] = *step;
+        else
+            plain_append_line(comments, "# A timeline cannot have this step: %s", step->text);
+    }
+    replay->step_count = count;
+}
+
+/* Returns when the fault of a step ends, or UINT64_MAX if it lasts until the end of the run. */
+static uint64_t find_end_ns(const struct experiment *replay, size_t index)
+{
+    const struct experiment_step *step = &replay->steps[index];
+    if (!step_lasts(step) || step->for_ns)
+        return step->at_ns + step->for_ns;
+    for (size_t i = index + 1; i < replay->step_count; i++)
+        if (step_ends_entirely(&replay->steps[i], step))
+            return replay->steps[i].at_ns;
+    return UINT64_MAX;
+}
+
+static uint64_t round_up(uint64_t time_ns, uint64_t unit_ns)
+{
+    return (time_ns + unit_ns - 1) / unit_ns * unit_ns;
+}
+
+/* Faults keep their lengths. The run goes on until the longest deadline has passed. */
+static void shorten_idle_time(struct experiment *replay, uint64_t length_ns)
+{
+    uint64_t busy_ns = 0, last_ns = 0, quiet_ns = 0;
+    int64_t shift_ns = 0;
+    for (size_t i = 0; i < replay->step_count; i++) {
+        struct experiment_step *step = &replay->steps[i];
+        uint64_t end_ns = find_end_ns(replay, i);
+        if (i == 0)
+            shift_ns = (int64_t)BASELINE_NS - (int64_t)step->at_ns;
+        else if (step->at_ns > busy_ns && step->at_ns - busy_ns > PAUSE_NS)
+            shift_ns -= (int64_t)(step->at_ns - busy_ns - PAUSE_NS);
+        busy_ns = end_ns > busy_ns ? end_ns : busy_ns;
+        last_ns = step->at_ns + step->for_ns > last_ns ? step->at_ns + step->for_ns : last_ns;
+        step->at_ns += (uint64_t)shift_ns;
+    }
+    for (size_t i = 0; i < replay->expectation_count; i++)
+        if (replay->expectations[i].within_ns > quiet_ns)
+            quiet_ns = replay->expectations[i].within_ns;
+    last_ns += quiet_ns + QUIET_NS;
+    last_ns = busy_ns == UINT64_MAX && length_ns > last_ns ? length_ns : last_ns;
+    replay->duration_ns = round_up(last_ns + (uint64_t)shift_ns, NS_PER_S);
+}
+
+void run_wrap_make_test(const struct run_context *context, struct experiment *replay,
+                        struct text *comments)
+{
+    const struct experiment *written = &context->options.wrap->written;
+    const struct observations *observed = &context->report.observed;
+    replay->workload = written->workload;
+    replay->expectations = NULL;
+    replay->expectation_count = 0;
+    for (size_t i = 0; i < written->expectation_count; i++)
+        if (is_kept(&written->expectations[i]))
+            ARRAY_APPEND(replay->expectations, replay->expectation_count, written->expectations[i]);
+    if (!replay->expectation_count) /* The run has one instead. */
+        ARRAY_APPEND(replay->expectations, replay->expectation_count,
+                     context->experiment.expectations[0]);
+    leave_out_steps(replay, comments);
+    shorten_idle_time(replay, observed->end_ns - observed->start_ns);
+}

@@ -1,0 +1,40 @@
+/* A wrapped cluster is a run without a timeline and without a duration, whose steps all arrive from
+ * outside (live/live.h). */
+#ifndef SEVER_CHAOS_RUN_WRAP_H
+#define SEVER_CHAOS_RUN_WRAP_H
+
+#include "chaos/run/context.h"
+
+struct nemesis;
+
+struct run_wrap {
+    bool has_load;      /* The run has the file's load, an audit and a verdict. */
+    const char *subnet; /* This may be NULL. */
+    void *context;      /* It is passed to each of these functions. */
+    /* These are called when the lab exists, and when the nodes have started. */
+    int (*on_created)(void *context, struct real_cluster *cluster, struct error *error);
+    int (*on_started)(void *context, struct real_cluster *cluster, struct error *error);
+    /* This is called at each tick, and returns true to end the run. */
+    bool (*on_tick)(void *context, struct real_cluster *cluster, const struct nemesis *nemesis);
+    /* This may stop the nodes gently, after their exits have been recorded. */
+    void (*on_end)(void *context, struct real_cluster *cluster);
+
+    struct experiment written; /* This shallow copy is the experiment as it was read. */
+};
+
+/* Takes the faults out of the context's experiment, and the load too unless the wrap has it. The
+ * lab then gets this many idle clients. Call the second function before the context is freed. */
+void run_wrap_adapt(struct run_context *context, unsigned clients);
+void run_wrap_restore(struct run_context *context);
+
+/* Returns whether the records of the run have reached their limit. */
+bool run_wrap_is_full(const struct run_context *context, const struct nemesis *nemesis,
+                      size_t role_count);
+
+/* Turns a replay with the played steps into an experiment that tests them: it gets the file's load
+ * and expectations, and loses its idle time. Appends a comment about each step that it leaves out.
+ * The caller frees the replay's expectations, but not what they point to. */
+void run_wrap_make_test(const struct run_context *context, struct experiment *replay,
+                        struct text *comments);
+
+#endif
