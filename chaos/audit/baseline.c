@@ -283,7 +283,7 @@ static bool expects_availability(const struct experiment *experiment)
     return false;
 }
 
-/* A lack of availability may be a dip or a lasting outage, and a known failure covers only a dip. */
+/* A lack of availability may be a dip or a lasting outage. A known failure covers only a dip. */
 static void compare_for_warning(struct audit *audit)
 {
     struct check_audit *findings = audit->findings;

@@ -19,7 +19,7 @@
 #include "chaos/cluster/internal.h"
 #include "chaos/cluster/local/images.h"
 #include "chaos/cluster/local/node.h"
-#include "chaos/cluster/script.h"
+#include "chaos/cluster/local/script.h"
 #include "chaos/experiment/experiment.h"
 #include "chaos/experiment/step/step.h"
 #include "chaos/experiment/virtual.h"

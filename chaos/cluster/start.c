@@ -10,11 +10,10 @@
 
 #include "chaos/cluster/internal.h"
 #include "chaos/cluster/local/disks.h"
-#include "chaos/cluster/local/internal.h"
 #include "chaos/cluster/local/node.h"
 #include "chaos/cluster/local/power.h"
+#include "chaos/cluster/local/script.h"
 #include "chaos/cluster/nodes.h"
-#include "chaos/cluster/script.h"
 #include "chaos/experiment/experiment.h"
 #include "chaos/experiment/placeholders.h"
 #include "proxy/base/monotonic.h"
@@ -181,7 +180,7 @@ static int begin(struct real_cluster *cluster, size_t i, uint64_t deadline_ns, s
 {
     int code = run_init(cluster, i, deadline_ns, error);
     if (code == 0) /* This follows `init`, which may create the script. */
-        code = script_resolve(cluster, i, cluster->nodes[i].local->arguments, error);
+        code = script_resolve_command(cluster, i, error);
     if (code == 0 && i < cluster->node_count)
         code = power_save(cluster, i, error) ?: cluster_begin_disk(cluster, i, error);
     cluster->plays_startup = cluster->play_startup != NULL;

@@ -42,6 +42,8 @@ int fault_words_read_changes(enum ruleset_fault_type type, const char *const wor
     int code = fault_words_parse_changes(type, words, count, arguments, &settings, error);
     if (!code)
         code = add_settings(&settings, body, error);
+    if (!code && json_object_size(body) == 0) /* The caller may have added a new length. */
+        code = error_set(error, -EINVAL, "no parameter was given: write " FAULT_CHANGE_USAGE);
     fault_settings_free(&settings);
     return code;
 }

@@ -377,7 +377,7 @@ int fault_words_parse_changes(enum ruleset_fault_type type, const char *const wo
 {
     *settings = (struct fault_settings){0};
     struct reading reading = {.type = type,
-                              .usage = "severctl faults set NAME KEY=VALUE...",
+                              .usage = FAULT_CHANGE_USAGE,
                               .is_change = true,
                               .settings = settings,
                               .error = error};
@@ -397,8 +397,6 @@ int fault_words_parse_changes(enum ruleset_fault_type type, const char *const wo
         code = read_options(&reading, arguments);
     if (!code && type == RULESET_LATENCY && find_setting(&reading, "table"))
         code = put_table_distribution(&reading);
-    if (!code && settings->count == 0)
-        code = error_set(error, -EINVAL, "no parameter was given: write %s", reading.usage);
     return code;
 }
 

@@ -9,6 +9,8 @@
 #include "proxy/base/error.h"
 #include "proxy/fault/type.h"
 
+#define FAULT_CHANGE_USAGE "severctl faults set NAME KEY=VALUE..."
+
 /* One parameter that was given, or that has a default on the command line. */
 struct fault_setting {
     const struct ruleset_parameter *parameter;

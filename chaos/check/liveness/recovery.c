@@ -210,8 +210,8 @@ static node_set find_live_nodes(const struct check_timeline *timeline,
 }
 
 /* A node that hangs on one kind of request keeps its clients from sending the other. Each node that
- * owes a service must therefore also answer something, and so must one that was never asked, unless it
- * is known to send its clients to another node. */
+ * owes a service must therefore also answer something, and so must one that was never asked, unless
+ * it is known to send its clients to another node. */
 static struct finding examine_services(struct recovery *recovery, const struct quiet_time *quiet,
                                        node_set live)
 {

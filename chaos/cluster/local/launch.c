@@ -16,7 +16,7 @@
 #include "chaos/cluster/local/images.h"
 #include "chaos/cluster/local/internal.h"
 #include "chaos/cluster/local/node.h"
-#include "chaos/cluster/script.h"
+#include "chaos/cluster/local/script.h"
 #include "chaos/experiment/experiment.h"
 #include "chaos/experiment/placeholders.h"
 #include "chaos/nemesis/cluster.h"

@@ -13,7 +13,7 @@
 #include <unistd.h>
 
 #include "chaos/cluster/local/internal.h"
-#include "chaos/cluster/script.h"
+#include "chaos/cluster/local/script.h"
 #include "chaos/experiment/experiment.h"
 
 #define COMMAND_TIMEOUT_NS (30 * NS_PER_S)

@@ -1,7 +1,7 @@
 /* Reads the nodes of a step: one list, the groups or the shape of a partition, or the two ends of a
- * link. All of them are made of the same lists, in which commas or spaces separate the names. Words such as `leader` are resolved
- * when the step runs (see chaos/nemesis/select.h), so this file refuses only what is wrong in every
- * run. */
+ * link. All of them are made of the same lists, in which commas or spaces separate the names. Words
+ * such as `leader` are resolved when the step runs (see chaos/nemesis/select.h), so this file
+ * refuses only what is wrong in every run. */
 #include <ctype.h>
 #include <stdio.h>
 #include <string.h>

@@ -1,6 +1,5 @@
 """Tests what a new user's first cluster needs: scripts, followers that do not serve, and JSON."""
 import json
-import re
 import shutil
 from pathlib import Path
 
@@ -48,7 +47,7 @@ def test_a_redirect_out_of_the_cluster_is_not_followed():
 
 def test_a_misspelt_field_is_named_while_sever_waits():
     output, _ = run_template(CANNOT_RUN, 'n1', 'refuse', '#/entry/valeu')
-    assert re.search('waiting: n1 is not ready: the response has no JSON field /entry/valeu', output)
+    assert 'waiting: n1 is not ready: the response has no JSON field /entry/valeu' in output
 
 
 def wrap(status, *command):

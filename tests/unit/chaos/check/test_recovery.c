@@ -1,6 +1,7 @@
 /* Tests that `recovers` compares each node with what it served before the faults. */
 #include "tests/lib/test.h"
 
+#include <stdio.h>
 #include <string.h>
 
 #include "tests/unit/chaos/check/lib_service.h"
@@ -162,7 +163,8 @@ static void a_former_leader_may_redirect_its_requests(void **state)
     service_begin(&run, 4000, END_MS);
     for (size_t i = 0; i < run.history.count; i++) {
         struct history_operation *operation = &run.history.operations[i];
-        strcpy(operation->node, operation->invoke_ns < 4 * NS_PER_S ? "n1" : "n2");
+        snprintf(operation->node, sizeof(operation->node), "%s",
+                 operation->invoke_ns < 4 * NS_PER_S ? "n1" : "n2");
     }
     run.timeline.roles = roles;
     run.timeline.role_count = 3;

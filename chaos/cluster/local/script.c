@@ -1,4 +1,4 @@
-#include "chaos/cluster/script.h"
+#include "chaos/cluster/local/script.h"
 
 #include <limits.h>
 #include <stdio.h>
@@ -186,6 +186,11 @@ int script_resolve(const struct real_cluster *cluster, size_t node, char **argum
     free(directory);
     free(name);
     return code;
+}
+
+int script_resolve_command(const struct real_cluster *cluster, size_t node, struct error *error)
+{
+    return script_resolve(cluster, node, cluster->nodes[node].local->arguments, error);
 }
 
 void script_append_advice(const struct real_cluster *cluster, size_t node, char *const *arguments,
