@@ -18,6 +18,7 @@
 #include "chaos/experiment/placeholders.h"
 #include "proxy/base/monotonic.h"
 
+#define QUOTE_AFTER_NS (1900 * NS_PER_MS) /* The next report of progress is then about to be due. */
 enum { INIT_PAUSE_MS = 10, ONCE_PAUSE_MS = 200, READY_PAUSE_MS = 20 };
 
 int cluster_pause(const struct real_cluster *cluster, int pause_ms, struct error *error)
@@ -28,11 +29,28 @@ int cluster_pause(const struct real_cluster *cluster, int pause_ms, struct error
     return poll(&wait, 1, pause_ms) == 1 ? error_set(error, -ECANCELED, "interrupted") : 0;
 }
 
-static int await_end(struct real_cluster *cluster, struct process *process,
+/* Works like cluster_report_wait, and quotes the last line of the log. */
+static void report_wait(const struct real_cluster *cluster, struct cluster_wait *wait,
+                        const char *log)
+{
+    const char *what = wait->what;
+    struct text tail = {0}, quoted = {0};
+    if (wait->began_ns && monotonic_now_ns() - wait->reported_ns >= QUOTE_AFTER_NS)
+        cluster_append_log_tail(cluster, log, &tail);
+    text_append(&quoted, "%s%s%s%s", what, tail.length ? " (its last output" : "", text_get(&tail),
+                tail.length ? ")" : "");
+    wait->what = text_get(&quoted);
+    cluster_report_wait(cluster, wait);
+    wait->what = what;
+    text_free(&tail);
+    text_free(&quoted);
+}
+
+static int await_end(struct real_cluster *cluster, struct process *process, const char *log,
                      struct cluster_wait *progress, uint64_t deadline_ns, struct error *error)
 {
     while (process_poll(process)) {
-        cluster_report_wait(cluster, progress);
+        report_wait(cluster, progress, log);
         int code = cluster_pause(cluster, INIT_PAUSE_MS, error);
         if (code == 0 && !cluster->plays_startup) /* Otherwise the pause has checked this. */
             code = cluster_check_alive(cluster, error);
@@ -58,7 +76,7 @@ static int run_init(struct real_cluster *cluster, size_t i, uint64_t deadline_ns
     if (code < 0)
         return code;
     struct cluster_wait progress = {.what = "'init'"};
-    code = await_end(cluster, &process, &progress, deadline_ns, error);
+    code = await_end(cluster, &process, log, &progress, deadline_ns, error);
     process_kill(&process);
     if (code == 0 && process.status != 0) {
         struct text tail = {0};
@@ -89,7 +107,7 @@ static int run_once(struct real_cluster *cluster, char *const *arguments, const 
                                           &process, error);
         if (code < 0)
             return code;
-        code = await_end(cluster, &process, &progress, deadline_ns, error);
+        code = await_end(cluster, &process, log, &progress, deadline_ns, error);
         process_kill(&process);
         if ((code < 0 && code != -ETIMEDOUT) || (code == 0 && process.status == 0))
             return code;
@@ -292,7 +310,7 @@ static int reach(struct real_cluster *cluster, const start_progress goal, start_
                           : cluster_report_not_started(cluster, i, error);
         snprintf(what, sizeof(what), "%s %s", is_job ? "running the job" : "starting",
                  cluster_node_name(cluster, i));
-        cluster_report_wait(cluster, &wait);
+        report_wait(cluster, &wait, cluster->nodes[i].log_path);
         code = cluster_pause(cluster, READY_PAUSE_MS, error);
     }
     return code;

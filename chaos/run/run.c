@@ -302,7 +302,7 @@ static void print_waiting(void *argument, const struct error *error)
 static int wait_until_ready(struct run *run, bool needs_leader, uint64_t deadline_ns,
                             struct error *error)
 {
-    for (;;) {
+    for (unsigned round = 1;; round++) {
         uint64_t until_ns = monotonic_now_ns() + READY_INTERVAL_NS;
         bool last = until_ns >= deadline_ns;
         int code =
@@ -311,6 +311,9 @@ static int wait_until_ready(struct run *run, bool needs_leader, uint64_t deadlin
         if (code != -ETIMEDOUT || last)
             return code;
         print_waiting(run, error);
+        if (round == 2) /* This line stays on a terminal, and quotes the node's log. */
+            event_log_print(&run->context->event_log, monotonic_now_ns(), EVENT_LOG_PLAIN,
+                            "still waiting: %s", error->message);
     }
 }
 

@@ -1,5 +1,6 @@
 """Tests what a new user's first cluster needs: scripts, followers that do not serve, and JSON."""
 import json
+import re
 import shutil
 from pathlib import Path
 
@@ -17,7 +18,7 @@ def run_template(status, leader_host, behaviour, pointer='#/entry/value'):
           '--', 'python3', 'store.py', '{name}', leader_host, behaviour)
     text = Path('test/experiment.yaml').read_text().replace('duration: 25s', 'duration: 3s')
     text = text.replace('/keys/{key}"}', '/keys/{key}' + pointer + '"}', 1)
-    text = text.replace('within: 60s', 'within: 60s' if status == PASS else 'within: 5s')
+    text = text.replace('within: 60s', 'within: 60s' if status == PASS else 'within: 6s')
     text = text[:text.index('timeline:')] + TIMELINE
     Path('test/experiment.yaml').write_text(text)
     output = sever(status, 'run test/experiment.yaml --out out')
@@ -48,6 +49,7 @@ def test_a_redirect_out_of_the_cluster_is_not_followed():
 def test_a_misspelt_field_is_named_while_sever_waits():
     output, _ = run_template(CANNOT_RUN, 'n1', 'refuse', '#/entry/valeu')
     assert 'waiting: n1 is not ready: the response has no JSON field /entry/valeu' in output
+    assert re.search('still waiting: n1 .*: n1 has started', output)
 
 
 def wrap(status, *command):
@@ -60,6 +62,11 @@ def test_scripts_and_modules_are_found_where_the_user_is():
     Path('hello.py').write_text('import os; print("unbuffered:", os.environ["PYTHONUNBUFFERED"])')
     assert 'unbuffered: 1' in wrap(PASS, '--', 'python3', '-W', 'ignore', 'hello.py')
     assert 'unbuffered: 1' in wrap(PASS, '--', 'python3', '-m', 'hello')
+
+
+def test_a_long_wait_quotes_the_output():
+    output = wrap(PASS, '--once', 'echo no quorum yet; sleep 2.5', '--', 'sleep', 4)
+    assert "'once' (its last output: no quorum yet) for 2 s" in output
 
 
 def test_a_script_of_the_node_takes_precedence():
