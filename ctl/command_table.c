@@ -23,9 +23,8 @@ enum { FAULT_WORDS = 32 }; /* the most positional arguments that a fault command
 static const struct command others[] = {
     {"status", "", "show the state of severd and every active fault",
      "The output lists partitions, faults on links, skewed clocks, faulty disks, and nodes that "
-     "are "
-     "down or paused. It also has the ruleset version, the mechanism that cuts links, the number "
-     "of connections, and how late severd's timers fire.",
+     "are down or paused. It also has the ruleset version, the mechanism that cuts links, the "
+     "number of connections, and how late severd's timers fire.",
      "severctl status", 0, 0, 0, ctl_run_status},
     {"doctor", "", "check which features work on this machine, and suggest fixes",
      "severd tests each requirement and cleans up afterwards. MISSING means that severd itself "

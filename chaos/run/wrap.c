@@ -16,6 +16,7 @@
 #define RECORD_NS (23 * 3600 * NS_PER_S)
 #define BASELINE_NS (3 * NS_PER_S)
 #define PAUSE_NS (15 * NS_PER_S) /* the longest time without a fault between two steps */
+#define LAST_NS (60 * NS_PER_S)  /* how long a fault that was never ended lasts at most */
 #define QUIET_NS (3 * NS_PER_S)
 enum { STEPS_MAX = 1000, EVENTS_MAX = 10000, OPERATIONS_MAX = 1000000 };
 
@@ -170,6 +171,7 @@ static void shorten_idle_time(struct experiment *replay, uint64_t length_ns)
     for (size_t i = 0; i < replay->expectation_count; i++)
         if (replay->expectations[i].within_ns > quiet_ns)
             quiet_ns = replay->expectations[i].within_ns;
+    length_ns = length_ns < last_ns + LAST_NS ? length_ns : last_ns + LAST_NS;
     last_ns += quiet_ns + QUIET_NS;
     last_ns = busy_ns == UINT64_MAX && length_ns > last_ns ? length_ns : last_ns;
     replay->duration_ns = round_up(last_ns + (uint64_t)shift_ns, NS_PER_S);

@@ -1,0 +1,191 @@
+"""Tests the steps that a wrapped cluster receives, and the experiment that it leaves."""
+import contextlib
+import http.client
+import json
+import os
+import re
+import shutil
+import socket
+import subprocess
+from pathlib import Path
+
+from harness import FAIL, PASS, also_as_nobody, sever, wait_until
+
+REQUIRES = ['namespaces']
+SERVER = Path(__file__).with_name('election.py').read_text()
+EXAMPLES = Path(os.environ['SEVER_SOURCE_DIR'], 'examples')
+ELECTION = ['--port', '8000', '--role', 'http://{address}:8000/role', '--peers', '{address}', '--',
+            'python3', 'election.py', '{name}', '{peers}']
+IDLE = ['--', 'sleep', '600']
+
+
+def setup_function():
+    Path('election.py').write_text(SERVER)
+
+
+@contextlib.contextmanager
+def wrap(*words, status=PASS):
+    """Runs a cluster, and ends it as Ctrl-C would. Its output goes to wrap.log."""
+    with open('wrap.log', 'w') as log:
+        process = subprocess.Popen(['sever', 'wrap', '--json', '--out', 'lab', *words],
+                                   stdout=subprocess.PIPE, stderr=log)
+    try:
+        os.environ['SEVER_URL'] = json.loads(process.stdout.readline())['url']
+        yield process
+    finally:
+        process.terminate()
+        process.wait()
+        print(Path('wrap.log').read_text())
+    assert process.returncode == status
+
+
+def ctl(line, status=0):
+    done = subprocess.run(f'severctl {line}', shell=True, text=True, stdout=subprocess.PIPE,
+                          stderr=subprocess.STDOUT)
+    print('$ severctl', line, f'\n{done.stdout}')
+    assert done.returncode == status
+    return done.stdout
+
+
+def request(method, path, body=None):
+    connection = http.client.HTTPConnection('localhost')
+    connection.sock = socket.socket(socket.AF_UNIX)
+    connection.sock.connect('lab/severd.sock')
+    with contextlib.closing(connection):
+        connection.request(method, f'/v1/{path}', None if body is None else json.dumps(body))
+        response = connection.getresponse()
+        return response.status, json.loads(response.read() or 'null')
+
+
+def find_states():
+    return [node['state'] for node in request('GET', 'run')[1]['nodes']]
+
+
+def read_steps():
+    return re.findall(r'- \{at: [^,]*, (.*)\}', Path('lab/replay.yaml').read_text())
+
+
+@also_as_nobody
+def test_each_verb_has_taken_effect_when_it_returns():
+    with wrap(*IDLE):
+        for line, states in [('pause n2', 'running paused running'),
+                             ('stop n3', 'running paused down'),
+                             ('resume n2', 'running running down'),
+                             ('kill n1 n2', 'down down down'),
+                             ('restart all', 'running running running'),
+                             ('kill n1 --for 200ms --wait', 'running running running')]:
+            ctl(line)
+            assert find_states() == states.split()
+    assert [step.split(':')[0] for step in read_steps()][:3] == ['pause', 'stop', 'kill']
+
+
+def test_the_status_lists_every_kind_of_fault():
+    with wrap(*IDLE):
+        for line in 'kill n1', 'pause n2', 'clock n3 -30s', 'delay n2 n3 80ms', 'cut n1 n2':
+            ctl(line)
+        status = ctl('status')
+        for part in 'n1 was killed', 'n2 is paused', 'n3: -30s', 'n2<->n3, 80ms', 'cut-1':
+            assert part in status
+
+
+def test_a_refused_step_changes_nothing_and_is_not_recorded():
+    with wrap(*IDLE):
+        for step, status, reason in [
+                ({'kill': 'n9'}, 400, "unknown node 'n9'"),
+                ({'resume': 'n1'}, 409, 'n1 is running'),
+                ({'kill': 'n1', 'at': '1s'}, 400, "remove 'at'"),
+                ({'kill': 'leader'}, 400, 'leader'),
+                ({'power-off': 'n1'}, 400, '--disks'),
+                ({'heal': 'cut-7'}, 400, 'not active'),
+                ({'exec': {'node': 'n1', 'command': 'touch ran'}}, 400, 'command'),
+                ({'stop': {'node': 'n1', 'command': 'touch ran'}}, 400, 'command'),
+                ({}, 400, '')]:
+            code, response = request('POST', 'steps', step)
+            assert code == status and reason in response['error']['message'], (step, response)
+        assert find_states() == ['running'] * 3
+        assert '--role' in ctl('wait leader', 1)
+    assert not read_steps() and not list(Path().rglob('ran'))
+
+
+def test_a_plain_severd_points_to_sever_wrap():
+    with subprocess.Popen(['severd', '--listen', 'unix:plain.sock']) as severd:
+        try:
+            wait_until(Path('plain.sock').exists)
+            os.environ['SEVER_URL'] = 'unix:plain.sock'
+            for line in 'kill n1', 'wait ready', 'logs n1':
+                assert 'sever wrap' in ctl(line, 1)
+        finally:
+            severd.terminate()
+
+
+def test_waits_and_logs_follow_a_failover():
+    with wrap(*ELECTION):
+        ctl('wait ready')
+        ctl("wait leader n1")
+        follower = subprocess.Popen(['severctl', 'logs', 'n2', '--follow'], stdout=subprocess.PIPE,
+                                    text=True)
+        assert ctl('isolate leader').startswith('isolate n1')
+        assert ctl('wait leader') == 'n2\n'
+        assert ctl("wait log 'now (leader)' n2") == 'n2: n2 is now leader\n'
+        assert 'n2 is now leader\n' in follower.stdout
+        ctl('heal')
+        assert 'no line' in ctl("wait log 'now leader' n3 --within 200ms", 1)
+        assert ctl('logs n2').startswith('n2 is now follower\n')
+    assert follower.wait() == 0
+
+
+def test_faults_by_hand_become_a_test_that_finds_a_split_brain():
+    with wrap(*ELECTION, 'careless'):
+        ctl('wait leader')
+        ctl('isolate leader --for 4s --wait')
+    assert 'isolate' in Path('lab/report.html').read_text()
+    shutil.copy('lab/replay.yaml', 'split.yaml')
+    shutil.rmtree('lab')
+    assert re.search('FAIL +at most one leader', sever(FAIL, 'run split.yaml --out careless'))
+    Path('election.py').write_text(SERVER.replace("'careless' in sys.argv", 'False'))
+    sever(PASS, 'run split.yaml --out careful')
+
+
+def test_changes_from_any_source_are_recorded():
+    with wrap(*IDLE):
+        for line in ('split n1 / n2,n3', 'heal', "cut 'n1->n2' --name one-way", 'loss n2 n3 5%',
+                     'clock n2 +2s', 'heal one-way', 'faults clear', 'save >rules.json'):
+            ctl(line)
+        assert request('POST', 'partitions', {'links': ['n1<->n3']})[0] == 201
+        ctl('apply rules.json')
+    steps = read_steps()
+    assert [step.split(':')[0] for step in steps] == ['isolate', 'cut', 'fault', 'clock', 'cut']
+    assert 'n1->n2' in steps[1] and all(('for:' in step) != ('clock' in step) for step in steps)
+    sever(PASS, 'validate lab/replay.yaml')
+
+
+def test_a_load_gives_a_verdict_at_the_end():
+    def count(kind):
+        return request('GET', 'run')[1]['nodes'][0].get('requests', {}).get(kind, 0)
+
+    Path('load.yaml').write_text(
+        (EXAMPLES / 'split-brain/three.yaml').read_text().split('\nexpect:')[0]
+        + '\nexpect: [no node crashes, at most one leader within 2s]\n')
+    with wrap('load.yaml', '--load'):
+        wait_until(lambda: count('served'))
+        ctl('isolate n1')
+        wait_until(lambda: count('refused'))
+        ctl('heal')
+        ctl('wait ready')
+    assert 'verdict: pass' in Path('wrap.log').read_text()
+    assert len(read_steps()) == 1
+
+
+def test_a_full_record_begins_again_with_the_active_faults():
+    with wrap(*IDLE):
+        ctl('pause n3')
+        ctl('cut n1 n3 --name kept')
+        while 'the record is full' not in Path('wrap.log').read_text():
+            assert request('POST', 'steps', {'cut': 'n1 n2', 'name': 'brief'})[0] == 200
+            assert request('DELETE', 'partitions/brief')[0] == 204
+        ctl('resume n3')
+        ctl('heal kept')
+        assert find_states() == ['running'] * 3
+    steps = read_steps()
+    assert len(steps) < 100 and steps[0].startswith('pause') and 'kept' in steps[1]
+    sever(PASS, 'validate lab/replay.yaml')
