@@ -250,7 +250,6 @@ static void open_run(struct wrap *wrap)
     bool has_extra = options->file && options->command_count;
     run_context_open(&wrap->run,
                      &(struct run_options){.file = options->file ?: "sever wrap",
-                                           .mode = CLUSTER_MODE_REAL,
                                            .page_port = options->page_port,
                                            .verbose = !options->load,
                                            .extra = has_extra ? options->command : NULL,

@@ -145,7 +145,6 @@ int wrap_read_experiment(struct wrap *wrap, struct error *error)
         code = error_set_at(
             error, -EINVAL, "--load",
             "this needs an experiment with a workload or probes: sever init writes one");
-    run->options.mode = CLUSTER_MODE_REAL;
     run->experiment.cluster.has_disks |= options->disks;
     if (code == 0 && run->experiment.stack.text)
         wrap->stack = json_loads(run->experiment.stack.text, 0, NULL);

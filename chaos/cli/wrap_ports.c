@@ -2,15 +2,23 @@
 #include "chaos/cli/wrap.h"
 #include "proxy/wire/lab.h"
 
+/* A privileged node may be a load balancer in the kernel, which has no listening socket. */
+static int request_port(struct wrap *wrap, json_t *body, struct error *error)
+{
+    json_object_set_new(body, "follow_upstream",
+                        json_boolean(!wrap->run.experiment.cluster.privileged));
+    int code = wire_client_request(cluster_client(wrap->cluster), "POST", "/v1/lab/ports", body,
+                                   NULL, error);
+    json_decref(body);
+    return code;
+}
+
 static int ask_for_port(struct wrap *wrap, size_t node, unsigned port, const char *listen,
                         struct error *error)
 {
     json_t *body = json_pack("{s:s, s:s, s:i}", "listen", listen, "node",
                              cluster_node_name(wrap->cluster, node), "port", (int)port);
-    int code = wire_client_request(cluster_client(wrap->cluster), "POST", "/v1/lab/ports", body,
-                                   NULL, error);
-    json_decref(body);
-    return code;
+    return request_port(wrap, body, error);
 }
 
 /* If the preferred address is in use, any free port will do. print_moved_ports warns of it. */
@@ -27,19 +35,17 @@ static int publish(struct wrap *wrap, size_t node, unsigned port, struct error *
 /* Each entry of the list is the body of a request. One that gets another address is marked. */
 static int publish_stack(struct wrap *wrap, struct error *error)
 {
-    struct wire_client *client = cluster_client(wrap->cluster);
     const json_t *published = json_object_get(wrap->stack, "published");
     int code = 0;
     for (size_t i = 0; code == 0 && i < json_array_size(published); i++) {
         json_t *wanted = json_array_get(published, i);
         struct error refusal = {0};
-        if (wire_client_request(client, "POST", "/v1/lab/ports", wanted, NULL, &refusal) == 0)
+        if (request_port(wrap, json_copy(wanted), &refusal) == 0)
             continue;
         json_t *any = json_copy(wanted);
         json_object_set_new(any, "listen", json_string("127.0.0.1:0"));
         json_object_set_new(wanted, "refusal", json_string(refusal.message));
-        code = wire_client_request(client, "POST", "/v1/lab/ports", any, NULL, error);
-        json_decref(any);
+        code = request_port(wrap, any, error);
     }
     return code;
 }

@@ -17,270 +17,38 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "chaos/cluster/control.h"
 #include "chaos/cluster/exit_watch.h"
 #include "chaos/cluster/health.h"
 #include "chaos/cluster/local/disks.h"
-#include "chaos/cluster/observer.h"
 #include "chaos/driver/direct.h"
 #include "chaos/experiment/defaults.h"
 #include "chaos/experiment/expect/type.h"
 #include "chaos/experiment/format.h"
 #include "chaos/experiment/type.h"
-#include "chaos/nemesis/external.h"
-#include "chaos/nemesis/nemesis.h"
 #include "chaos/nemesis/startup.h"
-#include "chaos/run/context.h"
 #include "chaos/run/directory.h"
-#include "chaos/run/events.h"
 #include "chaos/run/guest/virtual.h"
 #include "chaos/run/hold.h"
-#include "chaos/run/host_disk.h"
 #include "chaos/run/images.h"
-#include "chaos/run/live/live.h"
-#include "chaos/run/load.h"
 #include "chaos/run/node_logs.h"
-#include "chaos/run/page.h"
 #include "chaos/run/pod/kubernetes.h"
 #include "chaos/run/publish.h"
 #include "chaos/run/rehearsal.h"
+#include "chaos/run/timeline.h"
 #include "chaos/run/wrap.h"
 #include "chaos/terminal/signals.h"
 #include "chaos/terminal/terminal.h"
 #include "chaos/verdict/input.h"
 #include "chaos/virtual/stalls.h"
-#include "chaos/workload/read_back.h"
-#include "proxy/base/array.h"
 #include "proxy/base/monotonic.h"
 
 #define READY_INTERVAL_NS (2 * NS_PER_S)
 #define REMINDER_INTERVAL_NS (30 * NS_PER_S)
 
-struct run {
-    struct run_context *context;
-    struct event_printer printer;
-    struct load load;
-    uint64_t successes[EXPERIMENT_NODES_MAX], failures[EXPERIMENT_NODES_MAX]; /* at the last tick */
-    bool has_short_stalls;
-    struct host_disk host_disk;
-    char *file_directory; /* the absolute path of the experiment's directory */
-    struct real_cluster *cluster;
-    struct cluster_control control;
-    struct observer *observer;
-    struct run_page page;
-    struct driver_setup driver_setup;
-    struct address direct[EXPERIMENT_NODES_MAX]; /* the storage for driver_setup.direct */
-    struct nemesis *nemesis;
-    struct live *live; /* This is NULL unless steps can arrive from outside. */
-    bool stops;        /* The command or the wrap has ended, and so does the timeline. */
-    char waiting[ERROR_MESSAGE_MAX]; /* the reason that was printed last */
-    uint64_t waiting_ns;             /* when it was printed */
-    pthread_mutex_t roles_lock;
-};
-
-/* Returns whether steps can arrive from outside, or a page shows the nodes. */
-static bool is_supervised(const struct run *run)
-{
-    const struct run_options *options = &run->context->options;
-    const struct experiment *experiment = &run->context->experiment;
-    return !cluster_type_of(experiment->cluster.network)->adopts_nodes &&
-           (options->wrap || options->page_port ||
-            workload_type_of(experiment->workload.kind)->runs_command);
-}
-
 static bool lacks_load(const struct run *run)
 {
     return run->context->options.wrap && !run->context->options.wrap->has_load;
 }
-
-/* ---- the event log --------------------------------------------------------------------------- */
-
-/* This runs on one of the observer's threads. */
-static void on_role(void *argument, const struct observer_change *change)
-{
-    struct run *run = argument;
-    struct report *report = &run->context->report;
-    struct report_role_change entry = {.at_ns = change->at_ns, .node = change->node};
-    snprintf(entry.role, sizeof(entry.role), "%s", change->now.role);
-    snprintf(entry.term, sizeof(entry.term), "%s", change->now.term);
-    snprintf(entry.leader, sizeof(entry.leader), "%s", change->now.leader);
-    pthread_mutex_lock(&run->roles_lock);
-    ARRAY_APPEND(report->observed.roles, report->observed.role_count, entry);
-    pthread_mutex_unlock(&run->roles_lock);
-    atomic_store(&run->page.leads[change->node],
-                 verdict_is_leader(&run->context->experiment.cluster, change->now.role));
-    events_print_role(&run->printer, change->before.role, &entry);
-}
-
-static bool reports_terms(struct run *run)
-{
-    const struct observations *observed = &run->context->report.observed;
-    bool reports = false;
-    pthread_mutex_lock(&run->roles_lock);
-    for (size_t i = 0; i < observed->role_count; i++)
-        reports |= observed->roles[i].term[0] != '\0';
-    pthread_mutex_unlock(&run->roles_lock);
-    return reports;
-}
-
-static void note_outage(const struct run *run)
-{
-    const struct periods *periods = nemesis_periods(run->nemesis);
-    const struct check_period *now = &periods->items[periods->count - 1];
-    if (run->load.clients &&
-        check_side_of_group(now->alive, now->membership,
-                            run->load.experiment->cluster.node_count) == CHECK_SIDE_MINORITY)
-        threads_note_outage(run->load.clients);
-}
-
-static void on_step(void *argument, const struct nemesis_record *record)
-{
-    const struct run *run = argument;
-    if (run->load.clients)
-        threads_set_minority(run->load.clients, nemesis_find_minority(run->nemesis));
-    if (run->load.clients && read_back_follows(run->load.experiment, record->step))
-        threads_read_back(run->load.clients, record->nodes,
-                          step_starts_nodes(record->step->action) ||
-                              step_replaces_pods(record->step->action));
-    note_outage(run);
-    events_print_step(&run->printer, record, record->evidence);
-}
-
-static void on_effect(void *argument, size_t node, const char *evidence)
-{
-    live_note_effect(((struct run *)argument)->live, node, evidence);
-}
-
-static void on_proof(void *argument, const struct nemesis_record *record)
-{
-    const struct run *run = argument;
-    events_print_proof(&run->printer, monotonic_now_ns(), record);
-}
-
-static void on_takeover(void *argument, const struct nemesis_record *record, node_set leaders,
-                        uint64_t waited_ns)
-{
-    struct run *run = argument;
-    if (leaders && reports_terms(run))
-        defaults_follow_election(&run->context->experiment, waited_ns);
-    events_print_takeover(&run->printer, record, leaders, waited_ns);
-}
-
-static void on_exit_by_itself(void *argument, const struct nemesis_exit *exit)
-{
-    struct run *run = argument;
-    events_print_exit(&run->printer, exit);
-    host_disk_look(&run->host_disk, &run->context->report, exit);
-    if (exit->is_failure && cluster_check_severd(run->cluster, NULL) == 0)
-        experiment_imply(&run->context->experiment, EXPECT_NO_CRASH);
-}
-
-static void on_stall(void *argument, uint64_t now_ns, uint64_t stalled_ns)
-{
-    struct run *run = argument;
-    event_log_print(&run->context->event_log, now_ns, EVENT_LOG_BAD,
-                    "the machine is overloaded: it did not let Sever or a node run for %.2f s",
-                    (double)stalled_ns / (double)NS_PER_S);
-}
-
-/* Sever cannot tell whether a user's command has found a race or has met a timeout of its own.
- * Short stalls still reorder threads, but add little latency. They begin before the command, so
- * that the nodes have caught up by then. */
-static void adjust_stalls(struct run *run)
-{
-    const struct experiment *experiment = &run->context->experiment;
-    if (!experiment->virtual.has_stalls || !format_has(experiment, FORMAT_SHORT_STALLS))
-        return;
-    bool are_short =
-        (run->load.experiment && workload_type_of(experiment->workload.kind)->runs_command) ||
-        nemesis_expects_command(run->nemesis, 2 * NS_PER_S);
-    if (are_short != run->has_short_stalls)
-        stalls_shorten(are_short);
-    run->has_short_stalls = are_short;
-}
-
-static void note_requests(struct run *run, const struct workload_counts *now)
-{
-    node_set served = 0, failed = 0;
-    for (size_t i = 0; i < run->context->experiment.cluster.node_count; i++) {
-        uint64_t failures = now[i].refused + now[i].timed_out + now[i].unknown;
-        node_set_put(&served, i, now[i].ok > run->successes[i]);
-        node_set_put(&failed, i, failures > run->failures[i]);
-        run->successes[i] = now[i].ok;
-        run->failures[i] = failures;
-    }
-    nemesis_note_requests(run->nemesis, served, failed);
-}
-
-/* The roles that the nodes have now are the first ones of the new record. */
-static void forget_past(struct run *run)
-{
-    struct observations *observed = &run->context->report.observed;
-    struct event_log *event_log = &run->context->event_log;
-    if (live_awaits_step(run->live) || !external_forget_past(run->nemesis))
-        return;
-    observed->start_ns = nemesis_periods(run->nemesis)->items->begin_ns;
-    cluster_control_forget_logs(&run->control);
-    if (run->observer)
-        observer_forget(run->observer);
-    pthread_mutex_lock(&run->roles_lock);
-    node_set seen = 0;
-    size_t first = observed->role_count;
-    for (size_t i = observed->role_count; i-- > 0;) {
-        if (node_set_has(seen, observed->roles[i].node))
-            continue;
-        seen |= node_set_of(observed->roles[i].node);
-        observed->roles[--first] = observed->roles[i];
-        observed->roles[first].at_ns = observed->start_ns;
-    }
-    observed->role_count -= first;
-    if (first)
-        memmove(observed->roles, observed->roles + first,
-                observed->role_count * sizeof(*observed->roles));
-    pthread_mutex_unlock(&run->roles_lock);
-    event_log_restart(event_log, observed->start_ns);
-    event_log_print(event_log, observed->start_ns, EVENT_LOG_PLAIN,
-                    "the record is full, so it begins again with the faults that are active");
-}
-
-/* A verdict needs the whole record, so a wrap with a load ends when that is full. */
-static bool follow_wrap(struct run *run, const struct run_wrap *wrap)
-{
-    pthread_mutex_lock(&run->roles_lock);
-    size_t role_count = run->context->report.observed.role_count;
-    pthread_mutex_unlock(&run->roles_lock);
-    bool is_full = run_wrap_is_full(run->context, run->nemesis, role_count);
-    if (is_full && wrap->has_load)
-        event_log_print(&run->context->event_log, monotonic_now_ns(), EVENT_LOG_PLAIN,
-                        "the record is full, so the load ends");
-    bool ends = wrap->on_tick(wrap->context, run->cluster, run->nemesis);
-    if (is_full && !wrap->has_load)
-        forget_past(run);
-    return ends || (is_full && wrap->has_load);
-}
-
-static void on_tick(void *argument, uint64_t now_ns, const uint8_t *side)
-{
-    struct run *run = argument;
-    struct workload_counts now[EXPERIMENT_NODES_MAX];
-    if (!run->live && run->context->options.page_port && is_supervised(run))
-        run_page_update(&run->page, run->cluster);
-    adjust_stalls(run);
-    if (!run->load.experiment)
-        return; /* The cluster is still starting. */
-    host_disk_watch(&run->host_disk, &run->context->report, now_ns);
-    note_outage(run);
-    load_tick(&run->load, now);
-    note_requests(run, now);
-    events_print_sides(&run->printer, now_ns, side, now);
-    if (run->live)
-        live_turn(run->live, run->load.clients || run->load.probes[0] ? now : NULL);
-    run->stops |= run->load.command_ended;
-    if (run->context->options.wrap && !run->stops)
-        run->stops = follow_wrap(run, run->context->options.wrap);
-}
-
-/* ---- the run --------------------------------------------------------------------------------- */
 
 /* Prints the reason for a wait, without the log tail, whenever it changes and every 30 seconds. */
 static void print_waiting(void *argument, const struct error *error)
@@ -450,42 +218,11 @@ static int choose_kinds(struct run *run, struct error *error)
     return code;
 }
 
-static void begin_timeline(struct run *run, uint64_t start_ns)
-{
-    const struct experiment *experiment = &run->context->experiment;
-    run->context->report.observed.start_ns = start_ns;
-    event_log_set_origin(&run->context->event_log, start_ns);
-    struct nemesis_setup setup = {
-        .experiment = experiment,
-        .cluster = cluster_control_open(&run->control, run->cluster),
-        .seed = experiment->seed,
-        .start_ns = start_ns,
-        .events = {.context = run,
-                   .on_step = on_step,
-                   .on_effect = on_effect,
-                   .on_proof = on_proof,
-                   .on_takeover = on_takeover,
-                   .on_exit = on_exit_by_itself,
-                   .on_stall = on_stall,
-                   .on_tick = on_tick},
-        .stop = &run->stops,
-    };
-    if (run->context->options.origin)
-        setup.branch = run->context->options.origin->branch;
-    run->nemesis = nemesis_create(&setup);
-}
-
-static int start_observing(struct run *run, struct error *error)
-{
-    return observer_start(run->cluster, run->context->experiment.cluster.system, on_role, run,
-                          &run->observer, error);
-}
-
 static int start_cluster(struct run *run, uint64_t deadline_ns, struct error *error)
 {
     int code = cluster_start_nodes(run->cluster, deadline_ns, error);
     if (code == 0 && (!lacks_load(run) || run->context->experiment.cluster.leader_line))
-        code = start_observing(run, error);
+        code = run_start_observing(run, error);
     fill_workload_setup(run);
     return code < 0 || lacks_load(run) ? code : prepare_load(run, deadline_ns, error);
 }
@@ -494,7 +231,7 @@ static int play_startup(void *argument, uint64_t for_ns, struct error *error)
 {
     struct run *run = argument;
     if (!run->nemesis)
-        begin_timeline(run, monotonic_now_ns());
+        run_begin_timeline(run, monotonic_now_ns());
     return startup_play(run->nemesis, for_ns, error);
 }
 
@@ -502,7 +239,7 @@ static int play_startup(void *argument, uint64_t for_ns, struct error *error)
 static int start_under_faults(struct run *run, struct error *error)
 {
     struct observations *observed = &run->context->report.observed;
-    int code = start_observing(run, error);
+    int code = run_start_observing(run, error);
     if (code == 0)
         code = cluster_start_nodes(run->cluster, UINT64_MAX, error);
     while (code == 0 && !startup_is_played(run->nemesis))
@@ -545,7 +282,7 @@ static int create_cluster(struct run *run, struct error *error)
         .control_port = run->context->options.page_port,
         .is_port_read_only = run->context->options.page_port && !wrap,
         .is_unattended = !run->context->options.hold && !wrap,
-        .is_supervised = is_supervised(run),
+        .is_supervised = run_is_supervised(run),
         .extra_arguments = run->context->options.extra,
         .extra_count = run->context->options.extra_count,
         .abort_fd = run->context->abort_fd,
@@ -628,11 +365,7 @@ static int bring_up_wrapped(struct run *run, const struct run_wrap *wrap, struct
     uint64_t usual_ns = defaults_begin_first_start(experiment), began_ns = monotonic_now_ns();
     code = start_cluster(run, began_ns + experiment->cluster.ready_within_ns, error);
     defaults_end_first_start(experiment, usual_ns, monotonic_now_ns() - began_ns);
-    if (code < 0)
-        return code;
-    run_page_update(&run->page, run->cluster);
-    signals_allow_finish();
-    return wrap->on_started(wrap->context, run->cluster, error);
+    return code;
 }
 
 static void stop_observing(struct run *run)
@@ -715,7 +448,7 @@ static void measure_baseline(struct run *run)
             slowest_ns = run->load.baseline.start_ns[i];
     defaults_follow_start(experiment, slowest_ns,
                           !slowest_ns || cluster_nodes_have_talked(run->cluster));
-    if (reports_terms(run))
+    if (run_reports_terms(run))
         defaults_follow_election(experiment, experiment->nemesis.interval_ns);
 }
 
@@ -732,11 +465,16 @@ static void end_stalls(struct run *run)
         run->context->report.observed.thread_stalls = stalls_end();
 }
 
-static void accept_steps(struct run *run)
+static int accept_steps(struct run *run, struct error *error)
 {
-    if (is_supervised(run))
+    const struct run_wrap *wrap = run->context->options.wrap;
+    if (run_is_supervised(run))
         run->live = live_create(&(struct live_setup){&run->context->experiment, &run->control,
                                                      run->nemesis, &run->page});
+    if (!wrap)
+        return 0;
+    signals_allow_finish();
+    return wrap->on_started(wrap->context, run->cluster, error);
 }
 
 /* The duration of a wrap is known only afterwards. */
@@ -763,10 +501,9 @@ static int play_without_load(struct run *run, struct error *error)
     const struct run_wrap *wrap = run->context->options.wrap;
     struct observations *observed = &run->context->report.observed;
     uint64_t next_ns = 0;
-    int code = 0;
     run->load = (struct load){.experiment = &run->context->experiment, .cluster = run->cluster};
-    begin_timeline(run, monotonic_now_ns());
-    accept_steps(run);
+    run_begin_timeline(run, monotonic_now_ns());
+    int code = accept_steps(run, error);
     while (code == 0 && !run->stops) {
         code = nemesis_advance(run->nemesis, &next_ns, error);
         if (code == 0 && !run->stops)
@@ -799,12 +536,11 @@ static int play(struct run *run, struct error *error)
         cluster_control_end_startup(&run->control);
         startup_end(run->nemesis, start_ns);
     } else {
-        begin_timeline(run, start_ns);
+        run_begin_timeline(run, start_ns);
     }
     events_print_load(&run->printer, start_ns);
-    adjust_stalls(run);
-    accept_steps(run);
-    code = load_play(&run->load, run->nemesis, error);
+    run_adjust_stalls(run);
+    code = accept_steps(run, error) ?: load_play(&run->load, run->nemesis, error);
     end_timeline(run);
     end_stalls(run);
     if (code == 0)

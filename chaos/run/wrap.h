@@ -11,7 +11,7 @@ struct run_wrap {
     bool has_load;      /* The run has the file's load, an audit and a verdict. */
     const char *subnet; /* This may be NULL. */
     void *context;      /* It is passed to each of these functions. */
-    /* These are called when the lab exists, and when the nodes have started. */
+    /* These are called when the lab exists, and when the nodes accept steps. */
     int (*on_created)(void *context, struct real_cluster *cluster, struct error *error);
     int (*on_started)(void *context, struct real_cluster *cluster, struct error *error);
     /* This is called at each tick, and returns true to end the run. */

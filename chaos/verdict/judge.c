@@ -47,8 +47,8 @@ bool judge_command_may_fail(const struct experiment *experiment,
                 .success);
 }
 
-/* Among random and external faults, some are bound to meet idle links or dead nodes. A command that failed, and
- * a node that never responded again, are still not acceptable. */
+/* Among random and external faults, some are bound to meet idle links or dead nodes. A command
+ * that failed, and a node that never responded again, are still not acceptable. */
 bool judge_step_blocks(const struct experiment *experiment, const struct observations *observed,
                        const struct nemesis_record *record)
 {

@@ -7,9 +7,9 @@
  *
  *  - severd passes on a request as {"id", "request", "body"}, and suspends it. The supervisor
  *    responds with {"id", "result"} or {"id", "error": {"errno", "place", "message"}}.
- *  - The supervisor sends {"run": STATE} whenever that changes, and severd serves it. Once STATE has
- *    "ended", severd passes on nothing more. Once it has a "verdict", severd sends {"seen": true}
- *    as soon as no page is waiting for that, so that the supervisor can exit.
+ *  - The supervisor sends {"run": STATE} whenever that changes, and severd serves it. Once STATE
+ *    has "ended", severd passes on nothing more. Once it has a "verdict", severd sends
+ *    {"seen": true} as soon as no page is waiting for that, so that the supervisor can exit.
  *  - severd reports each change of the ruleset that the supervisor has not made itself as
  *    {"change"}, with the times between which it took effect, the names of the partitions that were
  *    "healed", the faults that were "removed" with their counters, and the new "partitions",

@@ -55,7 +55,8 @@ int lab_state_open_port(struct lab_state *state, struct wire_lab_port *port, str
     if (listen.storage.ss_family == AF_UNIX)
         return error_set_at(error, -EINVAL, "listen",
                             "a forwarded port must be host:port, not a unix socket");
-    result = lab_add_port(state->lab, &listen, port->node, port->port, &bound, error);
+    result = lab_add_port(state->lab, &listen, port->node, port->port, port->follow_upstream,
+                          &bound, error);
     if (result == 0)
         address_format(&bound, port->listen);
     return result;

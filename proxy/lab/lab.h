@@ -117,9 +117,10 @@ int lab_remove_node(struct lab *lab, const char *name, struct error *error);
 int lab_add_host(struct lab *lab, struct lab_node *node, struct error *error);
 /* Forwards TCP connections from `listen` on the host to `port` of the node, which sees them come
  * from the gateway. Sets *bound to the listening address. Errors of the listener, such as
- * -EADDRINUSE, have the location "listen". */
+ * -EADDRINUSE, have the location "listen". A port that `follows` refuses its clients while no socket
+ * of the node listens (follower.h). */
 int lab_add_port(struct lab *lab, const struct address *listen, const char *node, uint16_t port,
-                 struct address *bound, struct error *error);
+                 bool follows, struct address *bound, struct error *error);
 int lab_remove_port(struct lab *lab, const struct address *bound, struct error *error);
 /* Forwards connections to the gateway's `port` to `service`, which must be an IP address. They are
  * made from the host, and are marked as relayed (io/socket.h). Returns -EADDRINUSE with the

@@ -91,7 +91,7 @@ static uint16_t find_free(const struct lab *lab)
 }
 
 int lab_add_port(struct lab *lab, const struct address *listen, const char *node, uint16_t port,
-                 struct address *bound, struct error *error)
+                 bool follows, struct address *bound, struct error *error)
 {
     struct gateway_request request = {.add = true, .slot = find_free(lab)};
     const struct lab_member *member = lab_find_member(lab, node);
@@ -111,7 +111,7 @@ int lab_add_port(struct lab *lab, const struct address *listen, const char *node
     request.upstream = member->addresses[0];
     address_set_port(&request.upstream, port);
     result = call_relay(lab->gateway, &request, fd, error);
-    if (result == 0)
+    if (result == 0 && follows)
         follower_add(
             &lab->follower, request.slot,
             &(struct follower_port){.listener = fd,

@@ -209,12 +209,13 @@ static void read_port(struct reader *reader, struct wire_lab_port *port)
 
 int wire_decode_lab_port(json_t *json, struct wire_lab_port *out, struct error *error)
 {
-    static const char *const keys[] = {"listen", "node", "port", "out", NULL};
+    static const char *const keys[] = {"listen", "node", "port", "out", "follow_upstream", NULL};
     static const char *const ignored_keys[] = {"warning", NULL};
     struct wire_lab_port port = {.listen = "127.0.0.1:0"};
     struct error ignored = {0};
     struct reader reader;
     reader_open(&reader, json, keys, ignored_keys, error ? error : &ignored);
+    reader_bool(&reader, "follow_upstream", &port.follow_upstream);
     read_port(&reader, &port);
     if (reader.code == 0)
         *out = port;

@@ -85,6 +85,7 @@ struct wire_lab_port {
     uint16_t port;
     /* This is the service of an outbound port, whose `listen` is "gateway:PORT", or else "". */
     char out[WIRE_LAB_LISTEN_MAX];
+    bool follow_upstream; /* This is only read from requests. See lab_add_port. */
 };
 
 /* Holds the response to GET /v1/lab. */

@@ -1,4 +1,4 @@
-/* Reads a step that does not come from the experiment's file, but from severctl, a page or a test. */
+/* Reads a step that comes from severctl, a page or a test instead of the experiment's file. */
 #ifndef SEVER_CHAOS_EXPERIMENT_STEP_EXTERNAL_H
 #define SEVER_CHAOS_EXPERIMENT_STEP_EXTERNAL_H
 

@@ -47,7 +47,7 @@ int run_virtual_merge_options(const struct experiment *experiment, struct run_op
 {
     const struct experiment_virtual *file = &experiment->virtual;
     struct virtual_options *virtual = &options->virtual;
-    if (!file->enabled || cluster_mode_of(options->mode)->runs_in_process)
+    if (!file->enabled || options->wrap || cluster_mode_of(options->mode)->runs_in_process)
         return 0;
     options->mode = CLUSTER_MODE_VIRTUAL;
     virtual->memory_bytes = virtual->memory_bytes ?: file->memory_bytes;

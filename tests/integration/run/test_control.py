@@ -8,7 +8,7 @@ import sys
 import tempfile
 from pathlib import Path
 
-from harness import CANNOT_RUN, FAIL, PASS, UNKNOWN, sever
+from harness import CANNOT_RUN, FAIL, PASS, sever
 
 REQUIRES = ['namespaces']
 RAFTKV = ('raftkv --id {name} --bind {address} --peer-port 16379 --peers {name}={address}:16379 '

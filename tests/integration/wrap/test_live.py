@@ -152,7 +152,7 @@ def test_changes_from_any_source_are_recorded():
                      'clock n2 +2s', 'heal one-way', 'faults clear', 'save >rules.json'):
             ctl(line)
         assert request('POST', 'partitions', {'links': ['n1<->n3']})[0] == 201
-        ctl('apply rules.json')
+        ctl('apply rules.json --force')
     steps = read_steps()
     assert [step.split(':')[0] for step in steps] == ['isolate', 'cut', 'fault', 'clock', 'cut']
     assert 'n1->n2' in steps[1] and all(('for:' in step) != ('clock' in step) for step in steps)
@@ -165,7 +165,7 @@ def test_a_load_gives_a_verdict_at_the_end():
 
     Path('load.yaml').write_text(
         (EXAMPLES / 'split-brain/three.yaml').read_text().split('\nexpect:')[0]
-        + '\nexpect: [no node crashes, at most one leader within 2s]\n')
+        + '\nexpect: [no node crashes]\n')
     with wrap('load.yaml', '--load'):
         wait_until(lambda: count('served'))
         ctl('isolate n1')

@@ -164,7 +164,7 @@ static void populate_lab(struct lab *lab, struct lab_pids *lab_pids)
     rig_add(lab, "n2", &nodes[1]);
     rig_add(lab, LAB_GATEWAY, &gateway);
     assert_int_equal(address_parse("127.0.0.1:0", &any, NULL), 0);
-    if (lab_add_port(lab, &any, "n1", 80, &bound, &error))
+    if (lab_add_port(lab, &any, "n1", 80, false, &bound, &error))
         fail_msg("%s", error.message);
     for (int i = 0; i < 2; i++) {
         assert_int_equal(rig_run(&nodes[i], become_daemon, NULL, seen, sizeof(seen)), 0);

@@ -212,7 +212,7 @@ static void forwarded_connections_come_from_the_gateway(void **state)
     struct address any = any_port(), bound;
     struct error error = {0};
     fixture_open(&fixture);
-    if (lab_add_port(fixture.lab, &any, "n1", 7777, &bound, &error))
+    if (lab_add_port(fixture.lab, &any, "n1", 7777, false, &bound, &error))
         fail_msg("%s", error.message);
     assert_int_not_equal(address_port(&bound), 0);
     int fd = dial(&bound);
@@ -229,15 +229,15 @@ static void removing_a_port_resets_only_its_own_connections(void **state)
     struct fixture fixture;
     struct address any = any_port(), first, second, third;
     fixture_open(&fixture);
-    assert_int_equal(lab_add_port(fixture.lab, &any, "n1", 7777, &first, NULL), 0);
-    assert_int_equal(lab_add_port(fixture.lab, &any, "n1", 7777, &second, NULL), 0);
+    assert_int_equal(lab_add_port(fixture.lab, &any, "n1", 7777, false, &first, NULL), 0);
+    assert_int_equal(lab_add_port(fixture.lab, &any, "n1", 7777, false, &second, NULL), 0);
     int kept = dial(&second);
     expect_text(kept, "10.77.0.3:0");
     int waiting = dial(&first); /* The server is busy, so only the gateway accepts this. */
     assert_int_equal(lab_remove_port(fixture.lab, &first, NULL), 0);
     assert_int_equal(expect_end(waiting), -ECONNRESET);
     assert_int_equal(lab_remove_port(fixture.lab, &first, NULL), -ENOENT);
-    assert_int_equal(lab_add_port(fixture.lab, &first, "n1", 7777, &third, NULL), 0);
+    assert_int_equal(lab_add_port(fixture.lab, &first, "n1", 7777, false, &third, NULL), 0);
     assert_int_equal(address_port(&first), address_port(&third));
     assert_int_equal(send(kept, "on", 2, 0), 2);
     expect_text(kept, "on");
@@ -254,8 +254,8 @@ static void removing_a_node_removes_its_ports(void **state)
     struct address any = any_port(), one, two;
     struct error error = {0};
     fixture_open(&fixture);
-    assert_int_equal(lab_add_port(fixture.lab, &any, "n1", 7777, &one, NULL), 0);
-    assert_int_equal(lab_add_port(fixture.lab, &any, "n2", 7777, &two, NULL), 0);
+    assert_int_equal(lab_add_port(fixture.lab, &any, "n1", 7777, false, &one, NULL), 0);
+    assert_int_equal(lab_add_port(fixture.lab, &any, "n2", 7777, true, &two, NULL), 0);
     assert_int_equal(lab_remove_node(fixture.lab, "n1", NULL), 0);
     expect_refused(&one);
     assert_int_equal(lab_remove_port(fixture.lab, &one, NULL), -ENOENT);
@@ -267,9 +267,9 @@ static void removing_a_node_removes_its_ports(void **state)
     close(fd);
     assert_int_equal(lab_remove_node(fixture.lab, LAB_GATEWAY, NULL), 0);
     assert_int_equal(lab_remove_port(fixture.lab, &two, NULL), -ENOENT);
-    assert_int_equal(lab_add_port(fixture.lab, &any, "n2", 1, &two, &error), -ENOENT);
+    assert_int_equal(lab_add_port(fixture.lab, &any, "n2", 1, false, &two, &error), -ENOENT);
     rig_add(fixture.lab, LAB_GATEWAY, &gateway);
-    assert_int_equal(lab_add_port(fixture.lab, &any, "n2", 1, &two, NULL), 0);
+    assert_int_equal(lab_add_port(fixture.lab, &any, "n2", 1, false, &two, NULL), 0);
     assert_null(lab_check(fixture.lab));
     rig_close(&gateway);
     fixture_close(&fixture);
@@ -282,10 +282,11 @@ static void invalid_ports_are_rejected_with_their_location(void **state)
     struct address any = any_port(), bound, foreign;
     struct error error = {0};
     fixture_open(&fixture);
-    assert_int_equal(lab_add_port(fixture.lab, &any, "n9", 1, &bound, &error), -ENOENT);
+    assert_int_equal(lab_add_port(fixture.lab, &any, "n9", 1, false, &bound, &error), -ENOENT);
     assert_string_equal(error.place, "node");
-    assert_int_equal(lab_add_port(fixture.lab, &any, "n1", 1, &bound, &error), 0);
-    assert_int_equal(lab_add_port(fixture.lab, &bound, "n1", 1, &foreign, &error), -EADDRINUSE);
+    assert_int_equal(lab_add_port(fixture.lab, &any, "n1", 1, false, &bound, &error), 0);
+    assert_int_equal(lab_add_port(fixture.lab, &bound, "n1", 1, false, &foreign, &error),
+                     -EADDRINUSE);
     assert_string_equal(error.place, "listen");
     fixture_close(&fixture);
 }

@@ -21,8 +21,8 @@ static void messages_arrive_in_order_although_the_socket_is_full(void **state)
     (void)state;
     open_pair(&sender, &receiver);
     for (int i = 0; i < COUNT; i++)
-        wire_channel_send(&sender, json_pack("{s:i, s:o}", "id", i, "text",
-                                             json_sprintf("two\nlines%1000d", i)));
+        wire_channel_send(
+            &sender, json_pack("{s:i, s:o}", "id", i, "text", json_sprintf("two\nlines%1000d", i)));
     assert_true(sender.output.length > 0);
     for (int expected = 0; expected < COUNT && receiver.is_open;) {
         json_t *message = wire_channel_receive(&receiver);

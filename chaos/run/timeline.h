@@ -1,0 +1,46 @@
+/* Holds the state of a run on real processes, and follows its nemesis and its observer. */
+#ifndef SEVER_CHAOS_RUN_TIMELINE_H
+#define SEVER_CHAOS_RUN_TIMELINE_H
+
+#include "chaos/cluster/control.h"
+#include "chaos/cluster/observer.h"
+#include "chaos/nemesis/nemesis.h"
+#include "chaos/run/context.h"
+#include "chaos/run/events.h"
+#include "chaos/run/host_disk.h"
+#include "chaos/run/live/live.h"
+#include "chaos/run/load.h"
+#include "chaos/run/page.h"
+
+struct run {
+    struct run_context *context;
+    struct event_printer printer;
+    struct load load;
+    uint64_t successes[EXPERIMENT_NODES_MAX], failures[EXPERIMENT_NODES_MAX]; /* at the last tick */
+    bool has_short_stalls;
+    struct host_disk host_disk;
+    char *file_directory; /* the absolute path of the experiment's directory */
+    struct real_cluster *cluster;
+    struct cluster_control control;
+    struct observer *observer;
+    struct run_page page;
+    struct driver_setup driver_setup;
+    struct address direct[EXPERIMENT_NODES_MAX]; /* the storage for driver_setup.direct */
+    struct nemesis *nemesis;
+    struct live *live; /* This is NULL unless steps can arrive from outside. */
+    bool stops;        /* The command or the wrap has ended, and so does the timeline. */
+    char waiting[ERROR_MESSAGE_MAX]; /* the reason that was printed last */
+    uint64_t waiting_ns;             /* when it was printed */
+    pthread_mutex_t roles_lock;
+};
+
+/* Returns whether steps can arrive from outside, or a page shows the nodes. */
+bool run_is_supervised(const struct run *run);
+/* These start the observer and the nemesis, whose events are then recorded and printed. */
+int run_start_observing(struct run *run, struct error *error);
+void run_begin_timeline(struct run *run, uint64_t start_ns);
+bool run_reports_terms(struct run *run);
+/* Shortens the stalls of a virtual run while a user's command runs. */
+void run_adjust_stalls(struct run *run);
+
+#endif
