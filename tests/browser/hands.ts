@@ -69,7 +69,7 @@ export async function press(page: Page, label: string): Promise<void> {
 /** Chooses an entry from the menu of a server or cable. */
 export async function choose(page: Page, selector: string, label: string): Promise<void> {
   await page.click(selector);
-  await press(page, label);
+  await page.click(`.menu button:text-is("${label}")`);
 }
 
 /** Clicks a download button and returns the path of the saved file. */

@@ -40,21 +40,23 @@ export async function freePort(): Promise<number> {
 }
 
 /** Cuts n4 and n5 off with one stroke of the mouse, and calls `body` once they have exited. */
-export async function withShutdown(body: (page: Page) => Promise<void>): Promise<void> {
+export async function withShutdown(
+  body: (page: Page, wrap: ChildProcessWithoutNullStreams) => Promise<void>,
+): Promise<void> {
   const port = String(await freePort());
   const wrap = spawn(program('sever'), ['wrap', join(source, 'examples/split-brain/shutdown.yaml'),
-    '--page', port, '--out', join(directory, 'shutdown'),
+    '--page', port, '--load', '--out', join(directory, 'shutdown'),
     '--', '--election-timeout', '1s']); // A busy machine must not make the majority exit.
   await withChild(wrap, async (url) => {
-    const page = await open(url, {reducedMotion: true});
+    const page = await open(url, {reducedMotion: true, laptop: true});
     await sees(page, '.server.leader');
-    for (const name of ['n4', 'n5']) await sees(page, card(name), /receives [\d.]+ kB/);
+    for (const name of ['n4', 'n5']) await sees(page, card(name), 'Serves');
     const between = async (a: string, b: string) =>
       along([await centre(page, server(a)), await centre(page, server(b))], 0.5);
     const [from, to] = [await between('n3', 'n4'), await between('n5', 'n1')];
     await drag(page, [-0.2, 0.45, 1.2].map((part) => along([from, to], part)));
     await seesCuts(page, 6);
-    for (const name of ['n4', 'n5']) await sees(page, card(name), 'exited with status');
-    await body(page);
+    for (const name of ['n4', 'n5']) await sees(page, card(name), 'shut itself down');
+    await body(page, wrap);
   });
 }

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import {spawnSync} from 'node:child_process';
 import {join} from 'node:path';
 import {pathToFileURL} from 'node:url';
-import {drag, outward, sees} from 'tests/browser/hands';
+import {card, drag, outward, sees} from 'tests/browser/hands';
 import {withShutdown} from 'tests/browser/live';
 import {directory, open, type Page, program, source, test} from 'tests/browser/rig';
 
@@ -16,6 +16,8 @@ async function save(page: Page, name: string, height: number): Promise<void> {
 test('shutdown.png', () => withShutdown(async (page) => {
   await sees(page, '.server.leader');
   await sees(page, '.side.majority', '3 of 5');
+  for (const name of ['n1', 'n2', 'n3']) await sees(page, card(name), 'Serves requests');
+  await page.locator('.lanes .refused').nth(15).waitFor();
   const stage = await page.locator('main .stage').boundingBox();
   assert.ok(stage);
   await save(page, 'shutdown.png', stage.y + stage.height + 12);

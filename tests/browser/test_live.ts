@@ -161,13 +161,56 @@ test('the page marks the leader, and both leaders of a split brain', async () =>
   });
 });
 
-test('a minority that is cut off by mouse exits, and can be restarted', () =>
-  withShutdown(async (page) => {
+test('a minority that is cut off by mouse exits, can be restarted, and gets a verdict', () =>
+  withShutdown(async (page, wrap) => {
+    for (const name of ['n4', 'n5']) {
+      await sees(page, card(name), /cut off from the majority.*exit status 3.*no majority for/);
+      await sees(page, `${card(name)} .reply`, 'Requests are refused');
+    }
+    await sees(page, `${card('n1')} .reply`, 'Serves');
+    await sees(page, '.lanes .refused');
+    await sees(page, '#log', /n[45] exits: no majority/);
+    await sees(page, '#rules', 'cut n1, n2, n3 ↔ n4, n5');
+    await expectFits(page);
+    const stage = await page.locator('main .stage').boundingBox();
+    assert.ok(stage && stage.y + stage.height <= 768, 'the cluster does not fit on a laptop');
+
     await press(page, 'Heal all partitions');
     await seesCuts(page, 0);
     await choose(page, server('n4'), 'Restart');
-    await sees(page, '#changes', 'process of n4: started');
+    await page.click('[aria-label="Restart n5"]');
+    for (const name of ['n4', 'n5']) await sees(page, card(name), 'Serves');
+    wrap.kill('SIGINT');
+    await once(wrap, 'exit');
+    await sees(page, '#verdicts', /Passed: “no acknowledged write lost”.*Requests: \d+ served/);
+    await sees(page, '#pill', /^[✓✕?] /); // A busy machine can fail the other expectations.
   }));
+
+test('the page plays steps, shows a log as text, and says that a wrap has ended', async () => {
+  const line = '<img src=x onerror=alert(1)>';
+  const wrap = spawn(program('sever'), ['wrap', '--page', String(await freePort()), '--disks',
+    '--out', join(directory, 'steps'), '--', 'sh', '-c', `echo '{name} ${line}'; exec sleep 600`]);
+  await withChild(wrap, async (url) => {
+    const page = await open(url, {reducedMotion: true, laptop: true});
+    await sees(page, '#log', `n1 ${line}`);
+    await choose(page, server('n2'), 'Show log');
+    await sees(page, '#log', `n2 ${line}`);
+    for (const [verb, words] of [['Pause', 'paused'], ['Resume', 'None of its links'],
+      ['Kill', 'Was killed'], ['Restart', 'None of its links'], ['Full', 'disk: full'],
+      ['Power off', 'Has no power']]) {
+      await choose(page, server('n2'), verb);
+      await sees(page, card('n2'), words);
+    }
+    await choose(page, server('n3'), 'Stop');
+    await sees(page, '#rules', 'n3 was stopped');
+    assert.equal(await page.innerText('#notice'), '');
+    wrap.kill();
+    await sees(page, '#pill', 'The run has ended');
+    await page.selectOption('#logs select', 'n1');
+    await sees(page, '#log', `n1 ${line}`);
+    assert.equal(await page.locator('button:visible').count(), 0);
+  });
+});
 
 for (const network of ['routes', 'lab']) {
   test(`the page shows a run, but cannot change it (${network})`, async () => {
@@ -184,7 +227,7 @@ for (const network of ['routes', 'lab']) {
     await withChild(run, async (url) => {
       const page = await open(url, {reducedMotion: true});
       await sees(page, '#hint', 'read-only');
-      await sees(page, card('n5'), 'killed by signal 9');
+      await sees(page, card('n5'), 'Was killed');
       await sees(page, card('n4'), 'paused');
       await sees(page, '.server.leader');
       assert.equal(await page.locator('button:visible').count(), 0);
@@ -198,6 +241,7 @@ for (const network of ['routes', 'lab']) {
       }
       await page.reload();
       await seesCuts(page, 4);
+      await sees(page, '#log', 'n1 is ready');
     });
     assert.equal(spawnSync('grep', ['-rqFe', token, out]).status, 1);
   });

@@ -40,6 +40,15 @@ const struct nemesis_exit *live_find_exit(const struct live *live, size_t node)
     return NULL;
 }
 
+static bool exited_in_minority(const struct live *live, const struct nemesis_exit *exit)
+{
+    const struct periods *periods = nemesis_periods(live->setup.nemesis);
+    for (size_t i = periods->count; i-- > 0;)
+        if (periods->items[i].begin_ns <= exit->at_ns)
+            return periods->items[i].side[exit->node] == CHECK_SIDE_MINORITY;
+    return false;
+}
+
 static json_t *encode_requests(const struct workload_counts *counts)
 {
     return json_pack("{s:I, s:I, s:I, s:o}", "served", (json_int_t)counts->ok, "refused",
@@ -57,13 +66,14 @@ static json_t *encode_node(const struct live *live, size_t node, node_set minori
     struct text disk = {0};
     live_describe_disk(live, node, &disk);
     json_t *json =
-        json_pack("{s:s, s:s, s:s, s:b, s:b, s:s*, s:o*, s:o*, s:o*, s:o*}", "name",
+        json_pack("{s:s, s:s, s:s, s:b, s:b, s:s*, s:o*, s:o*, s:o*, s:o*, s:o*}", "name",
                   cluster_node_name(live->cluster, node), "address",
                   cluster_node_address(live->cluster, node), "state",
                   states[cluster_node_state(live->cluster, node)], "leader",
                   live->setup.page->reported[node].leads, "minority", node_set_has(minority, node),
                   "step", stop ? step_action_name(stop->step->action) : NULL, "exit",
-                  exit ? live_encode_text(exit->what) : NULL, "shut_down",
+                  exit ? live_encode_text(exit->what) : NULL, "exited_in_minority",
+                  exit ? json_boolean(exited_in_minority(live, exit)) : NULL, "shut_down",
                   exit ? json_boolean(exit->excused) : NULL, "disk",
                   disk.length ? live_encode_text(disk.data) : NULL, "requests",
                   live->has_counts ? encode_requests(&live->counts[node]) : NULL);

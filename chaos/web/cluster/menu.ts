@@ -8,6 +8,9 @@ import {button} from './widgets';
 
 type Buttons = Choices['buttons'];
 
+/** The steps that a process accepts in each state. If it does not run, the first one repairs it. */
+export const VERBS = {running: ['Kill', 'Pause'], paused: ['Resume', 'Kill'], down: ['Restart']};
+
 function cutAndMend(view: View, source: Source, links: Link[], cut: string, mend: string): Buttons {
   const whole = without(links, view.cuts);
   const buttons: Buttons = [];

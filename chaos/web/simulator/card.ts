@@ -1,7 +1,7 @@
 // Draws the lower part of a server's card, which shows its log, its data and its client.
-import {offset, seconds} from 'chaos/web/cluster/units';
+import {drawReply} from 'chaos/web/cluster/requests';
+import {offset} from 'chaos/web/cluster/units';
 import {type Child, html, svg} from 'chaos/web/shared/dom';
-import {MARKS} from './clients';
 import {logLength, type SimulatedServer} from './view';
 
 const CELLS_MIN = 32;
@@ -38,8 +38,6 @@ export function drawDetails(server: SimulatedServer): Child[] {
     ...node.snapshot ? [note(`snapshot: up to entry ${node.snapshot}`)] : [],
     ...values.length > 1 ? [note(`accounts: ${values.join(', ')}`)] : [],
     ...node.clock ? [note(`clock ${offset(node.clock)}`)] : [],
-    ...reply ? [html('p', {class: `reply ${reply.past ? 'past' : ''}`, title: reply.reason},
-      html('b', {class: reply.fate}, MARKS[reply.fate]), ` ${reply.words}`,
-      html('time', {}, reply.at === undefined ? '' : seconds(reply.at)))] : [],
+    ...reply ? [drawReply(reply)] : [],
   ];
 }

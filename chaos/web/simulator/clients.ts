@@ -1,22 +1,8 @@
 // Describes the requests and responses of clients in words.
+import {describeCounts, type Fate, type Reply} from 'chaos/web/cluster/requests';
 import {count} from 'chaos/web/cluster/units';
 import type {Run} from '../wasm/engine';
 import type {Operation} from '../wasm/types';
-
-export const MARKS = {ok: '✓', refused: '✕', unknown: '?', open: '…'};
-export type Fate = keyof typeof MARKS;
-
-export interface Reply {
-  fate: Fate;
-  words: string;
-  /** The server's error message. */
-  reason?: string;
-  at?: number;
-  /** Another client has written since. */
-  past?: boolean;
-  /** The number of waiting clients, if the server has many. */
-  waiting?: number;
-}
 
 const RECENT_MS = 1000;
 /** A shorter wait would only flicker. */
@@ -54,7 +40,7 @@ export function describeOperation(run: Run, operation: Operation): string {
 export function tally(operations: Operation[]): string {
   const [ok, refused, unknown] = ['ok', 'refused', 'unknown'].map(
     (fate) => operations.filter((operation) => fateOf(operation) === fate).length);
-  return `${ok} served, ${refused} refused${unknown ? `, ${unknown} unknown` : ''}`;
+  return describeCounts(ok, refused, unknown);
 }
 
 function replyOne(run: Run, recent: Operation[], all: Operation[], at: number): Reply {

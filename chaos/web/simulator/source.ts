@@ -1,15 +1,9 @@
 // Turns the picture's gestures and menu choices into moves.
 import {has, touches, without} from 'chaos/web/cluster/links';
+import {VERBS} from 'chaos/web/cluster/menu';
 import type {Cable, Link, Source} from 'chaos/web/cluster/view';
-import type {NodeState} from '../wasm/types';
 import type {Player} from './player';
 import {faultsOf} from './view';
-
-const VERBS: Record<NodeState['state'], string[]> = {
-  running: ['Kill', 'Pause'],
-  paused: ['Resume', 'Kill'],
-  down: ['Restart'],
-};
 
 /** Returns moves that cut the links, grouping servers that lose the same neighbours. */
 function cutMoves(links: Link[]): string[] {

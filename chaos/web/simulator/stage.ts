@@ -1,18 +1,19 @@
 // Shows one store on the page, with its picture, its timeline and its verdict.
+import {Lanes, type Timeline} from 'chaos/web/cluster/lanes';
 import {Picture} from 'chaos/web/cluster/picture';
+import {headline} from 'chaos/web/cluster/verdict';
 import {reducedMotion, setText, update} from 'chaos/web/cluster/widgets';
 import {html} from 'chaos/web/shared/dom';
 import type {Run} from '../wasm/engine';
 import type {Finding, Operation} from '../wasm/types';
 import {drawDetails} from './card';
-import {tally} from './clients';
-import {Lanes} from './lanes';
+import {fateOf, tally} from './clients';
 import {FREE_PLAY} from './lessons';
 import {exactDots, stretchedDots} from './messages';
 import type {Player} from './player';
 import {simulatorSource} from './source';
 import {type Moment, momentsOf} from './events';
-import {drawFindings, headline} from './verdict';
+import {drawFindings} from './verdict';
 import {type SimulatedServer, viewOf} from './view';
 
 /** How long a message is seen, in real time. */
@@ -29,6 +30,7 @@ export class Stage {
   findings: Finding[] = [];
 
   private recorded?: Run;
+  private responses: Timeline['responses'] = [];
   private title = html('h2');
   private pill = html('span', {role: 'status'});
   private lanes = new Lanes();
@@ -51,7 +53,9 @@ export class Stage {
     if (scene.lesson === FREE_PLAY && scene.moves.length === 0 && view.servers.length === 3)
       view.suggested = (view.servers.find(({look}) => look === 'leader') ?? view.servers[0]).name;
     this.picture.show(view);
-    this.lanes.show(this, begin, now);
+    const {nodes, clients, duration} = run.summary;
+    this.lanes.show({begin, end: duration, now, moments: this.moments, responses: this.responses,
+      labels: nodes.map((name, i) => `${clients.includes(i) ? 'client' : 'none'} at ${name}`)});
     this.judge();
   }
 
@@ -65,6 +69,8 @@ export class Stage {
     const run = this.recorded = this.run;
     const {system, begin, end} = run.summary;
     this.operations = run.operations(begin, end);
+    this.responses = this.operations.map(
+      (operation) => ({at: operation.ended, lane: operation.node, fate: fateOf(operation)}));
     this.moments = momentsOf(run);
     this.title.replaceChildren(`${system} `,
       html('span', {}, run.args.includes('--bug') ? 'with a bug' : MOTTOS[system]));

@@ -1,10 +1,11 @@
 // Converts the state of a run at one time to the view that the picture shows.
 import {pairs} from 'chaos/web/cluster/links';
+import type {Reply} from 'chaos/web/cluster/requests';
 import {count} from 'chaos/web/cluster/units';
 import type {Link, Server, View} from 'chaos/web/cluster/view';
 import type {Run} from '../wasm/engine';
 import type {NodeState, State} from '../wasm/types';
-import {type Reply, replyAt} from './clients';
+import {replyAt} from './clients';
 import {bestInformed, describeRole} from './roles';
 
 export interface SimulatedServer extends Server {

@@ -1,6 +1,7 @@
 /* A snapshot is all that the web UI knows about severd at one moment, in the shapes of API.md. */
 import type {Link} from 'chaos/web/cluster/view';
 import {get} from './api';
+import type {Run} from './run';
 
 /** More nodes could not be distinguished on a ring. */
 const NODES_MAX = 16;
@@ -78,6 +79,7 @@ interface Lists {
 export interface Snapshot extends Lists {
   status: {program_version: string; uptime_ns: number; ruleset_version: number; nodes: number;
     read_only?: boolean};
+  run?: Run;
   /** Only the nodes that sever has started have a process. */
   processes: Map<string, Process>;
   lab: {up: boolean; nodes?: LabNode[]};

@@ -1,10 +1,13 @@
 /* Turns the diagram's gestures and menu commands into requests to a real severd. */
 import {has, touches} from 'chaos/web/cluster/links';
+import {VERBS} from 'chaos/web/cluster/menu';
 import type {Cable, Choices, Link, Source} from 'chaos/web/cluster/view';
 import {notify} from 'chaos/web/cluster/widgets';
 import {remove, request} from './api';
 import {capture} from './capture';
-import {getList, parseLink} from './snapshot';
+import {chooseLog} from './logs';
+import {playStep, type RunNode} from './run';
+import {getList, parseLink, type Snapshot} from './snapshot';
 
 /** Shows the error if a change fails. A successful change appears through severd's event. */
 export function attempt(change: Promise<unknown>): void {
@@ -45,10 +48,40 @@ async function clear(cable: Cable): Promise<void> {
   if (left) throw new Error(`${left} also affects other links. Remove it under "Active faults".`);
 }
 
-export function liveSource(
-  isInLab: (node: string) => boolean, hasExited: (node: string) => boolean,
-): Source {
-  const restart = (node: string) => attempt(request('POST', `lab/nodes/${node}/restart`, {}));
+export function repairDisk(node: string): object {
+  return {disk: {node, fault: 'none'}};
+}
+
+function stepChoices({name, state, disk}: RunNode, hasDisks: boolean): Choices[] {
+  const row = (title: string, steps: [label: string, step: object][]): Choices =>
+    ({title, buttons: steps.map(([label, step]) => [label, () => attempt(playStep(step))])});
+  const only = (test: boolean, ...steps: [string, object][]) => test ? steps : [];
+  return [
+    row('Process', [
+      ...VERBS[state].map((verb): [string, object] => [verb, {[verb.toLowerCase()]: name}]),
+      ...only(state === 'running', ['Stop', {stop: name}],
+        ['Kill for 3 s', {kill: name, for: '3s'}]),
+    ]),
+    row('Disk', [
+      ...only(hasDisks && state !== 'down', ['Power off', {'power-off': name}]),
+      ...only(hasDisks && !disk,
+        ['Slow fsync', {disk: {node: name, fault: 'slow-fsync', delay: '1s'}}],
+        ['Full', {disk: {node: name, fault: 'full'}}]),
+      ...only(!!disk, ['Repair', repairDisk(name)]),
+    ]),
+    {title: 'Output', buttons: [['Show log', () => chooseLog(name)]]},
+  ];
+}
+
+export function liveSource(latest: () => Snapshot | undefined): Source {
+  const isInLab = (node: string) => latest()?.lab.nodes?.some(({name}) => name === node);
+  const processChoices = (node: string): Choices[] => {
+    const run = latest()?.run;
+    const own = run?.nodes.find(({name}) => name === node);
+    if (own) return stepChoices(own, run?.has_disks ?? false);
+    return latest()?.processes.get(node)?.state !== 'exited' ? [] : [{title: 'Process',
+      buttons: [['Restart', () => attempt(request('POST', `lab/nodes/${node}/restart`, {}))]]}];
+  };
   const captures = (nodes: readonly string[], query: string): Choices[] => nodes.every(isInLab)
     ? [{title: 'Packets', buttons: [['Capture', () => attempt(capture(nodes.join('-'), query))]]}]
     : [];
@@ -61,7 +94,7 @@ export function liveSource(
     clear: (cable) => attempt(clear(cable)),
     setClock: (node, ms) => attempt(request('PUT', `clocks/${node}`, {offset_ns: ms * 1e6})),
     serverChoices: (node) => [
-      {title: 'Process', buttons: hasExited(node) ? [['Restart', () => restart(node)]] : []},
+      ...processChoices(node),
       ...captures([node], `?node=${node}`),
     ],
     cableChoices: (cable) => captures(cable, linkQuery(cable)),

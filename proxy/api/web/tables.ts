@@ -1,21 +1,39 @@
 /* Renders the tables beside the diagram, which list the active settings, links and routes. */
+import {bothWays, has, without} from 'chaos/web/cluster/links';
+import {VERBS} from 'chaos/web/cluster/menu';
 import {bytes, span} from 'chaos/web/cluster/units';
+import type {Link} from 'chaos/web/cluster/view';
 import {button, setText, update} from 'chaos/web/cluster/widgets';
 import {all, html, one} from 'chaos/web/shared/dom';
 import {remove} from './api';
+import {describeStop} from './card';
 import type {Rates} from './rates';
+import {playStep, type RunNode} from './run';
 import {parseLink, type Rule, type Snapshot} from './snapshot';
-import {attempt} from './source';
+import {attempt, repairDisk} from './source';
 import {describeClock, describeFault, isUsed} from './view';
 
 const LINKS_NAMED = 8;
+const NODES_NAMED = 16;
 
 function arrows(link: string): string {
   return link.replace('<->', ' ↔ ').replace('->', ' → ');
 }
 
+/** Returns two groups of nodes if these are exactly the links between them. */
+function splitOf(links: Link[]): string[][] | undefined {
+  const names = [...new Set(links.flat())].sort();
+  const far = names.filter((name) => has(links, [names[0], name]));
+  const near = names.filter((name) => !far.includes(name));
+  const between = near.flatMap((a) => far.flatMap((b) => bothWays([a, b])));
+  return names.length <= NODES_NAMED && between.length === links.length &&
+    without(between, links).length === 0 ? [near, far] : undefined;
+}
+
 function describeLinks(links: string[]): string {
   const set = new Set(links);
+  const groups = splitOf(links.map(parseLink));
+  if (groups) return groups.map((group) => group.join(', ')).join(' ↔ ');
   const texts = links.map(parseLink).flatMap(([from, to]) =>
     !set.has(`${to}->${from}`) ? [`${from} → ${to}`] : from < to ? [`${from} ↔ ${to}`] : []);
   const more = texts.splice(LINKS_NAMED).length;
@@ -26,23 +44,47 @@ function origin({name, set_by, left_ns}: Rule): string {
   return `${name}, set by ${set_by}${left_ns ? `, expires in ${span(left_ns / 1e6)}` : ''}`;
 }
 
-function showRules({partitions, faults, clocks}: Snapshot): void {
+interface Row {
+  text: string;
+  note: string;
+  /** The label of the button that ends the fault, and the name of what it acts on. */
+  verb: string;
+  name: string;
+  end: () => Promise<unknown>;
+}
+
+function removable(collection: string, name: string, text: string, note = ''): Row {
+  return {text, note, name, verb: 'Remove', end: () => remove(collection, name)};
+}
+
+function rowsOfNode(node: RunNode): Row[] {
+  const {name, state, disk} = node;
+  const [verb] = VERBS[state];
+  return [
+    ...state === 'running' ? [] : [{text: `${name} ${describeStop(node)}`, note: '', name, verb,
+      end: () => playStep({[verb.toLowerCase()]: name})}],
+    ...disk ? [{text: `disk of ${name}: ${disk}`, note: '', name, verb: 'Repair',
+      end: () => playStep(repairDisk(name))}] : [],
+  ];
+}
+
+function showRules({partitions, faults, clocks, run}: Snapshot): void {
   const rules = [
-    ...partitions.map((cut) => ({collection: 'partitions', name: cut.name,
-      text: `cut ${describeLinks(cut.links)}`, note: origin(cut)})),
-    ...faults.map((fault) => ({collection: 'faults', name: fault.name,
-      text: `${describeFault(fault)} on ${fault.route ?? arrows(fault.link ?? '')}`,
-      note: `${origin(fault)}; applies to ${fault.applied}`})),
-    ...clocks.filter(describeClock).map((clock) => ({collection: 'clocks', name: clock.node,
-      text: `clock of ${clock.node} ${describeClock(clock)}`, note: ''})),
+    ...partitions.map((cut) =>
+      removable('partitions', cut.name, `cut ${describeLinks(cut.links)}`, origin(cut))),
+    ...faults.map((fault) => removable('faults', fault.name,
+      `${describeFault(fault)} on ${fault.route ?? arrows(fault.link ?? '')}`,
+      `${origin(fault)}; applies to ${fault.applied}`)),
+    ...clocks.filter(describeClock).map((clock) =>
+      removable('clocks', clock.node, `clock of ${clock.node} ${describeClock(clock)}`)),
+    ...run?.nodes.flatMap(rowsOfNode) ?? [],
   ];
   // The countdowns are updated in place, so that no button is replaced during a click.
   update(one('#rules'), rules.map((rule) => ({...rule, note: ''})), () => rules.length === 0
     ? [html('li', {}, 'No partition, fault or clock skew is active.')]
-    : rules.map(({collection, name, text}) => html('li', {},
+    : rules.map(({text, verb, name, end}) => html('li', {},
       html('span', {class: 'grow'}, text, html('span', {class: 'quiet'})),
-      button('Remove', () => attempt(remove(collection, name)),
-        {'aria-label': `Remove ${name}`}))));
+      button(verb, () => attempt(end()), {'aria-label': `${verb} ${name}`}))));
   all('#rules .quiet').forEach((note, i) => setText(note, rules[i].note));
 }
 

@@ -1,14 +1,12 @@
 /* Converts a snapshot of severd into the view that the diagram shows. */
 import {pairs, touches} from 'chaos/web/cluster/links';
-import {bytes, list, offset, span} from 'chaos/web/cluster/units';
-import type {Link, Server, View} from 'chaos/web/cluster/view';
+import {bytes, offset, span} from 'chaos/web/cluster/units';
+import type {Link, View} from 'chaos/web/cluster/view';
+import {type LiveServer, roleOf} from './card';
 import type {Rates} from './rates';
-import {type Clock, type Fault, type LinkState, type Node, parseLink, type Process, type Snapshot}
+import {type Requests, tally} from './requests';
+import {type Clock, type Fault, type LinkState, type Node, parseLink, type Snapshot}
   from './snapshot';
-
-export interface LiveServer extends Server {
-  notes: string[];
-}
 
 export function describeFault({type, probability, delay_ns, bytes_per_s}: Fault): string {
   if (probability !== undefined) return `${type} ${Number((probability * 100).toPrecision(3))}%`;
@@ -33,44 +31,37 @@ export function isUsed(link: LinkState): boolean {
   return link.bytes > 0 || link.connections > 0 || !link.open || link.faults.length > 0;
 }
 
-function describeExit({signal, exit_status, error}: Process): string[] {
-  return [signal ? `killed by signal ${signal}` : `exited with status ${exit_status ?? 0}`,
-    ...error ? [error] : []];
-}
-
-function serverOf(node: Node, snapshot: Snapshot, cuts: Link[], rates: Rates): LiveServer {
-  const {name} = node;
-  const names = snapshot.nodes.map((other) => other.name);
-  const lost = names.filter((other) => touches(cuts, [name, other]));
-  const inLab = snapshot.lab.nodes?.find((other) => other.name === name);
-  const process = snapshot.processes.get(name);
-  const ended = inLab?.running === false || process?.state === 'exited';
-  const look = ended ? 'down' : node.kind === 'client' ? 'client' : process?.paused ? 'paused'
-    : process?.leader ? 'leader' : 'plain';
+function describeTraffic(name: string, {nodes}: Snapshot, rates: Rates): string[] {
   const total = (linkTo: (other: string) => string) =>
-    `${bytes(names.reduce((sum, other) => sum + rates.of(linkTo(other)), 0))}/s`;
-  const clocks = snapshot.clocks.filter((clock) => clock.node === name).map(describeClock);
-  return {
-    name,
-    look,
-    badge: look === 'plain' ? node.addresses[0] ?? 'member' : look,
-    words: lost.length > 0 ? `Cut off from ${list(lost)}.` : 'None of its links is cut.',
-    notes: process?.state === 'exited' ? describeExit(process) : [
-      `sends ${total((other) => `${name}->${other}`)}`,
-      `receives ${total((other) => `${other}->${name}`)}`,
-      ...clocks.filter(Boolean).map((words) => `clock ${words}`),
-    ],
-  };
+    `${bytes(nodes.reduce((sum, other) => sum + rates.of(linkTo(other.name)), 0))}/s`;
+  return [`sends ${total((other) => `${name}->${other}`)}`,
+    `receives ${total((other) => `${other}->${name}`)}`];
 }
 
-export function viewOf(snapshot: Snapshot, rates: Rates): View<LiveServer> {
+function serverOf(
+  node: Node, snapshot: Snapshot, cuts: Link[], rates: Rates, requests: Requests,
+): LiveServer {
+  const {name} = node;
+  const own = snapshot.run?.nodes.find((other) => other.name === name);
+  const reply = own && requests.replyOf(own);
+  const role = roleOf(node, snapshot, cuts, reply);
+  const clocks = snapshot.clocks.filter((clock) => clock.node === name).map(describeClock);
+  return {name, ...role, reply, exit: own?.exit, notes: [
+    ...clocks.filter(Boolean).map((words) => `clock ${words}`),
+    ...own?.disk ? [`disk: ${own.disk}`] : [],
+    ...own?.requests ? [tally([own])]
+      : role.look === 'down' ? [] : describeTraffic(name, snapshot, rates),
+  ]};
+}
+
+export function viewOf(snapshot: Snapshot, rates: Rates, requests: Requests): View<LiveServer> {
   const linksThat = (test: (link: LinkState) => boolean) =>
     snapshot.links.filter(test).map(({link}) => parseLink(link));
   const [cuts, used] = [linksThat((link) => !link.open), linksThat(isUsed)];
   const isMember = (name: string) =>
     snapshot.nodes.some((node) => node.name === name && node.kind === 'member');
   return {
-    servers: snapshot.nodes.map((node) => serverOf(node, snapshot, cuts, rates)),
+    servers: snapshot.nodes.map((node) => serverOf(node, snapshot, cuts, rates, requests)),
     cables: pairs(snapshot.nodes.map((node) => node.name))
       .filter((cable) => cable.every(isMember) || touches(used, cable)),
     cuts,

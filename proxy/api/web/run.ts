@@ -1,0 +1,55 @@
+/* A run is what sever knows about the nodes that it has started. A plain severd has none. */
+import {get, Refusal, request} from './api';
+
+/** A restart is complete only when the node responds. */
+const STEP_TIMEOUT_MS = 120_000;
+
+export interface Counts {
+  served: number;
+  refused: number;
+  unanswered: number;
+}
+
+export interface RunNode {
+  name: string;
+  state: 'running' | 'paused' | 'down';
+  leader: boolean;
+  minority: boolean;
+  /** The step that has stopped or paused the node. */
+  step?: string;
+  /** How the node has ended by itself. */
+  exit?: string;
+  exited_in_minority?: boolean;
+  shut_down?: boolean;
+  disk?: string;
+  requests?: Counts & {reason: string};
+}
+
+export interface RunVerdict {
+  result: 'pass' | 'fail' | 'unknown' | 'cannot run';
+  obstacle?: string;
+  is_preliminary: boolean;
+  directory: string;
+  expectations: {text: string; result: 'pass' | 'fail' | 'unknown'; summary: string}[];
+}
+
+export interface Run {
+  name?: string;
+  has_disks?: boolean;
+  /** This is empty while the nodes are starting. */
+  nodes: RunNode[];
+  ended?: boolean;
+  verdict?: RunVerdict;
+}
+
+/** A plain severd responds with 404, or with 403 to a user who may not control its lab. */
+export function getRun(): Promise<Run | undefined> {
+  return get<Run>('run').catch((error: unknown) => {
+    if (error instanceof Refusal && [403, 404].includes(error.status)) return undefined;
+    throw error;
+  });
+}
+
+export function playStep(step: object): Promise<Response> {
+  return request('POST', 'steps', step, AbortSignal.timeout(STEP_TIMEOUT_MS));
+}
