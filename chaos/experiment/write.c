@@ -168,10 +168,35 @@ int experiment_write(const char *text, size_t length, const struct experiment *e
     return 0;
 }
 
+/* An unused variable is an error, so this keeps only those that the cluster's text refers to. Of a
+ * matrix that is a list, only the first combination counts. */
+static void append_variables(struct text *out, const struct document_node *root, const char *key,
+                             const char *cluster)
+{
+    const struct document_node *map = document_get(root, key);
+    struct text reference = {0};
+    size_t count = 0;
+    bool is_list = map && map->kind == DOCUMENT_LIST && map->count;
+    map = is_list ? map->items[0] : map;
+    for (size_t i = 0; map && map->kind == DOCUMENT_MAP && i < map->count; i += 2) {
+        text_clear(&reference);
+        text_append(&reference, "{var.%s}", map->items[i]->text);
+        if (!strstr(cluster, text_get(&reference)))
+            continue;
+        if (count++ == 0)
+            text_append(out, "%s:\n%s", key, is_list ? "  -\n" : "");
+        text_append(out, "    %s: ", map->items[i]->text);
+        append_value(out, map->items[i + 1]);
+        text_append(out, "\n");
+    }
+    text_free(&reference);
+}
+
 int experiment_write_without_load(const char *text, size_t length, const struct experiment *cluster,
                                   struct text *out, struct error *error)
 {
-    static const char *const keys[] = {"format", "vars", "matrix", "cluster"};
+    static const char *const keys[] = {"format", "cluster"};
+    struct text kept = {0};
     struct document document;
     int code = document_parse(text, length, cluster->name, &document, error);
     if (code < 0)
@@ -180,10 +205,14 @@ int experiment_write_without_load(const char *text, size_t length, const struct 
         const struct document_node *value = document_get(document.root, keys[i]);
         if (!value)
             continue;
-        text_append(out, "%s: ", keys[i]);
-        append_value(out, value);
-        text_append(out, "\n");
+        text_append(&kept, "%s: ", keys[i]);
+        append_value(&kept, value);
+        text_append(&kept, "\n");
     }
+    text_append(out, "%s", text_get(&kept));
+    append_variables(out, document.root, "vars", text_get(&kept));
+    append_variables(out, document.root, "matrix", text_get(&kept));
+    text_free(&kept);
     text_append(out, "name: ");
     append_string(out, cluster->name);
     text_append(out, "\nduration: 1s\nworkload: {}\nexpect: [%sno node crashes, serves again]\n",
