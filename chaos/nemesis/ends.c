@@ -48,7 +48,7 @@ bool nemesis_update_end(const struct nemesis *nemesis, struct nemesis_record *en
     return group->count > 0;
 }
 
-size_t nemesis_plan_end(struct nemesis *nemesis, size_t fault, uint64_t at_ns)
+struct nemesis_record nemesis_make_end(const struct nemesis *nemesis, size_t fault, uint64_t at_ns)
 {
     const struct nemesis_record *record = &nemesis->records[fault];
     struct experiment_step *step = memory_allocate_zeroed(1, sizeof(*step));
@@ -69,13 +69,17 @@ size_t nemesis_plan_end(struct nemesis *nemesis, size_t fault, uint64_t at_ns)
         step->groups = memory_allocate_zeroed(1, sizeof(*step->groups));
         step->groups->members = memory_allocate_zeroed(node_count, sizeof(*step->groups->members));
     }
-    return nemesis_enqueue(nemesis,
-                           (struct nemesis_record){.step = step,
-                                                   .owned_step = step,
-                                                   .is_automatic = true,
-                                                   .is_external = record->is_external,
-                                                   .is_not_replayed = record->is_not_replayed,
-                                                   .fault = fault});
+    return (struct nemesis_record){.step = step,
+                                   .owned_step = step,
+                                   .is_automatic = true,
+                                   .is_external = record->is_external,
+                                   .is_not_replayed = record->is_not_replayed,
+                                   .fault = fault};
+}
+
+size_t nemesis_plan_end(struct nemesis *nemesis, size_t fault, uint64_t at_ns)
+{
+    return nemesis_enqueue(nemesis, nemesis_make_end(nemesis, fault, at_ns));
 }
 
 /* ---- overtaking ------------------------------------------------------------------------------ */

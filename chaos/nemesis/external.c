@@ -73,25 +73,30 @@ static int check_name(const struct nemesis *nemesis, struct experiment_step *ste
     return 0;
 }
 
-/* Returns the experiment's own fault of the node that the step would end or replace, or NULL. */
-static const struct nemesis_record *
-find_other_fault(const struct nemesis *nemesis, const struct experiment_step *step, size_t node)
+const struct nemesis_record *external_find_conflict(const struct nemesis *nemesis,
+                                                    const struct nemesis_record *record,
+                                                    size_t node)
 {
-    const struct nemesis_record *fault = external_find_stop(nemesis, node);
-    size_t record;
-    if (step_is_setting(step->action))
-        fault = nemesis_player_of(step->action)->find_fault(nemesis, node, &record)
-                    ? &nemesis->records[record]
-                    : NULL;
-    return fault && !fault->is_external ? fault : NULL;
+    enum experiment_action action = record->step->action;
+    const struct nemesis_record *fault = NULL;
+    size_t index;
+    if (!nemesis->external_count && !record->is_external)
+        return NULL;
+    if (step_is_setting(action) && nemesis_player_of(action)->find_fault(nemesis, node, &index))
+        fault = &nemesis->records[index];
+    else if (step_type_of(action)->family == STEP_PROCESS || step_stops_nodes(action) ||
+             disk_fault_damages(record->step->disk.kind))
+        fault = external_find_stop(nemesis, node);
+    return fault && fault->is_external != record->is_external ? fault : NULL;
 }
 
-static int check_node(const struct nemesis *nemesis, const struct experiment_step *step,
+static int check_node(const struct nemesis *nemesis, const struct nemesis_record *record,
                       size_t node, struct error *error)
 {
+    const struct experiment_step *step = record->step;
     static const char *const states[] = {"down", "running", "paused"};
     const char *name = nemesis->setup.experiment->cluster.nodes[node];
-    const struct nemesis_record *other = find_other_fault(nemesis, step, node);
+    const struct nemesis_record *other = external_find_conflict(nemesis, record, node);
     enum cluster_node_state state = nemesis->cluster->state(nemesis->context, node);
     if (nemesis->nodes[node].unconfirmed || node_set_has(nemesis->aimed, node))
         return error_set(error, -EAGAIN, "an earlier step on %s is not complete", name);
@@ -122,11 +127,53 @@ int external_play(struct nemesis *nemesis, struct experiment_step *step, size_t 
         return error_set(error, -EINVAL, "%s", cause.message);
     int code = 0;
     for (size_t i = 0; code == 0 && i < nemesis->state.count; i++)
-        code = node_set_has(nodes, i) ? check_node(nemesis, step, i, error) : 0;
+        code = node_set_has(nodes, i) ? check_node(nemesis, &record, i, error) : 0;
     code = code ?: check_name(nemesis, step, error);
     if (code == 0)
         *index = nemesis_begin_now(nemesis, record, leader);
     return code;
+}
+
+static bool may_be_active(const struct nemesis_record *record)
+{
+    return record->is_external && !record->is_automatic && !record->is_refused &&
+           step_lasts(record->step) && step_type_of(record->step->action)->ended_by;
+}
+
+/* Returns the number of ends that it has begun. */
+static size_t begin_ends(struct nemesis *nemesis, bool starts_nodes)
+{
+    size_t count = 0;
+    for (size_t i = 0, played = nemesis->played; i < played; i++) {
+        if (!may_be_active(&nemesis->records[i]))
+            continue;
+        struct nemesis_record end = nemesis_make_end(nemesis, i, nemesis_timeline_ns(nemesis));
+        if (step_starts_nodes(end.step->action) == starts_nodes &&
+            nemesis_update_end(nemesis, &end)) {
+            nemesis_begin_now(nemesis, end, SELECT_NO_LEADER);
+            count++;
+        } else {
+            nemesis_free_record(&end);
+        }
+    }
+    return count;
+}
+
+bool external_is_complete(const struct nemesis *nemesis)
+{
+    for (size_t i = nemesis->completed; i < nemesis->played; i++)
+        if (nemesis->records[i].is_external && !nemesis->records[i].done_ns)
+            return false;
+    return true;
+}
+
+/* The restarts come last, so that a node does not start with a full disk. */
+size_t external_end_faults(struct nemesis *nemesis, size_t *first)
+{
+    *first = nemesis->played;
+    nemesis_note_exits(nemesis);
+    size_t count = begin_ends(nemesis, false);
+    return count + begin_ends(nemesis, true);
 }
 
 void external_refuse(struct nemesis *nemesis, size_t index, const struct error *error)

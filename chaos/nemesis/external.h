@@ -2,7 +2,8 @@
  *
  * The nemesis plays and proves them like its own, and they end the same periods. But they are no
  * part of the timeline: they neither wait in its queue nor postpone it, a mistake in one does not
- * end the run, and neither kind of step ends a fault of the other kind.
+ * end the run, and neither kind of step ends a fault of the other kind. Words such as `all` skip a node
+ * that the other kind has stopped, and a step that names it waits for the end of that fault.
  *
  * Call these functions between two turns of the nemesis, or from on_tick. */
 #ifndef SEVER_CHAOS_NEMESIS_EXTERNAL_H
@@ -17,6 +18,11 @@ int external_play(struct nemesis *nemesis, struct experiment_step *step, size_t 
                   struct error *error);
 /* Returns whether the `for` of this record's fault is over, and its end is complete. */
 bool external_has_ended(const struct nemesis *nemesis, size_t index);
+/* Returns whether each external step that has begun is complete. */
+bool external_is_complete(const struct nemesis *nemesis);
+/* Begins the end of each external fault that is active, and returns their number. Their records
+ * follow each other from *first on. Call it only while external_is_complete holds. */
+size_t external_end_faults(struct nemesis *nemesis, size_t *first);
 
 /* These record changes that somebody else has made in the cluster at the given time. */
 void external_note_partition(struct nemesis *nemesis, const struct ruleset_partition *partition,

@@ -124,7 +124,9 @@ size_t nemesis_begin_now(struct nemesis *nemesis, struct nemesis_record record, 
 /* Plays a step after nemesis_finish, and waits until its commands have ended. */
 int nemesis_play_final_step(struct nemesis *nemesis, struct nemesis_record record,
                             struct error *error);
-/* Enqueues an automatic end for the fault of a record, and returns its index. */
+/* Returns an automatic end for the fault of a record. The second function enqueues one, and returns
+ * its index. */
+struct nemesis_record nemesis_make_end(const struct nemesis *nemesis, size_t fault, uint64_t at_ns);
 size_t nemesis_plan_end(struct nemesis *nemesis, size_t fault, uint64_t at_ns);
 /* Limits an automatic end to what is left of its fault. Returns false if nothing is left. */
 bool nemesis_update_end(const struct nemesis *nemesis, struct nemesis_record *end);
@@ -138,6 +140,11 @@ bool nemesis_find_overdue_end(struct nemesis *nemesis, size_t *index, uint64_t *
 struct nemesis_record external_make_record(struct nemesis *nemesis, struct experiment_step *step);
 /* Records that an external step has failed, and withdraws what it has begun. */
 void external_refuse(struct nemesis *nemesis, size_t index, const struct error *error);
+/* Returns the node's fault of the other side that the record's step would end or replace, or NULL.
+ * The step has to wait until that fault is over. */
+const struct nemesis_record *external_find_conflict(const struct nemesis *nemesis,
+                                                    const struct nemesis_record *record,
+                                                    size_t node);
 /* A step ends only the faults of its own side: that of the experiment, or the external one. */
 static inline bool nemesis_may_end(const struct nemesis *nemesis, size_t fault, bool is_external)
 {

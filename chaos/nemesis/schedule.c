@@ -350,6 +350,9 @@ static int begin_first(struct nemesis *nemesis, uint64_t *next_ns, struct error 
                           fault_policy_of(nemesis->setup.experiment)->needs_every_fault &&
                           now_ns < record->began_ns + within_ns;
     for (size_t i = 0; i < nemesis->state.count; i++) {
+        /* External faults may also have left a word without any node. */
+        if ((node_set_has(nodes, i) || !nodes) && external_find_conflict(nemesis, record, i))
+            return -EAGAIN;
         if (node_set_has(nodes, i) &&
             (nemesis->nodes[i].unconfirmed || awaits_writer(nemesis, record->step, i) ||
              (awaits_removal && nemesis->state.membership[i] == CHECK_MAYBE_MEMBER)))

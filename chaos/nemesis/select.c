@@ -279,6 +279,7 @@ static void find_eligible(struct resolver *resolver)
     resolver->eligible = (states & STEP_RUNNING ? view->running : 0) |
                          (states & STEP_PAUSED ? view->paused : 0) |
                          (states & STEP_DOWN ? resolver->all & ~(view->running | view->paused) : 0);
+    resolver->eligible &= ~view->reserved;
     resolver->state = phrases[states];
 }
 

@@ -30,6 +30,7 @@ struct select_view {
     int leader;                     /* an index, or SELECT_NO_LEADER */
     node_set outsiders;             /* nodes that are not voters in the committed membership */
     node_set non_voters, unqueried; /* as in struct experiment_cluster */
+    node_set reserved;              /* nodes that words such as `all` have to skip */
 };
 
 /* What earlier steps selected. It is all zero at the start of a run. */

@@ -9,8 +9,16 @@ bool spans_is_fault(const struct nemesis_record *record)
 {
     const struct experiment_step *step = record->step;
     return !record->is_automatic && !record->is_skipped && !record->is_in_startup &&
-           !record->is_external && step_type_of(step->action)->family != STEP_COMMAND &&
+           !record->is_refused && step_type_of(step->action)->family != STEP_COMMAND &&
            (!step_ends_fault(step) || step_starts_nodes(step->action));
+}
+
+bool spans_has_own_fault(const struct nemesis_record *records, size_t count)
+{
+    for (size_t i = 0; i < count; i++)
+        if (records[i].is_not_replayed && spans_is_fault(&records[i]))
+            return true;
+    return false;
 }
 
 uint64_t spans_find_end(const struct nemesis_record *records, size_t count, size_t index,
@@ -73,7 +81,7 @@ static struct check_fault find_span(const struct nemesis_record *records, size_t
 void spans_find(const struct nemesis_record *records, size_t count, struct periods *periods)
 {
     for (size_t i = 0; i < count; i++) {
-        if (!records[i].done_ns || !spans_is_fault(&records[i]))
+        if (!records[i].done_ns || records[i].is_external || !spans_is_fault(&records[i]))
             continue;
         struct check_fault fault = find_span(records, count, i, periods);
         /* The restart of a stopped node only ends a fault. */

@@ -8,6 +8,9 @@
 
 /* A restart is a fault, too, because the node may have been running. */
 bool spans_is_fault(const struct nemesis_record *record);
+/* Returns whether the workload's command has set a fault itself. It would do so in every further
+ * run too, so none of them can be free of faults. */
+bool spans_has_own_fault(const struct nemesis_record *records, size_t count);
 /* Returns when a later step ended or replaced the fault at this index, or HISTORY_NEVER. `node`
  * matters only for a node's fault. */
 uint64_t spans_find_end(const struct nemesis_record *records, size_t count, size_t index,

@@ -5,6 +5,7 @@
 #include "chaos/check/liveness/overlap.h"
 #include "chaos/experiment/experiment.h"
 #include "chaos/experiment/type.h"
+#include "chaos/nemesis/spans.h"
 #include "chaos/nemesis/suspects.h"
 #include "chaos/report/faults.h"
 #include "chaos/report/report.h"
@@ -264,6 +265,8 @@ json_t *report_journal_json(const struct report *report)
                                         ? json_object_get(report->severd_status, "mechanisms")
                                         : json_null()));
     json_object_set_new(journal, "timeline", encode_steps(report));
+    if (spans_has_own_fault(report->observed.records, report->observed.record_count))
+        json_object_set_new(journal, "has_own_faults", json_true());
     json_object_set_new(journal, "faults", report_faults_json(report));
     json_object_set_new(journal, "roles", encode_roles(report));
     if (report->experiment->cluster.leader_line) {

@@ -65,14 +65,16 @@ static void append_unproved(const struct report *report, struct text *out)
 static void append_harmless(const struct report *report, struct text *out)
 {
     size_t steps = 0, harmless = 0;
+    bool has_external = false;
     for (size_t i = 0; i < report->observed.record_count; i++) {
         const struct nemesis_record *record = &report->observed.records[i];
         steps += record->proof != NEMESIS_NOT_NEEDED;
+        has_external |= record->is_external && record->proof == NEMESIS_UNPROVED;
         harmless += record->proof == NEMESIS_UNPROVED && !report_step_obstructs(report, record);
     }
     if (harmless)
-        text_append(out, "%zu of %zu steps had no effect, which is normal for random faults\n",
-                    harmless, steps);
+        text_append(out, "%zu of %zu steps had no effect%s\n", harmless, steps,
+                    has_external ? "" : ", which is normal for random faults");
 }
 
 /* A node has joined or left when its membership is certain again, and differs from before. */

@@ -95,8 +95,9 @@ static void watch_traffic(struct load *load)
     for (size_t i = 0; i < count; i++) {
         changes += records[i].done_ns != 0;
         include_power_loss(load, &records[i]);
+        load->met_step |=
+            records[i].is_external ? spans_is_fault(&records[i]) : records[i].began_ns != 0;
     }
-    load->met_step = count > 0 && records[0].began_ns;
     if (changes != load->changes || load->command_ended || load->experiment->cluster.has_disks ||
         load->experiment->virtual.has_stalls)
         sample_traffic(load);
@@ -121,12 +122,13 @@ static void count_faults(struct load *load, const struct nemesis *nemesis)
     const struct nemesis_record *records = nemesis_records(nemesis, &count);
     for (size_t i = 0; i < count; i++) {
         const struct nemesis_record *record = &records[i];
-        if (record->is_external && !record->is_automatic && record->proof == NEMESIS_PROVED) {
-            load->command.faults++;
-            load->command.had_traffic = true; /* It has chosen the moment of its own fault. */
-        }
         if (!spans_is_fault(record))
             continue;
+        if (record->is_external) { /* The command has chosen the moment of its own fault. */
+            load->command.faults += record->proof == NEMESIS_PROVED;
+            load->command.had_traffic |= record->proof == NEMESIS_PROVED;
+            continue;
+        }
         bool in_time = record->done_ns && record->done_ns <= load->seen_ns;
         load->command.faults += in_time && record->proof == NEMESIS_PROVED;
         if (!in_time && fault_policy_of(load->experiment)->needs_every_fault &&

@@ -209,6 +209,7 @@ int failed_run_read(const char *directory, const char *expectation, struct faile
     keep_failed_check(json_object_get(journal, "timeline"), &run->experiment);
     read_roles(json_object_get(journal, "roles"), run);
     read_facts(json_object_get(journal, "timeline"), &run->clues);
+    run->has_own_faults = json_is_true(json_object_get(journal, "has_own_faults"));
     failed_run_set_violation(run, failed);
     run_result_free(&result);
     /* An older replay.yaml does not have the arguments. */

@@ -452,6 +452,7 @@ static int prepare(struct shrink *shrink)
         .budget_ns = setup->time_ns ? UINT64_MAX : SIMULATED_BUDGET * run->experiment.duration_ns,
         .context = shrink,
         .run = run_batch};
+    shrink->minimizer.shrinker.needs_fault &= !run->has_own_faults;
     shrink->best = &shrink->minimizer.shrinker.best;
     if (mode->runs_in_process)
         return 0;
@@ -500,6 +501,8 @@ static void summarize(const struct shrink *shrink, const struct minimizer_tally 
                                      (json_int_t)shrink->minimizer.isolation_runs, "controlled",
                                      shrink->minimizer.is_controlled || !shrink->best->step_count,
                                      "needs_faults", shrink->best->step_count > 0));
+    if (shrink->run.has_own_faults)
+        json_object_set_new(summary, "has_own_faults", json_true());
     text_free(&file);
     text_free(&again);
     text_free(&step);
@@ -588,8 +591,12 @@ json_t *shrink_run(const struct shrink_setup *setup)
 
 static const char *describe_control(const json_t *summary)
 {
+    bool has_own_faults = json_is_true(json_object_get(summary, "has_own_faults"));
     if (!json_is_true(json_object_get(summary, "needs_faults")))
-        return "no fault is needed for this failure";
+        return has_own_faults ? "the command's own faults suffice for this failure"
+                              : "no fault is needed for this failure";
+    if (has_own_faults && json_is_true(json_object_get(summary, "controlled")))
+        return "the failure did not occur with the command's own faults alone";
     return json_is_true(json_object_get(summary, "controlled"))
                ? "the failure did not occur without the faults"
                : "the result was not run without its faults";

@@ -5,6 +5,7 @@
 #include "chaos/check/data/writes.h"
 #include "chaos/experiment/expect/type.h"
 #include "chaos/experiment/type.h"
+#include "chaos/nemesis/spans.h"
 #include "chaos/verdict/judge.h"
 #include "chaos/workload/outcome.h"
 #include "proxy/base/array.h"
@@ -250,7 +251,10 @@ static void suspect_step(const struct judge *judge, const struct nemesis_record 
         suspect.part = TEST_CHECK;
         suspect.status = record->status;
         suspect.log = record->output;
-        suspect.needs_fault = step->needs_fault || has_passed_earlier(judge, record) ||
+        suspect.needs_fault = step->needs_fault ||
+                              spans_has_own_fault(judge->observed->records,
+                                                  (size_t)(record - judge->observed->records)) ||
+                              has_passed_earlier(judge, record) ||
                               (says_no(record) && looks_at_effect(judge, record));
         judge_suspect(judge->findings, suspect,
                       "the check on line %u fails without any fault too: correct it, or add "
@@ -269,15 +273,6 @@ static void suspect_step(const struct judge *judge, const struct nemesis_record 
         judge_suspect(judge->findings, suspect,
                       "the command on line %u fails even if no fault interrupts it", step->line);
     }
-}
-
-/* A command that sets faults itself would do so in the control run too. */
-static bool has_external_fault(const struct observations *observed)
-{
-    for (size_t i = 0; i < observed->record_count; i++)
-        if (observed->records[i].is_external && !observed->records[i].is_refused)
-            return true;
-    return false;
 }
 
 /* A service that exits with 0 may have finished its work. Any other crash stands by itself. */
@@ -305,9 +300,10 @@ void judge_find_suspects(const struct judge *judge)
     if (observed->command && !observed->command->succeeded)
         judge_suspect(
             judge->findings,
-            (struct test_suspect){TEST_COMMAND, .status = observed->command->status,
-                                  .needs_fault = judge->experiment->workload.needs_fault ||
-                                                 has_external_fault(observed)},
+            (struct test_suspect){
+                TEST_COMMAND, .status = observed->command->status,
+                .needs_fault = judge->experiment->workload.needs_fault ||
+                               spans_has_own_fault(observed->records, observed->record_count)},
             "the command fails without any fault too: make it pass without faults, or add "
             "'needs_fault: true' to the workload if it waits for the effect of a fault");
     for (size_t i = 0; i < observed->record_count; i++)

@@ -182,7 +182,7 @@ bool moment_follow_end(struct generator *generator)
         return false;
     const struct nemesis_record *end = &nemesis->records[nemesis->played];
     const struct nemesis_record *fault = &nemesis->records[end->fault];
-    if (!end->is_automatic || !fault->owned_step || !fault->nodes ||
+    if (!end->is_automatic || !fault->owned_step || fault->is_external || !fault->nodes ||
         end->step->at_ns > generator->now_ns || generator->now_ns < generator->postponed_until_ns)
         return false;
     size_t step_count = nemesis->step_count;

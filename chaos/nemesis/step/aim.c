@@ -35,7 +35,7 @@ void nemesis_draw_aim(const struct play *play, struct random_stream *stream, str
         [DISK_SYNC] = 4, [DISK_RENAME] = 2, [DISK_WRITE] = 6};
     const struct nemesis_setup *setup = &play->nemesis->setup;
     const struct disk_fault *fault = &play->step->disk;
-    bool is_random = play->record->owned_step != NULL;
+    bool is_random = play->record->owned_step && !play->record->is_external;
     if (fault->kind != DISK_POWER_OFF || aim->during || fault->seed ||
         !(is_random || fault->torn) || !setup->cluster.operations->aim_disk ||
         !setup->experiment->cluster.draws_aims || !may_wait(play))

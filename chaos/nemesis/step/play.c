@@ -74,6 +74,7 @@ static int select_now(const struct nemesis *nemesis, const struct nemesis_record
         enum cluster_node_state state = nemesis->cluster->state(nemesis->context, i);
         play->view.running |= state == CLUSTER_RUNNING ? node_set_of(i) : 0;
         play->view.paused |= state == CLUSTER_PAUSED ? node_set_of(i) : 0;
+        node_set_put(&play->view.reserved, i, external_find_conflict(nemesis, record, i) != NULL);
     }
     if (nemesis->membership)
         play->view.outsiders = ~nemesis->membership->committed.voters;

@@ -81,11 +81,12 @@ static node_set find_candidates(const struct live *live, const struct live_reque
     return request->nodes ?: node_set_all(cluster_node_count(live->cluster));
 }
 
+/* The observer has to know the leader too, or the report of a run that ends at once would lack it. */
 static int poll_leader(struct live *live, struct live_request *request, json_t **result,
                        struct error *error)
 {
     int leader = external_find_leader(live->setup.nemesis, find_candidates(live, request));
-    if (leader == SELECT_NO_LEADER)
+    if (leader == SELECT_NO_LEADER || !atomic_load(&live->setup.page->leads[leader]))
         return error_set(error, -EAGAIN, "%s became the leader of a majority in time",
                          request->nodes ? "none of these nodes" : "no node");
     *result = name_nodes(live, node_set_of((size_t)leader));
