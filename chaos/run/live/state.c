@@ -51,9 +51,9 @@ static bool exited_in_minority(const struct live *live, const struct nemesis_exi
 
 static json_t *encode_requests(const struct workload_counts *counts)
 {
+    uint64_t unanswered = counts->timed_out + counts->unknown;
     return json_pack("{s:I, s:I, s:I, s:o}", "served", (json_int_t)counts->ok, "refused",
-                     (json_int_t)counts->refused, "unanswered",
-                     (json_int_t)(counts->timed_out + counts->unknown), "reason",
+                     (json_int_t)counts->refused, "unanswered", (json_int_t)unanswered, "reason",
                      live_encode_text(counts->reason));
 }
 

@@ -15,7 +15,7 @@ const SIGNS: Record<Verdict, string> = {pass: '✓', fail: '✕', unknown: '?', 
 
 const PLAIN: [RegExp, string][] = [
   [/^linearizable$/, 'the cluster behaves like a single server (linearizable)'],
-  [/^availability of (?:writes of )?(\w+) during faults (.*)/,
+  [/^availability of (?:writes of )?(majority|minority) during faults (.*)/,
     'the $1 serves $2 of requests during the partition'],
   [/^availability after faults (.*)/, '$1 of requests are served afterwards'],
   [/^minority stops/, 'the minority stops serving'],

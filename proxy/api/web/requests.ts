@@ -50,7 +50,8 @@ export class Requests {
     const counts = this.samples.filter(({at}) => at > this.now - RECENT_MS)
       .flatMap((sample) => sample.counts[index] ?? []).filter(total).at(-1);
     if (!counts) return {fate: 'open', words: 'No recent response'};
-    const [fate, {reason}] = [fateOf(counts), node.requests];
+    const fate = fateOf(counts);
+    const reason = counts.unanswered === 0 ? node.requests.reason : ''; // It may be a timeout's.
     if (counts.served === total(counts)) return {fate, words: 'Serves requests'};
     const words = counts.served > 0 ? `Serves ${counts.served} of ${total(counts)} requests`
       : fate === 'unknown' ? 'Requests get no response'
