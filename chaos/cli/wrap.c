@@ -182,9 +182,16 @@ static int reserve_output(struct wrap *wrap, struct error *error)
 
 static void print_test(const struct wrap *wrap, const char *file)
 {
+    const struct run_result *result = &wrap->run.result;
     struct text word = {0};
     report_append_shell_word(&word, file);
     printf("\n");
+    for (size_t i = 0; i < result->expectation_count; i++) {
+        const struct result_expectation *item = &result->expectations[i];
+        if (item->is_checked && item->verdict == CHECK_FAIL)
+            terminal_print_line(stdout, "The cluster has violated '%s': %s", text_get(&item->text),
+                                text_get(&item->summary));
+    }
     terminal_print_line(stdout, "The report is in %s/report.html.", wrap->run.directory);
     terminal_print_line(stdout, "To repeat the faults as a test, run: sever run %s",
                         text_get(&word));

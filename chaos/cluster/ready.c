@@ -35,9 +35,11 @@ static bool lacks_system(const struct real_cluster *cluster)
 bool cluster_is_watched_by_listener(const struct real_cluster *cluster, size_t node)
 {
     const struct experiment_cluster *section = &cluster->experiment->cluster;
+    bool has_ports = experiment_node_has_ports(section, node);
     return !cluster_is_queried(cluster, node) ||
            (!section->has_system &&
-            (cluster->nodes[node].health.arguments || !experiment_node_has_ports(section, node)));
+            (section->is_stack ? cluster->nodes[node].health.arguments || !has_ports
+                               : cluster->experiment->workload.is_absent && !has_ports));
 }
 
 /* The nodes may run different programs, so each needs only one of the cluster's ports. */

@@ -183,6 +183,7 @@ void run_wrap_make_test(const struct run_context *context, struct experiment *re
 {
     const struct experiment *written = &context->options.wrap->written;
     const struct observations *observed = &context->report.observed;
+    replay->failure.is_recorded = false; /* It has other times, so it repeats no run exactly. */
     replay->workload = written->workload;
     replay->expectations = NULL;
     replay->expectation_count = 0;

@@ -65,6 +65,19 @@ def read_steps():
     return re.findall(r'- \{at: [^,]*, (.*)\}', Path('lab/replay.yaml').read_text())
 
 
+def test_a_published_port_refuses_clients_while_its_node_is_down():
+    def connects():
+        with socket.socket() as client:
+            return client.connect_ex(('127.77.0.1', 8000)) == 0
+
+    with wrap(*ELECTION):
+        wait_until(connects)
+        ctl('kill n1')
+        wait_until(lambda: not connects())
+        ctl('restart n1')
+        wait_until(connects)
+
+
 @also_as_nobody
 def test_each_verb_has_taken_effect_when_it_returns():
     with wrap(*IDLE):
@@ -138,6 +151,7 @@ def test_faults_by_hand_become_a_test_that_finds_a_split_brain():
     with wrap(*ELECTION, 'careless'):
         ctl('wait leader')
         ctl('isolate leader --for 4s --wait')
+    assert "violated 'at most one leader" in Path('wrap.log').read_text()
     assert 'isolate' in Path('lab/report.html').read_text()
     shutil.copy('lab/replay.yaml', 'split.yaml')
     shutil.rmtree('lab')

@@ -343,7 +343,7 @@ static void a_node_that_exits_is_shown_and_restarted(void **state)
     expect_refusal(&wrapped, "lab restart client-1", "client-1 has no process to restart");
     expect_refusal(&wrapped, "lab restart n9", "there is no node 'n9' in the lab");
     stop_node(name, "n1", "exit 3");
-    await_line(&wrapped.child, "severctl lab restart n1");
+    await_line(&wrapped.child, "severctl restart n1");
     expect_severctl(&wrapped, "lab status | grep ^n1", "exited with status 3");
     expect_severctl(&wrapped, "lab status --json", "\"exit_status\": 3");
     /* The last node exits during a partition, and the lab stays up. */
