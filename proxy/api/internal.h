@@ -225,6 +225,7 @@ int api_put_lab_process(struct api_call *call, struct error *error);
 int api_restart_lab_process(struct api_call *call, struct error *error);
 int api_get_run(struct api_call *call, struct error *error);
 int api_play_step(struct api_call *call, struct error *error);
+int api_end_steps(struct api_call *call, struct error *error);
 int api_wait_for_cluster(struct api_call *call, struct error *error);
 int api_list_disks(struct api_call *call, struct error *error);
 int api_get_log(struct api_call *call, struct error *error);

@@ -76,6 +76,7 @@ const struct api_path api_paths[] = {
     {"PUT", "/v1/processes/{name}", api_put_process, NULL, &changing},
     {"GET", "/v1/run", api_get_run, NULL, &steering},
     {"POST", "/v1/steps", api_play_step, query_step, &steering},
+    {"DELETE", "/v1/steps", api_end_steps, NULL, &steering},
     {"POST", "/v1/wait", api_wait_for_cluster, NULL, &steering},
     {"GET", "/v1/disks", api_list_disks, NULL, &steering},
     {"GET", "/v1/logs/{name}", api_get_log, query_log, &steering},

@@ -15,7 +15,7 @@ struct live_request {
     node_set nodes;
     /* A request for a step owns it until it has begun, and then has a record. */
     struct experiment_step *step;
-    size_t record;
+    size_t record, record_count;
     bool has_record;
     struct live_search *search; /* A wait for a log line owns this. */
 };
@@ -33,7 +33,7 @@ struct live_handler {
     int (*poll)(struct live *live, struct live_request *request, json_t **result,
                 struct error *error);
 };
-extern const struct live_handler live_step, live_disks, live_wait, live_log;
+extern const struct live_handler live_step, live_end_faults, live_disks, live_wait, live_log;
 
 struct live {
     struct live_setup setup;

@@ -128,8 +128,8 @@ static bool follow(struct live *live, struct live_request *request)
 
 static void take_request(struct live *live, json_t *message)
 {
-    static const struct live_handler *const handlers[] = {&live_step, &live_disks, &live_wait,
-                                                          &live_log};
+    static const struct live_handler *const handlers[] = {&live_step, &live_end_faults, &live_disks,
+                                                          &live_wait, &live_log};
     struct live_request request = {.id = json_incref(json_object_get(message, "id")),
                                    .body = json_incref(json_object_get(message, "body"))};
     struct error error = {0};

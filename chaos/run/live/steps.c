@@ -1,4 +1,4 @@
-/* Answers POST /v1/steps and GET /v1/disks. */
+/* Answers POST /v1/steps, DELETE /v1/steps and GET /v1/disks. */
 #include <errno.h>
 #include <inttypes.h>
 #include <stdlib.h>
@@ -107,6 +107,28 @@ static int poll_step(struct live *live, struct live_request *request, json_t **r
     return 0;
 }
 
+/* The ends are the records from `record` on. */
+static int end_faults(struct live *live, struct live_request *request, json_t **result,
+                      struct error *error)
+{
+    struct nemesis *nemesis = live->setup.nemesis;
+    request->deadline_ns = UINT64_MAX;
+    if (!request->has_record && external_is_complete(nemesis)) {
+        request->has_record = true;
+        request->record_count = external_end_faults(nemesis, &request->record);
+    }
+    if (!external_is_complete(nemesis))
+        return -EAGAIN;
+    const struct nemesis_record *ends = nemesis_records(nemesis, &(size_t){0}) + request->record;
+    for (size_t i = 0; i < request->record_count; i++) {
+        report_processes(live, &ends[i]);
+        if (ends[i].is_refused)
+            return error_set(error, -EEXIST, "%s: %s", ends[i].description, ends[i].evidence);
+    }
+    *result = json_pack("{s:I}", "count", (json_int_t)request->record_count);
+    return 0;
+}
+
 static int list_disks(struct live *live, struct live_request *request, json_t **result,
                       struct error *error)
 {
@@ -120,4 +142,5 @@ static int list_disks(struct live *live, struct live_request *request, json_t **
 }
 
 const struct live_handler live_step = {"step", read_step, poll_step};
+const struct live_handler live_end_faults = {"end", NULL, end_faults};
 const struct live_handler live_disks = {"disks", NULL, list_disks};

@@ -23,6 +23,11 @@ int api_play_step(struct api_call *call, struct error *error)
                       json_pack("{s:O, s:b}", "step", call->body, "awaits_end", waits), error);
 }
 
+int api_end_steps(struct api_call *call, struct error *error)
+{
+    return api_supervisor_ask(call, "end", json_object(), error);
+}
+
 int api_wait_for_cluster(struct api_call *call, struct error *error)
 {
     return api_supervisor_ask(call, "wait", json_incref(call->body), error);

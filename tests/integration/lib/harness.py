@@ -63,6 +63,11 @@ def skip(reason):
     pytest.skip(reason)
 
 
+def require_virtual_time():
+    if not os.path.exists(f'{os.environ["SEVER_BIN_DIR"]}/../lib/sever-linux'):
+        skip('--virtual needs the kernel of "make virtual"')
+
+
 def note_repetition(reason):
     """Tells the runner that the case repeats a step. See tests/runner/expected.txt."""
     print(f'\n[  REPEAT  ] {reason}', flush=True)
