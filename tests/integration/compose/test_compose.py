@@ -6,14 +6,16 @@ it. `make check-guests` and `make check-commands` use the real program.
 
 import json
 import os
+import shutil
 import socket
 import subprocess
+import sys
 import time
 from contextlib import suppress
 from pathlib import Path
 
 import oci
-from harness import CANNOT_RUN, FAIL, PASS, sever
+from harness import CANNOT_RUN, FAIL, PASS, also_as_nobody, sever
 
 REQUIRES = ["namespaces", "skopeo", "umoci", "busybox"]
 SECRET = "canary-{name}-7f3a"
@@ -25,6 +27,16 @@ variables=$(sed 's/^{//; s/}$//; s/-}/}/')
 sed "s/^{/{$variables,/; s/[$]{PASSWORD}/$PASSWORD/g" "$2"
 """
 SERVER = "exec nc -ll -p 7000 -e cat /shared/greeting"
+FIXTURE_TEST = """import socket, pytest
+from sever_cluster import cluster_fixture
+cluster = cluster_fixture("compose.yaml")
+
+@pytest.mark.parametrize("turn", range(2))
+def test_greeting(cluster, turn):
+    with socket.create_connection(tuple(cluster.address("web", 7000).split(":"))) as web:
+        assert web.recv(100) == b"hello\\n"
+    cluster.kill("web")
+"""
 
 
 def write_program(name, text):
@@ -89,6 +101,14 @@ def await_greeting(address):
             if line := client.makefile().readline():
                 return line
         time.sleep(0.05)
+
+
+@also_as_nobody
+def test_the_pytest_fixture_starts_a_stack_and_restarts_a_killed_service():
+    write_stack("sleep 0.5; " + SERVER)
+    shutil.copy(f"{os.environ['SEVER_SOURCE_DIR']}/examples/fixtures/sever_cluster.py", ".")
+    Path("test_stack.py").write_text(FIXTURE_TEST)
+    subprocess.run([sys.executable, "-m", "pytest", "test_stack.py"], check=True)
 
 
 def test_wrap_publishes_ports_and_reports_one_that_is_taken():

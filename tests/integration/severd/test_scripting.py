@@ -138,7 +138,8 @@ def test_every_response_matches_the_openapi_description():
 
 
 def test_the_pytest_example_passes():
-    run_in_source(sys.executable, *'-B -m pytest -p no:cacheprovider examples/fixtures'.split())
+    run_in_source(sys.executable, *'-B -m pytest -p no:cacheprovider'.split(),
+                  'examples/fixtures/test_example.py')
 
 
 def test_the_node_example_passes():
