@@ -2,8 +2,8 @@
  *
  * The nemesis plays and proves them like its own, and they end the same periods. But they are no
  * part of the timeline: they neither wait in its queue nor postpone it, a mistake in one does not
- * end the run, and neither kind of step ends a fault of the other kind. Words such as `all` skip a node
- * that the other kind has stopped, and a step that names it waits for the end of that fault.
+ * end the run, and neither kind of step ends a fault of the other kind. Words such as `all` skip a
+ * node that the other kind has stopped, and a step that names it waits for the end of that fault.
  *
  * Call these functions between two turns of the nemesis, or from on_tick. */
 #ifndef SEVER_CHAOS_NEMESIS_EXTERNAL_H

@@ -81,7 +81,7 @@ static node_set find_candidates(const struct live *live, const struct live_reque
     return request->nodes ?: node_set_all(cluster_node_count(live->cluster));
 }
 
-/* The observer has to know the leader too, or the report of a run that ends at once would lack it. */
+/* The observer has to know the leader too, or a run that ends at once would not report it. */
 static int poll_leader(struct live *live, struct live_request *request, json_t **result,
                        struct error *error)
 {
