@@ -98,6 +98,7 @@ static void on_exit_by_itself(void *argument, const struct nemesis_exit *exit)
 {
     struct run *run = argument;
     events_print_exit(&run->printer, exit);
+    live_note_exit(run->live);
     host_disk_look(&run->host_disk, &run->context->report, exit);
     if (exit->is_failure && cluster_check_severd(run->cluster, NULL) == 0)
         experiment_imply(&run->context->experiment, EXPECT_NO_CRASH);

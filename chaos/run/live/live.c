@@ -54,6 +54,12 @@ void live_note_effect(struct live *live, size_t node, const char *evidence)
     text_append(&live->effects[node], "%s", evidence);
 }
 
+void live_note_exit(struct live *live)
+{
+    if (live)
+        live->shown_ns = 0;
+}
+
 /* ---- changes in severd ----------------------------------------------------------------------- */
 
 static uint64_t number_at(const json_t *object, const char *key)

@@ -196,7 +196,7 @@ def test_severctl_does_every_step():
         on('lab.a', 'echo one > synced; sync; echo two > lost')
         on('lab.b', 'echo one > synced; sync -f .; echo two >> synced')
         assert 'a is running' in run('severctl', 'disk', 'a', 'truncate', status=1)
-        assert "no node 'c'" in run('severctl', 'power-off', 'a,c', status=1)
+        assert "unknown node 'c'" in run('severctl', 'power-off', 'a,c', status=1)
         run('severctl', 'disk', 'b', 'full', '--path', '*.wal')
         lost = json.loads(run('severctl', 'power-off', 'all', '--json'))['nodes']
         assert '4 bytes of lost' in lost['a'] and '4 bytes of synced' in lost['b'], lost

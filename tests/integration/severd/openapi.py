@@ -3,7 +3,9 @@ OpenAPI description that this severd serves. A field that the description lacks 
 import http.client
 import json
 import os
+import socket
 import subprocess
+import tempfile
 import urllib.parse
 
 import jsonschema
@@ -23,6 +25,7 @@ def forbid_unknown_fields(value):
 
 class Api:
     def __init__(self, url):
+        self.headers = {}
         self.host = urllib.parse.urlsplit(url).netloc
         self.description = json.load(self.send('get', '/v1/openapi.json'))
         self.schemas = self.description['components']['schemas']
@@ -32,7 +35,8 @@ class Api:
 
     def send(self, method, path, body=None):
         connection = http.client.HTTPConnection(self.host, timeout=60)
-        connection.request(method.upper(), path, None if body is None else json.dumps(body))
+        connection.request(method.upper(), path, None if body is None else json.dumps(body),
+                           self.headers)
         return connection.getresponse()
 
     def validate(self, value, content):
@@ -130,6 +134,28 @@ def adopt_a_namespace(api):
         api.call('delete', 'adopted')
 
 
+def use_a_wrap(api, directory):
+    """A plain severd refuses these operations, and so does a wrap without its token."""
+    calls = [('post', 'steps', {'kill': 'n1'}), ('post', 'wait', {'for': 'ready'}), ('get', 'run'),
+             ('get', 'logs/{name}', None, 'n1')]
+    for call in [*calls, ('get', 'disks')]:
+        api.call(*call, fails=True)
+    with socket.create_server(('127.0.0.1', 0)) as probe:
+        port = probe.getsockname()[1]
+    words = f'sever wrap --json --page {port} --out {directory}/lab -- sleep 600'.split()
+    with subprocess.Popen(words, stdout=subprocess.PIPE) as wrap:
+        try:
+            token = json.loads(wrap.stdout.readline())['token']
+            api.host = f'127.0.0.1:{port}'
+            for call in calls:
+                api.call(*call, fails=True)
+            api.headers = {'Authorization': f'Bearer {token}'}
+            for call in calls:
+                api.call(*call)
+        finally:
+            wrap.terminate()
+
+
 with subprocess.Popen(['severd', '--listen', '127.0.0.1:0', '--ready-fd', '1', '--workers', '1',
                        '--die-with-parent'], stdout=subprocess.PIPE) as severd:
     try:
@@ -140,6 +166,8 @@ with subprocess.Popen(['severd', '--listen', '127.0.0.1:0', '--ready-fd', '1', '
         use_a_lab(api)
         if os.geteuid() == 0:
             adopt_a_namespace(api)
+        with tempfile.TemporaryDirectory() as directory:
+            use_a_wrap(api, directory)
         left = {call for call in api.uncalled if os.geteuid() == 0 or 'adopted' not in call[1]}
         assert not left, f'these operations were not called: {left}'
     finally:
