@@ -7,9 +7,11 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <poll.h>
+#include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/wait.h>
 #include <unistd.h>
 
 #include "chaos/cli/commands.h"
@@ -32,9 +34,7 @@ static int on_created(void *context, struct real_cluster *cluster, struct error 
 {
     struct wrap *wrap = context;
     wrap->cluster = cluster;
-    int code = wrap_publish_ports(wrap, error);
-    wrap->has_begun = code == 0;
-    return code;
+    return wrap_publish_ports(wrap, error);
 }
 
 static int on_started(void *context, struct real_cluster *cluster, struct error *error)
@@ -78,7 +78,10 @@ static bool ends_with_exit(struct wrap *wrap, const struct nemesis *nemesis,
                "and then severctl restart all.\n");
         return false;
     }
-    if (is_last && !(wrap->options.json && exit->status < 0))
+    int status = cluster_node_status(cluster, exit->node);
+    bool was_killed =
+        WIFSIGNALED(status) && (WTERMSIG(status) == SIGKILL || WTERMSIG(status) == SIGTERM);
+    if (is_last && !(wrap->options.json && was_killed))
         return true;
     if (cluster_node_state(cluster, exit->node) == CLUSTER_DOWN)
         printf("  To start it again, run: severctl restart %s\n",
@@ -93,14 +96,11 @@ static bool severd_responds(struct real_cluster *cluster)
     return wire_client_request(cluster_client(cluster), "GET", "/v1/status", NULL, NULL, NULL) == 0;
 }
 
-static bool on_tick(void *context, struct real_cluster *cluster, const struct nemesis *nemesis)
+static bool on_tick(void *context, struct real_cluster *cluster, const struct nemesis *nemesis,
+                    const struct nemesis_exit *exit)
 {
     struct wrap *wrap = context;
-    size_t count;
-    const struct nemesis_exit *exits = nemesis_exits(nemesis, &count);
-    bool ends = count > wrap->exit_count && severd_responds(cluster) &&
-                ends_with_exit(wrap, nemesis, &exits[count - 1]);
-    wrap->exit_count = count;
+    bool ends = exit && severd_responds(cluster) && ends_with_exit(wrap, nemesis, exit);
     if (ends)
         printf("every command has ended\n");
     for (size_t i = 0; ends && i < cluster_node_count(cluster); i++)
@@ -234,11 +234,11 @@ static enum verdict_outcome perform(struct wrap *wrap, bool had_directory)
     run_perform(run);
     wrap_record_remove(&wrap->record);
     enum verdict_outcome outcome = conclude(wrap, file.data);
-    if (outcome != VERDICT_PASS && wrap->has_begun)
+    if (outcome != VERDICT_PASS && wrap->hooks.has_begun)
         directory_print_if_closed(run->absolute, run->experiment.cluster.user);
     run_context_forget(run);
     run_wrap_restore(run);
-    if (!wrap->has_begun)
+    if (!wrap->hooks.has_begun)
         directory_discard(run->directory_fd, run->absolute, had_directory);
     text_free(&file);
     return outcome;

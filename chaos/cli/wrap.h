@@ -24,8 +24,6 @@ struct wrap {
     int json_fd;      /* With --json, this is the original standard output. */
     struct wrap_record record;
     struct wrap_survey survey;
-    size_t exit_count;        /* This many exits of nodes have been looked at. */
-    bool has_begun;           /* The nodes are about to start, so the directory is worth keeping. */
     bool has_failed_commands; /* All nodes have exited, and one of them with an error. */
 };
 

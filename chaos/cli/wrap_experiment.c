@@ -58,6 +58,7 @@ static int read_file(struct wrap *wrap, struct error *error)
     else if (code == 0)
         code = experiment_write_without_load(text_get(&text), text.length, &cluster, &wrap->text,
                                              error);
+    wrap->options.disks |= cluster.cluster.has_disks; /* The timeline's steps ask for none. */
     experiment_free(&cluster);
     text_free(&text);
     return code;
@@ -107,7 +108,13 @@ static int locate_options(struct wrap *wrap, struct error *error)
         marker =
             find_own_file(i < options->command_count ? options->command[i]
                                                      : options->files[i - options->command_count]);
-    char *project = marker ? project_find_repository(working) ?: memory_copy_text(working) : NULL;
+    char *project = project_find_repository(working);
+    if (!marker && project) { /* The command may find its files by itself, as python3 -m does. */
+        struct text path = {0};
+        text_append(&path, "%s/.git", project);
+        marker = path.data;
+    }
+    project = project ?: marker ? memory_copy_text(working) : NULL;
     experiment->project_directory = project;
     experiment->paths[PATHS_MARKER] = marker ? project_make_relative(marker, project) : NULL;
     experiment->paths[PATHS_FILES] =
@@ -145,7 +152,7 @@ int wrap_read_experiment(struct wrap *wrap, struct error *error)
         code = error_set_at(
             error, -EINVAL, "--load",
             "this needs an experiment with a workload or probes: sever init writes one");
-    run->experiment.cluster.has_disks |= options->disks;
+    run->experiment.cluster.has_disks = options->disks;
     if (code == 0 && run->experiment.stack.text)
         wrap->stack = json_loads(run->experiment.stack.text, 0, NULL);
     return code ?: check_program(wrap, error);

@@ -45,6 +45,22 @@ static void keep_records(struct nemesis *nemesis, const bool *is_kept, size_t *p
     nemesis->completed = nemesis->played = played;
 }
 
+/* The last exit of a node that is down still says why. */
+static void keep_exits(struct nemesis *nemesis)
+{
+    size_t last[RULESET_NODES_MAX] = {0}, count = 0;
+    for (size_t i = 0; i < nemesis->exit_count; i++)
+        last[nemesis->exits[i].node] = i;
+    for (size_t i = 0; i < nemesis->exit_count; i++) {
+        struct nemesis_exit exit = nemesis->exits[i];
+        exit.at_ns = nemesis->setup.start_ns;
+        if (last[exit.node] == i &&
+            nemesis->cluster->state(nemesis->context, exit.node) == CLUSTER_DOWN)
+            nemesis->exits[count++] = exit;
+    }
+    nemesis->exit_count = count;
+}
+
 bool external_forget_past(struct nemesis *nemesis)
 {
     if (nemesis->completed < nemesis->played || nemesis->takeover.awaited ||
@@ -65,7 +81,7 @@ bool external_forget_past(struct nemesis *nemesis)
     }
     free(is_kept);
     free(places);
-    nemesis->exit_count = 0;
+    keep_exits(nemesis);
     periods_free(&nemesis->periods);
     nemesis_state_changed(nemesis, nemesis->setup.start_ns);
     return true;

@@ -38,6 +38,7 @@ struct nemesis_setup {
     struct nemesis_events events;
     struct nemesis_branch branch;
     const bool *stop; /* If this is set and becomes true, nemesis_play plays no further step. */
+    bool keeps_restarting; /* No verdict is due, so a restart policy has no time limit. */
 };
 
 struct nemesis;

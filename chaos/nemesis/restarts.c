@@ -38,7 +38,8 @@ enum nemesis_restart nemesis_apply_policy(struct nemesis *nemesis, const struct 
     const struct restart_policy *policy =
         experiment_restart_of(&nemesis->setup.experiment->cluster, exit->node);
     struct nemesis_node *node = &nemesis->nodes[exit->node];
-    if (exit->node_survives || !restart_policy_applies(policy, exit->status) || node->is_damaged ||
+    if (exit->node_survives || !restart_policy_applies(policy, exit->status) ||
+        (node->is_damaged && !nemesis->setup.keeps_restarting) ||
         nemesis->state.membership[exit->node] == CHECK_NO_MEMBER)
         return RESTART_NONE;
     uint64_t up_ns = uptime_ns(nemesis, node, exit->at_ns);
@@ -48,7 +49,7 @@ enum nemesis_restart nemesis_apply_policy(struct nemesis *nemesis, const struct 
     node->restart_ns = exit->at_ns + node->restarts.delay_ns;
     if (was_stable || !node->loop_ns || lacks_majority(&nemesis->state))
         node->loop_ns = node->restart_ns;
-    if (exit->at_ns > node->loop_ns + policy->within_ns)
+    if (exit->at_ns > node->loop_ns + policy->within_ns && !nemesis->setup.keeps_restarting)
         return RESTART_GIVEN_UP;
     node->stable_ns = node->restart_ns + (was_stable ? 0 : up_ns + up_ns / 2) + STABLE_MARGIN_NS;
     nemesis->cluster->plan_restart(nemesis->context, exit->node, node->restart_ns);

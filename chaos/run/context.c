@@ -22,6 +22,7 @@
 #include "chaos/run/publish.h"
 #include "chaos/run/replay_file.h"
 #include "chaos/run/verdicts.h"
+#include "chaos/run/wrap.h"
 #include "chaos/terminal/signals.h"
 #include "chaos/terminal/terminal.h"
 #include "proxy/base/monotonic.h"
@@ -100,6 +101,7 @@ static void print_format(const struct run_context *context)
 static int omit_invariants(struct run_context *context, struct error *error)
 {
     struct experiment *experiment = &context->experiment;
+    const struct run_wrap *wrap = context->options.wrap;
     if (cluster_mode_of(context->options.mode)->exposes_node_state)
         return 0;
     for (size_t i = experiment->expectation_count; i-- > 0;) {
@@ -108,7 +110,7 @@ static int omit_invariants(struct run_context *context, struct error *error)
         if (expectation_type_of(here->kind)->input != INPUT_NODE_STATE)
             continue;
         snprintf(place, sizeof(place), "%s:%u:%u", context->options.file, here->line, here->column);
-        if (!expectation_is_optional(here) &&
+        if (!expectation_is_optional(here) && (!wrap || wrap->has_load) &&
             (!here->in_simulation || expectation_count_required(experiment) == 1))
             return error_set_at(error, -EOPNOTSUPP, place,
                                 "only sever sim can check invariants: use it, or write 'invariants "

@@ -208,7 +208,7 @@ int load_play(struct load *load, struct nemesis *nemesis, struct error *error)
         return code;
     load->started_ns = load->seen_ns = monotonic_now_ns();
     code = nemesis_play(nemesis, error);
-    end_command(load, code == 0);
+    end_command(load, code == 0 && !load->is_wrapped);
     nemesis_prove_outages(nemesis, &load->history, &load->command);
     count_faults(load, nemesis);
     return code;
@@ -217,12 +217,14 @@ int load_play(struct load *load, struct nemesis *nemesis, struct error *error)
 /* ---- clients and probes ---------------------------------------------------------------------- */
 
 /* severd cannot tell probes from Sever's clients, and with `side: node` not always from nodes. */
-static bool probes_need_traffic(const struct experiment *experiment)
+static bool probes_need_traffic(const struct load *load)
 {
+    const struct experiment *experiment = load->experiment;
     bool uses_network = false;
     for (size_t i = 0; i < experiment->probe_count; i++)
         uses_network |= !experiment->probes[i].client.on_node;
-    return uses_network && (experiment->step_count || experiment->nemesis.is_random) &&
+    return uses_network &&
+           (load->is_wrapped || experiment->step_count || experiment->nemesis.is_random) &&
            !experiment_workload_has_clients(&experiment->workload) &&
            experiment->workload.side != EXPERIMENT_WITH_NODE;
 }
@@ -231,7 +233,7 @@ int load_start(struct load *load, const struct driver_setup *setup, uint64_t *st
                struct error *error)
 {
     int code = 0;
-    if (probes_need_traffic(load->experiment))
+    if (probes_need_traffic(load))
         load->probe_traffic = cluster_count_probe_traffic(load->cluster);
     uint64_t now_ns = monotonic_now_ns();
     for (size_t i = 0; code == 0 && i < load->experiment->probe_count; i++) {
@@ -352,7 +354,7 @@ void load_stop(struct load *load, bool abandon, struct report *report)
         history_free(&own);
     }
     history_sort(&load->probe_history);
-    if (!abandon && probes_need_traffic(experiment))
+    if (!abandon && probes_need_traffic(load))
         check_probes_reach_nodes(load, report);
     report->observed.history = experiment_workload_has_clients(&experiment->workload)
                                    ? &load->history

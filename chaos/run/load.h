@@ -16,6 +16,7 @@ struct load {
     struct check_audit audit;
     const struct experiment *experiment;
     struct real_cluster *cluster;
+    bool is_wrapped; /* The steps arrive from outside, and the user ends the load. */
     struct threads *clients, *probes[EXPERIMENT_PROBES_MAX]; /* NULL unless they run */
     uint64_t start_ns; /* when the clients and the probes began */
     struct history history, probe_history;

@@ -45,11 +45,6 @@
 #define READY_INTERVAL_NS (2 * NS_PER_S)
 #define REMINDER_INTERVAL_NS (30 * NS_PER_S)
 
-static bool lacks_load(const struct run *run)
-{
-    return run->context->options.wrap && !run->context->options.wrap->has_load;
-}
-
 /* Prints the reason for a wait, without the log tail, whenever it changes and every 30 seconds. */
 static void print_waiting(void *argument, const struct error *error)
 {
@@ -221,10 +216,10 @@ static int choose_kinds(struct run *run, struct error *error)
 static int start_cluster(struct run *run, uint64_t deadline_ns, struct error *error)
 {
     int code = cluster_start_nodes(run->cluster, deadline_ns, error);
-    if (code == 0 && (!lacks_load(run) || run->context->experiment.cluster.leader_line))
+    if (code == 0 && (!run_lacks_load(run) || run->context->experiment.cluster.leader_line))
         code = run_start_observing(run, error);
     fill_workload_setup(run);
-    return code < 0 || lacks_load(run) ? code : prepare_load(run, deadline_ns, error);
+    return code < 0 || run_lacks_load(run) ? code : prepare_load(run, deadline_ns, error);
 }
 
 static int play_startup(void *argument, uint64_t for_ns, struct error *error)
@@ -358,7 +353,10 @@ static int bring_up(struct run *run, struct error *error)
 static int bring_up_wrapped(struct run *run, const struct run_wrap *wrap, struct error *error)
 {
     struct experiment *experiment = &run->context->experiment;
-    int code = create_cluster(run, error) ?: wrap->on_created(wrap->context, run->cluster, error);
+    int code = create_cluster(run, error);
+    run->context->options.wrap->has_begun = code == -ECHILD;
+    code = code ?: wrap->on_created(wrap->context, run->cluster, error);
+    run->context->options.wrap->has_begun |= code == 0;
     if (code < 0)
         return code;
     run->context->report.severd_status = json_incref(cluster_severd_status(run->cluster));
@@ -509,6 +507,7 @@ static int play_without_load(struct run *run, struct error *error)
         if (code == 0 && !run->stops)
             code = nemesis_await_turn(run->nemesis, next_ns, error);
     }
+    code = code == -ECANCELED ? 0 : code; /* A second signal only makes the end faster. */
     end_timeline(run);
     observed->history = &run->load.history;
     observed->end_ns = monotonic_now_ns();
@@ -524,7 +523,9 @@ static int play(struct run *run, struct error *error)
 {
     const struct experiment *experiment = &run->context->experiment;
     struct report *report = &run->context->report;
-    run->load = (struct load){.experiment = experiment, .cluster = run->cluster};
+    run->load = (struct load){.experiment = experiment,
+                              .cluster = run->cluster,
+                              .is_wrapped = run->context->options.wrap != NULL};
     measure_baseline(run);
     uint64_t start_ns = 0;
     int code = load_start(&run->load, &run->driver_setup, &start_ns, error);
@@ -627,14 +628,14 @@ static void perform(struct run *run)
     if (code == 0)
         code = wrap ? bring_up_wrapped(run, wrap, &error) : bring_up(run, &error);
     if (code == 0)
-        code = lacks_load(run) ? play_without_load(run, &error) : play(run, &error);
+        code = run_lacks_load(run) ? play_without_load(run, &error) : play(run, &error);
     end_stalls(run);
     host_disk_look(&run->host_disk, &run->context->report, NULL);
     if (code < 0)
         report_set_run_error(&run->context->report, &error);
     announce_shutdown(run);
     /* A page gets its verdict from severd, which therefore stays until that is known. */
-    bool shows_verdict = run->live && run->context->options.page_port && !lacks_load(run);
+    bool shows_verdict = run->live && run->context->options.page_port && !run_lacks_load(run);
     if (shows_verdict && !run->context->holds)
         cluster_end_nodes(run->cluster);
     if (run->context->holds || shows_verdict)

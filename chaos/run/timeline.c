@@ -14,6 +14,11 @@
 #include "proxy/base/array.h"
 #include "proxy/base/monotonic.h"
 
+bool run_lacks_load(const struct run *run)
+{
+    return run->context->options.wrap && !run->context->options.wrap->has_load;
+}
+
 bool run_is_supervised(const struct run *run)
 {
     const struct run_options *options = &run->context->options;
@@ -182,9 +187,13 @@ static bool follow_wrap(struct run *run, const struct run_wrap *wrap)
     if (is_full && wrap->has_load)
         event_log_print(&run->context->event_log, monotonic_now_ns(), EVENT_LOG_PLAIN,
                         "the record is full, so the load ends");
-    bool ends = wrap->on_tick(wrap->context, run->cluster, run->nemesis);
+    size_t count;
+    const struct nemesis_exit *exits = nemesis_exits(run->nemesis, &count);
+    bool ends = wrap->on_tick(wrap->context, run->cluster, run->nemesis,
+                              count > run->seen_exits ? &exits[count - 1] : NULL);
     if (is_full && !wrap->has_load)
         forget_past(run);
+    nemesis_exits(run->nemesis, &run->seen_exits);
     return ends || (is_full && wrap->has_load);
 }
 
@@ -228,6 +237,7 @@ void run_begin_timeline(struct run *run, uint64_t start_ns)
                    .on_stall = on_stall,
                    .on_tick = on_tick},
         .stop = &run->stops,
+        .keeps_restarting = run_lacks_load(run),
     };
     if (run->context->options.origin)
         setup.branch = run->context->options.origin->branch;

@@ -29,11 +29,14 @@ struct run {
     struct nemesis *nemesis;
     struct live *live; /* This is NULL unless steps can arrive from outside. */
     bool stops;        /* The command or the wrap has ended, and so does the timeline. */
+    size_t seen_exits; /* the number of exits of which a wrap knows */
     char waiting[ERROR_MESSAGE_MAX]; /* the reason that was printed last */
     uint64_t waiting_ns;             /* when it was printed */
     pthread_mutex_t roles_lock;
 };
 
+/* Returns whether this is a wrap without --load. */
+bool run_lacks_load(const struct run *run);
 /* Returns whether steps can arrive from outside, or a page shows the nodes. */
 bool run_is_supervised(const struct run *run);
 /* These start the observer and the nemesis, whose events are then recorded and printed. */

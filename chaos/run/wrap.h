@@ -6,6 +6,7 @@
 #include "chaos/run/context.h"
 
 struct nemesis;
+struct nemesis_exit;
 
 struct run_wrap {
     bool has_load;      /* The run has the file's load, an audit and a verdict. */
@@ -14,11 +15,14 @@ struct run_wrap {
     /* These are called when the lab exists, and when the nodes accept steps. */
     int (*on_created)(void *context, struct real_cluster *cluster, struct error *error);
     int (*on_started)(void *context, struct real_cluster *cluster, struct error *error);
-    /* This is called at each tick, and returns true to end the run. */
-    bool (*on_tick)(void *context, struct real_cluster *cluster, const struct nemesis *nemesis);
+    /* This is called at each tick, with the newest exit since the previous one or NULL. It returns
+     * true to end the run. */
+    bool (*on_tick)(void *context, struct real_cluster *cluster, const struct nemesis *nemesis,
+                    const struct nemesis_exit *exit);
     /* This may stop the nodes gently, after their exits have been recorded. */
     void (*on_end)(void *context, struct real_cluster *cluster);
 
+    bool has_begun;            /* The directory has logs that are worth keeping. */
     struct experiment written; /* This shallow copy is the experiment as it was read. */
 };
 

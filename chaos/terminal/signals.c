@@ -8,16 +8,25 @@
 #include <unistd.h>
 
 #include "proxy/base/kernel.h"
+#include "proxy/base/monotonic.h"
+
+/* A launcher such as timeout(1) may deliver one signal twice. */
+#define ECHO_NS (100 * NS_PER_MS)
 
 static int abort_fd = -1;
 static volatile sig_atomic_t caught; /* the last signal, or 0 */
 static volatile sig_atomic_t count;
 static atomic_bool stop, allows_finish, asks_to_finish;
+static _Atomic uint64_t asked_ns;
 
 static void on_signal(int number)
 {
     int saved = errno;
-    if (allows_finish && !atomic_exchange(&asks_to_finish, true))
+    if (allows_finish && !asks_to_finish) {
+        asked_ns = monotonic_now_ns();
+        asks_to_finish = true;
+    }
+    if (allows_finish && monotonic_now_ns() < asked_ns + ECHO_NS)
         return;
     caught = number;
     count++;

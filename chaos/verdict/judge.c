@@ -54,11 +54,11 @@ bool judge_step_blocks(const struct experiment *experiment, const struct observa
 {
     const struct periods *periods = observed->periods;
     enum step_failure on_failure = step_type_of(record->step->action)->on_failure;
-    if (record->proof != NEMESIS_UNPROVED || record->is_external ||
+    if (record->proof != NEMESIS_UNPROVED || record->is_refused ||
         judge_command_may_fail(experiment, observed, record))
         return false;
-    if (fault_policy_of(experiment)->needs_every_fault || on_failure == STEP_BLOCKS_PASS ||
-        record->is_skipped)
+    if ((fault_policy_of(experiment)->needs_every_fault && !record->is_external) ||
+        on_failure == STEP_BLOCKS_PASS || record->is_skipped)
         return true;
     if (on_failure == STEP_TOLERATED || !periods || periods->count == 0)
         return false;

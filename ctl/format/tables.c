@@ -187,7 +187,7 @@ void format_status(struct text *text, json_t *status, const char *url)
     text_append(text, ", ");
     format_count(text, format_number(status, "routes"), "route");
     text_append(text, ", ");
-    format_count(text, format_number(status, "faults"), "fault");
+    format_count(text, format_number(status, "faults"), "network fault");
     text_append(text, "\n");
     append_cut_summary(text, status);
     append_active(text, json_object_get(status, "active"));

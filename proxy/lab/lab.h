@@ -117,8 +117,8 @@ int lab_remove_node(struct lab *lab, const char *name, struct error *error);
 int lab_add_host(struct lab *lab, struct lab_node *node, struct error *error);
 /* Forwards TCP connections from `listen` on the host to `port` of the node, which sees them come
  * from the gateway. Sets *bound to the listening address. Errors of the listener, such as
- * -EADDRINUSE, have the location "listen". A port that `follows` refuses its clients while no socket
- * of the node listens (follower.h). */
+ * -EADDRINUSE, have the location "listen". A port that `follows` refuses its clients while no
+ * socket of the node listens (follower.h). */
 int lab_add_port(struct lab *lab, const struct address *listen, const char *node, uint16_t port,
                  bool follows, struct address *bound, struct error *error);
 int lab_remove_port(struct lab *lab, const struct address *bound, struct error *error);

@@ -97,10 +97,12 @@ static int read_member(const struct reader *reader, const struct document_node *
                 selector->kind == EXPERIMENT_NODE_FOLLOWER ||
                 selector->kind == EXPERIMENT_NODE_FOLLOWERS;
     if (role && !reader->experiment->cluster.leader_line)
-        return reader_refuse(reader, node,
-                             "'%s' needs the key 'leader' in the cluster: the status line that "
-                             "identifies a leader, such as \"role:leader\"",
-                             word);
+        return reader_refuse(
+            reader, node,
+            "'%s' needs the key 'leader' in the cluster: the status line that "
+            "identifies a leader, such as \"role:leader\". For a command, sever wrap "
+            "and sever init have --role instead",
+            word);
     return 0;
 }
 

@@ -96,7 +96,8 @@ static int poll_step(struct live *live, struct live_request *request, json_t **r
                              !record->is_refused && !external_has_ended(nemesis, request->record)))
         return -EAGAIN;
     report_processes(live, record);
-    if (record->is_refused)
+    if (record->is_refused || (record->proof == NEMESIS_UNPROVED && record->evidence &&
+                               step_type_of(record->step->action)->on_failure == STEP_BLOCKS_PASS))
         return error_set(error, -EEXIST, "%s", record->evidence);
     *result = json_pack("{s:o, s:s*, s:s, s:o*, s:o}", "description",
                         live_encode_text(record->description), "name",

@@ -137,7 +137,7 @@ def adopt_a_namespace(api):
 def use_a_wrap(api, directory):
     """A plain severd refuses these operations, and so does a wrap without its token."""
     calls = [('post', 'steps', {'kill': 'n1'}), ('post', 'wait', {'for': 'ready'}), ('get', 'run'),
-             ('get', 'logs/{name}', None, 'n1')]
+             ('get', 'logs/{name}', None, 'n1'), ('delete', 'steps')]
     for call in [*calls, ('get', 'disks')]:
         api.call(*call, fails=True)
     with socket.create_server(('127.0.0.1', 0)) as probe:

@@ -9,7 +9,7 @@ import socket
 import subprocess
 from pathlib import Path
 
-from harness import FAIL, PASS, also_as_nobody, sever, wait_until
+from harness import CANNOT_RUN, FAIL, PASS, UNKNOWN, also_as_nobody, sever, wait_until
 
 REQUIRES = ['namespaces']
 SERVER = Path(__file__).with_name('election.py').read_text()
@@ -107,7 +107,7 @@ def test_a_refused_step_changes_nothing_and_is_not_recorded():
                 ({'kill': 'n9'}, 400, "unknown node 'n9'"),
                 ({'resume': 'n1'}, 409, 'n1 is running'),
                 ({'kill': 'n1', 'at': '1s'}, 400, "remove 'at'"),
-                ({'kill': 'leader'}, 400, 'leader'),
+                ({'kill': 'leader'}, 400, '--role'),
                 ({'power-off': 'n1'}, 400, '--disks'),
                 ({'heal': 'cut-7'}, 400, 'not active'),
                 ({'exec': {'node': 'n1', 'command': 'touch ran'}}, 400, 'command'),
@@ -160,6 +160,23 @@ def test_faults_by_hand_become_a_test_that_finds_a_split_brain():
     sever(PASS, 'run split.yaml --out careful')
 
 
+def test_a_recorded_module_is_found_in_another_checkout():
+    os.makedirs('first/.git')
+    os.chdir('first')
+    Path('idle.py').write_text('import time; time.sleep(600)')
+    with wrap('--', 'python3', '-m', 'idle'):
+        ctl('pause n1 --for 100ms --wait')
+    assert 'paths: {files: ., programs: ., marker: .git' in Path('lab/replay.yaml').read_text()
+
+
+def test_a_stop_that_has_to_kill_says_so():
+    with wrap('--nodes', '1', '--', 'sh', '-c', 'trap "" TERM; echo deaf; sleep 600'):
+        ctl('wait log deaf')
+        code, response = request('POST', 'steps', {'stop': {'node': 'n1', 'within': '100ms'}})
+        assert code == 409 and 'kill' in response['error']['message']
+        assert find_states() == ['down']
+
+
 def test_changes_from_any_source_are_recorded():
     with wrap(*IDLE):
         for line in ('split n1 / n2,n3', 'heal', "cut 'n1->n2' --name one-way", 'loss n2 n3 5%',
@@ -190,8 +207,39 @@ def test_a_load_gives_a_verdict_at_the_end():
     assert len(read_steps()) == 1
 
 
+def write_load(load, command='[python3, -m, http.server, "8000"]'):
+    Path('load.yaml').write_text(
+        'name: load\nduration: 5s\ncluster: {network: lab, nodes: 2, ports: {client: 8000}, '
+        f'ready: {{within: 3s}}, command: {command}}}\n{load}\n')
+
+
+def test_a_load_that_bypasses_the_faults_cannot_pass():
+    write_load('probes: {idle: {shell: "true"}}\nexpect: [no node crashes]')
+    with wrap('load.yaml', '--load', status=CANNOT_RUN):
+        ctl('pause n1 --for 500ms --wait')
+
+
+def test_a_command_that_the_user_interrupts_has_not_failed():
+    write_load('workload: {command: [sleep, "600"]}\nexpect: [command succeeds]')
+    with wrap('load.yaml', '--load', status=UNKNOWN):
+        ctl('pause n1 --for 100ms --wait')
+
+
+def test_a_restart_policy_has_no_time_limit():
+    Path('loop.yaml').write_text('cluster: {nodes: 1, command: [sh, -c, "echo up; exit 1"], '
+                                 'ports: {client: 1}, restart: {when: always, within: 100ms}}\n')
+    with wrap('loop.yaml') as process:
+        wait_until(lambda: process.poll() is not None or ctl('logs n1').count('up') > 3)
+
+
+def test_a_crash_of_the_last_node_ends_the_wrap():
+    with wrap('--nodes', '1', '--', 'sh', '-c', 'kill -ABRT $$', status=FAIL) as process:
+        process.wait(60)
+
+
 def test_a_full_record_begins_again_with_the_active_faults():
     with wrap(*IDLE):
+        os.kill(json.loads(ctl('lab status --json'))['nodes'][1]['process']['pid'], 9)
         ctl('pause n3')
         ctl('cut n1 n3 --name kept')
         while 'the record is full' not in Path('wrap.log').read_text():
@@ -199,7 +247,8 @@ def test_a_full_record_begins_again_with_the_active_faults():
             assert request('DELETE', 'partitions/brief')[0] == 204
         ctl('resume n3')
         ctl('heal kept')
-        assert find_states() == ['running'] * 3
+        assert find_states() == ['running', 'down', 'running']
+        assert 'signal 9' in ctl('status')
     steps = read_steps()
     assert len(steps) < 100 and steps[0].startswith('pause') and 'kept' in steps[1]
     sever(PASS, 'validate lab/replay.yaml')

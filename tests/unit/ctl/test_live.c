@@ -91,7 +91,7 @@ static void the_busiest_links_come_first(void **state)
     assert_string_equal(
         text_get(&drawn),
         "severd 1 at unix:/s, pid 7, 2 workers, up 4s\n"
-        "ruleset      9: 3 nodes, 0 routes, 2 faults\n"
+        "ruleset      9: 3 nodes, 0 routes, 2 network faults\n"
         "\n"
         "LINK    STATE  PKTS/S      RATE  DROPS/S  DELAY          CONNS  HELD  PARTITIONS   "
         "FAULTS\n"

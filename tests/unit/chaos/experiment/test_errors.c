@@ -217,7 +217,8 @@ static const struct refusal bad[] = {
      "21:34: 'brain' is already active: choose another name, or end it first"},
     {"  leader: \"role:leader\"\n", "",
      "16:21: 'leader' needs the key 'leader' in the cluster: the status line that identifies a "
-     "leader, such as \"role:leader\""},
+     "leader, such as \"role:leader\". For a command, sever wrap and sever init have --role "
+     "instead"},
     {"n1<->n2", "n1->n1",
      "18:28: both ends of the link are 'n1': write two different ends (a node's name, leader, "
      "follower or rest)"},
