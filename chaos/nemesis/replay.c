@@ -8,6 +8,7 @@
 
 #include "chaos/experiment/experiment.h"
 #include "chaos/experiment/step/step.h"
+#include "chaos/nemesis/internal.h"
 #include "proxy/base/monotonic.h"
 #include "proxy/base/text.h"
 
@@ -198,6 +199,8 @@ void replay_timeline(const struct nemesis_record *records, size_t record_count, 
         /* These steps will wait in the replay too, and postpone the later steps again. */
         if (steps[played].disk.aim.during || step_replaces_pods(steps[played].action))
             aimed_ns += record->postponed_ns - record->postponed_ns % NS_PER_MS;
+        else if (record->is_external && record->done_ns >= record->played_ns + NEMESIS_LATE_NS)
+            aimed_ns += (record->done_ns - record->played_ns) / NS_PER_MS * NS_PER_MS;
         else
             shift_ns += record->postponed_ns;
     }

@@ -172,9 +172,13 @@ def test_a_recorded_module_is_found_in_another_checkout():
 def test_a_stop_that_has_to_kill_says_so():
     with wrap('--nodes', '1', '--', 'sh', '-c', 'trap "" TERM; echo deaf; sleep 600'):
         ctl('wait log deaf')
-        code, response = request('POST', 'steps', {'stop': {'node': 'n1', 'within': '100ms'}})
+        code, response = request('POST', 'steps', {'stop': {'node': 'n1', 'within': '2s'}})
         assert code == 409 and 'kill' in response['error']['message']
         assert find_states() == ['down']
+        assert request('POST', 'steps', {'restart': 'n1'})[0] == 200
+        ctl('kill n1')
+    # The replay waits for the stop as well, so that time is no part of the fault's length.
+    assert re.search(r'for: \d+ms', read_steps()[0])
 
 
 def test_changes_from_any_source_are_recorded():
