@@ -57,12 +57,13 @@ static void print_command(const struct lesson *lesson, const char *directory, co
     for (char *rest = copy; rest; text_append(&out, "%s", rest ? " " : "")) {
         const char *word = strsep(&rest, " ");
         bool is_inside = strncmp(word, text_get(&usual), usual.length) == 0;
-        if (!is_inside && strcmp(word, lesson->files[0].name) != 0) {
+        if (!is_inside && strcmp(word, lesson->example_name) != 0) {
             text_append(&out, "%s", word);
             continue;
         }
         text_clear(&path);
-        text_append(&path, "%s/%s", directory, word + (is_inside ? usual.length : 0));
+        text_append(&path, "%s/%s", directory,
+                    is_inside ? word + usual.length : lesson->files[0].name);
         report_append_shell_word(&out, text_get(&path));
     }
     terminal_print_line(stdout, "%s", text_get(&out));

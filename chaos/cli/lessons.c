@@ -148,6 +148,7 @@ static int read_lesson(const struct reader *reader, struct lesson *lesson)
         (code = read_file(reader, document_get(root, "experiment"), &lesson->files[0])))
         return code;
     snprintf(lesson->file_name, sizeof(lesson->file_name), "%s.yaml", lesson->name);
+    lesson->example_name = lesson->files[0].name;
     lesson->files[0].name = lesson->file_name;
     const struct document_node *arguments = document_get(root, "arguments");
     if (arguments && arguments->count > LESSON_ARGUMENTS_MAX)

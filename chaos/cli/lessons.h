@@ -11,6 +11,7 @@ enum { LESSONS_MAX = 64, LESSON_ARGUMENTS_MAX = 8 };
 
 struct lesson {
     char name[32], file_name[40];
+    const char *example_name; /* The commands in its header use this name for that file. */
     const char *summary, *question, *answer;
     struct init_file files[INIT_FILES_MAX];          /* The experiment comes first. */
     const char *arguments[LESSON_ARGUMENTS_MAX + 1]; /* Every node's command gets these. */

@@ -78,7 +78,7 @@ static void headers_refer_to_lessons_and_not_to_other_files(void **state)
     (void)state;
     for (size_t i = 0; i < list.count; i++) {
         const char *header = list.items[i].files[0].content, *end = strstr(header, "\nname: ");
-        const char *own = list.items[i].files[0].name;
+        const char *own = list.items[i].example_name;
         char name[32];
         for (const char *at = header; (at = strstr(at, ".yaml")) && at < end; at++)
             if (strncmp(at - strcspn(own, "."), own, strlen(own)) != 0)
