@@ -148,12 +148,14 @@ static const char *find_defect(struct load *load, int status)
 }
 
 /* Only a step such as a kill can be the reason for a closed port. */
-static bool has_only_network_steps(const struct experiment *experiment)
+static bool has_only_network_steps(const struct load *load)
 {
-    for (size_t i = 0; i < experiment->step_count; i++)
-        if (!step_changes_network(experiment->steps[i].action))
+    size_t count;
+    const struct nemesis_record *records = nemesis_records(load->nemesis, &count);
+    for (size_t i = 0; i < count; i++)
+        if (!step_changes_network(records[i].step->action))
             return false;
-    return !fault_policy_of(experiment)->seed_draws_faults;
+    return !fault_policy_of(load->experiment)->seed_draws_faults;
 }
 
 /* A command that was interrupted gets no `ending`, because it has neither succeeded nor failed. */
@@ -184,7 +186,7 @@ static void end_command(struct load *load, bool timed_out)
                   "the command failed %s: see " CLUSTER_LOAD_LOG
                   ", and make it pass without faults",
                   defect);
-    else if (command->succeeded && has_only_network_steps(load->experiment) &&
+    else if (command->succeeded && has_only_network_steps(load) &&
              cluster_load_was_only_refused(load->cluster))
         error_set(&load->broken_command, -EINVAL,
                   "the command passed, but it found only closed ports: see " CLUSTER_LOAD_LOG
