@@ -1,6 +1,8 @@
 /* Tests real runs whose load is a command or probes, and real clients that fail over. */
 #include "tests/integration/lib/sever.h"
 
+#include <unistd.h>
+
 /* One raftkv server, about which the experiment says nothing but its port. */
 #define SERVICE(more)                                                                              \
     "name: load\n"                                                                                 \
@@ -236,10 +238,13 @@ static void a_broken_test_is_not_a_finding(void **state)
          "the test is broken"},
         {"command-program", SERVICE(""), COMMAND(PING "; no-such-cli") DELAY, CANNOT_RUN,
          "could not find or execute a program"},
-        {"command-silent", SERVICE(""), COMMAND("exit 1") DELAY, CANNOT_RUN,
-         "the same failure occurs without faults"},
     };
     run_trials(trials, sizeof(trials) / sizeof(trials[0]));
+    /* A control run counts only if nothing else changes the project or the working directory. */
+    assert_int_equal(chdir(test_directory), 0);
+    run_trials(&(struct trial){"command-silent", SERVICE(""), COMMAND("exit 1") DELAY, CANNOT_RUN,
+                               "the same failure occurs without faults"},
+               1);
 }
 
 /* The only client begins on the first node, so it can reach the second one only by a failover. */

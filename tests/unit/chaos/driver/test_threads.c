@@ -303,17 +303,23 @@ static void a_refused_connection_is_a_definite_failure(void **state)
     server.address = saved;
 }
 
-/* Checks that each missed slot was due while an operation was in flight. */
-static void expect_waited(const struct history *history)
+/* Checks that each missed slot was due while an operation was in flight, and returns their number.
+ * On a busy machine a client may also wake up too late, which is recorded as its own fault. */
+static size_t expect_waited(const struct history *history)
 {
+    size_t count = 0;
     for (size_t i = 0; i < history->missed_count; i++) {
         bool waited = false;
+        if (history->missed[i].cause == HISTORY_MISSED_CLIENT_LATE)
+            continue;
+        count++;
         assert_string_equal(history->missed[i].node, "n1");
         for (size_t k = 0; k < history->count; k++)
             waited |= history->operations[k].invoke_ns <= history->missed[i].due_ns &&
                       history->operations[k].settled_ns > history->missed[i].due_ns;
         assert_true(waited);
     }
+    return count;
 }
 
 /* Clients have a slot every 10 ms, and each request hangs for 100 ms. */
@@ -328,10 +334,9 @@ static void missed_slots_are_recorded(void **state)
         begin_ns = o->invoke_ns < begin_ns ? o->invoke_ns : begin_ns;
         end_ns = o->settled_ns > end_ns ? o->settled_ns : end_ns;
     }
-    assert_compare(history.missed_count, >, 2 * history.count);
     size_t due = parameters.clients * (size_t)((end_ns - begin_ns) / interval_ns + 2);
     assert_compare(history.count + history.missed_count, <=, due);
-    expect_waited(&history);
+    assert_compare(expect_waited(&history), >, 2 * history.count);
     history_free(&history);
     history = run(SERVE, 100);
     expect_waited(&history);
