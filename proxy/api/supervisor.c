@@ -34,7 +34,8 @@ void api_supervisor_open(struct api *api, int fd)
     int nothing = open("/dev/null", O_RDONLY | O_CLOEXEC);
     dup2(nothing, fd);
     close(nothing);
-    api->supervisor = (struct api_supervisor){.channel = {own, own >= 0}, .exists = true};
+    api->supervisor =
+        (struct api_supervisor){.channel = {.fd = own, .is_open = own >= 0}, .exists = true};
     watch(api, EPOLL_CTL_ADD);
 }
 

@@ -8,8 +8,8 @@ import pytest
 from _pytest.config import default_plugins
 
 # Each job would spend time on registering these plugins, which no test uses.
-UNUSED_PLUGINS = ('debugging', 'doctest', 'freeze_support', 'junitxml', 'legacypath', 'logging',
-                  'nose', 'pastebin', 'setuponly', 'setupplan', 'stepwise')
+UNUSED_PLUGINS = ('doctest', 'freeze_support', 'junitxml', 'legacypath', 'logging', 'nose',
+                  'pastebin', 'setuponly', 'setupplan', 'stepwise')
 OPTIONS = ['-qq', *(f'-pno:{plugin}' for plugin in UNUSED_PLUGINS)]
 
 
