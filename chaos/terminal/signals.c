@@ -18,15 +18,17 @@ static volatile sig_atomic_t caught; /* the last signal, or 0 */
 static volatile sig_atomic_t count;
 static atomic_bool stop, allows_finish, asks_to_finish;
 static _Atomic uint64_t asked_ns;
+static volatile sig_atomic_t asked_with; /* the signal that asked to finish */
 
 static void on_signal(int number)
 {
     int saved = errno;
     if (allows_finish && !asks_to_finish) {
         asked_ns = monotonic_now_ns();
+        asked_with = number;
         asks_to_finish = true;
     }
-    if (allows_finish && monotonic_now_ns() < asked_ns + ECHO_NS)
+    if (allows_finish && number == asked_with && monotonic_now_ns() < asked_ns + ECHO_NS)
         return;
     caught = number;
     count++;

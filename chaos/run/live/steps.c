@@ -120,11 +120,12 @@ static int end_faults(struct live *live, struct live_request *request, json_t **
     }
     if (!external_is_complete(nemesis))
         return -EAGAIN;
-    const struct nemesis_record *ends = nemesis_records(nemesis, &(size_t){0}) + request->record;
+    const struct nemesis_record *records = nemesis_records(nemesis, &(size_t){0});
     for (size_t i = 0; i < request->record_count; i++) {
-        report_processes(live, &ends[i]);
-        if (ends[i].is_refused)
-            return error_set(error, -EEXIST, "%s: %s", ends[i].description, ends[i].evidence);
+        const struct nemesis_record *end = &records[request->record + i];
+        report_processes(live, end);
+        if (end->is_refused)
+            return error_set(error, -EEXIST, "%s: %s", end->description, end->evidence);
     }
     *result = json_pack("{s:I}", "count", (json_int_t)request->record_count);
     return 0;
