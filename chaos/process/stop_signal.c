@@ -29,7 +29,8 @@ static struct disposition read_disposition(pid_t pid, int number)
         .is_handled =
             is_in_mask(status, "\nSigCgt:", number) || is_in_mask(status, "\nSigIgn:", number),
         .is_blocked = is_in_mask(status, "\nSigBlk:", number),
-        .is_stopped = strstr(status, "\nState:\tT") != NULL,
+        /* A static program stays under the clock's tracer, where that state is t. */
+        .is_stopped = strstr(status, "\nState:\tT") || strstr(status, "\nState:\tt"),
         .has_exited = !status[0] || strstr(status, "\nState:\tZ"),
     };
 }
