@@ -33,8 +33,9 @@ static struct experiment_step *copy_step(const struct experiment_step *step)
 {
     struct experiment_step *copy = memory_copy(step, 1, sizeof(*step));
     copy->text = memory_copy_text(step->text);
-    copy->groups =
-        step->groups ? memory_copy(step->groups, step->group_count, sizeof(*step->groups)) : NULL;
+    copy->groups = step->group_count
+                       ? memory_copy(step->groups, step->group_count, sizeof(*step->groups))
+                       : NULL;
     for (size_t i = 0; i < step->group_count; i++)
         copy->groups[i].members = memory_copy(step->groups[i].members, step->groups[i].count,
                                               sizeof(*step->groups[i].members));
