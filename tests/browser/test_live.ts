@@ -188,7 +188,11 @@ test('a minority that is cut off by mouse exits, can be restarted, and gets a ve
 
 test('the page plays steps, shows a log as text, and says that a wrap has ended', async () => {
   const line = '<img src=x onerror=alert(1)>';
-  const wrap = spawn(program('sever'), ['wrap', '--page', String(await freePort()), '--disks',
+  const hasDisks = spawnSync('test', ['-w', '/dev/fuse']).status === 0;
+  const diskSteps = hasDisks ? [['Full', 'disk: full'], ['Power off', 'Has no power']] : [];
+  if (!hasDisks) console.log('[ OMITTED  ] this needs permission to open /dev/fuse');
+  const wrap = spawn(program('sever'), ['wrap', '--page', String(await freePort()),
+    ...hasDisks ? ['--disks'] : [],
     '--out', join(directory, 'steps'), '--', 'sh', '-c', `echo '{name} ${line}'; exec sleep 600`]);
   await withChild(wrap, async (url) => {
     const page = await open(url, {reducedMotion: true, laptop: true});
@@ -196,8 +200,7 @@ test('the page plays steps, shows a log as text, and says that a wrap has ended'
     await choose(page, server('n2'), 'Show log');
     await sees(page, '#log', `n2 ${line}`);
     for (const [verb, words] of [['Pause', 'paused'], ['Resume', 'None of its links'],
-      ['Kill', 'Was killed'], ['Restart', 'None of its links'], ['Full', 'disk: full'],
-      ['Power off', 'Has no power']]) {
+      ['Kill', 'Was killed'], ['Restart', 'None of its links'], ...diskSteps]) {
       await choose(page, server('n2'), verb);
       await sees(page, card('n2'), words);
     }

@@ -139,7 +139,12 @@ def leftovers():
 @also_as_nobody
 def test_parallel_runners_get_clusters_that_recover_after_each_test():
     write('faults', 'healthy')
-    assert 'the log of' not in run(0, IN_PARALLEL)
+    output = run(0, IN_PARALLEL)
+    # Before version 20.12, Node does not say whether a test has passed, so it shows all logs.
+    version = subprocess.check_output(['node', '--version'], text=True)[1:].split('.')
+    if (int(version[0]), int(version[1])) < (20, 12):
+        output = output.replace('# --- the log of', '')
+    assert 'the log of' not in output
 
 
 @both
