@@ -15,6 +15,7 @@
 #include <unistd.h>
 
 #include "chaos/cli/commands.h"
+#include "chaos/cluster/local/image_warnings.h"
 #include "chaos/nemesis/nemesis.h"
 #include "chaos/run/directory.h"
 #include "chaos/run/images.h"
@@ -33,7 +34,11 @@ enum { END_PAUSE_MS = 20 };
 static int on_created(void *context, struct real_cluster *cluster, struct error *error)
 {
     struct wrap *wrap = context;
+    struct text warnings = {0};
     wrap->cluster = cluster;
+    image_warnings_append_setup(cluster, &warnings);
+    wrap_print_warnings(text_get(&warnings));
+    text_free(&warnings);
     return wrap_publish_ports(wrap, error);
 }
 

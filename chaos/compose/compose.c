@@ -10,6 +10,7 @@
 #include <unistd.h>
 
 #include "chaos/compose/program.h"
+#include "chaos/compose/secret_files.h"
 #include "chaos/compose/translate/translate.h"
 #include "chaos/experiment/document.h"
 #include "chaos/experiment/experiment.h"
@@ -167,8 +168,9 @@ int compose_load(const struct experiment_stack *request, const char *directory, 
         char *home = memory_copy_text(absolute.files.items[0]);
         strrchr(home, '/')[1] = '\0';
         char *extra = make_extra_file(home);
-        code = compose_run_config(&absolute, home, extra, &input.model, warnings, error)
-                   ?: compose_translate(&input, stack, warnings, error);
+        code = compose_run_config(&absolute, home, extra, &input.model, warnings, error);
+        compose_read_secret_files(input.model);
+        code = code ?: compose_translate(&input, stack, warnings, error);
         if (code < 0)
             text_file_name(error, request->files.items[0]);
         free(extra);

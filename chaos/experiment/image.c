@@ -11,6 +11,10 @@
 
 enum { TEXT_MAX = 1024, UNSET_MAX = 1024, FIRST_REAL_TIME_SIGNAL = 34, LAST_SIGNAL = 64 };
 
+const char *const experiment_ulimit_names[EXPERIMENT_ULIMITS] = {
+    "cpu",     "fsize", "data",  "stack",      "core",     "rss",  "nproc",  "nofile",
+    "memlock", "as",    "locks", "sigpending", "msgqueue", "nice", "rtprio", "rttime"};
+
 /* The browser's C library has no names for the signals of Linux. */
 int experiment_parse_signal(const char *text)
 {
@@ -131,6 +135,35 @@ static int read_hosts(const struct reader *reader, const struct document_node *m
     return 0;
 }
 
+static int read_ulimit(const struct reader *reader, const struct document_node *node,
+                       const char *name, struct experiment_ulimit *limit)
+{
+    static const char *const keys[] = {"soft", "hard"};
+    bool is_map = node->kind == DOCUMENT_MAP;
+    int64_t values[2] = {0};
+    int result = is_map ? reader_check_map(reader, node, name, keys, 2, 2) : 0;
+    for (size_t i = 0; !result && i < 2; i++)
+        result = reader_integer(reader, is_map ? document_get(node, keys[i]) : node, name, -1,
+                                INT64_MAX, &values[i]);
+    *limit = (struct experiment_ulimit){true, (uint64_t)values[0], (uint64_t)values[1]};
+    if (!result && limit->soft > limit->hard)
+        return reader_refuse(reader, node, "the soft limit of %s must not exceed its hard limit",
+                             name);
+    return result;
+}
+
+static int read_ulimits(const struct reader *reader, const struct document_node *map,
+                        struct experiment_image *image)
+{
+    const char *const *names = experiment_ulimit_names;
+    int result = reader_check_map(reader, map, "ulimits", names, EXPERIMENT_ULIMITS, 0);
+    for (size_t i = 0; !result && i < EXPERIMENT_ULIMITS; i++) {
+        const struct document_node *node = document_get(map, names[i]);
+        result = node ? read_ulimit(reader, node, names[i], &image->ulimits[i]) : 0;
+    }
+    return result;
+}
+
 static bool is_empty(const struct document_node *node)
 {
     return !node || (node->kind == DOCUMENT_SCALAR && (node->empty || !node->text[0]));
@@ -207,7 +240,7 @@ static int read_map(const struct reader *reader, const struct document_node *map
 {
     static const char *const keys[] = {
         "name",      "pull",    "entrypoint", "user",  "groups", "directory", "stop_signal",
-        "read_only", "volumes", "unset",      "hosts", "build",  "init"};
+        "read_only", "volumes", "unset",      "hosts", "build",  "init",      "ulimits"};
     static const struct {
         const char *key;
         int (*read)(const struct reader *reader, const struct document_node *node,
@@ -218,6 +251,7 @@ static int read_map(const struct reader *reader, const struct document_node *map
                  {"groups", read_groups},
                  {"unset", read_unset},
                  {"hosts", read_hosts},
+                 {"ulimits", read_ulimits},
                  {"stop_signal", read_stop_signal},
                  {"volumes", read_volumes}};
     int result = reader_check_map(reader, map, "the image", keys, sizeof(keys) / sizeof(keys[0]),

@@ -5,7 +5,15 @@
 #include "chaos/experiment/cluster.h"
 #include "proxy/base/text.h"
 
-enum { EXPERIMENT_VOLUMES_MAX = 64, EXPERIMENT_IMAGE_GROUPS_MAX = 16 };
+enum { EXPERIMENT_VOLUMES_MAX = 64, EXPERIMENT_IMAGE_GROUPS_MAX = 16, EXPERIMENT_ULIMITS = 16 };
+
+/* The index of a name, such as "nofile", is the number of its resource in Linux. */
+extern const char *const experiment_ulimit_names[EXPERIMENT_ULIMITS];
+
+struct experiment_ulimit {
+    bool is_set;
+    uint64_t soft, hard; /* UINT64_MAX means unlimited. */
+};
 
 /* At most one of `name`, `copy`, `content` and `is_tmpfs` is set. */
 struct experiment_volume {
@@ -39,6 +47,7 @@ struct experiment_image {
     int stop_signal;
     bool is_read_only;
     bool has_init; /* The entry point is not PID 1. */
+    struct experiment_ulimit ulimits[EXPERIMENT_ULIMITS];
     struct experiment_volume *volumes;
     size_t volume_count;
 };

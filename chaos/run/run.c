@@ -20,6 +20,7 @@
 #include "chaos/cluster/exit_watch.h"
 #include "chaos/cluster/health.h"
 #include "chaos/cluster/local/disks.h"
+#include "chaos/cluster/local/image_warnings.h"
 #include "chaos/driver/direct.h"
 #include "chaos/experiment/defaults.h"
 #include "chaos/experiment/expect/type.h"
@@ -334,6 +335,7 @@ static int bring_up(struct run *run, struct error *error)
     cluster_warn_of_shared_files(run->cluster, &run->context->report.verdicts.warnings);
     if (code == 0)
         health_warn_of_missing_checks(run->cluster, &run->context->report.verdicts.warnings);
+    image_warnings_append_setup(run->cluster, &run->context->report.verdicts.warnings);
     cluster_warn_of_startup(run->cluster, &run->context->report.verdicts.warnings);
     if (code == 0)
         event_log_print(&run->context->event_log, monotonic_now_ns(), EVENT_LOG_PROGRESS,

@@ -23,6 +23,30 @@
 #define LINK_SUFFIX ".process"
 enum { FILE_MAX_BYTES = 16 << 20 };
 
+/* Each limit is a list of its resource, its soft value and its hard value. */
+static json_t *encode_limits(const struct lab_image *image)
+{
+    json_t *list = json_array();
+    for (int i = 0; i < RLIM_NLIMITS; i++) {
+        const struct rlimit *values = &image->limits[i].values;
+        if (image->limits[i].is_set)
+            json_array_append_new(list, json_pack("[i, I, I]", i, (json_int_t)values->rlim_cur,
+                                                  (json_int_t)values->rlim_max));
+    }
+    return list;
+}
+
+static void decode_limits(const json_t *list, struct lab_image *image)
+{
+    for (size_t i = 0; i < json_array_size(list); i++) {
+        int resource;
+        json_int_t soft, hard;
+        if (json_unpack(json_array_get(list, i), "[i, I, I]", &resource, &soft, &hard) == 0 &&
+            resource >= 0 && resource < RLIM_NLIMITS)
+            image->limits[resource] = (struct lab_image_limit){true, {(rlim_t)soft, (rlim_t)hard}};
+    }
+}
+
 char *lab_image_encode(const struct lab_image *image)
 {
     json_t *groups = json_array(), *environment = json_array();
@@ -33,6 +57,7 @@ char *lab_image_encode(const struct lab_image *image)
     json_t *all = json_pack("{s:s, s:s, s:I, s:o, s:o, s:b}", "root", image->root, "directory",
                             image->directory, "user", (json_int_t)image->user, "groups", groups,
                             "environment", environment, "file_access", image->has_file_access);
+    json_object_set_new(all, "limits", encode_limits(image));
     char *text = json_dumps(all, JSON_COMPACT);
     json_decref(all);
     return text ?: memory_copy_text("");
@@ -54,6 +79,7 @@ struct lab_image *lab_image_decode(const char *text)
     snprintf(image->directory, sizeof(image->directory), "%s", directory);
     image->user = (uid_t)user;
     image->has_file_access = json_is_true(json_object_get(all, "file_access"));
+    decode_limits(json_object_get(all, "limits"), image);
     image->group_count = json_array_size(groups);
     for (size_t i = 0; i < image->group_count; i++)
         image->groups[i] = (gid_t)json_integer_value(json_array_get(groups, i));
@@ -131,6 +157,21 @@ int lab_image_join_container(const struct lab_image *image)
     return code;
 }
 
+static int apply_limits(const struct lab_image *image)
+{
+    for (unsigned i = 0; i < RLIM_NLIMITS; i++) {
+        struct rlimit own, wanted = image->limits[i].values;
+        if (!image->limits[i].is_set || setrlimit(i, &wanted) == 0)
+            continue;
+        if (getrlimit(i, &own) < 0)
+            return -errno;
+        own.rlim_cur = wanted.rlim_cur < own.rlim_max ? wanted.rlim_cur : own.rlim_max;
+        if (setrlimit(i, &own) < 0)
+            return -errno;
+    }
+    return 0;
+}
+
 /* A user namespace without subordinate IDs forbids setgroups. The C library's functions would try
  * to reach threads that do not exist after a raw clone. */
 int lab_image_enter(const struct lab_image *image)
@@ -138,7 +179,9 @@ int lab_image_enter(const struct lab_image *image)
     if (chroot(image->root) || chdir(image->directory))
         return -errno;
     umask(022);
-    int code = image->has_file_access ? lab_entry_keep_file_access() : 0;
+    int code = apply_limits(image);
+    if (code == 0 && image->has_file_access)
+        code = lab_entry_keep_file_access();
     if (code < 0)
         return code;
     if ((syscall(SYS_setgroups, image->group_count, image->groups) && errno != EPERM) ||

@@ -12,6 +12,7 @@
 
 #include <limits.h>
 #include <stdbool.h>
+#include <sys/resource.h>
 #include <sys/types.h>
 
 #define LAB_IMAGE_SOURCE "sever-image"
@@ -27,6 +28,11 @@ struct lab_image {
     /* The host user's files seem to be root's, and changing their owner would copy them all. The
      * image's user therefore gets root's access to files. */
     bool has_file_access;
+    /* A process whose own hard limit is lower gets that one instead. */
+    struct lab_image_limit {
+        bool is_set;
+        struct rlimit values;
+    } limits[RLIM_NLIMITS];
     char **environment; /* This list ends with NULL, and does not select a clock. */
 };
 
@@ -46,8 +52,8 @@ int lab_image_create_container(const struct lab_image *image);
  * Returns 0 or -errno. Neither function allocates memory. */
 int lab_image_join_container(const struct lab_image *image);
 
-/* Gives a process in the node the image's root, working directory and user. It makes only system
- * calls. Returns 0 or -errno, which is -EUSERS if the lab lacks the user or a group. */
+/* Gives a process in the node the image's root, working directory, limits and user. It makes only
+ * system calls. Returns 0 or -errno, which is -EUSERS if the lab lacks the user or a group. */
 int lab_image_enter(const struct lab_image *image);
 /* Describes an errno of that function or of the exec after it. */
 const char *lab_image_describe_error(int code);

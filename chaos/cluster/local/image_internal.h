@@ -60,6 +60,9 @@ int image_mounts_create_working_directory(const struct node_image *image, struct
 /* Sets the user and groups of image->process, and appends the user's home directory. */
 int image_users_resolve(struct node_image *image, struct text *home, struct error *error);
 
+/* Sets the limits of image->process. It may raise our own hard limits. */
+void image_limits_resolve(struct node_image *image);
+
 int image_volumes_list(const struct real_cluster *cluster, size_t node, struct error *error);
 /* Adds the node's implied volumes, after those of all nodes have been listed. */
 int image_volumes_complete(const struct real_cluster *cluster, size_t node, struct error *error);

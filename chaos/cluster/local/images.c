@@ -108,6 +108,7 @@ static int describe_process(const struct real_cluster *cluster, size_t i, struct
         return error_set(error, -EINVAL, "the stop signal %s is unknown: set 'stop_signal'", stop);
     snprintf(image->process.root, PATH_MAX, "%s/root", image->stage.data);
     snprintf(image->process.directory, PATH_MAX, "/%s", directory + (directory[0] == '/'));
+    image_limits_resolve(image);
     int code = image_users_resolve(image, &home, error);
     const char *host_name = cluster->experiment->cluster.launches[i].settings.hostname;
     complete_environment(cluster->nodes[i].local,

@@ -163,6 +163,21 @@ static json_t *find_unset_variables(const struct service *service)
     return names;
 }
 
+/* Compose omits a soft or hard value that is 0. */
+static json_t *make_ulimits(const struct service *service)
+{
+    json_t *limits = json_object(), *limit;
+    const char *name;
+    json_object_foreach(json_object_get(service->keys, "ulimits"), name, limit)
+    {
+        json_t *copy = json_deep_copy(limit),
+               *zeros = json_pack("{s:i, s:i}", "soft", 0, "hard", 0);
+        json_object_update_missing_new(copy, zeros);
+        json_object_set_new(limits, name, copy);
+    }
+    return limits;
+}
+
 json_t *compose_make_image(const struct service *service)
 {
     static const char *const texts[][2] = {{"name", "image"},
@@ -185,6 +200,7 @@ json_t *compose_make_image(const struct service *service)
     compose_set(image, "build", make_build(service, find_build(service)));
     compose_set(image, "groups", json_incref(json_object_get(keys, "group_add")));
     compose_set(image, "volumes", make_volumes(service));
+    compose_set(image, "ulimits", make_ulimits(service));
     compose_set(image, "unset", find_unset_variables(service));
     compose_set(image, "hosts", compose_make_hosts(service));
     return image;

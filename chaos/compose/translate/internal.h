@@ -14,6 +14,7 @@ struct translation {
     json_t *services;
     json_t *cluster, *jobs, *published; /* These become parts of the stack. */
     json_t *ignored;                    /* Its keys are listed in the warning. */
+    json_t *unmasked;                   /* Its keys name the secrets that are too long to mask. */
     struct text passed; /* This has every text that reaches a program, one on each line. */
     struct startup_limit startup;
     struct error error;
@@ -59,6 +60,6 @@ void compose_choose_families(struct translation *all);
 /* Returns the value of a variable of the environment or of .env as a new string, or NULL. */
 json_t *compose_find_variable(const struct compose_input *input, const char *name);
 /* Returns a map whose keys must be masked, once all services are translated. */
-json_t *compose_find_secrets(const struct translation *all);
+json_t *compose_find_secrets(struct translation *all);
 
 #endif

@@ -40,13 +40,13 @@ static const struct rule {
              "dns_opt domainname isolation label_file labels logging mac_address mem_limit "
              "mem_reservation mem_swappiness memswap_limit oom_kill_disable oom_score_adj "
              "pids_limit platform pull_policy pull_refresh_after security_opt shm_size stdin_open "
-             "stop_grace_period storage_opt tty ulimits"},
+             "stop_grace_period storage_opt tty"},
     /* A node has these capabilities, or they only lift limits. */
     {SERVICE, IGNORED, "cap_add",
      .values = "AUDIT_WRITE CHOWN DAC_OVERRIDE FOWNER FSETID IPC_LOCK KILL NET_ADMIN "
                "NET_BIND_SERVICE NET_BROADCAST NET_RAW SETGID SETPCAP SETUID SYS_CHROOT SYS_NICE "
                "SYS_RESOURCE"},
-    {SERVICE, USED, .keys = "sysctls"},
+    {SERVICE, USED, .keys = "sysctls ulimits"},
     {SERVICE ".sysctls", IGNORED, .keys = "net.core.somaxconn net.ipv4.tcp_max_syn_backlog"},
     {SERVICE ".sysctls", REFUSED, "*", .reason = "Sever does not set kernel parameters"},
     {SERVICE, REFUSED,

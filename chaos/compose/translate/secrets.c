@@ -6,6 +6,8 @@
 #include "proxy/base/json_text.h"
 #include "proxy/base/secret.h"
 
+#define BLANKS " \t\r\n"
+
 json_t *compose_find_variable(const struct compose_input *input, const char *name)
 {
     size_t length = strlen(name);
@@ -41,7 +43,57 @@ static void consider_map(const struct translation *all, json_t *map, json_t *fou
     }
 }
 
-json_t *compose_find_secrets(const struct translation *all)
+static bool begins_with(const char *text, const char *prefix)
+{
+    return strncmp(text, prefix, strlen(prefix)) == 0;
+}
+
+/* Returns the lines of a file without the blanks around them, which programs usually remove. It
+ * leaves out certificates, which are long and public. */
+static json_t *list_secret_lines(const struct translation *all, const char *text)
+{
+    json_t *lines = json_array();
+    bool is_public = false;
+    for (const char *at = text; *(at += strspn(at, BLANKS)); at += strcspn(at, "\n")) {
+        size_t length = strcspn(at, "\n");
+        while (strchr(BLANKS, at[length - 1]))
+            length--;
+        is_public |= begins_with(at, "-----BEGIN CERTIFICATE");
+        if (!is_public && length >= SECRET_BYTES_MIN &&
+            !memmem(all->input->source, strlen(all->input->source), at, length))
+            json_array_append_new(lines, json_stringn(at, length));
+        is_public &= !begins_with(at, "-----END CERTIFICATE");
+    }
+    return lines;
+}
+
+/* Only so many values can be masked. The files take turns, so that a long one cannot displace a
+ * password. */
+static void consider_files(struct translation *all, json_t *found)
+{
+    json_t *files = json_object(), *value;
+    const char *name;
+    size_t longest = 0;
+    json_object_foreach(json_object_get(all->input->model, "secrets"), name, value)
+    {
+        json_t *lines = list_secret_lines(all, json_text_at(value, COMPOSE_CONTENT));
+        longest = json_array_size(lines) > longest ? json_array_size(lines) : longest;
+        json_object_set_new(files, name, lines);
+    }
+    for (size_t i = 0; i < longest; i++) {
+        json_object_foreach(files, name, value)
+        {
+            const char *line = json_string_value(json_array_get(value, i));
+            if (line && json_object_size(found) < SECRETS_MASKED_MAX - SECRETS_MAX)
+                json_object_set_new(found, line, json_true());
+            else if (line && !json_object_get(found, line))
+                json_object_set_new(all->unmasked, name, json_true());
+        }
+    }
+    json_decref(files);
+}
+
+json_t *compose_find_secrets(struct translation *all)
 {
     json_t *found = json_object(), *keys;
     const char *name;
@@ -50,5 +102,6 @@ json_t *compose_find_secrets(const struct translation *all)
     consider_map(all, json_object_get(all->input->model, COMPOSE_VARIABLES), found);
     json_object_foreach(all->services, name, keys) /* These include the values of env_file. */
         consider_map(all, json_object_get(keys, "environment"), found);
+    consider_files(all, found);
     return found;
 }

@@ -175,14 +175,14 @@ static void add_service(const struct service *service)
     json_decref(names);
 }
 
-static void append_warning(json_t *ignored, struct text *warnings)
+static void append_warning(const char *subject, json_t *names, struct text *warnings)
 {
-    const char *separator = "these settings have no effect in a lab: ";
-    for (void *at = json_object_iter(ignored); at; at = json_object_iter_next(ignored, at)) {
+    const char *separator = subject;
+    for (void *at = json_object_iter(names); at; at = json_object_iter_next(names, at)) {
         text_append(warnings, "%s%s", separator, json_object_iter_key(at));
         separator = ", ";
     }
-    if (json_object_size(ignored))
+    if (json_object_size(names))
         text_append(warnings, "\n");
 }
 
@@ -196,6 +196,7 @@ int compose_translate(const struct compose_input *input, char **stack, struct te
         .cluster = json_pack("{s:s, s:[], s:{}}", "network", "lab", "nodes", "overrides"),
         .jobs = json_array(),
         .published = json_array(),
+        .unmasked = json_object(),
         .ignored = json_object()};
     struct service service = {.all = &all};
     char within[UNITS_TEXT_MAX];
@@ -221,10 +222,13 @@ int compose_translate(const struct compose_input *input, char **stack, struct te
     } else {
         /* The order of the environment must not change the stack. */
         *stack = memory_must(json_dumps(result, JSON_COMPACT | JSON_SORT_KEYS));
-        append_warning(all.ignored, warnings);
+        append_warning("these settings have no effect in a lab: ", all.ignored, warnings);
+        append_warning("these secrets have too many lines, so logs may show the later ones: ",
+                       all.unmasked, warnings);
     }
     json_decref(result);
     json_decref(all.ignored);
+    json_decref(all.unmasked);
     text_free(&all.passed);
     free(all.model_text);
     return all.error.code;

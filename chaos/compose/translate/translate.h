@@ -14,6 +14,7 @@
 #include "proxy/base/text.h"
 
 #define COMPOSE_VARIABLES "x-sever-variables" /* This field of the model has the values of .env. */
+#define COMPOSE_CONTENT "x-sever-content"     /* This field of a secret has the text of its file. */
 
 struct compose_input {
     json_t *model;
@@ -25,7 +26,7 @@ struct compose_input {
 };
 
 /* Sets *stack to the text that chaos/experiment/stack.h describes, which the caller frees. Appends
- * at most one line to `warnings`. Returns -EINVAL with the path of a refused key. */
+ * whole lines to `warnings`. Returns -EINVAL with the path of a refused key. */
 int compose_translate(const struct compose_input *input, char **stack, struct text *warnings,
                       struct error *error);
 

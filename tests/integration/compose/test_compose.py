@@ -93,6 +93,19 @@ def test_a_missing_or_failing_program_is_explained():
     assert "version 2 or later" in sever(CANNOT_RUN, "run", "compose.yaml")
 
 
+def test_a_secret_from_a_file_reaches_no_result():
+    Path("pass$word").write_text("plum-4711\n")
+    write_stack("echo uses $(cat /run/secrets/s); " + SERVER, secrets=[{"source": "s"}])
+    model = json.loads(Path("compose.yaml").read_text())
+    model["secrets"] = {"s": {"file": f"{os.getcwd()}/pass$$word"}}
+    Path("compose.yaml").write_text(json.dumps(model))
+    Path("e.yaml").write_text("{name: e, duration: 200ms, cluster: {compose: compose.yaml}, "
+                              "expect: [no node crashes]}")
+    sever(None, "run", "e.yaml", "--out", "out")
+    assert "uses *********" in Path("out/web/log").read_text()
+    assert subprocess.call(["grep", "-r", "plum-4711", "out"]) == 1
+
+
 def await_greeting(address):
     """sever wrap prints its line when the nodes have started, which may be before they listen."""
     deadline = time.monotonic() + 60

@@ -1,6 +1,7 @@
 """Tests nodes that run in container images: their processes, files, volumes and disks."""
 import json
 import os
+import resource
 import shutil
 import signal
 import socket
@@ -107,6 +108,22 @@ def test_the_entry_point_is_pid_1_for_itself_and_for_commands():
          {'at': '60ms', 'when': {'logs': '^signalled', 'early': '60ms'}, 'pause': 'a'}])
     assert log() == ['1', 'signalled'] and log('b/log') != ['1']
     assert log('a/run-1.log') == ['1', '(sh)', '1']
+
+
+@also_as_nobody
+def test_ulimits_apply_and_the_defaults_do_not_come_from_the_shell():
+    resource.setrlimit(resource.RLIMIT_NOFILE, (1024, 4000))
+    name = build()
+    limits = {'nofile': {'soft': 2000, 'hard': 3000}, 'core': 0}
+    overrides = {node: {'image': {'name': name, 'ulimits': ulimits}, 'ports': {'http': 80}}
+                 for node, ulimits in [('a', limits), ('c', {'nofile': -1})]}
+    script = 'ulimit -Sn; ulimit -Hn'
+    output = run({'nodes': ['a', 'b', 'c'], 'image': name, 'overrides': overrides,
+                  'command': shell(f'{script}; {SERVE}')}, [on('a', f'{script}; ulimit -Hc')])
+    assert log() == ['2000', '3000'] and log('a/run-1.log') == ['2000', '3000', '0']
+    assert log('b/log') == log('c/log') == ['4000', '4000']
+    assert 'c gets the ulimit nofile=4000 instead of -1' in output
+    assert 'a gets the' not in output and 'b gets the' not in output
 
 
 def test_a_stop_ends_pid_1_without_a_handler_and_reaches_one_in_sigwait():

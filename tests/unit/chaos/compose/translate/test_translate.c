@@ -254,6 +254,46 @@ static void values_from_outside_are_masked_and_never_written(void **state)
     text_free(&replay);
 }
 
+static void the_lines_of_a_secrets_file_are_masked(void **state)
+{
+    (void)state;
+    translate("'secrets': {'s': {'file': '/p/s', '" COMPOSE_CONTENT "': ' password \\r\\nshort\\n"
+              "in-the-file\\n-----BEGIN CERTIFICATE-----\\npublic\\n-----END CERTIFICATE-----\\n"
+              "private-key'}}, " SERVICE("'secrets': [{'source': 's'}]"));
+    expect("masked", "{'password': true, 'private-key': true}");
+    assert_int_equal(warnings.length, 0);
+}
+
+static void a_long_secret_does_not_displace_a_password(void **state)
+{
+    (void)state;
+    struct text model = {0};
+    text_append(&model, "'secrets': {'long': {'file': '/p/l', '" COMPOSE_CONTENT "': '");
+    for (int i = 0; i < 1000; i++)
+        text_append(&model, "line-%d\\n", i);
+    text_append(&model, "'}, 's': {'file': '/p/s', '" COMPOSE_CONTENT "': 'password'}}, " SERVICE(
+                            "'secrets': [{'source': 'long'}, {'source': 's'}]"));
+    translate(model.data);
+    expect("masked/password", "true");
+    expect("masked/line-0", "true");
+    assert_non_null(strstr(text_get(&warnings), "may show the later ones: long\n"));
+    text_free(&model);
+}
+
+static void ulimits_are_translated_and_checked(void **state)
+{
+    (void)state;
+    translate(SERVICE("'ulimits': {'nofile': 4096, 'core': {}, 'memlock': {'hard': -1}}"));
+    expect(NODE "image/ulimits",
+           "{'nofile': 4096, 'core': {'soft': 0, 'hard': 0}, 'memlock': {'soft': 0, 'hard': -1}}");
+    assert_int_equal(warnings.length, 0);
+    assert_int_equal(try_translation(SERVICE("'ulimits': {'nproc': {'soft': -1, 'hard': 9}}")), 0);
+    assert_int_equal(parse(""), -EINVAL);
+    assert_non_null(strstr(error.message, "the soft limit of nproc must not exceed"));
+    assert_int_equal(try_translation(SERVICE("'ulimits': {'files': 9}")), 0);
+    assert_int_equal(parse(""), -EINVAL);
+}
+
 static void harmless_keys_share_one_warning(void **state)
 {
     (void)state;
@@ -308,6 +348,9 @@ int main(void)
         cmocka_unit_test(the_user_can_correct_the_guessed_jobs),
         cmocka_unit_test(overrides_are_laid_over_the_service),
         cmocka_unit_test(values_from_outside_are_masked_and_never_written),
+        cmocka_unit_test(the_lines_of_a_secrets_file_are_masked),
+        cmocka_unit_test(a_long_secret_does_not_displace_a_password),
+        cmocka_unit_test(ulimits_are_translated_and_checked),
         cmocka_unit_test(harmless_keys_share_one_warning),
         cmocka_unit_test(other_keys_are_refused_by_name),
     };
