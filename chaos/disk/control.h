@@ -33,8 +33,12 @@ struct disk_request {
         /* Stops the disk at the operation of fault.aim, until a power loss or DISK_HURRY. An aim
          * that has not stopped the disk yet outlasts DISK_HURRY, and an empty aim cancels it. */
         DISK_AIM,
-        DISK_SETTLE,  /* Makes everything durable. No fault affects this, and it is not counted. */
-        DISK_ABANDON, /* Works like DISK_HURRY, but the waiting syncs have no effect. */
+        DISK_SETTLE, /* Makes everything durable. No fault affects this, and it is not counted. */
+        /* Works like DISK_HURRY, but the waiting syncs have no effect, unless they are part of a
+         * write with O_SYNC or O_DSYNC. */
+        DISK_ABANDON,
+        /* The processes are about to be killed by a power loss, which does interrupt such writes. */
+        DISK_EXPECT_POWER_LOSS,
         DISK_INHERIT, /* Takes over `syncs` from the server before a power loss. */
     } command;
     struct disk_fault fault;

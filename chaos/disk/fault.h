@@ -10,6 +10,7 @@
 #include "proxy/base/text.h"
 
 enum { DISK_PATTERN_MAX = 128, DISK_MEMORY_DEFAULT = 64 << 20, DISK_SKIP_MAX = 1000000 };
+enum { DISK_PASSED_MAX = 400 };
 
 enum disk_fault_kind {
     DISK_HEALTHY, /* This ends the active fault. Its name is "none". */
@@ -42,11 +43,12 @@ struct disk_aim {
     uint64_t rare_seed;
 };
 
-/* How far a disk has come with its aim. Only an aim with `rare_seed` sets more than has_stopped. */
+/* How far a disk has come with its aim. Only an aim with `rare_seed` chooses a sync. */
 struct disk_progress {
     bool has_stopped, is_rare;
     char sync_class[DISK_PATTERN_MAX]; /* the class of the chosen sync, or "" */
-    uint64_t skipped; /* the number of earlier syncs of that class, or of all classes */
+    uint64_t skipped;             /* the number of earlier syncs of that class, or of all classes */
+    char passed[DISK_PASSED_MAX]; /* This lists the classes of the syncs that the aim has met. */
 };
 
 struct disk_fault {

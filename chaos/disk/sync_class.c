@@ -70,6 +70,20 @@ bool sync_class_matches(const char *pattern, const char *sync_class)
            fnmatch(pattern, strchr(pattern, '>') ? sync_class : own_name(sync_class), 0) == 0;
 }
 
+void sync_class_list(char list[DISK_PASSED_MAX], const char *sync_class)
+{
+    static const char more[] = ", ...";
+    char quoted[DISK_PATTERN_MAX + 2];
+    size_t length = strlen(list);
+    snprintf(quoted, sizeof(quoted), "'%s'", sync_class);
+    if (strstr(list, quoted) || strstr(list, more))
+        return;
+    if (length + strlen(", ") + strlen(quoted) + sizeof(more) > DISK_PASSED_MAX)
+        memcpy(list + length, more, sizeof(more));
+    else
+        snprintf(list + length, DISK_PASSED_MAX - length, "%s%s", length ? ", " : "", quoted);
+}
+
 struct sync_count *sync_class_find(struct sync_counts *counts, const char *sync_class)
 {
     uint32_t hash = (uint32_t)random_key_fold_text(0, sync_class);

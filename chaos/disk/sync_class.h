@@ -25,6 +25,8 @@ struct sync_counts {
 void sync_class_advance(char sync_class[DISK_PATTERN_MAX], const char *path);
 /* The pattern is a glob. One without ">" ignores the previous sync, and "" matches every class. */
 bool sync_class_matches(const char *pattern, const char *sync_class);
+/* Adds a class in quotes to a list for the user, unless it is there. A full list ends in "...". */
+void sync_class_list(char list[DISK_PASSED_MAX], const char *sync_class);
 /* Returns the counts of a class. In a full table, a new class replaces the least frequent one. */
 struct sync_count *sync_class_find(struct sync_counts *counts, const char *sync_class);
 /* Decides with these random bits whether a fault that waits for a rare sync takes this one. */

@@ -57,6 +57,7 @@ struct nemesis_record {
     uint64_t aim_end_ns;        /* While it waits for a disk operation, its fault is due then. */
     node_set stopped_disk;      /* the node that has reached that operation */
     node_set already_down;      /* the nodes that were down when the fault came */
+    char passed_syncs[DISK_PASSED_MAX]; /* as in struct disk_progress */
     bool met_rare_sync;
     bool needed_extra_time;     /* See chaos/verdict/stalls.h. */
     char *description;          /* "split n1,n4 / n2,n3,n5 (brain)"; owned */

@@ -238,7 +238,7 @@ void cluster_end_disk(struct real_cluster *cluster, size_t i)
     await_server(&cluster->nodes[i].local->disk);
 }
 
-/* Makes all that a node with an image has written durable. */
+/* Makes all that the node has written durable. */
 static void settle(struct cluster_disk *disk)
 {
     call_server(disk, &(struct disk_request){.command = DISK_SETTLE}, &(struct disk_response){0});
@@ -358,7 +358,7 @@ void cluster_note_workload(struct real_cluster *cluster)
         struct cluster_disk *disk = &cluster->nodes[i].local->disk;
         disk->has_lost_power = false;
         /* An entry point does the work of `init`, and rarely syncs the configuration it writes. */
-        if (cluster->nodes[i].local->image)
+        if (cluster->nodes[i].local->image || experiment_has_synced_start(cluster->experiment))
             settle(disk);
         cluster_note_serving(cluster, i, true);
     }
@@ -392,9 +392,14 @@ static void kill_at_once(struct real_cluster *cluster, node_set nodes, bool lose
     for (size_t k = 0; k < tree.count; k++)
         kill(tree.items[k].stat.pid, SIGSTOP);
     uint64_t now_ns = monotonic_now_ns();
-    for (size_t i = 0; i < cluster->node_count; i++)
-        if (loses_power && node_set_has(nodes, i))
-            cluster->nodes[i].local->disk.power_lost_ns = now_ns;
+    for (size_t i = 0; loses_power && i < cluster->node_count; i++) {
+        struct cluster_disk *disk = &cluster->nodes[i].local->disk;
+        if (!node_set_has(nodes, i))
+            continue;
+        disk->power_lost_ns = now_ns;
+        call_server(disk, &(struct disk_request){.command = DISK_EXPECT_POWER_LOSS},
+                    &(struct disk_response){0});
+    }
     if (loses_power)
         power_disconnect(cluster, nodes);
     for (size_t k = 0; k < tree.count; k++)

@@ -39,14 +39,16 @@ bool cluster_doubt_power_losses(struct real_cluster *cluster, uint64_t written_n
 
 /* Stops every process of these nodes at the same moment, disconnects them, and sends SIGKILL. */
 void cluster_begin_power_off(struct real_cluster *cluster, node_set nodes);
-/* Sends SIGKILL to nodes whose disks have an aim. The syncs that wait there never take effect. */
+/* Sends SIGKILL to nodes whose disks have an aim. The syncs that wait there never take effect,
+ * except those of writes with O_SYNC or O_DSYNC. */
 void cluster_begin_aimed_kill(struct real_cluster *cluster, node_set nodes);
 /* Waits for the node's processes, discards what they had not synced, and mounts what is left. */
 int cluster_complete_power_off(struct real_cluster *cluster, size_t node,
                                const struct disk_fault *fault, struct cluster_outcome *outcome,
                                struct error *error);
 
-/* Notes that all nodes serve the workload now. Earlier power losses met none of its data. */
+/* Notes that all nodes serve the workload now, and syncs their disks if the run begins that way.
+ * Earlier power losses met none of the workload's data. */
 void cluster_note_workload(struct real_cluster *cluster);
 
 #endif

@@ -88,8 +88,11 @@ bool aim_holds(const struct fuse_in_header *header, const char *sync_class)
     /* Killing the program closes its files, which must not start their write-back. */
     if (server_usage.progress.has_stopped)
         return operation || header->opcode == FUSE_RELEASE;
-    if (!operation || operation != aim.during ||
-        !(aim.rare_seed ? chooses(sync_class) : sync_class_matches(aim.sync_class, sync_class)))
+    if (!operation || operation != aim.during)
+        return false;
+    if (operation == DISK_SYNC)
+        sync_class_list(server_usage.progress.passed, sync_class);
+    if (!(aim.rare_seed ? chooses(sync_class) : sync_class_matches(aim.sync_class, sync_class)))
         return false;
     if (aim.skip) {
         aim.skip--;

@@ -25,7 +25,7 @@ enum { STREAK_MIN = 8 }; /* Switching to blocking reads costs about this many sy
 static struct disk *disk;
 static struct fuse_session *session;
 struct disk_usage server_usage;
-bool server_abandons_syncs;
+bool server_abandons_syncs, server_is_losing_power;
 static struct delayed {
     struct fuse_buf request;
     uint64_t due_ns;
@@ -197,6 +197,7 @@ static void handle_request(const struct disk_request *request)
         serve_delayed(NEVER);
         server_abandons_syncs = false;
     }
+    server_is_losing_power |= request->command == DISK_EXPECT_POWER_LOSS;
     if (request->command == DISK_INHERIT)
         server_usage.syncs = request->syncs;
     if (request->command == DISK_AIM) {

@@ -23,10 +23,14 @@
 #define SIZE_LIMIT ((off_t)1 << 40)
 
 /* After the requests of a write with O_DSYNC, the same thread sends an fsync request that does not
- * state its range. These are the writes whose fsync has not come yet. */
+ * state its range. These are the writes whose fsync has not come yet.
+ *
+ * On a local file system, that sync is part of the system call, and no signal separates the two.
+ * FUSE drops the request of a killed thread, so the server syncs when the file is closed instead. */
 static struct synchronous_write {
     pid_t thread;
     fuse_ino_t number;
+    uint64_t handle; /* This identifies the open file. */
     uint64_t offset, end;
 } * synchronous_writes;
 static size_t synchronous_count;
@@ -246,7 +250,9 @@ static void on_rename(fuse_req_t request, fuse_ino_t old_parent, const char *old
 /* Without keep_cache, every open would write back and drop the pages that other processes use. */
 static void on_open(fuse_req_t request, fuse_ino_t number, struct fuse_file_info *info)
 {
+    static uint64_t handles;
     struct disk_file *file = file_of(request, number);
+    info->fh = ++handles;
     info->keep_cache = !file->is_stale && disk_of(request)->fault.kind != DISK_SLOW_READ;
     file->is_stale = false;
 #if FUSE_VERSION >= FUSE_MAKE_VERSION(3, 11)
@@ -259,9 +265,17 @@ static void on_open(fuse_req_t request, fuse_ino_t number, struct fuse_file_info
 
 static void on_release(fuse_req_t request, fuse_ino_t number, struct fuse_file_info *info)
 {
-    (void)info;
-    if (file_of(request, number)) /* The kernel's `forget` can overtake this request. */
-        disk_close(disk_of(request), file_of(request, number));
+    struct disk_file *file = file_of(request, number);
+    for (size_t i = synchronous_count; i-- > 0;) {
+        struct synchronous_write range = synchronous_writes[i];
+        if (range.handle != info->fh)
+            continue;
+        synchronous_writes[i] = synchronous_writes[--synchronous_count];
+        if (file && !server_is_losing_power)
+            disk_sync_range(disk_of(request), file, range.offset, range.end);
+    }
+    if (file) /* The kernel's `forget` can overtake this request. */
+        disk_close(disk_of(request), file);
     fuse_reply_err(request, 0);
 }
 
@@ -290,16 +304,18 @@ static struct synchronous_write take_write(fuse_req_t request, fuse_ino_t number
             return found;
         }
     }
-    return (struct synchronous_write){thread, number, UINT64_MAX, 0};
+    return (struct synchronous_write){.thread = thread, .number = number, .offset = UINT64_MAX};
 }
 
-static void note_write(fuse_req_t request, fuse_ino_t number, uint64_t offset, uint64_t end)
+static void note_write(fuse_req_t request, fuse_ino_t number, uint64_t handle, uint64_t offset,
+                       uint64_t end)
 {
     struct synchronous_write range = take_write(request, number);
+    range.handle = handle;
     range.offset = offset < range.offset ? offset : range.offset;
     range.end = end > range.end ? end : range.end;
-    if (range
-            .thread) /* A thread in an unrelated PID namespace has no ID, and syncs the whole file. */
+    /* A thread in an unrelated PID namespace has no ID, and syncs the whole file. */
+    if (range.thread)
         ARRAY_APPEND(synchronous_writes, synchronous_count, range);
 }
 
@@ -319,7 +335,7 @@ static void on_write(fuse_req_t request, fuse_ino_t number, const char *bytes, s
     }
     mark_modified(file);
     if (info->flags & O_DSYNC && !info->writepage)
-        note_write(request, number, (uint64_t)offset, (uint64_t)offset + length);
+        note_write(request, number, info->fh, (uint64_t)offset, (uint64_t)offset + length);
     fuse_reply_write(request, length);
 }
 
@@ -350,9 +366,9 @@ static void on_fsync(fuse_req_t request, fuse_ino_t number, int data_only,
     (void)data_only, (void)info;
     struct synchronous_write range = take_write(request, number);
     struct disk_file *file = file_of(request, number);
-    int code = server_abandons_syncs ? -EINTR
-               : range.end ? disk_sync_range(disk_of(request), file, range.offset, range.end)
-                           : disk_sync(disk_of(request), file);
+    int code = range.end ? disk_sync_range(disk_of(request), file, range.offset, range.end)
+               : server_abandons_syncs ? -EINTR
+                                       : disk_sync(disk_of(request), file);
     fuse_reply_err(request, -code);
 }
 

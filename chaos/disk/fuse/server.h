@@ -12,7 +12,9 @@ enum { SERVER_WRITE_MAX = 256 << 10 };
 /* The session's user data must be the disk. */
 extern const struct fuse_lowlevel_ops server_operations;
 extern struct disk_usage server_usage;
-extern bool server_abandons_syncs; /* While this is true, fsync fails with EINTR. */
+/* While this is true, a sync fails with EINTR, unless it is part of a write with O_DSYNC. */
+extern bool server_abandons_syncs;
+extern bool server_is_losing_power; /* See DISK_EXPECT_POWER_LOSS. */
 struct stat server_status(const struct disk_file *file);
 int64_t server_nanoseconds(struct timespec moment);
 

@@ -81,6 +81,8 @@ bool nemesis_follow_aim(struct nemesis *nemesis, struct nemesis_record *record)
         if (record->stopped_disk)
             continue;
         progress = nemesis->cluster->poll_aim(nemesis->context, i);
+        if (strlen(progress.passed) > strlen(record->passed_syncs))
+            memcpy(record->passed_syncs, progress.passed, sizeof(record->passed_syncs));
         if (progress.has_stopped) {
             record->stopped_disk = node_set_of(i);
             record->aim_end_ns = nemesis_now(nemesis) + RESPONSE_NS;
@@ -104,6 +106,9 @@ bool nemesis_describe_aim(const struct nemesis_record *record, size_t node, stru
     bool has_missed = fault->aim.during && !fault->aim.within_ns && !record->stopped_disk;
     if (has_missed)
         text_append(evidence, "; the %s that the step waited for never came", operation);
+    if (has_missed && record->passed_syncs[0])
+        text_append(evidence, "; the syncs during the wait had the classes %s",
+                    record->passed_syncs);
     if (!node_set_has(record->stopped_disk, node))
         return !has_missed;
     text_append(evidence, "; the %s during a %s",

@@ -117,6 +117,16 @@ timeline:
     assert 'the rename that the step waited for never came' in done.stdout, done.stdout
 
 
+def test_a_missed_class_lists_those_that_occurred():
+    faults = """duration: 600ms
+timeline:
+  - {at: 0s, power-off: {node: all, during: sync, class: "*.wal"}, for: 10ms}
+"""
+    done = run(write_experiment('durability_of_rename', faults), 'out', 'twin')
+    assert re.search(r"never came; the syncs during the wait had the classes .*'new > \.'",
+                     done.stdout), done.stdout
+
+
 def test_kills_and_errors_wait_for_a_class_of_sync():
     """The killed sync has no effect, so the power loss after it undoes the rename."""
     faults = AWAIT_RESTARTS + '''duration: 500ms

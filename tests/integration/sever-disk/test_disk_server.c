@@ -5,6 +5,7 @@
 #include <errno.h>
 #include <limits.h>
 #include <poll.h>
+#include <sched.h>
 #include <signal.h>
 #include <string.h>
 #include <sys/file.h>
@@ -53,13 +54,18 @@ static void start(const char *names)
     assert_true(disk_mount_start(&disk, program, names, "1MiB"));
 }
 
-static struct disk_effect ask(struct disk_request request)
+static struct disk_response call(struct disk_request request)
 {
     struct disk_response response;
     assert_int_equal(send(disk.control, &request, sizeof(request), 0), sizeof(request));
     assert_int_equal(recv(disk.control, &response, sizeof(response), 0), sizeof(response));
     assert_int_equal(response.code, 0);
-    return response.effect;
+    return response;
+}
+
+static struct disk_effect ask(struct disk_request request)
+{
+    return call(request).effect;
 }
 
 static struct disk_effect power_off(void)
@@ -363,6 +369,64 @@ static void a_slow_operation_stalls_no_other(void **state)
 }
 
 /* The kernel's syncfs does not wait for the pages that it sends, so the server has to. */
+static void await_stop(void)
+{
+    while (!call((struct disk_request){.command = DISK_COUNT}).usage.progress.has_stopped)
+        sched_yield();
+}
+
+/* Sends SIGKILL to a process whose write has stopped the disk. It syncs with `flags` or fsync. */
+static pid_t kill_writer(const char *path, int flags, enum disk_operation during)
+{
+    put(path, "", 0);
+    ask((struct disk_request){.command = DISK_SETTLE});
+    ask((struct disk_request){.command = DISK_AIM, .fault.aim.during = during});
+    pid_t pid = fork();
+    if (pid == 0) {
+        int fd = open(path, O_WRONLY | flags);
+        _exit(write(fd, "x", 1) != 1 || fsync(fd) || pause());
+    }
+    await_stop();
+    OK(kill(pid, SIGKILL));
+    return pid;
+}
+
+static void an_aimed_kill_interrupts_fsync_but_no_synchronous_write(void **state)
+{
+    (void)state;
+    static const int flags[] = {0, O_SYNC, O_DSYNC};
+    for (size_t i = 0; i < 6; i++) {
+        start("ext4");
+        pid_t pid = kill_writer("disk/log", flags[i / 2], i % 2 ? DISK_SYNC : DISK_WRITE);
+        ask((struct disk_request){.command = DISK_ABANDON});
+        assert_int_equal(waitpid(pid, NULL, 0), pid);
+        assert_string_equal(get("disk/log"), "x");
+        power_off();
+        assert_string_equal(get("host/log"), flags[i / 2] ? "x" : "");
+        OK(unlink("host/log"));
+    }
+}
+
+/* The kernel drops the fsync request of a thread that was killed while its write was delayed. */
+static void a_kill_during_a_slow_synchronous_write_leaves_it_durable(void **state)
+{
+    (void)state;
+    put("host/log", "", 0);
+    start("ext4");
+    inject(.kind = DISK_SLOW_WRITE, .delay_ns = HOUR_NS);
+    pid_t pid = fork();
+    if (pid == 0)
+        _exit(put("disk/log", "x", O_SYNC));
+    while (!ask((struct disk_request){.command = DISK_COUNT}).counters.affected)
+        sched_yield();
+    OK(kill(pid, SIGKILL));
+    ask((struct disk_request){.command = DISK_HURRY});
+    assert_int_equal(waitpid(pid, NULL, 0), pid);
+    assert_string_equal(get("disk/log"), "x");
+    power_off();
+    assert_string_equal(get("host/log"), "x");
+}
+
 static void a_file_system_sync_waits_for_delayed_writes(void **state)
 {
     (void)state;
@@ -495,6 +559,8 @@ int main(void)
         TEST(closing_a_mapped_file_does_not_write_it),
         TEST(opening_a_file_keeps_its_cached_pages),
         TEST(a_slow_operation_stalls_no_other),
+        TEST(an_aimed_kill_interrupts_fsync_but_no_synchronous_write),
+        TEST(a_kill_during_a_slow_synchronous_write_leaves_it_durable),
         TEST(a_file_system_sync_waits_for_delayed_writes),
         TEST(a_directory_that_is_in_use_is_refused),
         TEST(the_server_fails_when_the_host_disk_is_full),

@@ -67,12 +67,29 @@ static void rare_classes_are_chosen_until_they_have_been_hit(void **state)
     assert_in_range(count_choices(&counts, "manifest"), 50, 300);
 }
 
+static void the_list_of_classes_has_each_once_and_is_bounded(void **state)
+{
+    (void)state;
+    char list[DISK_PASSED_MAX] = "";
+    sync_class_list(list, "log > db");
+    sync_class_list(list, "db");
+    sync_class_list(list, "log > db");
+    assert_string_equal(list, "'log > db', 'db'");
+    for (int i = 0; i < DISK_PASSED_MAX; i++) {
+        char name[16];
+        snprintf(name, sizeof(name), "%d", i);
+        sync_class_list(list, name);
+    }
+    assert_string_equal(strrchr(list, '\''), "', ...");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_class_omits_numbers_and_random_words),
         cmocka_unit_test(a_pattern_may_leave_out_the_previous_sync),
         cmocka_unit_test(rare_classes_are_chosen_until_they_have_been_hit),
+        cmocka_unit_test(the_list_of_classes_has_each_once_and_is_bounded),
     };
     return cmocka_run_group_tests_name("classes of syncs", tests, NULL, NULL);
 }
