@@ -71,6 +71,23 @@ static int read_silent_power_off(const struct reader *reader, const struct docum
     return result;
 }
 
+static int read_synced_start(const struct reader *reader, const struct document_node *node)
+{
+    bool is_synced = false;
+    int result = reader_flag(reader, node, "synced_start", &is_synced);
+    reader->experiment->cluster.disk_start = is_synced ? DISK_START_SYNCED : DISK_START_UNSYNCED;
+    return result;
+}
+
+/* The period is coprime with that of the thread stalls, so every combination occurs. */
+bool experiment_has_synced_start(const struct experiment *experiment)
+{
+    const struct experiment_cluster *cluster = &experiment->cluster;
+    return cluster->has_disks &&
+           (cluster->disk_start == DISK_START_SYNCED ||
+            (cluster->disk_start == DISK_START_DRAWN && experiment->seed % 5 != 3));
+}
+
 const char *experiment_network_name(enum experiment_network network)
 {
     return cluster_type_of(network)->network;
@@ -250,6 +267,7 @@ static int read_optional(const struct reader *reader, const struct document_node
                  {"restart", read_restart},
                  {"silent_power_off", read_silent_power_off},
                  {"disk_model", read_disk_model},
+                 {"synced_start", read_synced_start},
                  {"private", read_private},
                  {"subnet", read_subnet},
                  {"dns", read_dns},
@@ -300,6 +318,7 @@ static const char *const cluster_keys[] = {"nodes",
                                            "jobs",
                                            "silent_power_off",
                                            "disk_model",
+                                           "synced_start",
                                            "image"};
 enum { KEYS = sizeof(cluster_keys) / sizeof(cluster_keys[0]), REQUIRED = 1 };
 

@@ -133,6 +133,9 @@ struct experiment_cluster {
     bool has_disks;
     bool power_off_only_kills; /* A node without power is not silent, and does not reboot. */
     bool draws_aims;           /* The seed aims some power losses. */
+    /* It says whether the disks are synced when the workload begins. The seed may still change
+     * after the file has been read, so experiment_has_synced_start makes the draw. */
+    enum { DISK_START_UNSYNCED, DISK_START_SYNCED, DISK_START_DRAWN } disk_start;
     struct disk_options disk;
     struct experiment_membership membership;
     struct experiment_kubernetes kubernetes;

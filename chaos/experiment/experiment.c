@@ -177,6 +177,9 @@ static int read_sections(const struct reader *reader, const struct document_node
     if (!result && !document_get(cluster, "disk_model"))
         reader->experiment->cluster.disk.is_first_model =
             !format_has(experiment, FORMAT_SECOND_DISK_MODEL);
+    if (!document_get(cluster, "synced_start") && experiment->nemesis.is_random &&
+        format_has(experiment, FORMAT_DRAWS_SYNCED_START))
+        reader->experiment->cluster.disk_start = DISK_START_DRAWN;
     reader->experiment->cluster.draws_aims = format_has(experiment, FORMAT_DRAWS_AIMS);
     bool allows_stalls = format_has(experiment, FORMAT_STALLS);
     if (!result && (node = document_get(root, "stalls")))

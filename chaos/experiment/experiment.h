@@ -118,6 +118,8 @@ int experiment_parse_with(const char *text, size_t length, const char *file,
                           const struct experiment_overrides *overrides,
                           const struct experiment_adoption *adoption, struct experiment *experiment,
                           struct error *error);
+/* Returns whether all files become durable when the workload begins, with the current seed. */
+bool experiment_has_synced_start(const struct experiment *experiment);
 /* Parses a file that was generated from `original`, and therefore has the same stack. */
 int experiment_parse_derived(const char *text, size_t length, const char *file,
                              const struct experiment *original, struct experiment *experiment);

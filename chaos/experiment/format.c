@@ -24,6 +24,7 @@ static const struct {
     [FORMAT_FEWER_STALLS] = {7, "three seeds in four have thread stalls"},
     [FORMAT_REPEATS_COMMANDS] = {7, "one success of a named command is enough"},
     [FORMAT_SPARES_STUCK_NODES] = {7, "random faults restart nodes that have stopped serving"},
+    [FORMAT_DRAWS_SYNCED_START] = {8, "synced_start is false"},
 };
 
 bool format_has(const struct experiment *experiment, enum format_rule rule)
@@ -105,6 +106,8 @@ void format_describe(const struct experiment *experiment, struct text *out)
         [FORMAT_FEWER_STALLS] = stalls,
         [FORMAT_REPEATS_COMMANDS] = has_named_command && experiment->random_faults,
         [FORMAT_SPARES_STUCK_NODES] = is_random,
+        [FORMAT_DRAWS_SYNCED_START] =
+            is_random && cluster->has_disks && cluster->disk_start != DISK_START_SYNCED,
     };
     size_t count = 0;
     text_append(out, "this file has the older format %u", experiment->format);

@@ -12,7 +12,7 @@
 
 #include "proxy/base/text.h"
 
-enum { EXPERIMENT_FORMAT = 7 };
+enum { EXPERIMENT_FORMAT = 8 };
 
 /* Each rule applies from some version on. */
 enum format_rule {
@@ -29,6 +29,7 @@ enum format_rule {
     FORMAT_FEWER_STALLS,       /* One seed in four has stalls, instead of three. */
     FORMAT_REPEATS_COMMANDS,   /* Named commands must work again after the faults. */
     FORMAT_SPARES_STUCK_NODES, /* Random faults do not restart a node that has stopped serving. */
+    FORMAT_DRAWS_SYNCED_START, /* Most random seeds begin the workload with synced disks. */
     FORMAT_RULES,
 };
 

@@ -94,6 +94,8 @@ struct experiment experiment_use_recording(const struct experiment *experiment)
     copy.steps = recording->steps;
     copy.step_count = recording->step_count;
     copy.nemesis.is_random = false;
+    copy.cluster.disk_start = /* A variation has another seed, but needs the same disks. */
+        experiment_has_synced_start(experiment) ? DISK_START_SYNCED : DISK_START_UNSYNCED;
     return copy;
 }
 

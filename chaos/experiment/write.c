@@ -147,7 +147,10 @@ int experiment_write(const char *text, size_t length, const struct experiment *e
     }
     const struct document_node *root = document.root, *workload = document_get(root, "workload");
     append_head(out, experiment);
-    append_section(out, "cluster", document_get(root, "cluster"), edits, edit_count);
+    const struct document_node *cluster = document_get(root, "cluster");
+    append_section(out, "cluster", cluster, edits, edit_count);
+    if (experiment_has_synced_start(experiment) && !document_get(cluster, "synced_start"))
+        text_append(out, "  synced_start: true\n");
     const struct document_node *probes = document_get(root, "probes");
     if (!workload && experiment_workload_has_clients(&experiment->workload))
         workload = experiment_nemesis_default_workload(experiment, &document);
