@@ -37,6 +37,7 @@ struct check_audit {
     enum check_service service;
     bool service_is_expected; /* The experiment has the expectation "serves again". */
     bool serves_in_part;      /* It lacks that, and a node has stayed below its baseline. */
+    bool lost_only_ports;     /* The outage is that of a published port, and nothing else. */
     bool found_garbage;       /* The violation is a value that no client wrote. */
     bool has_vanished;        /* The violation is that a table or the like no longer exists. */
     uint64_t began_ns, ended_ns;

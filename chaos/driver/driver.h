@@ -89,6 +89,9 @@ struct driver {
     /* Ends abandoned requests that the server may still be processing, so that none takes effect
      * later. It is NULL if the system has no such requests. */
     int (*end_abandoned)(void *client, uint64_t deadline_ns);
+    /* Returns how long the client should rest after its last operation, because that was expensive.
+     * It is NULL if the client never rests. */
+    uint64_t (*rest_ns)(void *client);
     uint64_t prepare_timeout_ns; /* If this is 0, `prepare` gets one second. */
 };
 

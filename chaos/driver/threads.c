@@ -13,6 +13,8 @@
  * slots in turn. There are enough of them to cover the timeout, up to a fixed limit. Each
  * probe is also sent once before time 0, so that it has a chance without faults.
  *
+ * A driver may ask for a rest after an expensive operation. The slots of a rest are not missed.
+ *
  * With `retry`, a client repeats a failed operation until it gets a response, and skips its slots
  * meanwhile. That models clients that do let load pile up. Each attempt is an operation,
  * except that `resend` joins the attempts of a write (chaos/workload/resend.c).
@@ -57,6 +59,8 @@ struct client_thread {
     /* The node's watchdog reads since when the client has been busy, which is 0 if it is idle, and
      * how long its latest response took. */
     _Atomic uint64_t busy_since_ns, latency_ns;
+    uint64_t rested_ns; /* It rests until this time, unless the count of wakeups changes. */
+    unsigned wakeups;
     pthread_t thread;
 };
 
@@ -83,6 +87,7 @@ struct threads {
     int abort_fd;                /* Once this is readable, operations in flight are abandoned. */
     _Atomic uint64_t outage_ns;  /* when most nodes were last seen to be down */
     atomic_uint next_process;
+    atomic_uint wakeups; /* This counts the calls of threads_wake. */
     pthread_mutex_t lock;
     struct workload_counts *counts;
     struct read_back read_back; /* The lock protects it too. */
@@ -298,7 +303,8 @@ static void record_missed_slot(struct client_thread *self, uint64_t due_ns)
 {
     struct threads *workload = self->workload;
     unsigned probes_in_flight = workload->parameters.probes_in_flight;
-    if (due_ns >= atomic_load(&workload->stopped_ns))
+    if (due_ns >= atomic_load(&workload->stopped_ns) ||
+        (due_ns >= self->served_until_ns && due_ns < self->rested_ns))
         return;
     if (due_ns < self->waited_from_ns || due_ns >= self->served_until_ns)
         record_missed(self, due_ns, HISTORY_MISSED_CLIENT_LATE);
@@ -332,6 +338,12 @@ static void wait_at_barrier(struct client_thread *self)
     pthread_mutex_unlock(&workload->lock);
 }
 
+static bool is_resting(const struct client_thread *self)
+{
+    return self->rested_ns && monotonic_now_ns() < self->rested_ns &&
+           self->wakeups == atomic_load(&self->workload->wakeups);
+}
+
 static void send_load(struct client_thread *self)
 {
     struct threads *workload = self->workload;
@@ -352,9 +364,14 @@ static void send_load(struct client_thread *self)
             record_missed_slot(self, due);
             break;
         }
+        if (is_resting(self))
+            continue;
+        self->wakeups = atomic_load(&workload->wakeups);
         if (!workload_extend_hold(&self->client, parameters, &self->history,
                                   atomic_load(&workload->outage_ns), monotonic_now_ns()))
             serve_slot(self, &process, slot);
+        if (workload->driver->rest_ns)
+            self->rested_ns = self->served_until_ns + workload->driver->rest_ns(self->connection);
     }
     if (workload_end_hold(&self->client))
         serve_slot(self, &process, self->client.slot + 1);
@@ -564,6 +581,11 @@ void threads_read_back(struct threads *workload, node_set nodes, bool is_restart
     pthread_mutex_lock(&workload->lock);
     read_back_note_fault(&workload->read_back, nodes, is_restart, monotonic_now_ns());
     pthread_mutex_unlock(&workload->lock);
+}
+
+void threads_wake(struct threads *workload)
+{
+    atomic_fetch_add(&workload->wakeups, 1);
 }
 
 void threads_note_outage(struct threads *workload)

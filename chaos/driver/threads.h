@@ -78,6 +78,9 @@ void threads_read_back(struct threads *workload, node_set nodes, bool is_restart
 /* Tells the clients which nodes are cut off from the majority now. */
 void threads_set_minority(struct threads *workload, node_set nodes);
 
+/* Ends the rest of each client (see `rest_ns` of struct driver). */
+void threads_wake(struct threads *workload);
+
 /* Call this repeatedly while most nodes are down. Clients may then keep their locks for longer. */
 void threads_note_outage(struct threads *workload);
 

@@ -26,7 +26,7 @@ struct experiment_health {
     bool is_given, is_off;           /* The check of a fetched image counts as given. */
     struct experiment_words command; /* If this is empty, the image's command applies. */
     uint64_t interval_ns, timeout_ns;
-    bool has_timeout;
+    bool has_interval, has_timeout;
 };
 
 /* What distinguishes a node from the others, apart from its programs. */

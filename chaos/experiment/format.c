@@ -25,6 +25,11 @@ static const struct {
     [FORMAT_REPEATS_COMMANDS] = {7, "one success of a named command is enough"},
     [FORMAT_SPARES_STUCK_NODES] = {7, "random faults restart nodes that have stopped serving"},
     [FORMAT_DRAWS_SYNCED_START] = {8, "synced_start is false"},
+    [FORMAT_PROBES_PORTS] = {8, "published ports are not probed"},
+    [FORMAT_OBSERVES_JOBS] = {8, "jobs are guessed from their names"},
+    [FORMAT_AWAITS_SERVICES] = {8, "restarts ignore depends_on"},
+    [FORMAT_PACES_HEALTH] = {8, "expensive health checks run as often as others"},
+    [FORMAT_TERMINALS] = {8, "tty and stdin_open have no effect"},
 };
 
 bool format_has(const struct experiment *experiment, enum format_rule rule)
@@ -92,6 +97,7 @@ void format_describe(const struct experiment *experiment, struct text *out)
     }
     const struct experiment_cluster *cluster = &experiment->cluster;
     bool is_virtual = experiment->virtual.enabled, is_random = experiment->nemesis.is_random;
+    bool has_services = experiment->stack.files.count > 0;
     bool stalls = is_virtual && !experiment->virtual.forbids_stalls;
     const bool matters[FORMAT_RULES] = {
         [FORMAT_SECOND_DISK_MODEL] = loses_power && cluster->disk.is_first_model,
@@ -108,6 +114,11 @@ void format_describe(const struct experiment *experiment, struct text *out)
         [FORMAT_SPARES_STUCK_NODES] = is_random,
         [FORMAT_DRAWS_SYNCED_START] =
             is_random && cluster->has_disks && cluster->disk_start != DISK_START_SYNCED,
+        [FORMAT_PROBES_PORTS] = has_services,
+        [FORMAT_OBSERVES_JOBS] = has_services && cluster->job_count,
+        [FORMAT_AWAITS_SERVICES] = has_services,
+        [FORMAT_PACES_HEALTH] = experiment->probe_count && experiment->probes->is_health,
+        [FORMAT_TERMINALS] = has_services,
     };
     size_t count = 0;
     text_append(out, "this file has the older format %u", experiment->format);

@@ -30,6 +30,11 @@ enum format_rule {
     FORMAT_REPEATS_COMMANDS,   /* Named commands must work again after the faults. */
     FORMAT_SPARES_STUCK_NODES, /* Random faults do not restart a node that has stopped serving. */
     FORMAT_DRAWS_SYNCED_START, /* Most random seeds begin the workload with synced disks. */
+    FORMAT_PROBES_PORTS,       /* The published HTTP ports of a Compose file become a probe. */
+    FORMAT_OBSERVES_JOBS,      /* Before, the name of a service could make it a job. */
+    FORMAT_AWAITS_SERVICES,    /* Services wait for their dependencies' ports, also to restart. */
+    FORMAT_PACES_HEALTH,       /* An expensive health check runs less often. */
+    FORMAT_TERMINALS,          /* The keys `tty` and `stdin_open` of a service apply. */
     FORMAT_RULES,
 };
 

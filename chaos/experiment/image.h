@@ -45,6 +45,7 @@ struct experiment_image {
     struct text hosts;             /* These lines of /etc/hosts have a tab after the address. */
     char *user, *directory;
     int stop_signal;
+    bool has_terminal, has_open_input; /* These are the keys `tty` and `stdin_open`. */
     bool is_read_only;
     bool has_init; /* The entry point is not PID 1. */
     struct experiment_ulimit ulimits[EXPERIMENT_ULIMITS];

@@ -6,8 +6,11 @@
  * text of a JSON object with these members:
  *
  *   cluster     ordinary keys of a cluster, over which the user's own keys are laid
+ *   guessed     a map whose keys are the nodes that older formats take for jobs, and whose values
+ *               say whether the name suggests that
  *   masked      a map whose keys are the values that came from .env files or from the environment
- *   published   the {node, port, listen} of each port that `sever wrap` publishes
+ *   published   the {node, port, listen} of each port that the file publishes
+ *   stores      a map whose keys are the nodes that have the image of a known store
  *
  * The stack holds secrets, so it stays in memory. Generated files are written from the experiment's
  * text, and therefore only name the Compose file. */
@@ -16,16 +19,22 @@
 
 #include <stdbool.h>
 
+#include "chaos/experiment/node_set.h"
 #include "chaos/experiment/template.h"
 
 struct document;
+struct experiment;
 struct reader;
 
 struct experiment_stack {
     struct experiment_words files, profiles; /* Without the key `compose`, there are no files. */
+    struct experiment_words without;         /* These services are left out. */
     char *text;                              /* This is NULL after the first pass. */
     struct experiment_words masked;
     bool chooses_ready; /* The key `ready` is not the user's. */
+    /* The expectation about recovery is the default one, or replays it. It therefore applies to the
+     * probe of the published ports too. */
+    bool has_default_recovery;
 };
 
 static inline bool stack_is_awaited(const struct experiment_stack *stack)
@@ -36,5 +45,9 @@ static inline bool stack_is_awaited(const struct experiment_stack *stack)
 /* Reads the key `compose`, if there is one, into the reader's experiment. Unless `text` is NULL, it
  * then replaces that key with the stack's. Call it after the variables have been substituted. */
 int stack_apply(const struct reader *reader, const char *text, struct document *document);
+
+/* Returns the nodes that must be ready before this one restarts. Only `docker compose up` would
+ * start a service without a restart policy again, and that command follows `depends_on`. */
+node_set stack_find_restart_dependencies(const struct experiment *experiment, size_t node);
 
 #endif

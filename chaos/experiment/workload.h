@@ -81,6 +81,7 @@ struct experiment_probe {
     struct experiment_workload workload;
     struct experiment_client client;
     bool is_health; /* It runs the health check of each node, and has no client. */
+    bool is_ports;  /* It asks the published ports, and has no client. A run adds it last. */
 };
 
 /* Returns the nodes to which the clients are assigned round-robin. */

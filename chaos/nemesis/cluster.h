@@ -116,6 +116,9 @@ struct cluster_operations {
     bool (*leads)(void *context, size_t node, uint64_t *term);
     /* Returns whether a restarted node serves again. If it is NULL, every running node does. */
     bool (*responds)(void *context, size_t node);
+    /* Returns the nodes that have finished their work. They count as running, but have no process
+     * that a fault could affect. This function is optional. */
+    node_set (*find_finished)(void *context);
     /* Reports each exit once. Returns false if there is no further one. */
     bool (*poll_exit)(void *context, struct cluster_exit *exit);
     /* Starts a node that has just exited again at this time. Until then it counts as running, like

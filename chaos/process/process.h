@@ -38,6 +38,7 @@ struct process {
     bool is_pid_1;  /* Its descendants then end with it, so `daemonized` stays false. */
     bool daemonized;  /* It exited with status 0 and left descendants running. */
     off_t log_offset; /* Its output begins here in its log. */
+    uint64_t cpu_ns;  /* the processor time of it and its descendants, once `running` is false */
     struct process_disk disk;
     struct process_shared *shared; /* This is private, and shared with the reaper. */
 };
@@ -66,6 +67,8 @@ struct process_setup {
     bool privileged; /* It keeps the capabilities that reach beyond the node (wire/lab_entry.h). */
     int input;       /* its standard input, or 0 for /dev/null */
     int output;      /* its standard output, or 0 for the log */
+    bool has_terminal;   /* Its three streams are a pseudoterminal, which leads to the log. */
+    bool has_open_input; /* Its standard input is empty, but never ends. */
     /* The process runs in this image of its node, unless it is NULL. The image's directory and user
      * then apply, and the program is looked up in the PATH of `environment`. */
     const struct lab_image *image;
