@@ -1,21 +1,18 @@
 /* `sever init` writes a first experiment into a new directory. For a known system it copies the
  * example. For any other command it generates an experiment with a client to adapt. */
 #include <errno.h>
-#include <fcntl.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <strings.h>
 #include <unistd.h>
 
+#include "chaos/cli/init_compose.h"
 #include "chaos/cli/init_files.h"
 #include "chaos/cli/wrap_options.h"
-#include "chaos/compose/compose.h"
 #include "chaos/experiment/experiment.h"
 #include "chaos/run/directory.h"
-#include "chaos/run/project.h"
 #include "chaos/terminal/terminal.h"
-#include "proxy/base/text_file.h"
 
 static void append_choices(struct text *out)
 {
@@ -46,7 +43,8 @@ static const struct command_line line = {
              "       sever init COMPOSE-FILE [--out DIR]\n"
              "       sever init [OPTION]... -- COMMAND...\n\n"
              "Writes a first experiment into a new directory, ./SYSTEM or ./COMMAND.\n"
-             "For a Compose file, it writes chaos.yaml beside that file.\n",
+             "For a Compose file, it writes chaos.yaml beside that file, and an experiment\n"
+             "for each store that it recognizes.\n",
     .append_list = append_choices,
     .options = {rows, wrap_cluster_options},
     .notes = "The exit status is 0, or 2 if the files could not be written.\n",
@@ -216,70 +214,6 @@ static int write_for_command(const struct wrap_options *options, const struct in
     return code;
 }
 
-static int check_compose_file(const char *file, struct error *error)
-{
-    struct text text = {0};
-    struct experiment parsed = {0};
-    int code = text_file_read(file, EXPERIMENT_TEXT_MAX, &text, error);
-    if (code == 0 && !compose_recognizes(&text))
-        code = error_set_at(error, -EINVAL, file,
-                            "this is not a Compose file, because it has no 'services'");
-    if (code == 0)
-        code = project_parse(&(struct run_options){.file = file}, &text, &parsed, error);
-    experiment_free(&parsed);
-    text_free(&text);
-    return code;
-}
-
-/* Returns a descriptor of the new directory `out`, or else of the file's own directory. */
-static int open_destination(const char *out, const char *file, char **absolute, struct error *error)
-{
-    char *shown = NULL;
-    int code = out ? directory_make(out, "", &shown, absolute, error)
-                   : directory_of_file(file, absolute, error);
-    free(shown);
-    if (out || code < 0)
-        return code;
-    int fd = open(*absolute, O_PATH | O_DIRECTORY | O_CLOEXEC);
-    return fd < 0 ? error_set_at(error, -errno, *absolute, "%s", strerror(errno)) : fd;
-}
-
-static int write_for_compose(const char *file, const char *out, struct error *error)
-{
-    static const char name[] = "chaos.yaml";
-    struct text text = {0}, shown = {0};
-    char *directory = NULL, *real = realpath(file, NULL), *working = realpath(".", NULL);
-    int fd = check_compose_file(file, error) ?: open_destination(out, file, &directory, error);
-    int code = fd < 0 ? fd : 0;
-    if (code == 0 && faccessat(fd, name, F_OK, 0) == 0)
-        code =
-            error_set_at(error, -EEXIST, name,
-                         "this file already exists: remove it, or choose a directory with --out");
-    if (code == 0) {
-        char *relative = project_make_relative(real ?: file, directory);
-        compose_append_experiment(real ?: file, relative, &text);
-        code = init_write_file(fd, &(struct init_file){name, text_get(&text), false}, error);
-        free(relative);
-    }
-    if (code == 0) {
-        text_clear(&text);
-        text_append(&text, "%s/%s", directory, name);
-        char *relative = working ? project_make_relative(text_get(&text), working) : NULL;
-        report_append_shell_word(&shown, relative ?: text_get(&text));
-        terminal_print_line(stdout, "%s", text_get(&shown));
-        terminal_print_line(stdout, "Run it with: sever run %s", text_get(&shown));
-        free(relative);
-    }
-    if (fd >= 0)
-        close(fd);
-    free(directory);
-    free(real);
-    free(working);
-    text_free(&text);
-    text_free(&shown);
-    return code;
-}
-
 static int refuse_system(const char *name, struct error *error)
 {
     struct text list = {0};
@@ -346,7 +280,7 @@ int cli_init(int argc, char **argv)
     if (code == 0 && system)
         code = write_files(options.out, system->name, system->files, &error);
     else if (code == 0 && options.file && wrap_names_experiment(options.file))
-        code = write_for_compose(options.file, options.out, &error);
+        code = init_compose(options.file, options.out, &error);
     else if (code == 0 && options.file)
         code = refuse_system(options.file, &error);
     else if (code == 0)

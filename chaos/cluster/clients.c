@@ -116,6 +116,8 @@ static void add_credentials(char ***environment)
         placeholders_add_word(environment, join("SEVER_USER", "=", driver_user()));
     if (driver_password())
         placeholders_add_word(environment, join("SEVER_PASSWORD", "=", driver_password()));
+    if (driver_database())
+        placeholders_add_word(environment, join("SEVER_DATABASE", "=", driver_database()));
 }
 
 void cluster_add_client_environment(char ***environment)

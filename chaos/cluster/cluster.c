@@ -18,6 +18,7 @@
 #include "chaos/cluster/backend.h"
 #include "chaos/cluster/internal.h"
 #include "chaos/cluster/local/node.h"
+#include "chaos/cluster/node_settings.h"
 #include "chaos/cluster/secrets.h"
 #include "chaos/experiment/experiment.h"
 #include "chaos/experiment/type.h"
@@ -148,6 +149,7 @@ int cluster_create(const struct cluster_setup *setup, struct real_cluster **out,
         return error_set_at(error, -EOPNOTSUPP, "cluster.network",
                             "power loss and disk faults need a mount namespace for each node: "
                             "write 'network: lab'");
+    node_settings_log_in(setup->experiment, setup->file_directory ?: ".");
     int code = cluster_raise_file_limit(setup->experiment, error);
     if (code == 0)
         code = cluster_mask_secrets(setup->experiment, error);

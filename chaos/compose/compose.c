@@ -60,8 +60,9 @@ static const char *find_override(const char *file)
     return is_default ? found : NULL;
 }
 
-static void append_files(const char *path, const char *override, struct text *out)
+void compose_append_key(const char *file, const char *path, struct text *out)
 {
+    const char *override = find_override(file);
     struct text second = {0};
     text_append(out, "%s", override ? "[" : "");
     step_append_quoted(out, path);
@@ -74,24 +75,22 @@ static void append_files(const char *path, const char *override, struct text *ou
     text_free(&second);
 }
 
-void compose_append_experiment(const char *file, const char *path, struct text *out)
+void compose_append_experiment(const char *key, struct text *out)
 {
     text_append(out,
                 "# This experiment injects random faults into the services of a Compose file.\n"
                 "# Their health checks are the probes. IMAGES.md explains how to go further.\n"
                 "name: compose\n"
                 "cluster:\n"
-                "  compose: ");
-    append_files(path, find_override(file), out);
-    text_append(out,
-                "\n"
+                "  compose: %s\n"
                 "nemesis:\n"
                 "  interval: 1s   # Use about the time that your system needs to fail over.\n"
                 "# A service has at least 100s to recover. A lower limit speeds up shrinking.\n"
                 "# audit: {within: 15s}\n"
                 "expect:\n"
                 "  - serves again\n"
-                "  - no node crashes\n");
+                "  - no node crashes\n",
+                key);
 }
 
 void compose_replace_text(const char *file, struct text *text)
@@ -99,8 +98,11 @@ void compose_replace_text(const char *file, struct text *text)
     if (!compose_recognizes(text))
         return;
     char *real = realpath(file, NULL);
+    struct text key = {0};
+    compose_append_key(real ?: file, basename(real ?: file), &key);
     text_clear(text);
-    compose_append_experiment(real ?: file, basename(real ?: file), text);
+    compose_append_experiment(text_get(&key), text);
+    text_free(&key);
     free(real);
 }
 

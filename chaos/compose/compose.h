@@ -9,9 +9,11 @@
 /* Returns whether the text is a Compose file rather than an experiment. */
 bool compose_recognizes(const struct text *text);
 
-/* Appends the first experiment for a Compose file, whose `path` is relative to that experiment.
+/* Appends the value of the key `compose` for a file whose `path` is relative to the experiment.
  * `file` is the path by which Sever can open it now. */
-void compose_append_experiment(const char *file, const char *path, struct text *out);
+void compose_append_key(const char *file, const char *path, struct text *out);
+/* Appends the first experiment for a Compose file, with that value. */
+void compose_append_experiment(const char *key, struct text *out);
 /* If `text` is that of a Compose file, replaces it with the first experiment for that file. */
 void compose_replace_text(const char *file, struct text *text);
 

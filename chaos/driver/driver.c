@@ -8,7 +8,8 @@
 #include "proxy/base/plain.h"
 #include "proxy/base/secret.h"
 
-static char *user, *password;
+static char *user, *password;                        /* from Sever's environment */
+static char *own_user, *own_password, *own_database; /* from the nodes' settings */
 
 static void take_secret(const char *name, char **taken)
 {
@@ -24,14 +25,32 @@ void driver_take_login(void)
     take_secret("SEVER_PASSWORD", &password);
 }
 
+static void replace(char **kept, const char *value)
+{
+    free(*kept);
+    *kept = value && !user ? memory_copy_text(value) : NULL;
+}
+
+void driver_set_login(const char *found_user, const char *found_password, const char *database)
+{
+    replace(&own_user, found_user);
+    replace(&own_password, found_password);
+    replace(&own_database, database);
+}
+
+const char *driver_database(void)
+{
+    return own_database;
+}
+
 const char *driver_user(void)
 {
-    return user;
+    return user ?: own_user;
 }
 
 const char *driver_password(void)
 {
-    return password;
+    return password ?: own_password;
 }
 
 const char *driver_prefix(const struct driver_endpoint *endpoint)
@@ -51,6 +70,8 @@ const char *driver_advise_login(const char *refusal)
 {
     if (!requires_login(refusal))
         return "";
+    if (!password && own_password)
+        return " (sever used the password in the node's settings; SEVER_PASSWORD replaces it)";
     return password ? " (sever used the password in SEVER_PASSWORD)"
                     : " (set SEVER_PASSWORD in sever's environment to supply a password)";
 }

@@ -110,7 +110,11 @@ extern const struct driver driver_probe;
 /* Removes SEVER_USER and SEVER_PASSWORD from the environment, so that no child process inherits
  * them. Call it at startup, before any thread is created. */
 void driver_take_login(void);
-/* These return NULL if the variable was not set. */
+/* Sets the login that a system file has found, before any client exists. Each part may be NULL.
+ * SEVER_USER replaces all of it, and SEVER_PASSWORD its password. */
+void driver_set_login(const char *user, const char *password, const char *database);
+/* These return NULL if the login lacks that part. */
+const char *driver_database(void);
 const char *driver_user(void);
 const char *driver_password(void);
 

@@ -125,10 +125,13 @@ static int connect_now(struct postgres_client *self, uint64_t deadline_ns)
 {
     const char *const names[] = {"hostaddr",         "port",     "user", "dbname",
                                  "application_name", "password", NULL};
-    const char *const values[] = {
-        self->host, self->port, driver_user() ? driver_user() : "postgres",
-        "postgres", self->name, driver_password(), /* If it is NULL, libpq looks for one. */
-        NULL};
+    const char *const values[] = {self->host,
+                                  self->port,
+                                  driver_user() ? driver_user() : "postgres",
+                                  driver_database() ?: "postgres",
+                                  self->name,
+                                  driver_password(), /* If it is NULL, libpq looks for one. */
+                                  NULL};
     self->refusal[0] = '\0';
     self->answered = false;
     self->connection = PQconnectStartParams(names, values, 0);

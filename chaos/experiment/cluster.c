@@ -117,29 +117,6 @@ static int read_network(const struct reader *reader, const struct document_node 
     return result;
 }
 
-static int read_system(const struct reader *reader, const struct document_node *node)
-{
-    const char *text, *names[EXPERIMENT_SYSTEMS];
-    unsigned system;
-    for (unsigned i = 0; i < EXPERIMENT_SYSTEMS; i++)
-        names[i] = system_type_of((enum experiment_system)i)->name;
-    int result = reader_line(reader, node, "system", 60, &text);
-    for (system = 0; !result && system < EXPERIMENT_SYSTEMS; system++)
-        if (strcmp(text, names[system]) == 0) {
-            reader->experiment->cluster.system = (enum experiment_system)system;
-            reader->experiment->cluster.has_system = true;
-            return 0;
-        }
-    struct text choice = {0};
-    if (!result)
-        result = reader_refuse(reader, node,
-                               "unknown system '%s': write %s, which works with any other system; "
-                               "'sever init' writes a first experiment for it",
-                               text, reader_append_choice(&choice, names, EXPERIMENT_SYSTEMS));
-    text_free(&choice);
-    return result;
-}
-
 static int read_restart(const struct reader *reader, const struct document_node *node)
 {
     return experiment_read_restart(reader, node, &reader->experiment->cluster.restart);
@@ -261,7 +238,7 @@ static int read_optional(const struct reader *reader, const struct document_node
         int (*read)(const struct reader *reader, const struct document_node *node);
     } parts[] = {{"ready", read_ready},
                  {"simulate_startup", read_simulate_startup},
-                 {"system", read_system},
+                 {"system", experiment_read_system},
                  {"user", read_user},
                  {"minority_exit", read_minority_exit},
                  {"restart", read_restart},
@@ -274,7 +251,8 @@ static int read_optional(const struct reader *reader, const struct document_node
                  {"disk", experiment_read_disk_options},
                  {"privileged", read_privileged},
                  {"membership", experiment_read_membership},
-                 {"without_clients", read_without_clients}};
+                 {"without_clients", read_without_clients},
+                 {"system", experiment_read_system_nodes}};
     int result = 0;
     for (size_t i = 0; i < sizeof(parts) / sizeof(parts[0]) && !result; i++) {
         const struct document_node *part = document_get(cluster, parts[i].key);

@@ -22,6 +22,7 @@ enum document_kind { DOCUMENT_SCALAR, DOCUMENT_LIST, DOCUMENT_MAP };
 struct document_node {
     enum document_kind kind;
     unsigned line, column; /* Both start at 1, and columns count characters. */
+    const char *file;      /* The value comes from this system file, or it is NULL. */
     const char *service;   /* The value was made for this node of a Compose file, or it is NULL. */
     char *text;            /* a scalar's text, which contains no NUL; otherwise NULL */
     bool empty;            /* The scalar is omitted (`key:`), or is an unquoted ~ or null. */

@@ -217,6 +217,12 @@ static int read_suite_keys(const struct reader *reader, const struct document_no
     return result;
 }
 
+/* The caller has to supply these files, and parse the experiment again. */
+static bool awaits_files(const struct experiment *experiment)
+{
+    return stack_is_awaited(&experiment->stack) || system_file_is_awaited(&experiment->system_file);
+}
+
 static int read_root(const struct reader *reader, const struct document *document)
 {
     static const char *const keys[] = {"name",    "duration", "cluster",   "workload", "expect",
@@ -242,8 +248,7 @@ static int read_root(const struct reader *reader, const struct document *documen
     result = read_head(reader, root);
     if (!result)
         result = read_suite_keys(reader, root);
-    return result || stack_is_awaited(&reader->experiment->stack) ? result
-                                                                  : read_sections(reader, root);
+    return result || awaits_files(reader->experiment) ? result : read_sections(reader, root);
 }
 
 /* The rest of the file is only for `sever run`. */
@@ -263,7 +268,7 @@ static int read_cluster_alone(const struct reader *reader, const struct document
         return result;
     reader->experiment->name = memory_copy_text(text);
     reader->experiment->seed = 1;
-    return stack_is_awaited(&reader->experiment->stack) ? 0 : read_cluster(reader, root);
+    return awaits_files(reader->experiment) ? 0 : read_cluster(reader, root);
 }
 
 static int parse(const char *text, size_t length, const char *file,
@@ -285,6 +290,8 @@ static int parse(const char *text, size_t length, const char *file,
     result = variables_apply(&reader, overrides, &document);
     if (!result)
         result = stack_apply(&reader, overrides->stack, &document);
+    if (!result)
+        result = system_file_apply(&reader, overrides->system, &document);
     if (!result)
         result = read(&reader, &document);
     document_free(&document);
@@ -445,6 +452,7 @@ void experiment_free(struct experiment *experiment)
     experiment_free_words(&experiment->stack.profiles);
     experiment_free_words(&experiment->stack.masked);
     free(experiment->stack.text);
+    system_file_free(&experiment->system_file);
     free(experiment->steps);
     free(experiment->expectations);
     free(experiment->name);

@@ -23,6 +23,7 @@
 #include "chaos/experiment/paths.h"
 #include "chaos/experiment/stack.h"
 #include "chaos/experiment/step/step.h"
+#include "chaos/experiment/system_file.h"
 #include "chaos/experiment/workload.h"
 #include "proxy/base/error.h"
 
@@ -59,6 +60,7 @@ struct experiment {
     uint64_t startup_ns; /* This much of the timeline is played while the cluster first starts. */
     struct experiment_cluster cluster;
     struct experiment_stack stack;
+    struct system_file system_file;
     struct experiment_workload workload;
     struct experiment_probe *probes;
     size_t probe_count;

@@ -22,6 +22,7 @@ static const struct {
     {FIELD_COMMAND, {"cluster", "overrides", "*", "image", "entrypoint"}},
     {FIELD_COMMAND, {"cluster", "membership", "members join add remove transfer snapshot"}},
     {FIELD_COMMAND, {"cluster", "client", "command"}},
+    {FIELD_COMMAND, {"cluster", "system", "client", "command"}},
     {FIELD_COMMAND, {"workload", "command"}},
     {FIELD_COMMAND, {"timeline", "run check"}},
     {FIELD_COMMAND, {"timeline", "*", "command"}},
@@ -29,8 +30,10 @@ static const struct {
     {FIELD_COMMAND, {"nemesis", "commands", "*", "command"}},
     {FIELD_SCRIPT, {"requires"}},
     {FIELD_SCRIPT, {"cluster", "client", REQUESTS}},
+    {FIELD_SCRIPT, {"cluster", "system", "client", REQUESTS}},
     {FIELD_SCRIPT, {"probes", "*", "shell"}},
     {FIELD_URL, {"cluster", "client", REQUESTS, METHODS}},
+    {FIELD_URL, {"cluster", "system", "client", REQUESTS, METHODS}},
     {FIELD_URL, {"probes", "*", METHODS}},
 };
 

@@ -268,7 +268,9 @@ static int read_spared(const struct reader *reader, const struct document_node *
                                    "sparing a majority needs a cluster of at least three nodes")
                    : 0;
     }
-    if (!reader_is_node(reader, name) && !reader_is_group(reader, name))
+    if (!reader_is_node(reader, name) && strcmp(name, "without_clients") == 0)
+        nemesis->spared |= cluster->clientless;
+    else if (!reader_is_node(reader, name) && !reader_is_group(reader, name))
         return reader_refuse(reader, node, "unknown node '%s': write majority or one of %s", name,
                              reader_node_list(reader, list));
     for (size_t i = 0; i < cluster->node_count; i++)

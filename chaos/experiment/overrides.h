@@ -14,6 +14,7 @@ struct experiment_overrides {
     uint64_t duration_ns; /* 0 keeps the file's duration. */
     size_t combination;   /* the index of a combination of the matrix */
     const char *stack;    /* the translation of the Compose file (stack.h), or NULL */
+    const char *system;   /* the text of the user's system file, or NULL */
     const uint64_t *seed; /* It draws the variables. NULL selects the file's seed. */
 };
 

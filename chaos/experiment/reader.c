@@ -26,7 +26,8 @@ int reader_refuse_as(const struct reader *reader, const struct document_node *no
                      const struct error *cause)
 {
     char place[ERROR_PLACE_MAX];
-    snprintf(place, sizeof(place), "%.200s:%u:%u", reader->file, node->line, node->column);
+    snprintf(place, sizeof(place), "%.200s:%u:%u", node->file ?: reader->file, node->line,
+             node->column);
     if (node->service)
         return error_set_at(reader->error, -EINVAL, place, "in the service %s, %s", node->service,
                             cause->message);

@@ -2,8 +2,8 @@
  *
  * Follow these steps to add a system to `sever run`.
  *
- * You do not need this just to test your own cluster. Use `system: client` instead, as CLIENTS.md
- * describes.
+ * A further database needs no driver. Describe it in a system file instead, as
+ * chaos/experiment/system_bundle.c explains.
  *
  * 1. Add the name to `EXPERIMENT_SYSTEM_LIST` in chaos/experiment/system.h, before `client`, and
  *    add an entry to chaos/experiment/type.c. General code reads that entry, and lint rejects a

@@ -29,7 +29,7 @@ static void append_string(struct text *out, const char *string)
 }
 
 /* The document limits the depth of the recursion. */
-static void append_value(struct text *out, const struct document_node *value)
+void experiment_write_value(const struct document_node *value, struct text *out)
 {
     bool map = value->kind == DOCUMENT_MAP;
     if (value->kind == DOCUMENT_SCALAR) {
@@ -42,7 +42,7 @@ static void append_value(struct text *out, const struct document_node *value)
     text_append(out, map ? "{" : "[");
     for (size_t i = 0; i < value->count; i++) {
         text_append(out, "%s", i == 0 ? "" : map && i % 2 ? ": " : ", ");
-        append_value(out, value->items[i]);
+        experiment_write_value(value->items[i], out);
     }
     text_append(out, map ? "}" : "]");
 }
@@ -59,7 +59,7 @@ static void append_section(struct text *out, const char *section, const struct d
         if (is_edited)
             continue;
         text_append(out, "  %s: ", map->items[i]->text);
-        append_value(out, map->items[i + 1]);
+        experiment_write_value(map->items[i + 1], out);
         text_append(out, "\n");
     }
     for (size_t e = 0; e < edit_count; e++)
@@ -140,7 +140,8 @@ int experiment_write(const char *text, size_t length, const struct experiment *e
     struct document document;
     int code = document_parse(text, length, experiment->name, &document, error);
     if (code == 0)
-        code = variables_restore(experiment, &document, error);
+        code = variables_restore(experiment, &document, error)
+                   ?: system_file_restore(experiment, &document, error);
     if (code < 0) {
         document_free(&document);
         return code;
@@ -189,7 +190,7 @@ static void append_variables(struct text *out, const struct document_node *root,
         if (count++ == 0)
             text_append(out, "%s:\n%s", key, is_list ? "  -\n" : "");
         text_append(out, "    %s: ", map->items[i]->text);
-        append_value(out, map->items[i + 1]);
+        experiment_write_value(map->items[i + 1], out);
         text_append(out, "\n");
     }
     text_free(&reference);
@@ -209,7 +210,7 @@ int experiment_write_without_load(const char *text, size_t length, const struct 
         if (!value)
             continue;
         text_append(&kept, "%s: ", keys[i]);
-        append_value(&kept, value);
+        experiment_write_value(value, &kept);
         text_append(&kept, "\n");
     }
     text_append(out, "%s", text_get(&kept));
@@ -274,10 +275,10 @@ static void append_entry(struct text *out, const char *key, const struct documen
     }
     text_append(out, "%s:%s", key, value->count ? "" : " ");
     if (!value->count)
-        append_value(out, value);
+        experiment_write_value(value, out);
     for (size_t i = 0; i < value->count; i++) {
         text_append(out, "\n  - ");
-        append_value(out, value->items[i]);
+        experiment_write_value(value->items[i], out);
     }
     text_append(out, "\n");
 }
@@ -291,7 +292,8 @@ int experiment_write_canonical(const char *text, size_t length, const struct exp
     struct document document;
     int code = document_parse(text, length, experiment->name, &document, error);
     if (code == 0)
-        code = variables_restore(experiment, &document, error);
+        code = variables_restore(experiment, &document, error)
+                   ?: system_file_restore(experiment, &document, error);
     if (code == 0) {
         const struct document_node *root = document.root;
         text_append(out, "format: %u\n", experiment->format);

@@ -5,6 +5,7 @@
 #include "proxy/base/error.h"
 #include "proxy/base/text.h"
 
+struct document_node;
 struct experiment;
 struct experiment_recording;
 
@@ -13,6 +14,9 @@ struct experiment_edit {
     const char *section, *key;
     const char *yaml; /* The value is written as it is. NULL removes the key. */
 };
+
+/* Appends a value of a document as one line of YAML. */
+void experiment_write_value(const struct document_node *value, struct text *out);
 
 /* Appends an experiment without a random nemesis. Its cluster and workload are those of `text`,
  * which is the file that `experiment` was read from, with the edits applied. Everything else comes

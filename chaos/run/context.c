@@ -175,6 +175,7 @@ static int parse_seed(const struct run_context *context, uint64_t seed,
     struct experiment_overrides overrides = context->options.overrides;
     overrides.seed = &seed;
     overrides.stack = context->experiment.stack.text;
+    overrides.system = context->experiment.system_file.source;
     return experiment_parse_with(text_get(&context->text), context->text.length,
                                  context->options.file, &overrides, adoption, experiment, error);
 }

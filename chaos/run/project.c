@@ -14,6 +14,7 @@
 #include "chaos/run/directory.h"
 #include "chaos/terminal/terminal.h"
 #include "proxy/base/platform.h"
+#include "proxy/base/text_file.h"
 
 /* These need no quoting in YAML, a shell script or a URL. */
 #define NAME_CHARACTERS "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789_-.+@~"
@@ -213,6 +214,7 @@ static bool needs_files(const struct experiment *experiment, const struct text *
     bool needs = experiment->workload.command.count || experiment->probe_count ||
                  cluster->kubernetes.files.count || cluster->kubernetes.template ||
                  experiment->requirements.count || experiment->stack.files.count ||
+                 experiment->system_file.path ||
                  strstr(text_get(text), "{" TEMPLATE_DIRECTORY "}") ||
                  (cluster->has_system && system_type_of(cluster->system)->answers_by_program);
     for (size_t i = 0; cluster->launches && i < cluster->node_count; i++)
@@ -244,6 +246,12 @@ static int check_draws(const struct run_options *options, const struct text *tex
             overrides.assignments[first + i] = text_get(&assignment);
             code = experiment_parse_with(text_get(text), text->length, options->file, &overrides,
                                          NULL, &other, error);
+            if (code == 0 &&
+                strcmp(other.system_file.path ?: "", experiment->system_file.path ?: ""))
+                code = error_set_at(error, -EINVAL, options->file,
+                                    "all seeds must have the same system file: move the variable "
+                                    "'%s' to 'matrix'",
+                                    draw->name);
             experiment_free(&other);
             text_free(&assignment);
         }
@@ -328,30 +336,50 @@ int project_load_stack(const struct experiment *experiment, const char *director
     return code;
 }
 
+static int read_system_file(const char *directory, const char *name, struct text *text,
+                            struct error *error)
+{
+    char *path = join(directory, name);
+    int code = text_file_read(path, EXPERIMENT_TEXT_MAX, text, error);
+    if (code == 0 && strlen(text_get(text)) < text->length)
+        code = error_set_at(error, -EINVAL, path, "a system file cannot contain a NUL byte");
+    free(path);
+    return code;
+}
+
 int project_parse(const struct run_options *options, struct text *text,
                   struct experiment *experiment, struct error *error)
 {
-    struct run_options with_stack = *options;
-    char *directory = NULL, *stack = NULL;
+    struct run_options with_files = *options;
+    struct text system = {0};
+    char *own_directory = NULL, *stack = NULL;
     if (!options->text)
         compose_replace_text(options->file, text);
     int code = parse_in_project(options, text, experiment, error);
-    if (code < 0 || !stack_is_awaited(&experiment->stack))
+    bool needs_stack = stack_is_awaited(&experiment->stack);
+    bool needs_system = system_file_is_awaited(&experiment->system_file);
+    if (code < 0 || !(needs_stack || needs_system))
         return code;
-    if (cluster_mode_of(options->mode)->runs_in_process)
+    if (needs_stack && cluster_mode_of(options->mode)->runs_in_process)
         return error_set_at(
             error, -ENOPKG, options->file,
             "the simulator cannot run a Compose file: use sever run" IF_VIRTUAL_TIME(" --virtual"));
     if (!experiment->file_directory)
-        code = directory_of_file(options->file, &directory, error);
-    if (code == 0)
-        code =
-            project_load_stack(experiment, directory ?: experiment->file_directory, &stack, error);
+        code = directory_of_file(options->file, &own_directory, error);
+    const char *directory = own_directory ?: experiment->file_directory;
+    if (code == 0 && needs_system) {
+        code = read_system_file(directory, experiment->system_file.path, &system, error);
+        with_files.overrides.system = text_get(&system);
+    }
+    if (code == 0 && needs_stack) {
+        code = project_load_stack(experiment, directory, &stack, error);
+        with_files.overrides.stack = stack;
+    }
     experiment_free(experiment);
-    with_stack.overrides.stack = stack;
     if (code == 0)
-        code = parse_in_project(&with_stack, text, experiment, error);
-    free(directory);
+        code = parse_in_project(&with_files, text, experiment, error);
+    text_free(&system);
+    free(own_directory);
     free(stack);
     return code;
 }

@@ -44,9 +44,9 @@ json_t *request_encode_run(const struct run_context *context)
         json_pack("{s:s*, s:s*}", "SEVER_USER", driver_user(), "SEVER_PASSWORD", driver_password());
     cluster_encode_secrets(&context->experiment, "", login);
     return json_pack(
-        "{s:s*, s:s%, s:o, s:o, s:o, s:I, s:I, s:I, s:i, s:i}", "stack",
-        context->experiment.stack.text, "text", text_get(&context->text), context->text.length,
-        "login", login, "assignments",
+        "{s:s*, s:s*, s:s%, s:o, s:o, s:o, s:I, s:I, s:I, s:i, s:i}", "stack",
+        context->experiment.stack.text, "system", context->experiment.system_file.source, "text",
+        text_get(&context->text), context->text.length, "login", login, "assignments",
         request_encode_words(overrides->assignments, overrides->assignment_count), "arguments",
         request_encode_words((const char *const *)options->extra, options->extra_count), "seed",
         (json_int_t)context->experiment.seed, "duration_ns", (json_int_t)overrides->duration_ns,
@@ -61,6 +61,7 @@ void request_decode_run(const json_t *run, struct run_options *options)
     size_t i;
     options->text = json_text_at(run, "text");
     options->overrides.stack = json_string_value(json_object_get(run, "stack"));
+    options->overrides.system = json_string_value(json_object_get(run, "system"));
     options->has_seed = true;
     options->seed = number_at(run, "seed");
     options->has_network = number_at(run, "has_network");

@@ -66,6 +66,17 @@ static void attach_logs(struct report *report, size_t index, bool explains)
         append_check_outputs(report, &result->log);
 }
 
+static void add_advice(struct report *report)
+{
+    const struct experiment *experiment = report->experiment;
+    bool has_lost_data = false;
+    for (size_t i = 0; i < report->verdicts.result_count; i++)
+        has_lost_data |= report->verdicts.results[i].verdict == CHECK_FAIL &&
+                         expectation_type_of(experiment->expectations[i].kind)->counts_losses;
+    if (has_lost_data && experiment->system_file.advice)
+        text_append(&report->verdicts.warnings, "%s\n", experiment->system_file.advice);
+}
+
 static void search_logs(const void *report, const char *pattern, struct check_log_search *search)
 {
     node_logs_search(report, pattern, search);
@@ -80,6 +91,7 @@ static void check_expectations(void *argument, const struct check_settings *sett
     judge_run(&judge, settings);
     for (size_t i = 0; i < report->verdicts.result_count; i++)
         attach_logs(report, i, settings->width);
+    add_advice(report);
 }
 
 void verdicts_check_report(struct report *report, command_progress_fn progress, void *context)

@@ -49,8 +49,24 @@ static void try_overrides(const char *data, size_t size)
     free(assignment);
 }
 
+/* The same bytes may be a system file. */
+static void try_as_system(const char *data, size_t size)
+{
+    static const char text[] = "cluster: {nodes: 2, command: x, system: ./f}\nnemesis: random";
+    char *source = strndup(data, size);
+    struct experiment experiment;
+    struct error error = {0};
+    if (experiment_parse_with(text, strlen(text), "f",
+                              &(struct experiment_overrides){.system = source}, NULL, &experiment,
+                              &error) < 0)
+        assert(error.message[0] && error.place[0]);
+    experiment_free(&experiment);
+    free(source);
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
+    try_as_system((const char *)data, size);
     if (memmem(data, size, "{var.", 5))
         try_overrides((const char *)data, size);
     struct experiment experiment;
@@ -66,6 +82,10 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     if (result) {
         assert(error.message[0] && error.place[0] == 'f');
         assert(!experiment.name && !experiment.steps && !experiment.cluster.nodes);
+        return 0;
+    }
+    if (stack_is_awaited(&experiment.stack) || system_file_is_awaited(&experiment.system_file)) {
+        experiment_free(&experiment);
         return 0;
     }
     assert(experiment.cluster.node_count > 0);

@@ -35,7 +35,7 @@ static int append_file(const char *path, struct text *out, struct error *error)
         code = document_parse(text_get(&content), content.length, path, &document, error);
     bool is_example = strncmp(path, "examples/", 9) == 0;
     if (code == 0 && is_example)
-        code = experiment_read(&document, path, &experiment, error);
+        code = experiment_parse(text_get(&content), content.length, path, &experiment, error);
     if (code == 0 && document.root &&
         (!is_example || sim_check(&(struct sim_setup){.experiment = &experiment}, NULL) == 0))
         append_value(document.root, text_get(&name), out);

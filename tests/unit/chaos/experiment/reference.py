@@ -15,7 +15,7 @@ import yaml
 
 SOURCE = pathlib.Path(os.environ['SEVER_SOURCE_DIR'])
 PAGES = ['EXPERIMENTS.md', 'CLUSTER.md', 'NETWORKS.md', 'WORKLOADS.md', 'STEPS.md',
-         'RANDOM-FAULTS.md', 'EXPECTATIONS.md']
+         'RANDOM-FAULTS.md', 'EXPECTATIONS.md', 'SYSTEMS.md']
 REFERENCE = ''.join((SOURCE / 'chaos/doc' / page).read_text() for page in PAGES)
 SCHEMA_PATH = SOURCE / 'chaos/experiment/experiment.schema.json'
 SCHEMA = json.loads(SCHEMA_PATH.read_text())
@@ -170,6 +170,7 @@ class Reference(unittest.TestCase):
             ('?: 1', 'Top-level keys', SCHEMA),
             (cluster('?: 1'), 'Cluster', DEFINITIONS['cluster']),
             ('cluster: {kubernetes: {?: 1}}', 'Runs on Kubernetes', DEFINITIONS['kubernetes']),
+            (cluster('system: {?: 1}'), 'Keys of a system', DEFINITIONS['system']),
             (client('?: 1'), 'Client', DEFINITIONS['clientRequests']),
             (client('command: [x], ?: 1'), 'Client programs', DEFINITIONS['clientProgram']),
             (client('read: {?: 1}'), 'HTTP requests', DEFINITIONS['http']),
@@ -203,8 +204,14 @@ class Reference(unittest.TestCase):
     def test_documented_nested_keys_and_values_of_the_cluster_match_the_parser(self):
         schema = DEFINITIONS['cluster']['properties']
         cells = {row[0].strip('`'): code(' '.join(row[1:])) for row in rows('Cluster')}
-        self.assert_same(choices(cluster('system: ?')), first_column('Systems'),
-                         schema['system']['enum'])
+        system = DEFINITIONS['system']['properties']
+        self.assert_same(choices(cluster('system: {driver: ?}')), first_column('Systems'),
+                         system['driver']['enum'])
+        self.assert_same(choices(cluster('system: ?')),
+                         first_column('Systems') | first_column('Bundled systems'),
+                         DEFINITIONS['systemName']['anyOf'][0]['enum'])
+        self.assertEqual(first_column('Bundled systems'),
+                         {path.stem for path in (SOURCE / 'chaos/systems').glob('*.yaml')})
         for key in 'network', 'start':
             self.assert_same(choices(cluster(f'{key}: ?')), cells[key], schema[key]['enum'])
         self.assert_same(choices(cluster('overrides: {n1: {?: 1}}')),
@@ -344,7 +351,7 @@ class Reference(unittest.TestCase):
             'cluster: {nodes: 3, ports: {client: 1}}', 'cluster: {adopt: shop, nodes: 3}',
             'cluster: {nodes: 64, command: x, ports: {client: 1}}',
             'cluster: {nodes: 3, command: [x, {name}], ports: {client: 1}}',
-            cluster('enviroment: {}'), cluster('system: mysql'), cluster('ready: 10s'),
+            cluster('enviroment: {}'), cluster('system: oracle'), cluster('ready: 10s'),
             cluster('private: [tmp]'), cluster('privileged: 1'), cluster('minority_exit: [256]'),
             client('command: [x], read: y'), client('read: {get: u, put: u}'), client('raed: y'),
             'workload: {kind: register}', 'workload: {kind: register, clients: many}',

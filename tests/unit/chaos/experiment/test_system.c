@@ -89,9 +89,8 @@ static void set_and_leader_expectations_are_parsed(void **state)
 }
 
 static const struct refusal bad[] = {
-    {"system: redis", "system: mysql",
-     "5:11: unknown system 'mysql': write raftkv, etcd, redis, postgres, apkv or client, which "
-     "works with any other system; 'sever init' writes a first experiment for it"},
+    {"system: redis", "system: postgress",
+     "5:11: unknown system 'postgress': did you mean postgres?"},
     {"system: redis", "system: etcd",
      "18:9: the workload set is not supported for etcd: write register, list-append, rw-register, "
      "bank, kv, long-fork or lock"},

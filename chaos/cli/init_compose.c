@@ -1,0 +1,156 @@
+#include "chaos/cli/init_compose.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "chaos/cli/init_files.h"
+#include "chaos/cli/init_stores.h"
+#include "chaos/compose/compose.h"
+#include "chaos/run/directory.h"
+#include "chaos/run/project.h"
+#include "chaos/terminal/terminal.h"
+#include "proxy/base/text_file.h"
+
+struct new_file {
+    struct text name, content;
+    struct text shown; /* its path from the working directory, quoted for a shell */
+};
+
+static int read_compose_file(const char *file, struct experiment *parsed, struct error *error)
+{
+    struct text text = {0};
+    int code = text_file_read(file, EXPERIMENT_TEXT_MAX, &text, error);
+    if (code == 0 && !compose_recognizes(&text))
+        code = error_set_at(error, -EINVAL, file,
+                            "this is not a Compose file, because it has no 'services'");
+    if (code == 0)
+        code = project_parse(&(struct run_options){.file = file}, &text, parsed, error);
+    text_free(&text);
+    return code;
+}
+
+/* Returns a descriptor of the new directory `out`, or else of the file's own directory. */
+static int open_destination(const char *out, const char *file, char **absolute, struct error *error)
+{
+    char *shown = NULL;
+    int code = out ? directory_make(out, "", &shown, absolute, error)
+                   : directory_of_file(file, absolute, error);
+    free(shown);
+    if (out || code < 0)
+        return code;
+    int fd = open(*absolute, O_PATH | O_DIRECTORY | O_CLOEXEC);
+    return fd < 0 ? error_set_at(error, -errno, *absolute, "%s", strerror(errno)) : fd;
+}
+
+static void show_path(const char *directory, struct new_file *file)
+{
+    struct text path = {0};
+    char *working = realpath(".", NULL);
+    text_append(&path, "%s/%s", directory, text_get(&file->name));
+    char *relative = working ? project_make_relative(text_get(&path), working) : NULL;
+    report_append_shell_word(&file->shown, relative ?: text_get(&path));
+    free(relative);
+    free(working);
+    text_free(&path);
+}
+
+/* The first file is for the whole stack, and the others are for the stores. */
+static void compose_files(const char *file, const char *directory, const struct init_stores *stores,
+                          struct new_file *files)
+{
+    struct text key = {0};
+    char *real = realpath(file, NULL), *relative = project_make_relative(real ?: file, directory);
+    compose_append_key(real ?: file, relative, &key);
+    text_append(&files[0].name, "chaos.yaml");
+    compose_append_experiment(text_get(&key), &files[0].content);
+    for (size_t i = 0; i < stores->count; i++) {
+        text_append(&files[1 + i].name, "chaos-%s.yaml",
+                    stores->experiment->cluster.nodes[node_set_first(stores->items[i].nodes)]);
+        init_stores_append_experiment(stores, i, text_get(&key), &files[1 + i].content);
+    }
+    for (size_t i = 0; i <= stores->count; i++)
+        show_path(directory, &files[i]);
+    text_free(&key);
+    free(relative);
+    free(real);
+}
+
+static int write_files(int fd, const struct new_file *files, size_t count, struct error *error)
+{
+    int code = 0;
+    for (size_t i = 0; code == 0 && i < count; i++)
+        if (faccessat(fd, text_get(&files[i].name), F_OK, AT_SYMLINK_NOFOLLOW) == 0)
+            code = error_set_at(
+                error, -EEXIST, text_get(&files[i].name),
+                "this file already exists: remove it, or choose a directory with --out");
+    for (size_t i = 0; code == 0 && i < count; i++) {
+        const struct init_file file = {text_get(&files[i].name), text_get(&files[i].content),
+                                       false};
+        code = init_write_file(fd, &file, error);
+    }
+    return code;
+}
+
+/* Standard output has only the paths and the command, which scripts may read. */
+static void print_summary(const struct init_stores *stores, const struct new_file *files)
+{
+    struct text line = {0};
+    for (size_t i = 0; i < stores->count; i++) {
+        text_clear(&line);
+        init_stores_describe(stores, i, &line);
+        terminal_print_line(stderr, "Found %s. %s checks that it %s.", text_get(&line),
+                            text_get(&files[1 + i].shown),
+                            stores->items[i].is_cache
+                                ? "serves again, and assumes that it is a cache"
+                                : "keeps every acknowledged write");
+    }
+    for (const char *at = text_get(&stores->notes), *end; (end = strchr(at, '\n')); at = end + 1)
+        terminal_print_line(stderr, "%.*s", (int)(end - at), at);
+    if (!stores->count)
+        terminal_print_line(stderr, "Found no store that Sever knows, so no experiment checks "
+                                    "data. SYSTEMS.md explains how to describe one.");
+    text_clear(&line);
+    for (size_t i = 0; i <= stores->count; i++) {
+        terminal_print_line(stdout, "%s", text_get(&files[i].shown));
+        text_append(&line, " %s", text_get(&files[i].shown));
+    }
+    if (stores->count)
+        terminal_print_line(stdout, "Run them with: sever test%s", text_get(&line));
+    else
+        terminal_print_line(stdout, "Run it with: sever run%s", text_get(&line));
+    text_free(&line);
+}
+
+int init_compose(const char *file, const char *out, struct error *error)
+{
+    struct experiment parsed = {0};
+    struct new_file files[1 + EXPERIMENT_NODES_MAX] = {0};
+    struct init_stores stores = {.experiment = &parsed};
+    char *home = NULL, *directory = NULL;
+    int fd = read_compose_file(file, &parsed, error)
+                 ?: directory_of_file(file, &home, error)
+                 ?: open_destination(out, file, &directory, error);
+    int code = fd < 0 ? fd : 0;
+    if (code == 0) {
+        stores.directory = home;
+        init_stores_find(&stores);
+        compose_files(file, directory, &stores, files);
+        code = write_files(fd, files, 1 + stores.count, error);
+        close(fd);
+    }
+    if (code == 0)
+        print_summary(&stores, files);
+    for (size_t i = 0; i <= stores.count; i++) {
+        text_free(&files[i].name);
+        text_free(&files[i].content);
+        text_free(&files[i].shown);
+    }
+    text_free(&stores.notes);
+    experiment_free(&parsed);
+    free(directory);
+    free(home);
+    return code;
+}

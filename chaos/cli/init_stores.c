@@ -1,0 +1,274 @@
+#include "chaos/cli/init_stores.h"
+
+#include <ctype.h>
+#include <stdlib.h>
+#include <string.h>
+#include <strings.h>
+
+#include "chaos/cluster/node_settings.h"
+#include "chaos/experiment/document.h"
+#include "chaos/experiment/image.h"
+#include "chaos/experiment/type.h"
+#include "chaos/experiment/write.h"
+
+#define HOST_CHARACTERS "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789_.-"
+
+static struct node_settings settings_of(const struct init_stores *stores, size_t node)
+{
+    return (struct node_settings){&stores->experiment->cluster, node, stores->directory};
+}
+
+static const struct document_node *list_of(const struct document_node *system, const char *key)
+{
+    static const struct document_node none = {.kind = DOCUMENT_LIST};
+    return document_get(document_get(system, "detect") ?: &none, key) ?: &none;
+}
+
+static const char *name_of(const struct document_node *system)
+{
+    return document_get(system, "name")->text;
+}
+
+/* ---- recognizing a node ---------------------------------------------------------------------- */
+
+static bool is_off(const char *value)
+{
+    static const char *const words[] = {"no", "off", "false", "0"};
+    for (size_t i = 0; i < sizeof(words) / sizeof(words[0]); i++)
+        if (strcasecmp(value, words[i]) == 0)
+            return true;
+    return false;
+}
+
+/* Returns the first of the settings that the node has turned on, or NULL. */
+static const char *find_enabled(struct node_settings node, const struct document_node *list)
+{
+    const char *found = NULL;
+    for (size_t i = 0; !found && i < list->count; i++) {
+        char *value = node_settings_find(&node, list->items[i]->text);
+        found = value && !is_off(value) ? list->items[i]->text : NULL;
+        free(value);
+    }
+    return found;
+}
+
+/* The image of a store also runs its clients, backups and scripts. */
+static bool runs_server(struct node_settings node, const struct document_node *programs)
+{
+    const struct experiment_launch *launch = &node.cluster->launches[node.node];
+    bool runs = !launch->image->has_entrypoint &&
+                (!launch->command.count || launch->command.items[0][0] == '-');
+    for (size_t i = 0; i < programs->count; i++)
+        runs |= node_settings_run(&node, programs->items[i]->text);
+    /* A script of the user's that listens on a port most likely starts the server. */
+    return runs || launch->settings.ports;
+}
+
+static const struct system_bundle *recognize(struct init_stores *stores, size_t node,
+                                             struct document *document,
+                                             const struct document_node **map)
+{
+    const struct experiment_cluster *cluster = &stores->experiment->cluster;
+    const struct experiment_image *image = experiment_image_of(cluster, node);
+    struct text note = {0};
+    for (size_t i = 0; image && image->name && i < system_bundle_count; i++) {
+        *map = system_file_open(&system_bundles[i], document);
+        if (!system_file_has_image(*map, image->name))
+            continue;
+        const char *setting = find_enabled(settings_of(stores, node), list_of(*map, "unless"));
+        if (!setting && runs_server(settings_of(stores, node), list_of(*map, "programs"))) {
+            text_free(&note);
+            return &system_bundles[i];
+        }
+        text_clear(&note);
+        text_append(&note, "%s has the image of %s, but ", cluster->nodes[node], name_of(*map));
+        if (setting)
+            text_append(&note, "Sever has no client for a server with %s.\n", setting);
+        else
+            text_append(&note, "its command does not seem to start the server.\n");
+    }
+    text_append(&stores->notes, "%s", text_get(&note));
+    text_free(&note);
+    return NULL;
+}
+
+/* ---- replicas -------------------------------------------------------------------------------- */
+
+static bool names_node(const struct experiment_cluster *cluster, const char *value, size_t node)
+{
+    bool found = false;
+    for (const char *at = value; *at && !found;) {
+        size_t length = strspn(at, HOST_CHARACTERS);
+        char *word = memory_must(strndup(at, length));
+        found = length && (experiment_node_is_called(cluster, node, word) ||
+                           strcmp(word, cluster->launches[node].settings.address) == 0);
+        free(word);
+        at += length ?: 1;
+    }
+    return found;
+}
+
+static bool joins(const struct init_stores *stores, const struct document_node *list, size_t node,
+                  size_t other)
+{
+    struct node_settings first = settings_of(stores, node), second = settings_of(stores, other);
+    bool found = false;
+    for (size_t i = 0; !found && i < list->count; i++) {
+        char *own = node_settings_find(&first, list->items[i]->text);
+        char *theirs = node_settings_find(&second, list->items[i]->text);
+        found = (own && names_node(first.cluster, own, other)) ||
+                (theirs && names_node(first.cluster, theirs, node)) ||
+                (own && theirs && *own && strcmp(own, theirs) == 0);
+        free(own);
+        free(theirs);
+    }
+    return found;
+}
+
+/* A node may connect stores that were separate so far, as a primary does with its replicas. */
+static void add_node(struct init_stores *stores, size_t node, const struct system_bundle *system,
+                     const struct document_node *map)
+{
+    const struct document_node *durable = list_of(map, "durable");
+    struct init_store store = {system, node_set_of(node),
+                               durable->count && !find_enabled(settings_of(stores, node), durable)};
+    size_t kept = 0;
+    for (size_t i = 0; i < stores->count; i++) {
+        const struct init_store *other = &stores->items[i];
+        bool is_same = false;
+        for (node_set rest = other->nodes; other->system == system && rest; rest &= rest - 1)
+            is_same |= joins(stores, list_of(map, "joins"), node, node_set_first(rest));
+        if (is_same) {
+            store.nodes |= other->nodes;
+            store.is_cache &= other->is_cache;
+        } else {
+            stores->items[kept++] = *other;
+        }
+    }
+    stores->items[kept] = store;
+    stores->count = kept + 1;
+}
+
+void init_stores_find(struct init_stores *stores)
+{
+    for (size_t node = 0; node < stores->experiment->cluster.node_count; node++) {
+        struct document document = {0};
+        const struct document_node *map;
+        const struct system_bundle *system = recognize(stores, node, &document, &map);
+        if (system)
+            add_node(stores, node, system, map);
+        document_free(&document);
+    }
+}
+
+/* ---- writing --------------------------------------------------------------------------------- */
+
+static void append_names(const struct init_stores *stores, node_set nodes, bool quotes,
+                         struct text *out)
+{
+    for (; nodes; nodes &= nodes - 1) {
+        const char *name = stores->experiment->cluster.nodes[node_set_first(nodes)];
+        text_append(out, quotes ? "\"%s\"%s" : "%s%s", name, nodes & (nodes - 1) ? ", " : "");
+    }
+}
+
+void init_stores_describe(const struct init_stores *stores, size_t index, struct text *out)
+{
+    struct document document = {0};
+    text_append(out, "%s in ", name_of(system_file_open(stores->items[index].system, &document)));
+    append_names(stores, stores->items[index].nodes, false, out);
+    document_free(&document);
+}
+
+static bool has_twin(const struct init_stores *stores, const struct init_store *store)
+{
+    for (size_t i = 0; i < stores->count; i++)
+        if (&stores->items[i] != store && stores->items[i].system == store->system)
+            return true;
+    return false;
+}
+
+static void append_assumptions(const struct init_stores *stores, const struct init_store *store,
+                               const struct document_node *map, struct text *out)
+{
+    text_append(out, "#\n# It assumes the following. Edit the file if any of it is wrong.\n");
+    if (store->is_cache)
+        text_append(out,
+                    "# - The store is a cache that may lose writes, because it is not started with "
+                    "%s.\n#   It only has to start and serve again.\n",
+                    list_of(map, "durable")->items[0]->text);
+    else
+        text_append(out, "# - The store must keep every acknowledged write, even through a power "
+                         "loss.\n");
+    if (node_set_count(store->nodes) > 1)
+        text_append(out, "# - These services are replicas of one store, because their settings "
+                         "refer to each other.\n");
+    if (has_twin(stores, store))
+        text_append(out,
+                    "# - The other services with %s are separate stores. If they are replicas, "
+                    "add them to\n#   'nodes', and add 'audit: {replicated: true}'.\n",
+                    name_of(map));
+}
+
+/* Only a number is copied, so that no other value of a variable reaches the file. */
+static void append_port(struct node_settings node, const struct document_node *port,
+                        struct text *out)
+{
+    for (size_t i = 0; port && i + 1 < port->count; i++) {
+        char *value = node_settings_find(&node, port->items[i]->text), *end = NULL;
+        unsigned long number =
+            value && isdigit((unsigned char)*value) ? strtoul(value, &end, 10) : 0;
+        bool is_port = number && number <= UINT16_MAX && !*end;
+        if (is_port && strcmp(value, port->items[port->count - 1]->text) != 0)
+            text_append(out, ", port: %lu", number);
+        free(value);
+        if (is_port)
+            return;
+    }
+}
+
+static const struct system_type *find_driver(const struct document_node *map)
+{
+    const struct document_node *driver = document_get(map, "driver");
+    for (enum experiment_system i = 0; driver && i < EXPERIMENT_SYSTEMS; i++)
+        if (strcmp(system_type_of(i)->name, driver->text) == 0)
+            return system_type_of(i);
+    return NULL;
+}
+
+void init_stores_append_experiment(const struct init_stores *stores, size_t index,
+                                   const char *compose, struct text *out)
+{
+    const struct init_store *store = &stores->items[index];
+    struct document document = {0};
+    const struct document_node *map = system_file_open(store->system, &document);
+    const struct system_type *driver = find_driver(map);
+    bool is_replicated = node_set_count(store->nodes) > 1;
+    size_t first = node_set_first(store->nodes);
+    text_append(out, "# This experiment writes to ");
+    init_stores_describe(stores, index, out);
+    text_append(out,
+                ", injects faults there, and reads the data back.\n"
+                "# The login comes from the service's own settings. SYSTEMS.md explains how.\n");
+    append_assumptions(stores, store, map, out);
+    text_append(out, "name: %s in %s\ncluster:\n  compose: %s\n  system: {from: %s, nodes: [",
+                name_of(map), stores->experiment->cluster.nodes[first], compose,
+                store->system->name);
+    append_names(stores, store->nodes, true, out);
+    text_append(out, "]");
+    append_port(settings_of(stores, first), document_get(map, "port"), out);
+    text_append(out, "}\n");
+    if (is_replicated && driver)
+        text_append(out, "  leader: \"%s\"\n", driver->leader_line);
+    if (is_replicated && !driver)
+        text_append(out, "audit: {replicated: true}\n");
+    text_append(out,
+                "nemesis:\n"
+                "  faults: [%skill, power-off]\n"
+                "  interval: 1s   # Use about the time that the store needs to recover.\n"
+                "  spare: without_clients   # chaos.yaml injects faults into the other services.\n",
+                is_replicated ? "partition, pause, " : "");
+    if (store->is_cache)
+        text_append(out, "expect:\n  - serves again\n  # - no acknowledged write lost\n");
+    document_free(&document);
+}

@@ -1,0 +1,274 @@
+#include "chaos/cluster/node_settings.h"
+
+#include <ctype.h>
+#include <dirent.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+
+#include "chaos/driver/driver.h"
+#include "chaos/experiment/image.h"
+#include "proxy/base/text_file.h"
+
+#define BLANKS " \t\r\n"
+enum { FILE_BYTES_MAX = 1 << 20 };
+
+static const struct experiment_launch *launch_of(const struct node_settings *node)
+{
+    static const struct experiment_launch adopted;
+    return node->cluster->launches ? &node->cluster->launches[node->node] : &adopted;
+}
+
+/* A text with variables such as {address} stays as it is. */
+static char *expand(const char *template)
+{
+    char *text = NULL;
+    experiment_expand(template, NULL, 0, &text, &(struct error){0});
+    return text ?: memory_copy_text(template);
+}
+
+static char *join(const char *directory, const char *path, const char *rest)
+{
+    struct text joined = {0};
+    text_append(&joined, "%s/%s%s", path[0] == '/' ? "" : directory, path, rest);
+    return joined.data;
+}
+
+/* Returns NULL for anything but a small regular file. Reading a pipe could block. */
+static char *read_file(const char *path)
+{
+    struct text text = {0};
+    struct stat status;
+    if (stat(path, &status) == 0 && S_ISREG(status.st_mode))
+        text_file_read(path, FILE_BYTES_MAX, &text, &(struct error){0});
+    return text.data;
+}
+
+/* ---- variables ------------------------------------------------------------------------------- */
+
+static char *find_in_pairs(const struct experiment_pair *pairs, size_t count, const char *name)
+{
+    for (size_t i = 0; i < count; i++)
+        if (strcmp(pairs[i].key, name) == 0 && *pairs[i].value)
+            return expand(pairs[i].value);
+    return NULL;
+}
+
+static char *find_in_environment(const struct node_settings *node, const char *name)
+{
+    const struct experiment_settings *own = &launch_of(node)->settings;
+    return find_in_pairs(own->environment, own->environment_count, name)
+               ?: find_in_pairs(node->cluster->environment, node->cluster->environment_count, name);
+}
+
+static char *read_mounted_file(const struct node_settings *node, const char *path)
+{
+    const struct experiment_image *image = launch_of(node)->image;
+    char *text = NULL;
+    for (size_t i = 0; image && !text && i < image->volume_count; i++) {
+        const struct experiment_volume *volume = &image->volumes[i];
+        size_t length = strlen(volume->path);
+        if (strncmp(path, volume->path, length) != 0 || (path[length] && path[length] != '/'))
+            continue;
+        char *own = volume->copy ? join(node->directory, volume->copy, path + length) : NULL;
+        text = own ? read_file(own) : volume->content ? memory_copy_text(volume->content) : NULL;
+        free(own);
+    }
+    return text;
+}
+
+/* The official images accept NAME_FILE for a secret, and drop the line breaks at its end. */
+static char *find_variable(const struct node_settings *node, const char *name)
+{
+    char *value = find_in_environment(node, name);
+    if (value)
+        return value;
+    struct text other = {0};
+    text_append(&other, "%s_FILE", name);
+    char *path = find_in_environment(node, text_get(&other));
+    value = path ? read_mounted_file(node, path) : NULL;
+    for (size_t length = value ? strlen(value) : 0; length && value[length - 1] == '\n';)
+        value[--length] = '\0';
+    free(path);
+    text_free(&other);
+    return value;
+}
+
+/* ---- options --------------------------------------------------------------------------------- */
+
+/* Returns what follows the name at the start of the text, or NULL. Servers take '-' for '_'. */
+static const char *skip_name(const char *text, const char *name)
+{
+    for (; *name; name++, text++)
+        if (tolower((unsigned char)*name) != tolower((unsigned char)*text) &&
+            !(strchr("-_", *name) && *text && strchr("-_", *text)))
+            return NULL;
+    return !*text || strchr(BLANKS "=:", *text) ? text : NULL;
+}
+
+static char *take_value(const char *text)
+{
+    text += strspn(text, " \t=:");
+    bool is_quoted = *text == '"' || *text == '\'';
+    size_t length =
+        is_quoted ? strcspn(text + 1, *text == '"' ? "\"\n" : "'\n") : strcspn(text, BLANKS ";");
+    return memory_must(strndup(text + is_quoted, strncmp(text, "--", 2) == 0 ? 0 : length));
+}
+
+/* Searches a shell script, or a variable that holds further arguments. */
+static char *find_in_script(const struct node_settings *node, const char *template,
+                            const char *option)
+{
+    char *script = expand(template), *value = NULL;
+    for (const char *at = script; *at && !value; at += strspn(at, BLANKS)) {
+        value = skip_name(at, option) ? take_value(skip_name(at, option)) : NULL;
+        at += strcspn(at, BLANKS);
+    }
+    free(script);
+    if (!value || value[0] != '$')
+        return value;
+    char *name = value + 1 + (value[1] == '{');
+    name[strcspn(name, ":-?}")] = '\0';
+    char *found = find_in_environment(node, name);
+    free(value);
+    return found;
+}
+
+static char *find_in_words(const struct node_settings *node, const struct experiment_words *words,
+                           const char *option)
+{
+    char *value = NULL;
+    for (size_t i = 0; i < words->count && !value; i++) {
+        const char *rest = skip_name(words->items[i], option);
+        const char *next = i + 1 < words->count ? words->items[i + 1] : "";
+        if (rest && *rest == '=')
+            value = expand(rest + 1);
+        else if (rest && !*rest)
+            value = expand(strncmp(next, "--", 2) == 0 ? "" : next);
+        else
+            value = find_in_script(node, words->items[i], option);
+    }
+    return value;
+}
+
+static int is_configuration(const char *path)
+{
+    static const char *const suffixes[] = {".conf", ".cnf", ".cfg", ".ini"};
+    for (size_t i = 0; i < sizeof(suffixes) / sizeof(suffixes[0]); i++)
+        if (strcmp(strrchr(path, '.') ?: "", suffixes[i]) == 0)
+            return true;
+    return false;
+}
+
+/* The last line counts, as it does for the servers. This frees the text. */
+static char *find_in_lines(char *text, const char *name)
+{
+    char *value = NULL;
+    for (const char *at = text ?: ""; *(at += strspn(at, BLANKS)); at += strcspn(at, "\n")) {
+        if (!skip_name(at, name))
+            continue;
+        free(value);
+        value = take_value(skip_name(at, name));
+    }
+    free(text);
+    return value;
+}
+
+static char *find_in_directory(const char *directory, const char *name)
+{
+    struct dirent **entries = NULL;
+    char *value = NULL;
+    for (int i = scandir(directory, &entries, NULL, alphasort); i-- > 0; free(entries[i])) {
+        char *path = join(directory, entries[i]->d_name, "");
+        if (!value && is_configuration(path))
+            value = find_in_lines(read_file(path), name);
+        free(path);
+    }
+    free(entries);
+    return value;
+}
+
+static char *find_in_files(const struct node_settings *node, const char *name)
+{
+    const struct experiment_launch *launch = launch_of(node);
+    char *value = NULL;
+    for (size_t i = 0; !value && launch->image && i < launch->image->volume_count; i++) {
+        const struct experiment_volume *volume = &launch->image->volumes[i];
+        char *path = volume->copy ? join(node->directory, volume->copy, "") : NULL;
+        if (is_configuration(volume->path))
+            value = find_in_lines(read_mounted_file(node, volume->path), name);
+        else if (path)
+            value = find_in_directory(path, name);
+        free(path);
+    }
+    for (size_t i = 0; !value && i < launch->files.count; i++) {
+        char *path = join(node->directory, launch->files.items[i], "");
+        value = is_configuration(path) ? find_in_lines(read_file(path), name) : NULL;
+        free(path);
+    }
+    return value;
+}
+
+char *node_settings_find(const struct node_settings *node, const char *setting)
+{
+    const struct experiment_launch *launch = launch_of(node);
+    if (setting[0] == '$')
+        return find_variable(node, setting + 1);
+    char *value = find_in_words(node, &launch->command, setting);
+    if (!value && launch->image)
+        value = find_in_words(node, &launch->image->entrypoint, setting);
+    for (size_t i = 0; !value && i < launch->settings.environment_count; i++)
+        value = find_in_script(node, launch->settings.environment[i].value, setting);
+    return value ?: find_in_files(node, setting + strspn(setting, "-"));
+}
+
+static bool mentions_program(const struct experiment_words *words, const char *program)
+{
+    for (size_t i = 0; i < words->count; i++)
+        for (const char *text = words->items[i], *at = text; (at = strstr(at, program)); at++)
+            if ((at == text || strchr(BLANKS "/;&\"'", at[-1])) &&
+                strchr(BLANKS ";\"'", at[strlen(program)]))
+                return true;
+    return false;
+}
+
+bool node_settings_run(const struct node_settings *node, const char *program)
+{
+    const struct experiment_launch *launch = launch_of(node);
+    return mentions_program(&launch->command, program) ||
+           (launch->image && mentions_program(&launch->image->entrypoint, program));
+}
+
+/* ---- logins ---------------------------------------------------------------------------------- */
+
+static bool try_login(const struct node_settings *node, const struct system_login *login)
+{
+    char *values[LOGIN_PARTS] = {0};
+    bool is_complete = true;
+    for (size_t i = 0; i < LOGIN_PARTS; i++) {
+        const char *part = login->parts[i];
+        if (!part)
+            continue;
+        values[i] =
+            system_file_is_setting(part) ? node_settings_find(node, part) : memory_copy_text(part);
+        is_complete &= values[i] && *values[i];
+    }
+    if (is_complete)
+        driver_set_login(values[LOGIN_USER], values[LOGIN_PASSWORD], values[LOGIN_DATABASE]);
+    for (size_t i = 0; i < LOGIN_PARTS; i++)
+        free(values[i]);
+    return is_complete;
+}
+
+/* A replica often gets its users from the primary, so one login serves all nodes. */
+void node_settings_log_in(const struct experiment *experiment, const char *directory)
+{
+    const struct experiment_cluster *cluster = &experiment->cluster;
+    driver_set_login(NULL, NULL, NULL);
+    for (size_t i = 0; i < experiment->system_file.login_count; i++)
+        for (size_t node = 0; node < cluster->node_count; node++)
+            if (!node_set_has(cluster->unqueried, node) &&
+                try_login(&(struct node_settings){cluster, node, directory},
+                          &experiment->system_file.logins[i]))
+                return;
+}

@@ -1,0 +1,21 @@
+/* Finds a setting of a node without starting it, as a system file names it (SYSTEMS.md). */
+#ifndef SEVER_CHAOS_CLUSTER_NODE_SETTINGS_H
+#define SEVER_CHAOS_CLUSTER_NODE_SETTINGS_H
+
+#include "chaos/experiment/experiment.h"
+
+struct node_settings {
+    const struct experiment_cluster *cluster;
+    size_t node;
+    const char *directory; /* the experiment's */
+};
+
+/* Returns the value of $VARIABLE or --option, or NULL. An option without a value gives "". The
+ * caller frees the result. */
+char *node_settings_find(const struct node_settings *node, const char *setting);
+/* Returns whether a word of the node's entry point or command is this program. */
+bool node_settings_run(const struct node_settings *node, const char *program);
+/* Gives the drivers the first login of the system whose settings all exist on one of its nodes. */
+void node_settings_log_in(const struct experiment *experiment, const char *directory);
+
+#endif

@@ -1,0 +1,297 @@
+#include "chaos/experiment/system_file.h"
+
+#include <assert.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "chaos/experiment/image.h"
+#include "chaos/experiment/reader.h"
+#include "chaos/experiment/type.h"
+#include "chaos/experiment/write.h"
+#include "proxy/base/array.h"
+
+enum { PATH_LENGTH_MAX = 1024, LIST_MAX = 32 };
+
+/* ---- trees ----------------------------------------------------------------------------------- */
+
+/* Aliases share their nodes, so these functions never change a node that they did not create. */
+static struct document_node *add_at(struct document *document, enum document_kind kind,
+                                    const struct document_node *place)
+{
+    struct document_node *node = document_add(document, kind);
+    node->file = place->file;
+    node->line = place->line;
+    node->column = place->column;
+    return node;
+}
+
+static struct document_node *add_text(struct document *document, const char *text,
+                                      const struct document_node *place)
+{
+    struct document_node *node = add_at(document, DOCUMENT_SCALAR, place);
+    node->text = memory_copy_text(text);
+    return node;
+}
+
+static struct document_node *get(const struct document_node *map, const char *key)
+{
+    for (size_t i = 0; map && map->kind == DOCUMENT_MAP && i < map->count; i += 2)
+        if (strcmp(map->items[i]->text, key) == 0)
+            return map->items[i + 1];
+    return NULL;
+}
+
+/* Returns a copy of the map in which the key has this value. NULL removes the key. */
+static struct document_node *with(struct document *document, const struct document_node *map,
+                                  const char *key, struct document_node *value)
+{
+    struct document_node *copy = add_at(document, DOCUMENT_MAP, map);
+    for (size_t i = 0; i < map->count; i += 2) {
+        bool matches = strcmp(map->items[i]->text, key) == 0;
+        if (matches && !value)
+            continue;
+        document_append(copy, map->items[i]);
+        document_append(copy, matches ? value : map->items[i + 1]);
+    }
+    if (value && !get(map, key)) {
+        document_append(copy, add_text(document, key, value));
+        document_append(copy, value);
+    }
+    return copy;
+}
+
+/* Maps are merged key by key, and an empty value removes its key. Either side may be NULL. */
+/* NOLINTNEXTLINE(misc-no-recursion): The depth is limited by DOCUMENT_DEPTH_MAX. */
+static struct document_node *lay_over(struct document *document, struct document_node *base,
+                                      struct document_node *own)
+{
+    if (!own || !base || own->kind != DOCUMENT_MAP || base->kind != DOCUMENT_MAP)
+        return own ?: base;
+    struct document_node *merged = add_at(document, DOCUMENT_MAP, own);
+    for (size_t i = 0; i < base->count; i++)
+        if (!get(own, base->items[i - i % 2]->text))
+            document_append(merged, base->items[i]);
+    for (size_t i = 0; i < own->count; i += 2) {
+        struct document_node *value = own->items[i + 1], *below = get(base, own->items[i]->text);
+        if (value->empty && below)
+            continue;
+        document_append(merged, own->items[i]);
+        document_append(merged, lay_over(document, below, value));
+    }
+    return merged;
+}
+
+/* Adds the nodes of a text to the document. They get the position of `place`, or else keep their
+ * own in `file`. */
+static int import(struct document *document, const char *text, const char *file,
+                  const struct document_node *place, struct document_node **root,
+                  struct error *error)
+{
+    struct document other;
+    int result = document_parse(text, strlen(text), file, &other, error);
+    for (size_t i = 0; i < other.node_count; i++) {
+        struct document_node *node = other.nodes[i];
+        node->file = place ? place->file : file;
+        node->line = place ? place->line : node->line;
+        node->column = place ? place->column : node->column;
+        ARRAY_PUSH(document->nodes, document->node_count, document->node_capacity, node);
+    }
+    *root = other.root ?: add_text(document, "", &(struct document_node){.line = 1, .column = 1});
+    (*root)->file = place ? place->file : file;
+    free(other.nodes);
+    return result;
+}
+
+/* ---- resolving ------------------------------------------------------------------------------- */
+
+static const struct system_bundle *find_bundle(const char *name)
+{
+    for (size_t i = 0; i < system_bundle_count; i++)
+        if (strcmp(system_bundles[i].name, name) == 0)
+            return &system_bundles[i];
+    return NULL;
+}
+
+static bool is_driver(const char *name)
+{
+    for (enum experiment_system i = 0; i < EXPERIMENT_SYSTEMS; i++)
+        if (strcmp(system_type_of(i)->name, name) == 0)
+            return true;
+    return false;
+}
+
+static bool is_path(const char *name)
+{
+    const char *suffix = strrchr(name, '.') ?: "";
+    return strchr(name, '/') || strcmp(suffix, ".yaml") == 0 || strcmp(suffix, ".yml") == 0;
+}
+
+static int refuse_name(const struct reader *reader, const struct document_node *node)
+{
+    const char **names = NULL;
+    struct text choice = {0};
+    size_t count = 0;
+    for (size_t i = 0; i < system_bundle_count; i++)
+        ARRAY_APPEND(names, count, system_bundles[i].name);
+    for (enum experiment_system i = 0; i < EXPERIMENT_SYSTEMS; i++)
+        if (!find_bundle(system_type_of(i)->name))
+            ARRAY_APPEND(names, count, system_type_of(i)->name);
+    const char *nearest = reader_nearest(node->text, names, count);
+    int result = nearest
+                     ? reader_refuse(reader, node, "unknown system '%.60s': did you mean %s?",
+                                     node->text, nearest)
+                     : reader_refuse(reader, node,
+                                     "unknown system '%.60s': write %s, which works with any other "
+                                     "system, or name your own system file, as in ./mydb.yaml",
+                                     node->text, reader_append_choice(&choice, names, count));
+    text_free(&choice);
+    free(names);
+    return result;
+}
+
+static int check_detect(const struct reader *reader, const struct document_node *map)
+{
+    static const char *const keys[] = {"images", "programs", "unless", "joins", "durable"};
+    const char *text;
+    int result = reader_check_map(reader, map, "detect", keys, sizeof(keys) / sizeof(keys[0]), 0);
+    for (size_t i = 1; !result && i < map->count; i += 2) {
+        const struct document_node *list = map->items[i];
+        result = reader_check_list(reader, list, map->items[i - 1]->text, 0, LIST_MAX);
+        for (size_t k = 0; !result && k < list->count; k++)
+            result = reader_line(reader, list->items[k], "an entry", PATH_LENGTH_MAX, &text);
+    }
+    return result;
+}
+
+static int check_keys(const struct reader *reader, const struct document_node *map)
+{
+    static const char *const keys[] = {"from",   "nodes",  "name",   "driver", "port",    "login",
+                                       "client", "leader", "advice", "detect", "workload"};
+    return reader_check_map(reader, map, "a system", keys, sizeof(keys) / sizeof(keys[0]), 0);
+}
+
+/* Leaves *map at NULL if the user's file is awaited. Only an experiment can name such a file, and
+ * no bundled file leads back to itself, so the recursion ends. */
+/* NOLINTNEXTLINE(misc-no-recursion) */
+static int resolve(const struct reader *reader, const char *source, struct document *document,
+                   struct document_node **map)
+{
+    const struct document_node *from = get(*map, "from");
+    struct document_node *base = NULL;
+    const char *name = "";
+    int result = check_keys(reader, *map);
+    if (result || !from || (result = reader_line(reader, from, "system", PATH_LENGTH_MAX, &name)))
+        return result;
+    if (is_path(name) && from->file)
+        return reader_refuse(reader, from, "a system file can only build on a bundled system");
+    if (is_path(name)) {
+        struct system_file *file = &reader->experiment->system_file;
+        file->path = memory_copy_text(name);
+        file->source = source ? memory_copy_text(source) : NULL;
+        result = source ? import(document, source, file->path, NULL, &base, reader->error) : 0;
+    } else if (find_bundle(name)) {
+        result = import(document, find_bundle(name)->text, name, from, &base, reader->error);
+    } else if (is_driver(name)) {
+        base = with(document, add_at(document, DOCUMENT_MAP, from), "driver",
+                    add_text(document, name, from));
+    } else {
+        return refuse_name(reader, from);
+    }
+    if (!result && base)
+        result = resolve(reader, NULL, document, &base);
+    *map = base ? lay_over(document, base, with(document, *map, "from", NULL)) : NULL;
+    return result;
+}
+
+const struct document_node *system_file_open(const struct system_bundle *bundle,
+                                             struct document *document)
+{
+    struct error error = {0};
+    struct document_node *map;
+    int result = import(document, bundle->text, bundle->name, NULL, &map, &error)
+                     ?: resolve(&(struct reader){.error = &error}, NULL, document, &map);
+    assert(result == 0);
+    (void)result;
+    return map;
+}
+
+/* ---- the ordinary keys ----------------------------------------------------------------------- */
+
+static bool names_client_port(const struct document_node *cluster)
+{
+    const struct document_node *overrides = get(cluster, "overrides");
+    for (size_t i = 1; overrides && i < overrides->count; i += 2)
+        if (get(get(overrides->items[i], "ports"), "client"))
+            return true;
+    return get(get(cluster, "ports"), "client") != NULL;
+}
+
+/* The default port is the last entry. The experiment may already have another name for it. */
+static struct document_node *add_port(struct document *document, struct document_node *cluster,
+                                      struct document_node *port)
+{
+    struct document_node *ports = get(cluster, "ports") ?: add_at(document, DOCUMENT_MAP, port);
+    port = port->kind == DOCUMENT_LIST && port->count ? port->items[port->count - 1] : port;
+    if (ports->kind != DOCUMENT_MAP || names_client_port(cluster))
+        return cluster;
+    for (size_t i = 1; port->text && i < ports->count; i += 2)
+        if (strcmp(ports->items[i]->text ?: "", port->text) == 0)
+            return cluster;
+    return with(document, cluster, "ports", with(document, ports, "client", port));
+}
+
+/* Like the default workload of a nemesis, that of a system yields to probes. */
+static void replace_cluster(struct document *document, struct document_node *cluster)
+{
+    struct document_node *root = with(document, document->root, "cluster", cluster);
+    struct document_node *workload = get(get(cluster, "system"), "workload");
+    bool takes_default = get(root, "nemesis") && !get(root, "workload") && !get(root, "probes");
+    document->root = takes_default ? with(document, root, "workload", workload) : root;
+}
+
+int system_file_apply(const struct reader *reader, const char *source, struct document *document)
+{
+    struct document_node *cluster = get(document->root, "cluster"),
+                         *system = get(cluster, "system");
+    if (!system || system->kind == DOCUMENT_LIST || system->empty)
+        return 0;
+    /* The name of a driver is complete without a file, which only adds what images need. */
+    bool is_plain = system->text && is_driver(system->text);
+    if (is_plain && !(find_bundle(system->text) && experiment_names_image(cluster)))
+        return 0;
+    if (system->text)
+        system = with(document, add_at(document, DOCUMENT_MAP, system), "from", system);
+    int result = resolve(reader, source, document, &system);
+    if (!result && get(system, "detect"))
+        result = check_detect(reader, get(system, "detect"));
+    if (result || !system)
+        return result;
+    system = with(document, system, "detect", NULL);
+    if (!is_plain) {
+        struct text definition = {0};
+        experiment_write_value(system, &definition);
+        reader->experiment->system_file.definition = definition.data;
+    }
+    cluster = with(document, cluster, "system", system);
+    cluster = with(document, cluster, "client",
+                   lay_over(document, get(system, "client"), get(cluster, "client")));
+    cluster = with(document, cluster, "leader", get(cluster, "leader") ?: get(system, "leader"));
+    bool has_ports = get(cluster, "ports") || get(get(document->root, "workload"), "port");
+    if (get(system, "port") && !(is_plain && has_ports))
+        cluster = add_port(document, cluster, get(system, "port"));
+    replace_cluster(document, cluster);
+    return 0;
+}
+
+int system_file_restore(const struct experiment *experiment, struct document *document,
+                        struct error *error)
+{
+    const char *definition = experiment->system_file.definition;
+    struct document_node *cluster = get(document->root, "cluster"), *system;
+    if (!definition)
+        return 0;
+    int result = import(document, definition, "system", cluster, &system, error);
+    if (!result)
+        replace_cluster(document, with(document, cluster, "system", system));
+    return result;
+}

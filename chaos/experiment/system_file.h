@@ -1,0 +1,79 @@
+/* A system file says how to talk to a kind of server. chaos/doc/SYSTEMS.md describes the format.
+ *
+ * Theory of operation. The key `system` is a map, and a name or a path is short for {from: NAME}.
+ * system_file_apply lays that map over the file that `from` names, and copies the result into the
+ * ordinary keys of the experiment: `client`, `leader`, `ports` and `workload`. The reader of the
+ * cluster then takes the remaining keys from the map.
+ *
+ * The parser does no I/O, so an experiment that names the user's own file is parsed twice. The
+ * first pass reports the path, and the second gets the text in `struct experiment_overrides`.
+ * Generated files contain the resulting map, so that they do not change with any system file. */
+#ifndef SEVER_CHAOS_EXPERIMENT_SYSTEM_FILE_H
+#define SEVER_CHAOS_EXPERIMENT_SYSTEM_FILE_H
+
+#include <stdbool.h>
+#include <stddef.h>
+
+#include "proxy/base/error.h"
+
+struct document;
+struct document_node;
+struct experiment;
+struct reader;
+
+enum system_login_part { LOGIN_USER, LOGIN_PASSWORD, LOGIN_DATABASE, LOGIN_PARTS };
+
+struct system_login { /* Each part is NULL, a literal value, or the name of a setting. */
+    char *parts[LOGIN_PARTS];
+};
+
+struct system_file {
+    char *path;       /* the user's own file, or NULL */
+    char *source;     /* Its text is NULL after the first pass. */
+    char *definition; /* the resulting map as YAML, or NULL for the plain name of a driver */
+    char *advice;     /* It follows a lost write, and may be NULL. */
+    struct system_login *logins;
+    size_t login_count;
+};
+
+static inline bool system_file_is_awaited(const struct system_file *file)
+{
+    return file->path && !file->source;
+}
+
+/* A setting is a variable of a node, as in $PGPORT, or an option, as in --port. */
+static inline bool system_file_is_setting(const char *text)
+{
+    return text[0] == '$' || (text[0] == '-' && text[1] == '-');
+}
+
+/* Resolves the cluster's key `system`. `source` is the text of the user's file, or NULL. Call it
+ * after the variables and the stack have been applied. */
+int system_file_apply(const struct reader *reader, const char *source, struct document *document);
+/* Puts the experiment's definition into the document from which the experiment was read. */
+int system_file_restore(const struct experiment *experiment, struct document *document,
+                        struct error *error);
+
+/* These read the resolved key `system`. Its `nodes` are read after `without_clients`. */
+int experiment_read_system(const struct reader *reader, const struct document_node *node);
+int experiment_read_system_nodes(const struct reader *reader, const struct document_node *node);
+void system_file_free(struct system_file *file);
+
+/* ---- the bundled files ----------------------------------------------------------------------- */
+
+struct system_bundle {
+    const char *name, *text;
+};
+
+extern const struct system_bundle system_bundles[];
+extern const size_t system_bundle_count;
+
+/* Returns the resolved map of a bundled file, which belongs to the document. */
+const struct document_node *system_file_open(const struct system_bundle *bundle,
+                                             struct document *document);
+/* Returns whether the map's `detect` lists the image, whose name may have a registry and a tag. */
+bool system_file_has_image(const struct document_node *system, const char *image);
+/* Returns whether any bundled file lists the image. */
+bool system_file_is_store(const char *image);
+
+#endif

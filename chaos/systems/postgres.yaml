@@ -1,0 +1,19 @@
+name: PostgreSQL
+driver: postgres
+port: [--port, $PGPORT, $POSTGRESQL_PORT_NUMBER, 5432]
+login:
+  # In Bitnami's image, only the user postgres may create tables in every database.
+  - {user: postgres, password: $POSTGRESQL_POSTGRES_PASSWORD}
+  - {user: $POSTGRESQL_USERNAME, password: $POSTGRESQL_PASSWORD, database: $POSTGRESQL_DATABASE}
+  - {user: postgres, password: $POSTGRESQL_PASSWORD}
+  - {user: $POSTGRES_USER, password: $POSTGRES_PASSWORD}
+  - {user: postgres, password: $POSTGRES_PASSWORD}
+  - {user: $POSTGRES_USER}
+advice: >-
+  PostgreSQL usually loses commits because fsync or synchronous_commit is off, because its data is on
+  a tmpfs, or because a standby took over that was not in synchronous_standby_names.
+detect:
+  images: [postgres, postgresql, postgresql-repmgr, example-postgres, postgis, pgvector,
+           pgvecto-rs, timescaledb, timescaledb-ha, pgautoupgrade]
+  programs: [postgres]
+  joins: [$POSTGRESQL_MASTER_HOST, $REPMGR_PRIMARY_HOST, --primary_conninfo]

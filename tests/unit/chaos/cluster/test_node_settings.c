@@ -1,0 +1,97 @@
+/* Tests where the login of a system is found. */
+#include "tests/lib/test.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "chaos/cluster/node_settings.h"
+#include "chaos/driver/driver.h"
+
+static void assert_login(const char *system, const char *keys, const char *expected)
+{
+    struct text text = {0}, found = {0};
+    struct experiment experiment;
+    struct error error = {0};
+    text_append(&text,
+                "nemesis: random\ncluster:\n  nodes: [app, db]\n  image: x\n"
+                "  system: {from: %s, nodes: [db]}\n  overrides:\n"
+                "    app: {environment: {POSTGRES_USER: other, REDIS_PASSWORD: other}}\n"
+                "    db: {%s}\n",
+                system, keys);
+    if (experiment_parse(text.data, text.length, "t.yaml", &experiment, &error) < 0)
+        fail_msg("%s: %s", error.place, error.message);
+    node_settings_log_in(&experiment, "/nonexistent");
+    text_append(&found, "%s/%s/%s", driver_user() ?: "", driver_password() ?: "",
+                driver_database() ?: "");
+    assert_string_equal(text_get(&found), expected);
+    experiment_free(&experiment);
+    text_free(&found);
+    text_free(&text);
+}
+
+static void the_first_complete_login_of_the_systems_own_nodes_is_used(void **state)
+{
+    (void)state;
+    assert_login("postgres", "environment: {POSTGRES_USER: shop, POSTGRES_PASSWORD: 'a{{b}}'}",
+                 "shop/a{b}/");
+    assert_login("postgres", "environment: {POSTGRES_USER: '', POSTGRES_PASSWORD: p}",
+                 "postgres/p/");
+    assert_login("postgres", "environment: {POSTGRES_USER: shop}", "shop//");
+    assert_login("postgres",
+                 "environment: {POSTGRESQL_USERNAME: u, POSTGRESQL_PASSWORD: p, "
+                 "POSTGRESQL_DATABASE: d}",
+                 "u/p/d");
+    assert_login("postgres", "command: postgres", "//");
+}
+
+static void a_variable_may_be_in_a_mounted_file(void **state)
+{
+    (void)state;
+    assert_login("postgres",
+                 "environment: {POSTGRES_PASSWORD_FILE: /run/secrets/key}, image: {name: x, "
+                 "volumes: [{path: /run/secrets/k, content: no}, "
+                 "{path: /run/secrets/key, content: \"two words\\n\"}]}",
+                 "postgres/two words/");
+}
+
+static void an_option_may_be_in_a_command_a_script_a_variable_or_a_file(void **state)
+{
+    (void)state;
+    assert_login("redis", "command: [redis-server, --requirepass, 'a b']", "/a b/");
+    assert_login("redis", "command: [--requirepass=a]", "/a/");
+    assert_login("redis", "command: [redis-server, --requirepass, '', --port, 1]", "//");
+    assert_login("redis", "command: [redis-server, --requirepass-file, a]", "//");
+    assert_login("redis", "command: [sh, -c, \"redis-server --requirepass 'a b'; true\"]", "/a b/");
+    assert_login("redis",
+                 "command: [sh, -c, 'redis-server --requirepass \"${KEY:?}\"'], "
+                 "environment: {KEY: a}",
+                 "/a/");
+    assert_login("redis", "environment: {REDIS_ARGS: --save 1 1 --requirepass a}", "/a/");
+    assert_login("redis",
+                 "image: {name: x, volumes: [{path: /etc/r.conf, content: "
+                 "\"requirepass old\\r\\n  requirepass a\\r\\n# requirepass no\\n\"}]}",
+                 "/a/");
+}
+
+static void the_environment_of_sever_takes_precedence(void **state)
+{
+    (void)state;
+    const char *keys = "environment: {POSTGRES_USER: shop, POSTGRES_PASSWORD: p}";
+    setenv("SEVER_PASSWORD", "given", 1);
+    driver_take_login();
+    assert_login("postgres", keys, "shop/given/");
+    setenv("SEVER_USER", "me", 1);
+    driver_take_login();
+    assert_login("postgres", keys, "me//");
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(the_first_complete_login_of_the_systems_own_nodes_is_used),
+        cmocka_unit_test(a_variable_may_be_in_a_mounted_file),
+        cmocka_unit_test(an_option_may_be_in_a_command_a_script_a_variable_or_a_file),
+        cmocka_unit_test(the_environment_of_sever_takes_precedence),
+    };
+    return cmocka_run_group_tests_name("node settings", tests, NULL, NULL);
+}
