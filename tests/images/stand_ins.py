@@ -76,6 +76,21 @@ def etcd():
                     "ExposedPorts": {"2379/tcp": {}, "2380/tcp": {}}}
 
 
+def application():
+    """This is Debian's Python with libpq and application.py."""
+    python = Path("/usr/bin/python3").resolve()
+    home = Path("/usr/lib") / python.name
+    libpq = next(Path("/usr/lib").glob("*/libpq.so.5"))
+    runtime = oci.Layer().copy(python, "/usr/bin/python3").copy(libpq)
+    for path in sorted(home.iterdir()):
+        if path.exists() and not path.name.startswith(("config-", "test", "lib2to3")):
+            runtime.copy(path)
+    runtime.libraries(python, libpq, *home.glob("lib-dynload/*.so"))
+    program = oci.Layer().copy(PROGRAMS / "application.py", "/app/application.py")
+    return [*debian(), runtime, program], {
+        "Cmd": ["python3", "/app/application.py"], "User": "app", "ExposedPorts": {"8000/tcp": {}}}
+
+
 def jvm():
     tools = Path(oci.find_program("javac")).resolve().parent
     with tempfile.TemporaryDirectory() as scratch:
@@ -99,7 +114,8 @@ def musl():
                                    "ExposedPorts": {"7000/tcp": {}}}
 
 
-IMAGES = {image.__name__: image for image in (busybox, shell, redis, postgres, etcd, musl, jvm)}
+IMAGES = {image.__name__: image
+          for image in (busybox, shell, redis, postgres, etcd, application, musl, jvm)}
 
 
 def build(directory, tag):

@@ -3,6 +3,10 @@
 # that listens only on its Unix socket.
 set -eu
 case $1 in -*) set -- postgres "$@" ;; postgres) ;; *) exec "$@" ;; esac
+if [ -n "${POSTGRES_PASSWORD_FILE-}" ]; then
+    POSTGRES_PASSWORD=$(<"$POSTGRES_PASSWORD_FILE")
+    export POSTGRES_PASSWORD POSTGRES_PASSWORD_FILE=
+fi
 mkdir -p "$PGDATA"
 chmod 700 "$PGDATA" || true
 if [ "$(id -u)" = 0 ]; then

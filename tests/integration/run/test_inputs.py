@@ -158,3 +158,18 @@ def test_a_namespace_limit_suggests_virtual_time():
     assert ('--virtual' in output) == (os.uname().machine == 'x86_64')
     write(cluster={'network': 'lab', 'nodes': 9, 'subnet': '10.9.0.0/29'})
     assert '--virtual' not in run(CANNOT_RUN)
+
+
+def test_a_replay_needs_no_system_file_any_more():
+    Path('systems').mkdir()
+    Path('systems/files.yaml').write_text(
+        'client: {add: "echo {value} >>{dir}/set", final: "touch {dir}/set; cat {dir}/set"}\n'
+        'workload: {kind: set, clients: 1, rate: 20}\n')
+    Path('e.yaml').write_text(
+        'duration: 2s\nnemesis: {faults: [kill], interval: 100ms, quiet: 500ms}\n'
+        'cluster: {network: lab, nodes: 1, command: sleep 1000, system: systems/files.yaml}\n')
+    sever(PASS, 'run e.yaml --search 1 --out found')
+    sever(PASS, 'run e.yaml --out first')
+    Path('systems/files.yaml').unlink()
+    assert 'systems/files.yaml: No such file' in sever(CANNOT_RUN, 'run e.yaml')
+    assert 'no acknowledged write lost' in sever(PASS, 'run first/replay.yaml --out again')

@@ -1,0 +1,82 @@
+"""Tests the experiments that `sever init` writes for the stores of a Compose file."""
+
+import json
+import os
+import subprocess
+from pathlib import Path
+
+import oci
+import yaml
+from harness import CANNOT_RUN, FAIL, PASS, skip, sever
+from test_compose import SECRET, setup_function  # noqa: F401
+
+REQUIRES = ["namespaces", "skopeo", "umoci", "busybox", "redis-server"]
+
+
+def init(**services):
+    """Returns the output, and the text of each store's experiment."""
+    Path("compose.yaml").write_text(json.dumps({"services": services}))
+    output = sever(PASS, "init", "compose.yaml")
+    return output, {path.stem[len("chaos-"):]: path.read_text() for path in Path().glob("chaos-*")}
+
+
+def system_of(text):
+    return yaml.safe_load(text)["cluster"]["system"]
+
+
+def test_each_store_gets_a_valid_experiment_without_its_password():
+    output, files = init(
+        app={"image": "shop", "ports": [{"target": 80}]},
+        db={"image": "postgres:16", "environment": {"POSTGRES_PASSWORD": "${PASSWORD}",
+                                                    "PGPORT": "5433"}},
+        backup={"image": "postgres:16", "command": ["sh", "-c", "pg_dump shop; sleep 1d"]},
+        cache={"image": "docker.io/valkey/valkey:8"},
+        shard={"image": "redis", "command": ["--cluster-enabled", "yes"]})
+    assert {name: system_of(text) for name, text in files.items()} == {
+        "db": {"from": "postgres", "nodes": ["db"], "port": 5433},
+        "cache": {"from": "valkey", "nodes": ["cache"]}}
+    assert "Found PostgreSQL in db" in output and "assumes that it is a cache" in output
+    assert "backup has the image of PostgreSQL" in output and "--cluster-enabled" in output
+    assert all("power-off" in text and "canary" not in text for text in files.values())
+    assert yaml.safe_load(files["cache"])["expect"] == ["serves again"]
+    assert "3 valid" in sever(PASS, "validate", ".")
+
+
+def test_equal_images_are_replicas_only_if_their_settings_say_so():
+    Path("second.conf").write_text("# replicaof queue 6379\nreplicaof primary.internal 6379\n")
+    mount = {"type": "bind", "source": f"{os.getcwd()}/second.conf", "target": "/r.conf"}
+    _, files = init(
+        first={"image": "redis", "command": ["redis-server", "--slaveof", "main", "6379"]},
+        second={"image": "redis", "command": ["redis-server", "/r.conf"], "volumes": [mount]},
+        main={"image": "redis", "hostname": "primary.internal", "command": ["--appendonly", "yes"]},
+        queue={"image": "redis", "command": ["--appendonly", "no"]})
+    assert {name: sorted(system_of(text)["nodes"]) for name, text in files.items()} == {
+        "first": ["first", "main", "second"], "queue": ["queue"]}
+    assert "partition" in files["first"] and "is a cache" not in files["first"]
+    assert "separate stores" in files["queue"] and "is a cache" in files["queue"]
+    assert "3 valid" in sever(PASS, "validate", ".")
+
+
+def test_nothing_is_written_if_one_file_exists():
+    Path("chaos-db.yaml").write_text("mine")
+    Path("compose.yaml").write_text(json.dumps({"services": {"db": {"image": "postgres"}}}))
+    assert "chaos-db.yaml: this file already exists" in sever(CANNOT_RUN, "init", "compose.yaml")
+    assert not Path("chaos.yaml").exists() and Path("chaos-db.yaml").read_text() == "mine"
+
+
+def test_a_lost_write_names_the_setting_and_its_replay_has_no_password():
+    if not os.access("/dev/fuse", os.W_OK):
+        skip("this needs permission to open /dev/fuse")
+    layers = [*oci.small(), oci.Layer().programs("redis-server").directory("/data")]
+    image = oci.write(Path("redis").resolve(), "7", layers, Entrypoint=["redis-server"],
+                      WorkingDir="/data")
+    _, files = init(db={"image": image, "command": [
+        "--appendonly", "yes", "--appendfsync", "no", "--requirepass", "${PASSWORD}"]})
+    experiment = yaml.safe_load(files["db"])
+    experiment["nemesis"] = {"faults": ["kill"], "interval": "100ms", "quiet": "500ms"}
+    experiment["timeline"] = [{"at": "1s", "power-off": "db", "for": "100ms"}]
+    Path("short.yaml").write_text(yaml.safe_dump(experiment | {"duration": "3s"}))
+    result = sever(FAIL, "run", "short.yaml", "--out", "run", "--json")
+    assert any("appendfsync always" in warning for warning in result["warnings"]), result
+    assert "driver: redis" in Path("run/replay.yaml").read_text()
+    assert subprocess.call(["grep", "-rF", "--exclude-dir=data", SECRET, "run"]) == 1
