@@ -62,9 +62,11 @@ static int store(const struct disk *disk, struct disk_file *file, const char *by
                             : store_size(disk, file, size);
     if (!disk->medium)
         memcpy(file->memory + offset, bytes, end - offset);
-    if (!code)
-        file->durable_size = file->valid_size = size;
-    return code;
+    if (code)
+        return code;
+    file->durable_size = file->valid_size = size;
+    disk_trace_store(disk, file, offset, end);
+    return 0;
 }
 
 static struct disk_page *find_page(const struct disk_file *file, uint64_t offset)
@@ -152,6 +154,8 @@ int disk_write_back(struct disk *disk, struct disk_file *file)
                                         file->pages[i]->offset);
     if (!code && !(code = store_size(disk, file, file->size)))
         drop_pages(disk, file, UINT64_MAX, true);
+    if (!code)
+        disk_trace_store_size(disk, file, true);
     if (disk->cached_bytes < cached_bytes)
         disk->spare_file = file->number;
     file->resized_size = 0;
@@ -235,13 +239,19 @@ int disk_write(struct disk *disk, struct disk_file *file, const void *bytes, siz
     int code = disk_affects(disk, DISK_WRITE_ERROR, file)
                    ? -EIO
                    : disk_reserve(disk, file, offset + length);
-    for (size_t done = 0, part; !code && done < length; done += part) {
+    bool overwrites = offset < file->valid_size;
+    size_t done = 0, stored = 0;
+    for (size_t part; !code && done < length; done += part) {
         part = MINIMUM(length - done, DISK_PAGE - (offset + done) % DISK_PAGE);
         code =
             write_page(disk, file, bytes ? (const char *)bytes + done : NULL, part, offset + done);
         disk->counters.written_bytes += part;
         file->was_written = true;
+        stored = file->page_index.count ? stored : done + part; /* The memory bound was reached. */
     }
+    disk_trace_write(disk, file, offset, done, overwrites);
+    if (stored)
+        disk_trace_store(disk, file, offset, offset + stored);
     return code;
 }
 
@@ -259,6 +269,7 @@ void disk_resize(struct disk *disk, struct disk_file *file, uint64_t size)
 {
     if (size == file->size)
         return;
+    disk_trace_resize(disk, file, size);
     list_cached(disk, file);
     file->resized_size = size;
     if (!disk->options.strict_names)
@@ -289,7 +300,11 @@ void disk_close(struct disk *disk, struct disk_file *file)
 static int commit_size(const struct disk *disk, struct disk_file *file, uint64_t size)
 {
     int code = store_size(disk, file, file->valid_size);
-    return code || size <= file->durable_size ? code : store_size(disk, file, size);
+    if (!code && size > file->durable_size)
+        code = store_size(disk, file, size);
+    if (!code)
+        disk_trace_store_size(disk, file, file->durable_size >= file->resized_size);
+    return code;
 }
 
 int disk_commit_sizes(struct disk *disk)
@@ -388,4 +403,18 @@ int64_t disk_count_unsynced(struct disk *disk, struct disk_file *file)
             count += page->offset + k >= file->durable_size || stored[k] != page->bytes[k];
     }
     return count;
+}
+
+unsigned disk_find_unchanged(const struct disk *disk, const struct disk_file *file, uint64_t offset)
+{
+    const struct disk_page *page = find_page(file, offset);
+    char stored[DISK_PAGE];
+    unsigned unchanged = 0;
+    if (!page || load(disk, file, stored, DISK_PAGE, offset, file->valid_size))
+        return 0;
+    for (size_t start = 0; start < DISK_PAGE; start += DISK_SECTOR)
+        if (MINIMUM(offset + start + DISK_SECTOR, file->size) <= file->valid_size &&
+            memcmp(stored + start, page->bytes + start, DISK_SECTOR) == 0)
+            unchanged |= 1U << start / DISK_SECTOR;
+    return unchanged;
 }

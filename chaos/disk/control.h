@@ -6,13 +6,18 @@
  * durable. Descriptor 0 is the mounted /dev/fuse, and descriptor 1 is a SOCK_SEQPACKET socket. The
  * server answers each request on it with one response, and sends a first response by itself when it
  * has read the directory. After a power loss it leaves what survived in the directory, responds,
- * and exits. At the end of its input, on SIGTERM, or when the file system is unmounted, it leaves
- * everything there and exits. It exits with status 1 and a message if it fails. */
+ * sends a struct disk_trace without its unused entries, and exits. At the end of its input, on
+ * SIGTERM, or when the file system is unmounted, it leaves everything there and exits. It exits
+ * with status 1 and a message if it fails. */
 #ifndef SEVER_CHAOS_DISK_CONTROL_H
 #define SEVER_CHAOS_DISK_CONTROL_H
 
 #include "chaos/disk/model.h"
 #include "chaos/disk/sync_class.h"
+#include "chaos/disk/trace.h"
+
+/* This subdirectory exists until the server has left all files in its working directory. */
+#define DISK_STORE ".sever-disk"
 
 /* This ioctl, _IO('S', 0x59), syncs the whole file system. It works on any file or directory. */
 enum { DISK_IOCTL_SYNC = 0x5359 };

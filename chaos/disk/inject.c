@@ -76,6 +76,7 @@ static int tear_metadata(struct disk *disk, uint64_t seed, struct disk_effect *e
 
 static int power_off(struct disk *disk, const struct disk_fault *fault, struct disk_effect *effect)
 {
+    disk_trace_begin_loss(disk);
     effect->missed = fault->path[0];
     if (fault->path[0])
         disk_commit_names(disk, NULL);
@@ -87,6 +88,7 @@ static int power_off(struct disk *disk, const struct disk_fault *fault, struct d
         if (disk->files[i])
             disk_revert_contents(disk, disk->files[i]);
     }
+    disk_trace_end_loss(disk);
     effect->names = disk_revert_names(disk);
     disk->counters = (struct disk_counters){.affected = disk->counters.affected};
     return code;
@@ -133,6 +135,7 @@ static int damage(struct disk *disk, const struct disk_fault *fault, struct disk
     uint64_t used = used_size(disk, file), offset = random_below(random_next(&random), used);
     uint64_t bytes = MINIMUM(fault->bytes, file->size);
     int code = 0;
+    disk_trace_pause(disk, true);
     if (fault->kind == DISK_TRUNCATE) {
         uint64_t end = file->size - bytes < used ? file->size : used;
         offset = bytes ? end - MINIMUM(bytes, end) : offset;
@@ -149,6 +152,7 @@ static int damage(struct disk *disk, const struct disk_fault *fault, struct disk
         disk->counters = effect->counters;
         file->was_written = was_written;
     }
+    disk_trace_pause(disk, false);
     add_loss(disk, file, bytes, effect);
     effect->files[0].offset = offset;
     effect->damaged = file->number;

@@ -16,6 +16,8 @@ void disk_set_entry(struct disk_file *directory, struct disk_entry *entry, struc
 
 /* Returns a new group for the name changes of one system call. */
 size_t disk_begin_group(struct disk *disk);
+/* Returns the same number for all groups that survive together. */
+size_t disk_find_group(struct disk *disk, size_t group);
 /* Adds an entry that is about to change to the newest group. */
 void disk_group_entry(struct disk *disk, struct disk_entry *entry, size_t group);
 /* Adds the unsynced names on the path to a directory to the newest group. */
@@ -43,5 +45,32 @@ int64_t disk_tear(struct disk *disk, struct disk_file *file, uint64_t seed);
 int64_t disk_count_unsynced(struct disk *disk, struct disk_file *file);
 /* Discards the unsynced changes to the file's size and contents. */
 void disk_revert_contents(struct disk *disk, struct disk_file *file);
+/* Returns one bit for each sector of a cached page whose contents the medium has already. */
+unsigned disk_find_unchanged(const struct disk *disk, const struct disk_file *file,
+                             uint64_t offset);
+
+/* The following functions inform the trace (trace.h), and do nothing if the disk has none. */
+void disk_trace_free(struct disk *disk);
+/* A paused trace gets no new entries. */
+void disk_trace_pause(struct disk *disk, bool is_paused);
+void disk_trace_write(struct disk *disk, const struct disk_file *file, uint64_t offset,
+                      uint64_t length, bool overwrites);
+/* The file must still have its old size. */
+void disk_trace_resize(struct disk *disk, const struct disk_file *file, uint64_t size);
+/* Follows a change of names in the newest group. `from` is NULL for a new name, and `to` for a
+ * removal. */
+void disk_trace_names(struct disk *disk, const struct disk_file *from, const char *old_name,
+                      const struct disk_file *to, const char *new_name);
+/* The medium has got these bytes. */
+void disk_trace_store(const struct disk *disk, const struct disk_file *file, uint64_t offset,
+                      uint64_t end);
+/* The medium has got the file's truncations, and possibly its latest size. */
+void disk_trace_store_size(const struct disk *disk, const struct disk_file *file, bool is_latest);
+/* The names of this directory are durable, or those of all if it is NULL. */
+void disk_trace_store_names(const struct disk *disk, const struct disk_file *directory);
+void disk_trace_store_group(struct disk *disk, size_t group);
+void disk_trace_begin_loss(struct disk *disk);
+/* This comes after disk_mark_survivors, and before disk_revert_names. */
+void disk_trace_end_loss(struct disk *disk);
 
 #endif

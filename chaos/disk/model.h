@@ -88,6 +88,7 @@ struct disk {
     /* A log that syncs every write reuses one page, without allocating it or reading it again. */
     struct disk_page *spare_page;
     uint64_t spare_file; /* The page has the durable contents of this file, unless it is 0. */
+    struct disk_tracer *tracer; /* See trace.h. This may be NULL. */
 };
 
 /* What a fault did. It contains no pointers, so it can be sent as it is. */
@@ -130,8 +131,8 @@ int disk_rename(struct disk *disk, struct disk_file *from, const char *old_name,
  * changes or neither. */
 void disk_leave_whiteout(struct disk *disk, struct disk_file *directory, const char *name,
                          uint32_t mode);
-/* Makes one new name durable, and no other. */
-void disk_commit_new_name(struct disk_file *directory, const char *name);
+/* Makes the name durable that disk_rename has just created, and no other. */
+void disk_commit_new_name(struct disk *disk, struct disk_file *directory, const char *name);
 /* Subtracts from file->holds, and frees the file if nothing refers to it any more. */
 void disk_release(struct disk *disk, struct disk_file *file, uint64_t holds);
 

@@ -47,6 +47,7 @@ void disk_free(struct disk *disk)
 {
     if (!disk)
         return;
+    disk_trace_free(disk);
     for (size_t i = 0; i < disk->file_count; i++)
         if (disk->files[i])
             free_file(disk, disk->files[i]);
@@ -144,6 +145,7 @@ int disk_link(struct disk *disk, struct disk_file *directory, const char *name,
     if (disk_lookup(directory, name))
         return -EEXIST;
     set_name(disk, directory, name, file, disk_begin_group(disk));
+    disk_trace_names(disk, NULL, NULL, directory, name);
     return 0;
 }
 
@@ -158,6 +160,7 @@ int disk_make(struct disk *disk, struct disk_file *directory, const char *name, 
         set_name(disk, directory, name, NULL, disk_begin_group(disk));
         return -ENOSPC;
     }
+    disk_trace_names(disk, NULL, NULL, directory, name);
     *made = file;
     return 0;
 }
@@ -168,6 +171,7 @@ int disk_unlink(struct disk *disk, struct disk_file *directory, const char *name
     if (!file || file->name_count)
         return file ? -ENOTEMPTY : -ENOENT;
     set_name(disk, directory, name, NULL, disk_begin_group(disk));
+    disk_trace_names(disk, directory, name, NULL, NULL);
     return 0;
 }
 
@@ -192,6 +196,7 @@ int disk_rename(struct disk *disk, struct disk_file *from, const char *old_name,
     set_name(disk, from, old_name, exchange ? other : NULL, group);
     set_name(disk, to, new_name, file, group);
     file->holds--;
+    disk_trace_names(disk, from, old_name, to, new_name);
     return 0;
 }
 
@@ -203,6 +208,8 @@ void disk_leave_whiteout(struct disk *disk, struct disk_file *directory, const c
 
 void disk_commit_names(struct disk *disk, struct disk_file *directory)
 {
+    if (directory ? directory->unsynced_count : disk->changed_count)
+        disk_trace_store_names(disk, directory);
     while (!directory && disk->changed_count) {
         struct disk_file *changed = disk->files[disk->changed[--disk->changed_count]];
         if (changed) {
@@ -234,13 +241,14 @@ void disk_commit_names(struct disk *disk, struct disk_file *directory)
     }
 }
 
-void disk_commit_new_name(struct disk_file *directory, const char *name)
+void disk_commit_new_name(struct disk *disk, struct disk_file *directory, const char *name)
 {
     struct disk_entry *entry = disk_find_entry(directory, name);
     if (entry->durable)
         return;
     entry->durable = entry->file;
     entry->file->durable_links++;
+    disk_trace_store_group(disk, disk->group_count);
 }
 
 static void mark_tree(struct disk_file *file)

@@ -7,7 +7,7 @@
 
 #include "proxy/base/array.h"
 
-static size_t find_root(struct disk *disk, size_t group)
+size_t disk_find_group(struct disk *disk, size_t group)
 {
     size_t *parents = disk->groups;
     while (parents[group - 1] != group) {
@@ -20,7 +20,7 @@ static size_t find_root(struct disk *disk, size_t group)
 static void join(struct disk *disk, const struct disk_entry *entry, size_t group)
 {
     if (entry && entry->group)
-        disk->groups[find_root(disk, entry->group) - 1] = group;
+        disk->groups[disk_find_group(disk, entry->group) - 1] = group;
 }
 
 size_t disk_begin_group(struct disk *disk)
@@ -57,12 +57,15 @@ uint64_t disk_keep_names(struct disk *disk, uint64_t seed)
             if (entry->durable == entry->file)
                 continue;
             bool lucky = !disk->options.strict_names || random_draw(seed, survives.count, 0) & 1;
-            if (*hash_table_at(&survives, (int64_t)find_root(disk, entry->group), lucky)) {
+            if (*hash_table_at(&survives, (int64_t)disk_find_group(disk, entry->group), lucky)) {
                 entry->durable = entry->file;
+                disk_trace_store_group(disk, entry->group);
                 kept++;
             }
         }
     }
+    if (!disk->options.strict_names) /* This includes the changes that cancel each other. */
+        disk_trace_store_names(disk, NULL);
     hash_table_free(&survives);
     return kept;
 }

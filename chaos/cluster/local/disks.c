@@ -24,6 +24,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "chaos/cluster/local/disk_trace.h"
 #include "chaos/cluster/local/images.h"
 #include "chaos/cluster/local/internal.h"
 #include "chaos/cluster/local/power.h"
@@ -541,6 +542,16 @@ bool cluster_doubt_power_losses(struct real_cluster *cluster, uint64_t written_n
     return cluster->local->blackout_ns > written_ns || (outside && !has_synced);
 }
 
+/* The server ends once it has sent the trace of a power loss. */
+static void await_trace(struct cluster_disk *disk, struct disk_trace *trace)
+{
+    struct pollfd wait = {.fd = disk->socket, .events = POLLIN};
+    trace->count = trace->omitted = 0;
+    if (TEMP_FAILURE_RETRY(poll(&wait, 1, TIMEOUT_MS)) == 1)
+        recv(disk->socket, trace, sizeof(*trace), 0);
+    await_server(disk);
+}
+
 /* An exiting process hands over the pages that it changed through a mapping, so that they count as
  * lost. The disk therefore loses power last, unless the wait would complete a held operation. */
 int cluster_complete_power_off(struct real_cluster *cluster, size_t i,
@@ -550,6 +561,7 @@ int cluster_complete_power_off(struct real_cluster *cluster, size_t i,
     struct cluster_disk *disk = &cluster->nodes[i].local->disk;
     struct disk_response response = {0};
     struct disk_fault own = *fault;
+    struct disk_trace trace;
     if (disk->applied_loss_ns == disk->power_lost_ns) /* Only the kill is left after -ECHILD. */
         return nodes_local.complete(cluster, i, EXPERIMENT_KILL, error);
     bool disk_first = disk->fault.kind == DISK_SLOW_FSYNC ||
@@ -560,9 +572,15 @@ int cluster_complete_power_off(struct real_cluster *cluster, size_t i,
     int code = disk_first ? 0 : nodes_local.complete(cluster, i, EXPERIMENT_KILL, error);
     outcome->effect_ns = disk->power_lost_ns;
     follow_data_files(disk);
+    struct traced_loss loss = {.node = cluster_node_name(cluster, i),
+                               .time_ns = disk->power_lost_ns,
+                               .before_ns = monotonic_now_ns(),
+                               .effect = &response.effect,
+                               .trace = &trace};
+    read_usage(disk); /* `sever debug` needs a system call at which it can stop before the loss. */
     if (code < 0 || (code = inject(cluster, i, &own, &response, error)) < 0)
         return code;
-    await_server(disk);
+    await_trace(disk, &trace);
     disk->applied_loss_ns = disk->power_lost_ns;
     disk->affected_before += response.effect.counters.affected;
     text_append(&outcome->evidence, "%s ", cluster_node_name(cluster, i));
@@ -573,6 +591,8 @@ int cluster_complete_power_off(struct real_cluster *cluster, size_t i,
     code = power_reset(cluster, i, error);
     code = code < 0 ? code : cluster_check_disks(cluster, error);
     code = code < 0 ? code : cluster_mount_disk(cluster, i, error);
+    loss.after_ns = monotonic_now_ns();
+    code = code < 0 ? code : traced_loss_append(&loss, cluster->directory_fd, error);
     call_server(disk,
                 &(struct disk_request){.command = DISK_INHERIT, .syncs = response.usage.syncs},
                 &response);

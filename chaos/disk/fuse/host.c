@@ -21,7 +21,6 @@
 #include "proxy/base/file_tree.h"
 #include "proxy/base/kernel.h"
 
-#define STORE ".sever-disk"
 enum { OPEN_MAX = 256 };
 
 static struct {
@@ -37,8 +36,8 @@ static struct hash_table names;   /* It counts the imported names of each file o
 /* The result is valid until the next call. */
 static const char *stored_path(uint64_t number)
 {
-    static char path[sizeof(STORE) + TEXT_DECIMAL_MAX];
-    snprintf(path, sizeof(path), STORE "/%" PRIu64, number);
+    static char path[sizeof(DISK_STORE) + TEXT_DECIMAL_MAX];
+    snprintf(path, sizeof(path), DISK_STORE "/%" PRIu64, number);
     return path;
 }
 
@@ -106,11 +105,11 @@ static bool make_private(uint64_t number)
         return true;
     close_slot(slot);
     int from = open(stored_path(number), O_RDONLY | O_NOFOLLOW);
-    int to = from < 0 ? -1 : open(STORE "/copy", O_WRONLY | O_CREAT | O_EXCL, 0600);
+    int to = from < 0 ? -1 : open(DISK_STORE "/copy", O_WRONLY | O_CREAT | O_EXCL, 0600);
     bool done = to >= 0 && copy_sparsely(from, to, status.st_size) &&
-                !rename(STORE "/copy", stored_path(number));
+                !rename(DISK_STORE "/copy", stored_path(number));
     int cause = errno;
-    unlink(STORE "/copy");
+    unlink(DISK_STORE "/copy");
     kernel_close(&from);
     kernel_close(&to);
     errno = cause;
@@ -245,7 +244,7 @@ static int import_file(struct disk *disk, struct disk_file *file, const char *pa
     for (int i = 0; i < count; i++) {
         const char *name = entries[i]->d_name;
         if (!code && strcmp(name, ".") != 0 && strcmp(name, "..") != 0 &&
-            (file != disk->root || strcmp(name, STORE) != 0))
+            (file != disk->root || strcmp(name, DISK_STORE) != 0))
             code = import_name(disk, file, path, name);
         free(entries[i]);
     }
@@ -258,7 +257,7 @@ static int import_file(struct disk *disk, struct disk_file *file, const char *pa
 static bool set_store(bool exists)
 {
     struct stat before;
-    if (stat(".", &before) || (exists ? mkdir(STORE, 0700) : rmdir(STORE)))
+    if (stat(".", &before) || (exists ? mkdir(DISK_STORE, 0700) : rmdir(DISK_STORE)))
         return false;
     utimensat(AT_FDCWD, ".", (struct timespec[]){before.st_atim, before.st_mtim}, 0);
     return true;
@@ -267,9 +266,9 @@ static bool set_store(bool exists)
 struct disk *host_import(const struct disk_options *options)
 {
     if (!set_store(true)) {
-        if (report("create", STORE) == -EEXIST)
+        if (report("create", DISK_STORE) == -EEXIST)
             fputs("Another run uses this directory, or one was killed while it did. If none is "
-                  "running, remove " STORE ".\n",
+                  "running, remove " DISK_STORE ".\n",
                   stderr);
         return NULL;
     }

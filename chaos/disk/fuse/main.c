@@ -23,6 +23,7 @@ enum { STREAK_MIN = 8 }; /* Switching to blocking reads costs about this many sy
 #define POLLING_NS UINT64_C(20000) /* This is about the CPU time of a request that wakes a core. */
 
 static struct disk *disk;
+static struct disk_trace trace;
 static struct fuse_session *session;
 struct disk_usage server_usage;
 bool server_abandons_syncs, server_is_losing_power;
@@ -34,10 +35,20 @@ static struct delayed {
 static size_t queue_count;
 static volatile sig_atomic_t was_signalled;
 
+/* Reading the clock is expensive in virtual time, so a request does that at most once here. */
+static void note_time(void)
+{
+    int64_t now_ns = disk->exposed || disk_trace_needs_stamp(disk) ? wall_now_ns() : 0;
+    for (; disk->exposed; disk->exposed &= disk->exposed - 1)
+        server_usage.exposed_ns[__builtin_ctz(disk->exposed)] = now_ns;
+    disk_trace_stamp(disk, now_ns);
+}
+
 static void serve_delayed(uint64_t until_ns)
 {
     while (queue_count && queue[0].due_ns <= until_ns) {
         fuse_session_process_buf(session, &queue[0].request);
+        note_time();
         free(queue[0].request.mem);
         memmove(queue, queue + 1, --queue_count * sizeof(*queue));
     }
@@ -59,13 +70,6 @@ static bool examine(const struct fuse_in_header *header)
                                                     : DISK_SLOW_WRITE;
     return (syncs || code == FUSE_READ || code == FUSE_WRITE) &&
            disk_affects(disk, kind, disk->files[header->nodeid]);
-}
-
-static void note_exposure(void)
-{
-    int64_t now_ns = disk->exposed ? wall_now_ns() : 0;
-    for (; disk->exposed; disk->exposed &= disk->exposed - 1)
-        server_usage.exposed_ns[__builtin_ctz(disk->exposed)] = now_ns;
 }
 
 /* Busy-polls briefly for the next request, which costs less than ppoll and a wakeup if the request
@@ -107,7 +111,7 @@ static bool serve_kernel(void)
         } else if (code != FUSE_INTERRUPT) { /* Signals do not interrupt disk I/O. */
             fuse_session_process_buf(session, &request);
         }
-        note_exposure();
+        note_time();
         if (queue_count || served == BURST_MAX)
             break;
         size = poll_for_request(&buffer, sizeof(buffer), code == FUSE_WRITE);
@@ -222,7 +226,20 @@ static void handle_request(const struct disk_request *request)
     respond(&response);
 }
 
-/* Returns true if a power loss has ended the service, and then fills *response. */
+static void lose_power(const struct disk_fault *fault, struct disk_response *response)
+{
+    for (size_t i = 0; i < queue_count; i++) {
+        const struct fuse_in_header *header = queue[i].request.mem;
+        if (aim_classify(header) == DISK_SYNC)
+            disk_trace_sync(disk, header->opcode == FUSE_IOCTL ? NULL : disk->files[header->nodeid],
+                            FATE_INTERRUPTED);
+    }
+    note_time();
+    response->code = disk_inject(disk, fault, &response->effect);
+    disk_trace_read(disk, &trace);
+}
+
+/* Returns true if a power loss has ended the service, and then fills *response and the trace. */
 static bool serve(struct disk_response *response)
 {
     struct pollfd polls[] = {{DEVICE, POLLIN, 0}, {CONTROL, POLLIN, 0}};
@@ -247,7 +264,7 @@ static bool serve(struct disk_response *response)
         if (recv(CONTROL, &request, sizeof(request), 0) != sizeof(request))
             return false;
         if (request.command == DISK_INJECT && request.fault.kind == DISK_POWER_OFF) {
-            response->code = disk_inject(disk, &request.fault, &response->effect);
+            lose_power(&request.fault, response);
             return true;
         }
         handle_request(&request);
@@ -267,6 +284,7 @@ int main(int argc, char **argv)
     }
     if (!handle_signals() || !(disk = host_import(&options)))
         return 1;
+    disk_trace_start(disk);
     struct fuse_args arguments = FUSE_ARGS_INIT(1, argv);
     session = memory_must(
         fuse_session_new(&arguments, &server_operations, sizeof(server_operations), disk));
@@ -281,8 +299,12 @@ int main(int argc, char **argv)
         response.code = disk_sync(disk, NULL);
     int code = host_export(disk);
     response.code = response.code ? response.code : code;
-    if (lost_power)
+    if (lost_power) {
         respond(&response);
+        send(CONTROL, &trace,
+             sizeof(trace) - (DISK_TRACE_MAX - trace.count) * sizeof(trace.entries[0]),
+             MSG_NOSIGNAL);
+    }
     while (queue_count)
         free(queue[--queue_count].request.mem);
     free(queue);

@@ -237,7 +237,7 @@ static void on_rename(fuse_req_t request, fuse_ino_t old_parent, const char *old
     if (!code && flags & RENAME_WHITEOUT)
         disk_leave_whiteout(disk, from, old_name, S_IFCHR);
     if (!code && !other && is_copy_up(disk, from, disk_lookup(to, new_name)))
-        disk_commit_new_name(to, new_name);
+        disk_commit_new_name(disk, to, new_name);
     if (!code) {
         mark_modified(from);
         mark_modified(to);
@@ -263,6 +263,16 @@ static void on_open(fuse_req_t request, fuse_ino_t number, struct fuse_file_info
     fuse_reply_open(request, info);
 }
 
+/* Returns the sync's result. */
+static int trace_sync(fuse_req_t request, const struct disk_file *file, int code)
+{
+    disk_trace_sync(disk_of(request), file,
+                    code == -EINTR ? FATE_INTERRUPTED
+                    : code         ? FATE_FAILED
+                                   : FATE_COMPLETED);
+    return code;
+}
+
 static void on_release(fuse_req_t request, fuse_ino_t number, struct fuse_file_info *info)
 {
     struct disk_file *file = file_of(request, number);
@@ -272,7 +282,8 @@ static void on_release(fuse_req_t request, fuse_ino_t number, struct fuse_file_i
             continue;
         synchronous_writes[i] = synchronous_writes[--synchronous_count];
         if (file && !server_is_losing_power)
-            disk_sync_range(disk_of(request), file, range.offset, range.end);
+            trace_sync(request, file,
+                       disk_sync_range(disk_of(request), file, range.offset, range.end));
     }
     if (file) /* The kernel's `forget` can overtake this request. */
         disk_close(disk_of(request), file);
@@ -369,7 +380,7 @@ static void on_fsync(fuse_req_t request, fuse_ino_t number, int data_only,
     int code = range.end ? disk_sync_range(disk_of(request), file, range.offset, range.end)
                : server_abandons_syncs ? -EINTR
                                        : disk_sync(disk_of(request), file);
-    fuse_reply_err(request, -code);
+    fuse_reply_err(request, -trace_sync(request, file, code));
 }
 
 static void on_ioctl(fuse_req_t request, fuse_ino_t number, unsigned command, void *argument,
@@ -378,9 +389,10 @@ static void on_ioctl(fuse_req_t request, fuse_ino_t number, unsigned command, vo
 {
     (void)number, (void)argument, (void)info, (void)flags;
     (void)input, (void)input_size, (void)output_size;
-    int code = command != DISK_IOCTL_SYNC ? -ENOTTY
-               : server_abandons_syncs    ? -EINTR
-                                          : disk_sync(disk_of(request), NULL);
+    int code = -ENOTTY;
+    if (command == DISK_IOCTL_SYNC)
+        code = trace_sync(request, NULL,
+                          server_abandons_syncs ? -EINTR : disk_sync(disk_of(request), NULL));
     if (code)
         fuse_reply_err(request, -code);
     else
