@@ -9,6 +9,8 @@
 #include "chaos/history/file.h"
 #include "chaos/report/html/html.h"
 #include "chaos/report/html/summary.h"
+#include "chaos/report/json_fields.h"
+#include "chaos/report/power_losses.h"
 #include "chaos/report/render.h"
 #include "chaos/report/report.h"
 #include "proxy/base/safe_path.h"
@@ -210,6 +212,15 @@ static int read_json(int directory_fd, const char *directory, const char *name, 
     return error_set_at(error, -EINVAL, place, "%s", cause.text);
 }
 
+static void add_power_losses(int directory_fd, json_t *journal)
+{
+    json_t *losses = power_losses_read(directory_fd, number_of(journal, "history_origin_ns"));
+    json_t *guilty = power_losses_find_guilty(losses, json_object_get(journal, "verdict"), NULL);
+    if (guilty)
+        json_object_set_new(guilty, "is_guilty", json_true());
+    json_object_set_new(journal, "power_losses", losses);
+}
+
 static int make_html(int directory_fd, const char *directory, const json_t *journal,
                      const struct history *history, struct error *error)
 {
@@ -226,6 +237,7 @@ static int make_html(int directory_fd, const char *directory, const json_t *jour
         code = read_json(directory_fd, directory, "lesson.json", &lesson, error);
     if (lesson)
         json_object_set_new(extended, "lesson", lesson);
+    add_power_losses(directory_fd, extended);
     for (size_t i = 0; i < count && code == 0; i++) {
         const char *node = json_string_value(i < node_count ? json_array_get(nodes, i)
                                                             : json_array_get(also, i - node_count));

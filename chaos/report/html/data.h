@@ -93,6 +93,8 @@ bool html_step_can_fail(const json_t *step);
 /* Returns when a step of the journal's timeline acted, which may be long after it was due. */
 double html_step_time(const json_t *step);
 void html_append_events(const struct html_report *html);
+void html_append_guilty_loss(const struct html_report *html);
+void html_append_other_losses(const struct html_report *html);
 void html_append_logs(const struct html_report *html, const struct html_log *logs, size_t count);
 
 /* Shared by charts, lanes and proof. */

@@ -235,10 +235,12 @@ int html_write(const struct html_run *run, const struct html_log *logs, size_t l
         html_append_timeline(&html);
         html_append_proof(&html);
         html_append_shrunk(out, json_object_get(html.verdict, "shrunk"));
+        html_append_guilty_loss(&html);
         append_expectations(&html);
         html_append_charts(&html);
         html_append_lanes(&html);
         append_event_log(&html);
+        html_append_other_losses(&html);
         html_append_logs(&html, logs, log_count);
         text_append(out, "<script>\n%s</script>\n</body></html>\n", html_script);
     }

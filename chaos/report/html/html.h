@@ -31,7 +31,9 @@ size_t html_choose_parts(const json_t *marks, uint64_t length, struct html_part 
 size_t html_add_focus(const json_t *marks, double at, struct html_part *parts, size_t count);
 
 struct html_run {
-    const json_t *journal; /* journal.json, with lesson.json as its "lesson" if there is one */
+    /* This is journal.json. It may also have lesson.json as its "lesson", and "power_losses" as in
+     * chaos/report/power_losses.h, of which one may have "is_guilty". */
+    const json_t *journal;
     const struct history *history;
 };
 /* Appends the report. Returns 0, or -EINVAL with the name of the file at fault as the place. */

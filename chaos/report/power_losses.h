@@ -1,0 +1,28 @@
+/* Reads what each power loss of a run took, finds the one that a failure is blamed on, and
+ * describes it. The losses are JSON values, as chaos/doc/DISKS.md describes them. */
+#ifndef SEVER_CHAOS_REPORT_POWER_LOSSES_H
+#define SEVER_CHAOS_REPORT_POWER_LOSSES_H
+
+#include <jansson.h>
+#include <stdbool.h>
+
+#include "proxy/base/text.h"
+
+/* Returns a new array, which is empty if the run has no readable record of a power loss. All times
+ * count from `origin_ns`, and each operation gets a `text` that describes it without its fate. */
+json_t *power_losses_read(int directory_fd, uint64_t origin_ns);
+/* Returns the last power loss up to this time, or NULL. An empty name stands for every node. */
+json_t *power_losses_find(const json_t *losses, const char *node, int64_t until_ns);
+/* Returns the last power loss of a violation's node before that violation, or NULL. Of the
+ * violations in the verdict that have one, the earliest decides. Unless `expectation` is NULL, it
+ * is set to the one that was violated. */
+json_t *power_losses_find_guilty(const json_t *losses, const json_t *verdict,
+                                 const json_t **expectation);
+
+/* Appends a few indented lines with the operations that most likely matter. It appends nothing and
+ * returns false if the loss has taken nothing. */
+bool power_loss_append_brief(const json_t *loss, struct text *out);
+/* Appends one line for each operation. */
+void power_loss_append_all(const json_t *loss, struct text *out);
+
+#endif

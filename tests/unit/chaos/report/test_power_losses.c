@@ -1,0 +1,107 @@
+#include "tests/lib/test.h"
+
+#include <fcntl.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "chaos/report/power_losses.h"
+#include "tests/lib/files.h"
+
+#define WRITE "{'operation': 'write', 'path': 'db', 'length': 8, "
+
+/* The workload began at 1000, and the last line is incomplete. */
+static const char lines[] =
+    "{'node': 'n1', 'time_ns': 900, 'operations': [{'operation': 'create', 'fate': 'kept'}]}\n"
+    "{'node': 'n2', 'time_ns': 2000, 'operations': []}\n"
+    "{'node': 'n1', 'time_ns': 2000001000, 'omitted': 7, 'operations': ["
+    /* clang-format off */
+    WRITE "'fate': 'lost', 'offset': 0, 'writes': 2},"
+    WRITE "'fate': 'durable', 'offset': 1},"
+    WRITE "'fate': 'lost', 'offset': 2},"
+    WRITE "'fate': 'kept', 'offset': 3},"
+    WRITE "'fate': 'torn', 'offset': 4, 'overwrites': true, 'kept_sectors': 1, 'lost_sectors': 2},"
+    /* clang-format on */
+    "{'operation': 'rename', 'path': 'a', 'new_path': 'b\\u001b', 'fate': 'lost'},"
+    "{'operation': 'sync', 'fate': 'interrupted', 'time_ns': 1500001000}]}\n"
+    "{'node': 'n1', 'time_ns': 3000001000}";
+
+static json_t *losses;
+
+static int set_up(void **state)
+{
+    (void)state;
+    char directory[] = "/tmp/sever-losses-XXXXXX";
+    if (!files_begin(directory))
+        return -1;
+    int fd = open(directory, O_DIRECTORY);
+    FILE *file = fdopen(openat(fd, "power-losses.jsonl", O_WRONLY | O_CREAT, 0600), "w");
+    for (const char *at = lines; *at; at++)
+        fputc(*at == '\'' ? '"' : *at, file);
+    fclose(file);
+    losses = power_losses_read(fd, 1000);
+    close(fd);
+    return files_end(directory);
+}
+
+static int tear_down(void **state)
+{
+    (void)state;
+    json_decref(losses);
+    return 0;
+}
+
+static void the_last_loss_of_the_node_is_found(void **state)
+{
+    (void)state;
+    assert_int_equal(json_array_size(losses), 3);
+    assert_ptr_equal(power_losses_find(losses, "n1", 1500), json_array_get(losses, 0));
+    assert_ptr_equal(power_losses_find(losses, "", 1500), json_array_get(losses, 1));
+    assert_ptr_equal(power_losses_find(losses, "n1", 2000000000), json_array_get(losses, 2));
+    assert_null(power_losses_find(losses, "n2", 999));
+}
+
+static void the_earliest_violation_after_a_loss_decides(void **state)
+{
+    (void)state;
+    const json_t *expectation = NULL;
+    json_t *verdict =
+        json_pack("{s:[{}, {s:{s:s, s:I}}, {s:{s:s, s:i}}, {s:{s:s, s:i}}]}", "expectations",
+                  "violation", "node", "n1", "time_ns", (json_int_t)3000000000, "violation", "node",
+                  "n2", "time_ns", 5000, "violation", "node", "n3", "time_ns", 4000);
+    assert_ptr_equal(power_losses_find_guilty(losses, verdict, &expectation),
+                     json_array_get(losses, 1));
+    assert_ptr_equal(expectation, json_array_get(json_object_get(verdict, "expectations"), 2));
+    assert_null(power_losses_find_guilty(losses, NULL, NULL));
+    json_decref(verdict);
+}
+
+static void the_brief_form_begins_with_the_most_suspicious_operations(void **state)
+{
+    (void)state;
+    struct text text = {0};
+    assert_false(power_loss_append_brief(json_array_get(losses, 0), &text));
+    assert_true(power_loss_append_brief(json_array_get(losses, 2), &text));
+    assert_string_equal(
+        text_get(&text),
+        "  The last power loss of n1 before the failure, at 2.000 s, did this:\n"
+        "    torn: overwrite 8 bytes at offset 4 of db (2 of 3 changed sectors lost)\n"
+        "    lost: rename a to b\\x1b\n"
+        "    lost: write 8 bytes at offset 0 of db in 2 writes\n"
+        "    lost: write 8 bytes at offset 2 of db\n"
+        "    The report lists 1 more.\n");
+    text_clear(&text);
+    power_loss_append_all(json_array_get(losses, 2), &text);
+    assert_non_null(strstr(text_get(&text), "1.5000 s  interrupted  sync the whole file system\n"
+                                            "The list had no room for 7 more"));
+    text_free(&text);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(the_last_loss_of_the_node_is_found),
+        cmocka_unit_test(the_earliest_violation_after_a_loss_decides),
+        cmocka_unit_test(the_brief_form_begins_with_the_most_suspicious_operations),
+    };
+    return cmocka_run_group_tests_name("power losses", tests, set_up, tear_down);
+}
