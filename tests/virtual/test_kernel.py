@@ -10,7 +10,7 @@ from fixture import SEVER, GuestTest, shell, write
 
 HEADERS = """assert.h cpuid.h errno.h linux/filter.h linux/if_packet.h linux/seccomp.h stdio.h
 string.h sys/mman.h sys/prctl.h sys/socket.h sys/syscall.h sys/wait.h time.h unistd.h
-linux/io_uring.h pthread.h stdlib.h""".split()
+linux/io_uring.h pthread.h stdlib.h sys/resource.h""".split()
 PRELUDE = "".join(f"#include <{name}>\n" for name in HEADERS) + """
 long ns(struct timespec t) { return t.tv_sec * 1000000000 + t.tv_nsec; }
 long now(int id) { struct timespec t; clock_gettime(id, &t); return ns(t); }
@@ -128,6 +128,26 @@ class KernelTest(GuestTest):
             for (long i = 0; i < size; i += 4096) assert(p[i] == 0);
             for (long i = 0; i < size; i += step) assert(getcwd(p + i, 4096));
             for (long i = 0; i < size; i += 4096) assert(p[i] == (i % step ? 0 : '/'))""")
+
+    def test_a_process_may_have_more_scattered_pages_than_the_host_allows_mappings(self):
+        # By default, the host allows 65530 mappings, and each of these pages needs its own.
+        self.probe("""long count = 70000, step = 3 * 4096 / sizeof(long); int status;
+            long *p = mmap(0, count * 3 * 4096, PROT_READ | PROT_WRITE,
+                           MAP_PRIVATE | MAP_ANONYMOUS | MAP_NORESERVE, -1, 0);
+            long *fixed = mmap(0, 4096, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
+            *fixed = 7;
+            assert(mprotect(fixed, 4096, PROT_READ) == 0);
+            for (long i = 0; i < count; i++) p[i * step] = i;
+            struct rusage before, after;
+            getrusage(RUSAGE_SELF, &before);
+            for (long i = 0; i < count; i += 10) assert(p[i * step]++ == i);
+            getrusage(RUSAGE_SELF, &after);
+            assert(after.ru_minflt - before.ru_minflt < 5);
+            if (fork() == 0) {
+                for (long i = 0; i < count; i += 10) assert(p[i * step] == i + 1);
+                return ++*fixed;
+            }
+            assert(wait(&status) > 0 && WTERMSIG(status) == SIGSEGV && *fixed == 7)""")
 
     def test_a_fork_keeps_a_packet_ring(self):
         self.probe("""struct tpacket_req ring = {1 << 16, 1, 4096, 16};
