@@ -17,6 +17,7 @@
 #include "proxy/base/plain.h"
 
 #define LEAD_NS (10 * NS_PER_MS) /* The default moment precedes a violation by this much. */
+enum { DIVERGED = -ESTALE };
 
 struct debugger {
     const struct debug_options *options;
@@ -25,13 +26,15 @@ struct debugger {
     struct recording recording;
     struct moment_failure failure;
     size_t node;
-    /* The survey finds these. A position whose `calls` is 0 was not reached. */
-    struct sever_position moment, end;
-    struct moment_crash crash;
+    struct checkpoints checkpoints; /* They come from the run's directory, or from the survey. */
+    bool is_confirmed;              /* A replay has been seen to have the recorded history. */
+    size_t checkpoints_passed;      /* These two count the reports of the current replay. */
     uint32_t exit_count;
+    /* If the moment's `calls` is 0, it is the first position from `now_ns` on. */
+    struct sever_position moment;
+    struct moment_crash crash;
     struct cluster_layout layout;
     struct packets packets;
-    struct virtual_replay survey;
 
     struct text reason; /* why the moment was chosen */
     json_t *summary;
@@ -73,71 +76,32 @@ static int on_survey(struct replay *replay, const struct replay_message *message
 {
     struct debugger *self = replay->argument;
     const struct sever_report *report = &message->report;
-    switch (report->kind) {
-    case SEVER_REPORT_MOMENT:
-        if (!self->end.calls)
-            self->moment = report->position;
-        break;
-    case SEVER_REPORT_END:
-        if (!self->end.calls)
-            self->end = report->position;
-        cluster_copy_layout(&self->layout, message->data);
-        break;
-    case SEVER_REPORT_EXIT:
-        moment_consider_exit(
-            &self->failure, report->host_name,
-            &(struct moment_crash){++self->exit_count, report->position, message->exit},
-            &self->crash);
-        break;
-    default:
-        if (!self->options->node || strcmp(self->options->node, report->host_name) == 0)
-            packets_add(&self->packets, message);
-    }
+    bool is_packet = report->kind == SEVER_REPORT_SENT || report->kind == SEVER_REPORT_RECEIVED ||
+                     report->kind == SEVER_REPORT_LOOPBACK;
+    if (!is_packet)
+        checkpoints_add(&self->checkpoints, report, message->data);
+    else if (!self->options->node || strcmp(self->options->node, report->host_name) == 0)
+        packets_add(&self->packets, message);
     return 0;
 }
 
 static int survey(struct debugger *self)
 {
-    const struct moment_failure *failure = &self->failure;
     struct replay replay = {.request.wants_packets = self->options->capture != NULL,
                             .on_message = on_survey,
                             .purpose = "checking that the run repeats"};
-    if (self->options->has_at)
-        replay.request.moment_ns = failure->origin_ns + self->options->at_ns;
-    else if (failure->expectation)
-        replay.request.moment_ns = failure->violation_ns - LEAD_NS;
+    checkpoints_free(&self->checkpoints);
     int code = play(self, &replay);
-    self->survey = replay.result;
     if (code == 0)
-        code = recording_compare(&self->recording, self->survey.record, self->error);
-    if (code == 0 && !self->end.calls)
+        code = recording_compare(&self->recording, replay.result.record, self->error);
+    run_virtual_replay_free(&replay.result);
+    if (code == 0 && self->checkpoints.end_data.length != sizeof(self->layout))
         code = error_set(self->error, -ENOTSUP,
                          "the guest's kernel is too old for this command: run 'make virtual'");
     if (code == 0)
         SAY(self, "The replay has the recorded history.");
+    self->is_confirmed = code == 0;
     return code;
-}
-
-static int choose_moment(struct debugger *self)
-{
-    const struct moment_failure *failure = &self->failure;
-    if (self->options->has_at && !self->moment.calls)
-        return error_set_at(self->error, -ERANGE, "--at",
-                            "the run stops its nodes at %.3f s: choose an earlier time",
-                            seconds_at(self, &self->end));
-    if (self->options->has_at)
-        return 0;
-    if (self->crash.number && self->crash.position.calls <= self->end.calls &&
-        (!failure->expectation || self->crash.position.now_ns <= failure->violation_ns)) {
-        self->moment = self->crash.position;
-        text_append(&self->reason, ", just before %s crashes", failure->crashed_node);
-    } else if (self->moment.calls) {
-        text_append(&self->reason, ", just before '%s' fails", failure->expectation);
-    } else {
-        self->moment = self->end;
-        text_append(&self->reason, ", the end of the run");
-    }
-    return 0;
 }
 
 static int save_capture(struct debugger *self)
@@ -151,19 +115,76 @@ static int save_capture(struct debugger *self)
     return 0;
 }
 
+/* ---- the moment ------------------------------------------------------------------------------ */
+
+static void find_crash(struct debugger *self)
+{
+    self->crash = (struct moment_crash){0};
+    for (uint32_t i = 0; i < self->checkpoints.exit_count; i++) {
+        const struct checkpoints_exit *item = &self->checkpoints.exits[i];
+        moment_consider_exit(&self->failure, item->host_name,
+                             &(struct moment_crash){i + 1, item->position, item->exit},
+                             &self->crash);
+    }
+}
+
+static int choose_moment(struct debugger *self)
+{
+    const struct moment_failure *failure = &self->failure;
+    const struct sever_position *end = &self->checkpoints.end;
+    text_clear(&self->reason);
+    if (self->options->has_at) {
+        self->moment = (struct sever_position){.now_ns = failure->origin_ns + self->options->at_ns};
+        if (self->moment.now_ns > end->now_ns)
+            return error_set_at(self->error, -ERANGE, "--at",
+                                "the run stops its nodes at %.3f s: choose an earlier time",
+                                seconds_at(self, end));
+    } else if (self->crash.number && self->crash.position.calls <= end->calls &&
+               (!failure->expectation || self->crash.position.now_ns <= failure->violation_ns)) {
+        self->moment = self->crash.position;
+        text_append(&self->reason, ", just before %s crashes", failure->crashed_node);
+    } else if (failure->expectation && failure->violation_ns - LEAD_NS <= end->now_ns) {
+        self->moment = (struct sever_position){.now_ns = failure->violation_ns - LEAD_NS};
+        text_append(&self->reason, ", just before '%s' fails", failure->expectation);
+    } else {
+        self->moment = *end;
+        text_append(&self->reason, ", the end of the run");
+    }
+    return 0;
+}
+
 /* ---- the partial replays --------------------------------------------------------------------- */
 
 static int refuse_divergence(const struct debugger *self)
 {
-    return error_set(self->error, -ESTALE,
+    return error_set(self->error, DIVERGED,
                      "two replays of this run have differed, so its state would not be the "
                      "recorded one: make sure that nothing changes the files that it reads");
 }
 
+static int follow_checkpoints(struct debugger *self, const struct sever_report *report)
+{
+    if (report->kind != SEVER_REPORT_CHECKPOINT)
+        return 0;
+    size_t index = self->checkpoints_passed++;
+    return index < self->checkpoints.count &&
+                   self->checkpoints.fingerprints[index] == report->position.fingerprint
+               ? 0
+               : refuse_divergence(self);
+}
+
+static void confirm(struct debugger *self, const struct sever_position *position)
+{
+    if (!self->is_confirmed)
+        SAY(self, "The replay has the recorded history up to %.3f s.", seconds_at(self, position));
+    self->is_confirmed = true;
+}
+
+/* The caller frees the replay's result. */
 static int play_part(struct debugger *self, struct replay *replay)
 {
+    self->checkpoints_passed = self->exit_count = 0;
     int code = play(self, replay);
-    run_virtual_replay_free(&replay->result);
     return code == REPLAY_DONE ? 0 : code < 0 ? code : refuse_divergence(self);
 }
 
@@ -173,11 +194,14 @@ static int on_core(struct replay *replay, const struct replay_message *message)
     if (message->report.kind == SEVER_REPORT_EXIT && ++self->exit_count == self->crash.number &&
         message->report.position.fingerprint != self->crash.position.fingerprint)
         return refuse_divergence(self);
-    return message->report.kind == SEVER_REPORT_CORE ? REPLAY_DONE : 0;
+    if (message->report.kind == SEVER_REPORT_CORE)
+        return REPLAY_DONE;
+    return follow_checkpoints(self, &message->report);
 }
 
 /* Appends the arguments with which gdb finds the crashed program and its libraries on the host. */
-static void append_program(const struct debugger *self, struct text *gdb)
+static void append_program(const struct debugger *self, const struct virtual_replay *paths,
+                           struct text *gdb)
 {
     const struct experiment_cluster *cluster = &self->recording.context.experiment.cluster;
     size_t node = node_set_first(experiment_find_nodes(cluster, self->failure.crashed_node));
@@ -193,8 +217,7 @@ static void append_program(const struct debugger *self, struct text *gdb)
         text_free(&setting);
         return;
     }
-    const struct guest_view view = {self->survey.project, self->survey.work,
-                                    self->options->directory, ""};
+    const struct guest_view view = {paths->project, paths->work, self->options->directory, ""};
     char *name = view_to_host(&view, self->crash.exit.program);
     char *program = process_find_program(name, NULL);
     report_append_shell_word(gdb, program ?: name);
@@ -202,13 +225,13 @@ static void append_program(const struct debugger *self, struct text *gdb)
     free(name);
 }
 
-static void describe_core(struct debugger *self)
+static void describe_core(struct debugger *self, const struct virtual_replay *paths)
 {
     char ending[64];
     struct text core = {0}, gdb = {0};
     text_append(&core, "%s/core", self->recording.context.directory);
     text_append(&gdb, "gdb ");
-    append_program(self, &gdb);
+    append_program(self, paths, &gdb);
     text_append(&gdb, " ");
     report_append_shell_word(&gdb, text_get(&core));
     SAY(self,
@@ -230,20 +253,22 @@ static int write_core(struct debugger *self)
             self->failure.crashed_node);
         return 0;
     }
-    self->exit_count = 0;
-    int code = play_part(self, &(struct replay){.request.core_exit = self->crash.number,
-                                                .on_message = on_core,
-                                                .purpose = "replaying up to the crash"});
-    if (code == 0)
-        describe_core(self);
-    else
+    struct replay replay = {.request.core_exit = self->crash.number,
+                            .on_message = on_core,
+                            .purpose = "replaying up to the crash"};
+    int code = play_part(self, &replay);
+    if (code == 0) {
+        confirm(self, &self->crash.position);
+        describe_core(self, &replay.result);
+    } else {
         unlinkat(self->recording.context.directory_fd, "core", 0);
+    }
+    run_virtual_replay_free(&replay.result);
     return code;
 }
 
 static void describe_session(const struct debugger *self)
 {
-    run_context_show_progress(&self->recording.context, NULL, 0);
     SAY(self, "This is %s at %.3f s%s. %s", node_name(self), seconds_at(self, &self->moment),
         text_get(&self->reason),
         self->options->keeps_running ? "The run continues, and may now differ from the recording."
@@ -258,9 +283,13 @@ static int on_session(struct replay *replay, const struct replay_message *messag
     struct debugger *self = replay->argument;
     struct session_command command = {0};
     if (message->report.kind != SEVER_REPORT_STOP)
-        return 0;
-    if (message->report.position.fingerprint != self->moment.fingerprint)
+        return follow_checkpoints(self, &message->report);
+    if (self->moment.calls && message->report.position.fingerprint != self->moment.fingerprint)
         return refuse_divergence(self);
+    self->moment = message->report.position;
+    confirm(self, &self->moment);
+    if (self->options->json)
+        return REPLAY_DONE;
     describe_session(self);
     int code = debug_command_make(replay->context, &self->layout, self->node,
                                   &self->options->command, &command, self->error);
@@ -272,21 +301,44 @@ static int on_session(struct replay *replay, const struct replay_message *messag
     return code < 0 ? code : REPLAY_DONE;
 }
 
+static int stop_at_moment(struct debugger *self)
+{
+    struct replay replay = {.request.stop_calls = self->moment.calls,
+                            .request.stop_ns = self->moment.calls ? 0 : self->moment.now_ns,
+                            .request.keeps_running = self->options->keeps_running,
+                            .on_message = on_session,
+                            .purpose = "replaying up to the moment"};
+    int code = play_part(self, &replay);
+    run_virtual_replay_free(&replay.result);
+    return code;
+}
+
 static int examine(struct debugger *self)
 {
     const struct debug_options *options = self->options;
+    cluster_copy_layout(&self->layout, self->checkpoints.end_data.data);
+    find_crash(self);
     int code = choose_moment(self);
     if (code == 0 && self->failure.crashed_node && !options->has_at)
         code = write_core(self);
+    if (code == 0 && !(options->json && self->is_confirmed && self->moment.calls))
+        code = stop_at_moment(self);
     summarize(self, "node", node_name(self));
     json_object_set_new(self->summary, "time_ns",
                         json_integer((json_int_t)(self->moment.now_ns - self->failure.origin_ns)));
-    if (code < 0 || options->json)
-        return code;
-    return play_part(self, &(struct replay){.request.stop_calls = self->moment.calls,
-                                            .request.keeps_running = options->keeps_running,
-                                            .on_message = on_session,
-                                            .purpose = "replaying up to the moment"});
+    return code;
+}
+
+static int examine_with_any_checkpoints(struct debugger *self)
+{
+    if (recording_read_checkpoints(self->options->directory, &self->checkpoints)) {
+        int code = examine(self);
+        if (code != DIVERGED || self->is_confirmed)
+            return code;
+        *self->error = (struct error){0};
+        SAY(self, "The checkpoints of the run do not match, so its whole history is compared.");
+    }
+    return survey(self) ?: examine(self);
 }
 
 /* ---- the command ----------------------------------------------------------------------------- */
@@ -336,15 +388,15 @@ int debug_run(const struct debug_options *options, int abort_fd, struct error *e
                             .abort_fd = abort_fd,
                             .summary = json_pack("{s:b}", "as_recorded", true)};
     int code = prepare(&self);
-    if (code == 0)
-        code = survey(&self);
-    if (code == 0)
-        code = options->capture ? save_capture(&self) : examine(&self);
+    if (code == 0 && options->capture)
+        code = survey(&self) ?: save_capture(&self);
+    else if (code == 0)
+        code = examine_with_any_checkpoints(&self);
     if (code == 0 && options->json && json_dumpf(self.summary, stdout, JSON_INDENT(2)) == 0)
         printf("\n");
     packets_free(&self.packets);
     recording_close(&self.recording);
-    run_virtual_replay_free(&self.survey);
+    checkpoints_free(&self.checkpoints);
     json_decref(self.summary);
     text_free(&self.reason);
     return code < 0 ? code : self.status;

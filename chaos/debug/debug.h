@@ -3,16 +3,18 @@
  * Theory of operation
  *
  * Anything that a guest reads can change its history, so all requests go to its kernel instead
- * (chaos/virtual/kernel/debug.h). The run is replayed up to three times (replay.h):
+ * (chaos/virtual/kernel/debug.h). The kernel keeps a fingerprint of the execution so far, and the
+ * run's directory has its values at regular checkpoints, at abnormal exits, and at the end
+ * (chaos/virtual/checkpoints.h). A replay (replay.h) that reaches the same values has followed the
+ * recorded run, so it goes only as far as it is needed:
  *
- * 1. The survey runs to the end, and must have the recorded history. Meanwhile the kernel reports
- *    packets, crashes and the requested moment, each with a fingerprint of the execution so far.
- * 2. If a node has crashed, a second replay ends with the core dump of that process.
- * 3. The last replay stops at the moment (moment.h), and the kernel starts an agent (agent.h) that
+ * 1. If a node has crashed, one replay ends with the core dump of that process.
+ * 2. Another replay stops at the moment (moment.h), and the kernel starts an agent (agent.h) that
  *    runs the user's command (session.h).
  *
- * The later replays never finish, so they have no history to compare. They must reach the survey's
- * fingerprint instead, which proves that they too have followed the recorded run. */
+ * A fingerprint is stricter than the history, and it depends on the user's private key. If the
+ * first replay misses a checkpoint, a survey therefore decides. It replays the whole run, must have
+ * the recorded history, and provides new checkpoints. A capture is a survey too. */
 #ifndef SEVER_CHAOS_DEBUG_DEBUG_H
 #define SEVER_CHAOS_DEBUG_DEBUG_H
 

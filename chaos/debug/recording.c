@@ -7,13 +7,16 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "chaos/cluster/layout.h"
 #include "chaos/run/directory.h"
 #include "chaos/run/guest/virtual.h"
 #include "chaos/run/images.h"
 #include "chaos/terminal/terminal.h"
 #include "chaos/virtual/record.h"
+#include "proxy/base/kernel.h"
 #include "proxy/base/platform.h"
 #include "proxy/base/safe_path.h"
+#include "proxy/base/text_file.h"
 
 static int read_journal(struct recording *recording, const char *directory, struct error *error)
 {
@@ -97,6 +100,21 @@ int recording_open(struct recording *recording, const struct debug_options *opti
     if (code == 0)
         code = run_images_fetch(&context->experiment, context->options.file, error);
     return code < 0 ? code : make_directory(recording, options, error);
+}
+
+bool recording_read_checkpoints(const char *directory, struct checkpoints *checkpoints)
+{
+    struct text contents = {0};
+    struct error error = {0};
+    int fd = safe_path_find_directory(directory, &error);
+    if (fd >= 0 && text_file_read_beneath(fd, directory, CHECKPOINTS_FILE, REPORT_FILE_MAX,
+                                          &contents, &error) == 0)
+        checkpoints_decode(&contents, checkpoints);
+    kernel_close(&fd);
+    text_free(&contents);
+    if (checkpoints->end_data.length != sizeof(struct cluster_layout))
+        checkpoints_free(checkpoints);
+    return checkpoints->end.calls > 0;
 }
 
 int recording_compare(const struct recording *recording, json_t *record, struct error *error)

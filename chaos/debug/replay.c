@@ -22,7 +22,7 @@ struct listener {
     struct replay *replay;
     struct replay_message message;
     uint64_t began_ns, progress_ns;
-    bool has_ended;
+    bool has_ended, has_stopped;
     int code;
 };
 
@@ -60,6 +60,10 @@ static bool handle_message(struct listener *self)
     if (self->code || replay_receive(self->replay, &self->message) < 0)
         return false;
     self->has_ended |= self->message.report.kind == SEVER_REPORT_END;
+    if (self->message.report.kind == SEVER_REPORT_STOP) {
+        self->has_stopped = true;
+        run_context_show_progress(self->replay->context, NULL, 0);
+    }
     self->code = self->replay->on_message(self->replay, &self->message);
     return !self->code;
 }
@@ -79,6 +83,7 @@ static int send_request(struct replay *replay, int *kernel_end)
 {
     struct sever_request *request = &replay->request;
     int ends[2];
+    request->key = checkpoints_key();
     snprintf(request->directory, sizeof(request->directory), "/proc/self/fd/%d/..", GUEST_FD_OUT);
     snprintf(request->agent[0], sizeof(request->agent[0]), GUEST_BIN "/sever");
     snprintf(request->agent[1], sizeof(request->agent[1]), AGENT_COMMAND);
@@ -100,7 +105,7 @@ static int run_in(struct replay *replay, int directory_fd, struct guest_debugger
     debugger->context = NULL;
     while (handle_message(&self))
         continue;
-    if (self.progress_ns != RUN_PROGRESS_NS && !(replay->request.stop_calls && self.code > 0))
+    if (self.progress_ns != RUN_PROGRESS_NS && !self.has_stopped)
         run_context_show_progress(replay->context, NULL, 0);
     if (!self.code && code < 0)
         *replay->error = error;

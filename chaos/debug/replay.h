@@ -18,7 +18,7 @@ enum { REPLAY_DONE = 1 };
 
 struct replay {
     struct run_context *context;
-    struct sever_request request; /* replay_run fills in the names. */
+    struct sever_request request; /* replay_run fills in the key and the names. */
     /* Returns 0 to continue, and REPLAY_DONE or a negative errno to kill the guest. No watchdog
      * runs until it returns. */
     int (*on_message)(struct replay *replay, const struct replay_message *message);

@@ -84,6 +84,16 @@ static void open_own_files(struct boot *boot)
 
 /* ---- the descriptors ------------------------------------------------------------------------- */
 
+/* The kernel appends its reports to the request. It does so through this descriptor's offset. */
+static int open_report_file(void)
+{
+    struct sever_request request = {.key = checkpoints_key()};
+    int fd = memfd_create("sever-guest", MFD_CLOEXEC);
+    if (fd >= 0 && pwrite(fd, &request, sizeof(request), 0) != sizeof(request))
+        kernel_close(&fd);
+    return fd;
+}
+
 static int open_descriptors(const struct guest_setup *setup, struct boot *boot, struct error *error)
 {
     int *fds = boot->fds;
@@ -98,10 +108,9 @@ static int open_descriptors(const struct guest_setup *setup, struct boot *boot, 
     fds[GUEST_FD_PROJECT] = open(setup->view.project, O_PATH | O_CLOEXEC);
     fds[GUEST_FD_WORK] = open(setup->view.work, O_PATH | O_CLOEXEC);
     fds[GUEST_FD_IMAGES] = open(setup->images ?: "/dev/null", O_PATH | O_CLOEXEC);
-    int debug_fd = setup->debugger ? setup->debugger->fd : fds[STDIN_FILENO];
-    fds[GUEST_FD_DEBUG] = fcntl(debug_fd, F_DUPFD_CLOEXEC, 0);
+    fds[GUEST_FD_DEBUG] = setup->debugger ? setup->debugger->fd : open_report_file();
     if (setup->debugger)
-        kernel_close(&setup->debugger->fd);
+        setup->debugger->fd = -1;
     for (int i = 0; i < GUEST_FD_COUNT; i++)
         if (fds[i] < 0)
             return error_set(error, -EIO, "can't open the guest's files: %s", strerror(errno));
@@ -213,7 +222,6 @@ static int spawn(const char *kernel, uint64_t entropy, struct boot *boot, struct
         _exit(127);
     }
     boot->pid = pid;
-    kernel_close(&boot->fds[GUEST_FD_DEBUG]); /* A debugger then notices the kernel's exit. */
     return 0;
 }
 
@@ -230,6 +238,8 @@ int boot_start(const struct guest_setup *setup, struct boot *boot, struct error 
         code = write_input(setup, boot->fds, error);
     if (code == 0)
         code = spawn(kernel, setup->entropy, boot, error);
+    if (setup->debugger) /* The debugger then notices the kernel's exit. */
+        kernel_close(&boot->fds[GUEST_FD_DEBUG]);
     free(kernel);
     return code;
 }

@@ -210,6 +210,8 @@ static void collect_outcome(struct supervisor *self, struct guest_outcome *outco
     guest_describe_differences(self->setup, &self->status, outcome);
     list_files(&self->boot, self->setup->images, outcome);
     sort_files(outcome);
+    if (!self->setup->debugger)
+        checkpoints_add_file(&outcome->checkpoints, self->boot.fds[GUEST_FD_DEBUG]);
     if (self->result.failure[0])
         error_set(first_failure(self), -EIO, "%.*s", (int)sizeof(self->result.failure),
                   self->result.failure);
@@ -302,6 +304,7 @@ void guest_outcome_free(struct guest_outcome *outcome)
     for (size_t i = 0; i < outcome->file_count; i++)
         free(outcome->files[i]);
     free(outcome->files);
+    checkpoints_free(&outcome->checkpoints);
     text_free(&outcome->warnings);
     text_free(&outcome->differences);
 }

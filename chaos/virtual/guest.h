@@ -17,6 +17,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "chaos/virtual/checkpoints.h"
 #include "chaos/virtual/view.h"
 #include "proxy/base/error.h"
 #include "proxy/base/text.h"
@@ -62,6 +63,7 @@ struct guest_outcome {
      * that was short of memory may have forgotten some. */
     char **files;
     size_t file_count;
+    struct checkpoints checkpoints; /* A debugger receives the reports instead. */
 };
 
 /* Returns the kernel's path, which the caller frees, or NULL with advice on how to build it. */

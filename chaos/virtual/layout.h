@@ -56,7 +56,7 @@ enum guest_fd {
     GUEST_FD_BUNDLED, /* This is /dev/null if there are no bundled libraries. */
     GUEST_FD_OWN,
     GUEST_FD_IMAGES = GUEST_FD_OWN + GUEST_OWN_COUNT, /* This is /dev/null without images. */
-    GUEST_FD_DEBUG,                                   /* Only the kernel uses this one. */
+    GUEST_FD_DEBUG,                                   /* The guest's programs do not use it. */
     GUEST_FD_COUNT,
 };
 

@@ -72,6 +72,15 @@ static struct siphash_key load_key(json_t *record)
     return key;
 }
 
+uint64_t record_derive_key(const char *purpose)
+{
+    json_t *unused = json_object();
+    struct siphash_key key = load_key(unused);
+    json_decref(unused);
+    key.high = ~key.high; /* The result must differ from every private hash. */
+    return siphash(key, purpose, strlen(purpose));
+}
+
 json_t *record_hash(const char *text)
 {
     return json_sprintf("%016" PRIx64, siphash((struct siphash_key){0}, text, strlen(text)));

@@ -13,6 +13,8 @@
 
 #define RECORD_HISTORY "history"
 
+/* Returns a secret that depends only on the key of the private hashes and on the purpose. */
+uint64_t record_derive_key(const char *purpose);
 /* Returns a new reference to a public hash. */
 json_t *record_hash(const char *text);
 /* Does the same for a file below a directory. Returns NULL if the file cannot be read. */

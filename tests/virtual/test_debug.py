@@ -8,6 +8,7 @@ import shlex
 import signal
 import struct
 import subprocess
+import tempfile
 import termios
 import time
 
@@ -39,18 +40,24 @@ def snapshot(directory):
 
 
 class DebugTest(GuestTest):
+    def setUp(self):
+        super().setUp()
+        # The checkpoints of a run depend on the private key in this directory.
+        self.state = {"XDG_STATE_HOME": self.enterContext(tempfile.TemporaryDirectory())}
+
     def record(self, *timeline, ticker=(), status=0, cluster=None, **keys):
         write(self.project / "ticker.c", TICKER)
         subprocess.run(["cc", "-g", "-o", "ticker", "ticker.c"], cwd=self.project, check=True)
         also = {"ticker": ["./ticker", *ticker]}
         self.experiment(*timeline, cluster={"network": "lab", "also": also, **(cluster or {})},
                         **keys)
-        self.sever(status=status)
+        self.sever(status=status, env=self.state)
 
     def spawn(self, *words, term="dumb", **keys):
         pipes = dict.fromkeys(["stdin", "stdout", "stderr"], subprocess.PIPE)
         process = subprocess.Popen([SEVER, "debug", self.out, *words], cwd=self.top,
-                                   env={"PATH": PATH, "TERM": term}, **{**pipes, **keys})
+                                   env={"PATH": PATH, "TERM": term, **self.state},
+                                   **{**pipes, **keys})
         self.addCleanup(process.__exit__, None, None, None)
         self.addCleanup(process.kill)
         return process
@@ -134,6 +141,34 @@ class Commands(DebugTest):
                     if re.search(r"> [\d.]+\.2\.\d+:", line) and ".16379" in line]
         self.assertTrue(min(arrivals) < 0 and max(arrivals) > 0.7)
         self.assertEqual([at for at in arrivals if 0.32 < at < 0.7], [])
+
+
+class Checkpoints(DebugTest):
+    def record_with_late_input(self, script):
+        """Records a run that first reads the project's file `input` at 600 ms."""
+        write(self.project / "input", "0.1")
+        self.record(shell(f"read x <{self.project}/input; {script}", at="600ms"))
+        write(self.project / "input", "0.2")
+
+    def test_the_history_is_checked_only_up_to_the_moment(self):
+        self.record_with_late_input("sleep $x")
+        self.assertEqual(self.debug("--at", "500ms", "--", "echo", "ran"), "ran\n")
+        self.assertIn("has the recorded history up to 0.50", self.errors)
+        self.assertEqual(self.debug("--at", "900ms", "--", "echo", "ran", status=2), "")
+        self.assertRegex(self.errors, "the history differs.*input")
+
+    def test_the_whole_history_decides_if_only_a_log_differs(self):
+        self.record_with_late_input("echo $x")
+        self.assertEqual(self.debug("--at", "900ms", "--", "echo", "ran"), "ran\n")
+        self.assertRegex(self.errors, "(?s)do not match.*has the recorded history\\.")
+
+    def test_a_run_can_be_examined_without_its_checkpoints(self):
+        self.record()
+        summary = self.debug("--at", "500ms", "--json")
+        self.state = {}  # This is another user's key.
+        self.assertEqual(self.debug("--at", "500ms", "--json"), summary)
+        (self.out / "checkpoints.bin").unlink()
+        self.assertEqual(self.debug("--at", "500ms", "--json"), summary)
 
 
 class Refusals(DebugTest):

@@ -363,6 +363,15 @@ static void note_differences(const struct guest_outcome *outcome, struct run_res
         run_result_show_environment(result);
 }
 
+/* Without the file, `sever debug` only takes longer. */
+static void save_checkpoints(const struct launch *launch)
+{
+    struct text contents = {0};
+    checkpoints_encode(&launch->outcome.checkpoints, &contents);
+    report_write_file(&launch->context->report, CHECKPOINTS_FILE, &contents, &(struct error){0});
+    text_free(&contents);
+}
+
 /* An interrupted run has no record, because nothing can repeat it. */
 static void check_determinism(const struct launch *launch)
 {
@@ -373,6 +382,7 @@ static void check_determinism(const struct launch *launch)
         run_result_set_error(result, error_text(&error, message, sizeof(message)));
     if (!launch->record)
         return;
+    save_checkpoints(launch);
     note_differences(&launch->outcome, result);
     result->record = json_incref(launch->record);
     if (!compare_with_file(launch, result))
