@@ -204,6 +204,7 @@ void audit_set_final(struct audit *audit, size_t node, struct writes_values *ele
 void audit_report_garbage(struct audit *audit, size_t node)
 {
     audit->findings->found_garbage = true;
+    audit->findings->violation_node = node;
     snprintf(audit->findings->violation, sizeof(audit->findings->violation),
              "at the end, %s returned something that no client wrote: %s",
              audit_node_name(audit, node), audit->copies[node].reason);

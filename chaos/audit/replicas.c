@@ -203,6 +203,12 @@ static void describe_loss(const struct audit *audit, node_set nodes, size_t coun
                         (double)NS_PER_S);
     snprintf(text, CHECK_AUDIT_TEXT_MAX, "%s%s", text_get(&out), advice);
     text_free(&out);
+    if (text != audit->findings->violation)
+        return;
+    bool is_known = write->effect != HISTORY_ADDS && write->operation->outcome == HISTORY_OK;
+    audit->findings->violation_node = nodes ? node_set_first(nodes) : 0;
+    audit->findings->lost_invoke_ns = is_known ? write->operation->invoke_ns : 0;
+    audit->findings->lost_return_ns = is_known ? write->operation->return_ns : 0;
 }
 
 /* Reports the nodes that lack data, and returns those that fail the run by being behind. */

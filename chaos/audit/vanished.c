@@ -60,6 +60,7 @@ void audit_find_vanished_data(struct audit *audit)
         memcpy(findings->outage, findings->violation, sizeof(findings->outage));
         findings->service = CHECK_SERVICE_LOST;
         findings->has_vanished = true;
+        findings->violation_node = node;
         return;
     }
 }

@@ -1,10 +1,13 @@
 /* Applies the audit's findings, and any garbage in the history, to the results of expectations. */
 #include "chaos/check/checker.h"
+#include "chaos/check/violation.h"
 #include "chaos/experiment/expect/type.h"
 
 void checker_serves_again(struct checker *checker)
 {
     const struct check_audit *audit = checker->timeline->audit;
+    if (audit && (audit->service == CHECK_SERVICE_LOST || audit->service == CHECK_SERVICE_NEVER))
+        violation_set_final_outage(checker);
     switch (audit ? audit->service : CHECK_SERVICE_NOT_AUDITED) {
     case CHECK_SERVICE_RESUMED:
         checker->result->shortfalls = audit->shortfalls;
@@ -48,9 +51,25 @@ const struct history_operation *check_find_garbage(const struct history *history
     return NULL;
 }
 
-/* A checker's own failure keeps its summary, and gets the text of the garbage in addition. */
-static void report_violation(const struct checker *checker, struct check_result *result)
+/* Data that is damaged or gone may have made the last requests to its node fail too. */
+static void date_finding(struct checker *checker, const struct check_audit *audit)
 {
+    if (audit->lost_return_ns && !audit->found_garbage && !audit->has_vanished) {
+        violation_set_loss(checker, "", audit->lost_invoke_ns, audit->lost_return_ns);
+        violation_set(checker, audit->violation_node, checker->result->violation.at_ns);
+        return;
+    }
+    struct account account = account_create(checker->history, checker->timeline, NULL);
+    if (!violation_set_outage(checker, &account, node_set_of(audit->violation_node), ACCOUNT_ANY,
+                              HISTORY_NEVER))
+        violation_set(checker, audit->violation_node, audit->began_ns);
+    account_free(&account);
+}
+
+/* A checker's own failure keeps its summary, and gets the text of the garbage in addition. */
+static void report_violation(struct checker *checker)
+{
+    struct check_result *result = checker->result;
     const struct check_audit *audit = checker->timeline->audit;
     const struct history_operation *garbage = check_find_garbage(checker->history);
     bool has_failed = result->verdict == CHECK_FAIL;
@@ -65,12 +84,17 @@ static void report_violation(const struct checker *checker, struct check_result 
         result->violation.kind = "corrupt-value";
     if (!garbage) {
         check_result_append(result, "%s", audit->violation);
+        if (!has_failed)
+            date_finding(checker, audit);
         return;
     }
+    size_t index = (size_t)(garbage - checker->history->operations);
+    result->violation.at_ns = has_failed ? result->violation.at_ns : 0;
+    violation_offer(checker, index);
     check_result_append(result, "at %.2f s, %s returned something that no client wrote: %s",
                         checker_time(checker, garbage->settled_ns), garbage->node, garbage->reason);
     if (!has_failed)
-        check_result_add_evidence(result, (size_t)(garbage - checker->history->operations));
+        check_result_add_evidence(result, index);
 }
 
 /* Returns the members that owe service. Those without clients serve by running, and so do all nodes
@@ -89,15 +113,15 @@ static node_set find_servers(const struct check_timeline *timeline)
 }
 
 /* The audit and the checkers ask only the nodes that run, but a crash is no excuse. */
-static void report_dead_server(const struct check_timeline *timeline, struct check_result *result)
+static void report_dead_server(struct checker *checker)
 {
+    const struct check_timeline *timeline = checker->timeline;
     const struct check_crash *crash = checker_find_lasting_crash(timeline, find_servers(timeline));
-    if (!crash || result->verdict == CHECK_FAIL)
+    if (!crash || checker->result->verdict == CHECK_FAIL)
         return;
-    check_result_free(result);
-    result->violation =
-        (struct check_violation){.kind = "crash", .status = crash->status, .at_ns = crash->at_ns};
-    check_result_set(result, CAUSE_VIOLATION, "%s crashed and stayed down, so it no longer serves",
+    check_result_free(checker->result);
+    violation_set_crash(checker, crash);
+    checker_conclude(checker, CAUSE_VIOLATION, "%s crashed and stayed down, so it no longer serves",
                      timeline->nodes[crash->node]);
 }
 
@@ -106,10 +130,12 @@ void checker_apply_audit(const struct checker *checker, struct check_result *res
 {
     const struct check_audit *audit = checker->timeline->audit;
     const struct expectation_type *type = expectation_type_of(checker->expectation->kind);
+    struct checker own = *checker;
+    own.result = result;
     if (type->input == INPUT_VALUES)
-        report_violation(checker, result);
+        report_violation(&own);
     if (audit && (type->demand == DEMAND_RECOVERY || type->demand == DEMAND_EVENTUAL_SERVICE))
-        report_dead_server(checker->timeline, result);
+        report_dead_server(&own);
     if (audit && audit->warning[0] && result->verdict == CHECK_PASS &&
         expectation_concerns_final_data(checker->expectation))
         check_result_append(result, "; warning: %s", audit->warning);

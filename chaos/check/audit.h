@@ -40,6 +40,9 @@ struct check_audit {
     bool lost_only_ports;     /* The outage is that of a published port, and nothing else. */
     bool found_garbage;       /* The violation is a value that no client wrote. */
     bool has_vanished;        /* The violation is that a table or the like no longer exists. */
+    size_t violation_node;    /* The violation was found on this node. */
+    /* If the violation is a lost write, that was sent and acknowledged at these times. */
+    uint64_t lost_invoke_ns, lost_return_ns;
     uint64_t began_ns, ended_ns;
     node_set read;    /* the nodes that returned all their data */
     node_set lacking; /* those of them that lack acknowledged writes */

@@ -146,19 +146,26 @@ struct check_step {
     uint64_t begin_ns, end_ns;
     uint64_t limit_ns; /* The command had this long to succeed. */
     const char *evidence;
-    int status; /* The exit status of a failed check, or -1 if it was killed. */
+    int status;  /* The exit status of a failed check, or -1 if it was killed. */
+    size_t node; /* It failed on this node. On the host, this is the node of the last fault. */
 };
 /* A node, or one of its processes, has exited although it was not allowed to. */
 struct check_crash {
     uint64_t at_ns;
     size_t node;
-    const char *what; /* For example, "ended by itself, exit status 1". */
-    int status;       /* The exit status, or -1 if a signal ended it. */
+    const char *what;    /* For example, "ended by itself, exit status 1". */
+    int status;          /* The exit status, or -1 if a signal ended it. */
+    const char *message; /* The node's own message, or NULL. */
+    uint64_t loop_ns; /* If the exit continues a restart loop, that began then. Else this is 0. */
 };
 /* What a search of the nodes' logs has found. */
 struct check_log_search {
     size_t lines, matches;
     struct text first;   /* the place and the text of the first match */
+    struct text line;    /* the text of that match alone */
+    size_t end;          /* the offset in its log at which that line ends */
+    size_t node;         /* This node wrote it. */
+    uint64_t at_ns;      /* It did so at this time, unless that is unknown and 0. */
     struct text excerpt; /* These lines lead up to the first match. */
     struct text gap;     /* It says why some lines could not be searched. */
 };
@@ -223,6 +230,8 @@ struct check_timeline {
     bool disturbed_startup; /* A fault had an effect in that time. */
     /* Unless this is 0, the nodes that restart in the last period had all responded by then. */
     uint64_t late_response_ns;
+    uint64_t last_fault_ns; /* when the last fault began, or 0 if there was none */
+    size_t last_fault_node; /* the first node that it met */
 };
 
 /* ---- sets, queues ------------------------------------------------------------------------------
@@ -247,6 +256,9 @@ struct check_set {
     size_t impossible_read;
     const struct history_operation *foreign_read; /* a read that returned `foreign`, or NULL */
     int64_t foreign;                              /* an element that no client tried to add */
+    /* The indexes plus 1 of a write of the first loss, and of the earliest dequeue that repeated a
+     * message. They are 0 if there is no such operation. */
+    size_t lost_write, repeating_dequeue;
     size_t evidence[16]; /* operations that show the first losses and unexpected elements */
     size_t evidence_count;
 };

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "chaos/check/liveness/progress.h"
+#include "chaos/check/violation.h"
 #include "chaos/history/txn.h"
 
 struct checker checker_begin(const struct experiment_expectation *expectation,
@@ -66,6 +67,7 @@ void checker_add_example(struct checker *checker, size_t operation)
 {
     enum { EXAMPLES_MAX = 6 };
     struct check_result *result = checker->result;
+    violation_offer(checker, operation);
     if (checker->examples++ % ((size_t)1 << checker->halved) != 0)
         return;
     if (result->evidence_count == EXAMPLES_MAX) {

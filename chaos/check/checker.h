@@ -77,7 +77,7 @@ void checker_conclude_in_doubt(struct checker *checker, uint64_t doubt_ns);
 void checker_add_evidence(struct checker *checker, size_t operation);
 /* Offers an operation that shows the failure by itself as evidence. Up to six are kept, spread
  * evenly over all that are offered, because the first ones often have a different cause from the
- * rest. */
+ * rest. The earliest one dates the violation. */
 void checker_add_example(struct checker *checker, size_t operation);
 /* Sets the result. CAUSE_NONE passes, and CAUSE_VIOLATION fails. */
 void checker_conclude(struct checker *checker, enum check_cause cause, const char *format, ...)

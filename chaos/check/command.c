@@ -1,20 +1,21 @@
 /* The expectations "command succeeds" and "checks pass", and their coverage conditions. */
 #include "chaos/check/coverage/conditions.h"
 #include "chaos/check/liveness/progress.h"
+#include "chaos/check/violation.h"
 
 void checker_command(struct checker *checker)
 {
     const struct check_command *command = checker->timeline->command;
-    if (command)
-        checker->result->violation =
-            (struct check_violation){.kind = command->timed_out ? "timeout" : NULL,
-                                     .status = command->status,
-                                     .at_ns = command->ended_ns};
-    if (command)
-        checker_conclude(checker, command->succeeded ? CAUSE_NONE : CAUSE_VIOLATION,
-                         "the command %s", command->ending);
-    else
+    if (!command) {
         checker_conclude(checker, CAUSE_ABORTED, "not checked: the command did not run to its end");
+        return;
+    }
+    checker->result->violation = (struct check_violation){
+        .kind = command->timed_out ? "timeout" : NULL, .status = command->status};
+    if (!command->succeeded)
+        violation_set(checker, checker->timeline->last_fault_node, command->ended_ns);
+    checker_conclude(checker, command->succeeded ? CAUSE_NONE : CAUSE_VIOLATION, "the command %s",
+                     command->ending);
 }
 
 static bool had_traffic_during(const struct check_command *command, const struct check_fault *fault)
@@ -80,9 +81,11 @@ void checker_checks(struct checker *checker)
 {
     const struct check_step *worst = find_worst_check(checker);
     size_t count = checker->timeline->check_count;
-    if (worst)
+    if (worst && worst->cause == CAUSE_VIOLATION) {
         checker->result->violation =
-            (struct check_violation){.status = worst->status, .at_ns = worst->end_ns};
+            (struct check_violation){.status = worst->status, .line = worst->line};
+        violation_set(checker, worst->node, worst->end_ns);
+    }
     if (count == 0)
         checker_untested(checker, CAUSE_EXPERIMENT, "no check ran; add a 'check' step");
     else if (!worst)

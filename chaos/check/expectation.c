@@ -12,6 +12,7 @@
 #include <string.h>
 
 #include "chaos/check/liveness/progress.h"
+#include "chaos/check/violation.h"
 #include "chaos/experiment/expect/type.h"
 #include "chaos/experiment/virtual.h"
 
@@ -25,6 +26,8 @@ static void run_checker(struct checker checker, struct check_result *result)
     check_result_set_cause(result, CAUSE_CHECKER_LIMIT);
     checker.result = result;
     checkers[checker.expectation->kind](&checker);
+    if (result->verdict == CHECK_FAIL)
+        violation_complete(&checker);
 }
 
 /* A command that has long been silent hangs, and is not merely slow. */

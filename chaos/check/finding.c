@@ -40,11 +40,16 @@ static void append_models(const struct txn_result *result, struct text *out)
     }
 }
 
-/* The evidence is the cycle, or else the transactions that show the acyclic anomalies. */
-static void add_txn_evidence(const struct txn_result *result, struct check_result *finding)
+/* The evidence is the cycle with the reads that order its writes, or else the transactions that
+ * show the acyclic anomalies. */
+static void add_txn_evidence(const struct txn_history *txns, const struct txn_result *result,
+                             struct check_result *finding)
 {
     for (size_t i = 0; i < result->cycle_count; i++)
         check_result_add_evidence(finding, result->cycle[i].from);
+    for (size_t i = 0; i < result->cycle_count; i++)
+        if (result->cycle[i].witness != TXN_NO_OPERATION)
+            check_result_add_evidence(finding, txn_of_operation(txns, result->cycle[i].witness));
     for (int i = 0; i < TXN_G0 && result->cycle_count == 0; i++) {
         if (result->found[i])
             check_result_add_evidence(finding, result->evidence[i].txn);
@@ -76,7 +81,7 @@ static void check_txns(const struct txn_history *txns, const struct check_settin
                         txn_anomaly_name(i));
     append_models(&result, &finding->models);
     if (finding->explained)
-        add_txn_evidence(&result, finding);
+        add_txn_evidence(txns, &result, finding);
     if (settings->width)
         txn_explain(txns, &result, &finding->explanation);
     txn_result_free(&result);
@@ -318,27 +323,6 @@ bool check_needs_periods(const struct experiment_expectation *expectation)
            expectation->phase != EXPERIMENT_PHASE_ALL;
 }
 
-/* Other evidence, such as a write that was later lost, may precede the fault that is to blame. */
-static void describe_violation(const struct checker *checker, struct check_result *finding)
-{
-    const struct history *history = checker->history;
-    struct check_violation *violation = &finding->violation;
-    bool is_dated = finding->explained ||
-                    expectation_type_of(checker->expectation->kind)->input == INPUT_REQUESTS;
-    if (finding->log_place.at_ns)
-        violation->at_ns = finding->log_place.at_ns;
-    for (size_t i = 0; is_dated && i < finding->evidence_count; i++) {
-        if (finding->evidence[i] >= history->count)
-            continue;
-        const struct history_operation *operation = &history->operations[finding->evidence[i]];
-        uint64_t at_ns =
-            history_is_answered(operation) ? operation->return_ns : operation->invoke_ns;
-        violation->at_ns = at_ns > violation->at_ns ? at_ns : violation->at_ns;
-    }
-    if (expectation_is_share(checker->expectation))
-        violation->sample = share_count(checker).sent;
-}
-
 void check_evaluate(const struct experiment_expectation *expectation, const struct check_run *run,
                     enum check_run_state state, const struct check_settings *settings,
                     struct check_result *finding)
@@ -357,7 +341,8 @@ void check_evaluate(const struct experiment_expectation *expectation, const stru
     checker_apply_audit(&checker, finding);
     if (finding->verdict != CHECK_FAIL)
         return;
-    describe_violation(&checker, finding);
+    if (expectation_is_share(expectation))
+        finding->violation.sample = share_count(&checker).sent;
     finding->violation.is_covered =
         state == CHECK_RUN_COMPLETE && check_is_covered(expectation, run);
 }

@@ -5,6 +5,7 @@
 #include <inttypes.h>
 
 #include "chaos/check/coverage/conditions.h"
+#include "chaos/check/violation.h"
 
 void checker_invariants(struct checker *checker)
 {
@@ -21,8 +22,10 @@ void checker_invariants(struct checker *checker)
     else
         checker_conclude(checker, CAUSE_VIOLATION, "%s (at %.6f s)", found->violation,
                          checker_seconds(found->at_ns - start_ns));
-    if (found && found->violation[0])
-        checker_show_log(checker_classify(checker, found->property), found->node, found->at_ns);
+    if (!found || !found->violation[0])
+        return;
+    checker_show_log(checker_classify(checker, found->property), found->node, found->at_ns);
+    violation_set(checker, found->node, found->at_ns);
 }
 
 bool coverage_write_was_acknowledged(struct coverage *coverage)

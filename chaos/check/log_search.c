@@ -42,6 +42,8 @@ void log_search_add(struct check_log_search *search, const char *pattern, const 
         if (!log_pattern_matches(&compiled, begin, length, 0) || search->matches++ > 0)
             continue;
         log_line_clean(begin, length, &line);
+        text_append(&search->line, "%s", text_get(&line));
+        search->end = at;
         text_append(&search->first, "%s:%zu: %.*s", name, number, SHOWN_BYTES, text_get(&line));
         text_append(&search->excerpt, "  The last lines of %s up to the first match were:\n", name);
         log_search_quote(log->data, at, LOG_SEARCH_QUOTED_LINES, &search->excerpt);
@@ -50,8 +52,22 @@ void log_search_add(struct check_log_search *search, const char *pattern, const 
     log_pattern_free(&compiled);
 }
 
+void log_search_merge(struct check_log_search *all, struct check_log_search *part)
+{
+    bool is_earlier = part->matches &&
+                      (!all->matches || (part->at_ns ?: UINT64_MAX) < (all->at_ns ?: UINT64_MAX));
+    struct check_log_search kept = is_earlier ? *part : *all, other = is_earlier ? *all : *part;
+    kept.lines += other.lines;
+    kept.matches += other.matches;
+    if (!kept.gap.length)
+        text_append(&kept.gap, "%s", text_get(&other.gap));
+    log_search_free(&other);
+    *all = kept;
+}
+
 void log_search_free(struct check_log_search *search)
 {
+    text_free(&search->line);
     text_free(&search->first);
     text_free(&search->excerpt);
     text_free(&search->gap);

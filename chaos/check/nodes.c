@@ -1,9 +1,11 @@
 /* The expectations about the nodes themselves, which can fail although no client saw anything
  * wrong: "no node crashes", "all nodes come back" and "logs never match". */
+#include <stdio.h>
 #include <string.h>
 
 #include "chaos/check/data/collections.h"
 #include "chaos/check/liveness/progress.h"
+#include "chaos/check/violation.h"
 
 /* Without "within", a node that never responds again is blamed only if the load has given it this
  * much more than twice the time of its first start. */
@@ -12,10 +14,13 @@
 static void blame_crash(struct checker *checker, const struct check_crash *crash, const char *more)
 {
     checker_show_log(checker, crash->node, crash->at_ns);
-    checker->result->violation = (struct check_violation){.kind = "crash", .status = crash->status};
+    violation_set_crash(checker, crash);
     checker_conclude(checker, CAUSE_VIOLATION, "%s crashed at %.2f s%s: %s",
                      checker->timeline->nodes[crash->node], checker_time(checker, crash->at_ns),
                      more, crash->what);
+    if (crash->loop_ns)
+        check_result_append(checker->result, "; it has kept exiting since %.2f s",
+                            checker_time(checker, crash->loop_ns));
 }
 
 void checker_no_crash(struct checker *checker)
@@ -79,6 +84,7 @@ static bool blame_silence(struct checker *checker, size_t node)
         if (progress_stalls_explain(checker, period->end_ns - silent_ns, period->end_ns))
             continue;
         checker_show_log(checker, node, period->end_ns);
+        violation_set(checker, node, period->end_ns - silent_ns);
         checker_conclude(checker, CAUSE_VIOLATION,
                          "%s was restarted, but did not respond from %.2f s to %.2f s",
                          timeline->nodes[node], checker_time(checker, period->end_ns - silent_ns),
@@ -121,6 +127,19 @@ void checker_come_back(struct checker *checker)
     }
 }
 
+/* A line without a time was written by the end of the load at the latest. */
+static void blame_line(struct checker *checker, const struct check_log_search *search)
+{
+    const struct check_timeline *timeline = checker->timeline;
+    struct check_violation *violation = &checker->result->violation;
+    uint64_t end_ns =
+        timeline->count ? timeline->periods[timeline->count - 1].end_ns : timeline->start_ns;
+    violation_set(checker, search->node, search->at_ns ?: end_ns);
+    snprintf(violation->message, sizeof(violation->message), "%s", text_get(&search->line));
+    checker_conclude(checker, CAUSE_VIOLATION, "%zu line%s matched, first %s",
+                     CHECK_PLURAL(search->matches), text_get(&search->first));
+}
+
 void checker_logs(struct checker *checker)
 {
     const struct check_log_search *search = checker->timeline->log_search;
@@ -128,8 +147,7 @@ void checker_logs(struct checker *checker)
         checker_conclude(checker, CAUSE_CHECKER_LIMIT,
                          "not checked: the logs are not available here");
     else if (search->matches)
-        checker_conclude(checker, CAUSE_VIOLATION, "%zu line%s matched, first %s",
-                         CHECK_PLURAL(search->matches), text_get(&search->first));
+        blame_line(checker, search);
     else if (search->gap.length)
         checker_conclude(checker, CAUSE_CHECKER_LIMIT, "not checked: %s", text_get(&search->gap));
     else

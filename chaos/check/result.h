@@ -42,14 +42,20 @@ struct check_log_place {
     uint64_t at_ns;
 };
 
-/* This describes a failure, so that shrinking can tell whether another run has failed in the same
- * way. A checker leaves out what it does not know. */
+enum { CHECK_MESSAGE_MAX = 768 };
+
+/* This describes a failure, so that reports can open at it, and shrinking and searches can tell
+ * whether another run has failed in the same way. Every violation has a time and a node
+ * (violation.h). A checker leaves out the other members if they do not apply. */
 struct check_violation {
     const char *kind; /* This constant is NULL for the expectation's usual way of failing. */
     int status;       /* The exit status of a command or node, or -1 if it was killed. */
-    uint64_t at_ns;   /* The counterexample was complete at this time. */
-    size_t sample;    /* A share was computed from this many started operations. */
-    bool is_covered;  /* The run also meets the coverage conditions, which a pass would need. */
+    uint64_t at_ns;
+    char node[HISTORY_NODE_MAX];
+    char message[CHECK_MESSAGE_MAX]; /* The node or the command has printed this about it. */
+    unsigned line;                   /* The `check` step on this line of the file has failed. */
+    size_t sample;                   /* A share was computed from this many started operations. */
+    bool is_covered; /* The run also meets the coverage conditions, which a pass would need. */
 };
 
 /* A timeline must meet these coverage conditions on every occasion. Random faults must meet each of

@@ -24,7 +24,9 @@ enum { CHECK_SHORTFALLS_MAX = 8, CHECK_SHORTFALL_TEXT_MAX = 320 };
 struct check_shortfalls {
     struct check_shortfall items[CHECK_SHORTFALLS_MAX];
     size_t count;
-    bool has_more; /* There was no room for some, so no control run can clear them all. */
+    bool has_more;  /* There was no room for some, so no control run can clear them all. */
+    uint64_t at_ns; /* The worst one began at this time, unless that is unknown and 0. */
+    size_t node;    /* It concerns this node. */
     char summary[CHECK_SHORTFALL_TEXT_MAX]; /* It describes the worst one. */
 };
 

@@ -44,12 +44,17 @@ const char *cluster_own_path(const struct real_cluster *cluster, const char *pat
 }
 
 void cluster_append_exit_reason(const struct real_cluster *cluster, const struct process *process,
-                                const char *path, struct text *message)
+                                const char *path, int status, struct cluster_node *node,
+                                struct text *description)
 {
     char own[PATH_MAX];
+    struct text message = {0};
     if (!process_append_crash_reason(cluster_own_path(cluster, path, own), process->log_offset,
-                                     message))
-        process_append_log_tail(own, message);
+                                     status, description, node ? &message : NULL))
+        process_append_log_tail(own, description);
+    if (node)
+        snprintf(node->exit_message, sizeof(node->exit_message), "%s", text_get(&message));
+    text_free(&message);
 }
 
 void cluster_append_log_tail(const struct real_cluster *cluster, const char *path,

@@ -6,6 +6,7 @@
 #include <poll.h>
 #include <signal.h>
 #include <stdlib.h>
+#include <string.h>
 #include <sys/wait.h>
 
 #include "chaos/cluster/backend.h"
@@ -115,6 +116,8 @@ static bool poll_exit(void *context, struct cluster_exit *exit)
         return false;
     int status = cluster_node_status(cluster, (size_t)node);
     exit->node = (size_t)node;
+    memcpy(exit->message, cluster->nodes[node].exit_message, sizeof(exit->message));
+    cluster->nodes[node].exit_message[0] = '\0';
     exit->at_ns = monotonic_now_ns();
     exit->status = WIFEXITED(status) ? WEXITSTATUS(status) : -1;
     /* An adopted node has a signal as its status only if the real status is unknown. */

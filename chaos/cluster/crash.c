@@ -159,7 +159,8 @@ int cluster_poll_crash(struct real_cluster *cluster, char *what, size_t size)
             was_killed(cluster, found.owner))
             continue;
         cluster_append_exit_reason(cluster, local_node_process(&cluster->nodes[found.owner], 0),
-                                   cluster->nodes[found.owner].log_path, &tail);
+                                   cluster->nodes[found.owner].log_path, status,
+                                   &cluster->nodes[found.owner], &tail);
         snprintf(what, size, "had a process crash: %s (pid %d) was %s%s%s", found.stat.name,
                  (int)found.stat.pid, process_describe_status(status, described, sizeof(described)),
                  tail.length ? "; the node's log says" : "", text_get(&tail));

@@ -47,10 +47,11 @@ struct cluster_node {
     char *resolver_directory; /* If this is set, its clients look up names with these files. */
     char *directory;
     char *log_path;
-    _Atomic int state;     /* an enum cluster_node_state, which other threads read */
-    int status;            /* the wait status of the first process that exited */
-    size_t early_restarts; /* how often that happened before the cluster was ready */
-    bool was_skipped;      /* It is optional, and the start order stopped waiting for it. */
+    _Atomic int state;                    /* an enum cluster_node_state, which other threads read */
+    int status;                           /* the wait status of the first process that exited */
+    char exit_message[CHECK_MESSAGE_MAX]; /* what that process gave as the reason */
+    size_t early_restarts;                /* how often that happened before the cluster was ready */
+    bool was_skipped; /* It is optional, and the start order stopped waiting for it. */
     struct restart_count restarts;
     struct address private_address;
     /* the inodes of its listening sockets at the last cluster_has_closed_port */
@@ -142,9 +143,11 @@ void cluster_append_log_tail(const struct real_cluster *cluster, const char *pat
  * listen on an address that a route occupies. */
 void cluster_explain_busy_port(const struct real_cluster *cluster, size_t node,
                                struct error *error);
-/* Works like cluster_append_log_tail, but prefers a panic or assertion of this process. */
+/* Works like cluster_append_log_tail, but prefers a panic or assertion of this process. Unless
+ * `node` is NULL, this also sets its exit_message for that wait status. */
 void cluster_append_exit_reason(const struct real_cluster *cluster, const struct process *process,
-                                const char *path, struct text *message);
+                                const char *path, int status, struct cluster_node *node,
+                                struct text *description);
 /* Waits during the startup. Returns -ECANCELED if the run is interrupted. */
 int cluster_pause(const struct real_cluster *cluster, int pause_ms, struct error *error);
 /* Returns whether the nodes that wait for this one to be healthy may start. The second function

@@ -80,7 +80,7 @@ static int run_init(struct real_cluster *cluster, size_t i, uint64_t deadline_ns
     process_kill(&process);
     if (code == 0 && process.status != 0) {
         struct text tail = {0};
-        cluster_append_exit_reason(cluster, &process, log, &tail);
+        cluster_append_exit_reason(cluster, &process, log, process.status, NULL, &tail);
         code = error_set(error, -ECHILD, "init of %s failed, %s", cluster_node_name(cluster, i),
                          process_describe_status(process.status, status, sizeof(status)));
         error_append_details(error, " (its log: %s)%s", log, text_get(&tail));

@@ -16,6 +16,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "chaos/check/result.h"
 #include "chaos/experiment/node_set.h"
 #include "chaos/experiment/placeholders.h"
 #include "chaos/experiment/step/step.h"
@@ -94,6 +95,7 @@ struct cluster_exit {
     bool was_killed;                  /* It got SIGKILL, as from the kernel's OOM killer. */
     bool node_survives;               /* Only one of its processes has crashed. */
     char what[CLUSTER_EXIT_TEXT_MAX]; /* For example, "ended by itself, exit status 3". */
+    char message[CHECK_MESSAGE_MAX];  /* What the process itself gave as the reason, or "". */
 };
 
 /* What one node knows about the membership. */

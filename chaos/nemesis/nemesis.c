@@ -101,10 +101,12 @@ const struct nemesis_exit *nemesis_exits(const struct nemesis *nemesis, size_t *
     return nemesis->exits;
 }
 
-void nemesis_amend_exit(struct nemesis *nemesis, size_t index, const char *text)
+void nemesis_amend_exit(struct nemesis *nemesis, size_t index, const char *text,
+                        const char *message)
 {
     char *what = nemesis->exits[index].what;
     snprintf(what + strlen(what), NEMESIS_EXIT_TEXT_MAX - strlen(what), "%s", text);
+    snprintf(nemesis->exits[index].message, CHECK_MESSAGE_MAX, "%s", message);
 }
 
 const struct periods *nemesis_periods(const struct nemesis *nemesis)
@@ -282,6 +284,7 @@ static struct nemesis_exit note_exit(struct nemesis *nemesis, const struct clust
     }
     snprintf(found.what, sizeof(found.what), "%.40s%.*s%s", prefixes[restart],
              NEMESIS_EXIT_TEXT_MAX - 64, exit->what, disk_failed ? " (after a disk fault)" : "");
+    memcpy(found.message, exit->message, sizeof(found.message));
     bool shuts_down = node_set_has(nemesis->state.alive, node) &&
                       (disk_failed || nemesis->side[node] == CHECK_SIDE_MINORITY);
     bool was_killed = follows_child(nemesis, exit);

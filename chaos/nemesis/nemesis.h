@@ -87,8 +87,9 @@ int nemesis_check_exits(struct nemesis *nemesis, struct error *error);
 /* The records are in the order in which their steps were played. Unplayed steps come last. */
 const struct nemesis_record *nemesis_records(const struct nemesis *nemesis, size_t *count);
 const struct nemesis_exit *nemesis_exits(const struct nemesis *nemesis, size_t *count);
-/* Appends to the description of one of those exits. */
-void nemesis_amend_exit(struct nemesis *nemesis, size_t index, const char *text);
+/* Appends the text to the description of one of those exits, and sets the node's own message. */
+void nemesis_amend_exit(struct nemesis *nemesis, size_t index, const char *text,
+                        const char *message);
 /* The periods are complete after nemesis_finish. */
 const struct periods *nemesis_periods(const struct nemesis *nemesis);
 /* Returns an active partition or fault and the index of its record, or NULL after the last one. */

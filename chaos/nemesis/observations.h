@@ -32,6 +32,7 @@ struct observations {
     const struct check_audit *audit;     /* This is set once the run is complete. */
     const struct check_invariants *invariants; /* Only a simulated run has these. */
     struct text clients;                       /* This is the last output of external clients. */
+    struct text responses; /* These are the first responses that no client could understand. */
 
     const struct nemesis_log *logs; /* If set, it has the length of each node's log over time. */
     const struct text *log_texts;   /* A simulated run has each node's log here, not in a file. */

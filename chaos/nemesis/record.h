@@ -6,6 +6,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "chaos/check/result.h"
 #include "chaos/experiment/cluster.h"
 #include "chaos/experiment/nemesis.h"
 #include "chaos/experiment/step/step.h"
@@ -69,10 +70,11 @@ struct nemesis_record {
     bool awaits_load; /* The power loss has reached no data, so only the load can prove it. */
     enum nemesis_proof proof;
     uint64_t proved_ns;
-    char *evidence; /* owned; NULL while there is none */
-    char *output;   /* the log of a violated check, relative to the run's directory; owned */
-    int status;     /* the exit status of a violated check, or -1 if it was killed */
-    bool is_silent; /* That command has printed nothing. */
+    char *evidence;   /* owned; NULL while there is none */
+    char *output;     /* the log of a violated check, relative to the run's directory; owned */
+    int status;       /* the exit status of a violated check, or -1 if it was killed */
+    bool is_silent;   /* That command has printed nothing. */
+    size_t failed_on; /* It ran on this node, or on CLUSTER_HOST. */
 };
 
 /* Returns when the step began to act, after all its waits, or 0 if it never did. */
@@ -122,6 +124,7 @@ struct nemesis_exit {
     /* This is the run's first crash, it came after a fault had begun, and the host did not kill the
      * node. It fails the run, whatever the file expects. */
     bool is_failure;
+    char message[CHECK_MESSAGE_MAX]; /* What the process itself gave as the reason, or "". */
 };
 
 /* Returns whether a node without a majority may end by itself with this exit status. It may with 0,

@@ -10,7 +10,7 @@
 #include "proxy/base/log_pattern.h"
 #include "proxy/base/plain.h"
 
-enum { LINES_AFTER_EXCEPTION = 8, MATCHED_BYTES = 1000, QUOTED_BYTES = 240 };
+enum { LINES_AFTER_EXCEPTION = 8, FINAL_LINES = 10, MATCHED_BYTES = 1000, QUOTED_BYTES = 240 };
 enum line_kind {
     LINE_PANIC,
     LINE_EXCEPTION,
@@ -64,7 +64,8 @@ static enum line_kind classify(struct log_pattern *patterns, const char *line, s
     return kind;
 }
 
-static void quote(const char *separator, const char *line, const char *end, struct text *out)
+static void quote(const char *separator, const char *line, const char *end, size_t most,
+                  struct text *out)
 {
     struct text clean = {0};
     log_line_clean(line, line_length(line, end), &clean);
@@ -73,19 +74,19 @@ static void quote(const char *separator, const char *line, const char *end, stru
             clean.data[i] = ' ';
     const char *words = text_get(&clean) + strspn(text_get(&clean), " |");
     text_append(out, "%s", separator);
-    plain_append(out, words, strnlen(words, QUOTED_BYTES), PLAIN_LINE);
+    plain_append(out, words, strnlen(words, most), PLAIN_LINE);
     text_free(&clean);
 }
 
 /* Rust and C++ put the message on the next line. Returns the last line that was quoted. */
-static const char *quote_message(const char *line, const char *end, struct text *out)
+static const char *quote_message(const char *line, const char *end, size_t most, struct text *out)
 {
     const char *next = next_line(line, end);
-    quote("", line, end, out);
+    quote("", line, end, most, out);
     if (next == end || (text_get(out)[out->length - 1] != ':' &&
                         !memmem(next, line_length(next, end), "what():", strlen("what():"))))
         return line;
-    quote(" ", next, end, out);
+    quote(" ", next, end, most, out);
     return next;
 }
 
@@ -120,39 +121,88 @@ static struct findings scan(struct log_pattern *patterns, const char *log, const
     return found;
 }
 
-static const char *search(struct log_pattern *patterns, const char *log, const char *end,
-                          struct text *summary)
+static struct findings search(const char *log, size_t length)
 {
-    struct findings found = scan(patterns, log, end);
+    struct log_pattern patterns[LINE_ORDINARY];
+    struct findings found = {0};
+    size_t count = 0;
+    size_t skipped = length > CRASH_REASON_WINDOW_BYTES ? length - CRASH_REASON_WINDOW_BYTES : 0;
+    while (count < LINE_ORDINARY && log_pattern_compile(&patterns[count], sources[count]))
+        count++;
+    if (count == LINE_ORDINARY)
+        found = scan(patterns, log + skipped, log + length);
+    while (count > 0)
+        log_pattern_free(&patterns[--count]);
+    return found;
+}
+
+const char *crash_reason_find(const char *log, size_t length, struct text *summary)
+{
+    struct findings found = search(log, length);
+    const char *end = log + length;
     const char *reason = found.panic ?: found.exception.line, *frame = found.exception.frame;
     if (!reason)
         return NULL;
-    const char *quoted = quote_message(reason, end, summary);
+    const char *quoted = quote_message(reason, end, QUOTED_BYTES, summary);
     if (!found.panic && frame && !memchr(reason, ':', line_length(reason, end))) {
-        quote(" at ", frame, end, summary);
+        quote(" at ", frame, end, QUOTED_BYTES, summary);
         if (next_line(frame, end) < reason)
-            quote(": ", next_line(frame, end), end, summary);
+            quote(": ", next_line(frame, end), end, QUOTED_BYTES, summary);
     }
     const char *later[] = {found.exception.cause, found.last ?: found.exception.line};
     for (size_t i = 0; i < sizeof(later) / sizeof(later[0]); i++) {
         if (later[i] && later[i] > quoted) {
             quoted = later[i];
-            quote(" ... ", quoted, end, summary);
+            quote(" ... ", quoted, end, QUOTED_BYTES, summary);
         }
     }
     return reason;
 }
 
-const char *crash_reason_find(const char *log, size_t length, struct text *summary)
+/* Returns the last of the final lines that matches, or that does not if `must_match` is false. */
+static const char *find_final_line(const char *log, const char *end, const char *source,
+                                   bool must_match)
 {
-    struct log_pattern patterns[LINE_ORDINARY];
-    size_t count = 0;
-    size_t skipped = length > CRASH_REASON_WINDOW_BYTES ? length - CRASH_REASON_WINDOW_BYTES : 0;
-    while (count < LINE_ORDINARY && log_pattern_compile(&patterns[count], sources[count]))
-        count++;
-    const char *reason =
-        count == LINE_ORDINARY ? search(patterns, log + skipped, log + length, summary) : NULL;
-    while (count > 0)
-        log_pattern_free(&patterns[--count]);
-    return reason;
+    regex_t pattern;
+    struct text clean = {0};
+    const char *found = NULL;
+    if (regcomp(&pattern, source, REG_EXTENDED | REG_ICASE | REG_NOSUB) != 0)
+        return NULL;
+    for (size_t lines = 0; !found && end > log && lines < FINAL_LINES;) {
+        const char *newline = memrchr(log, '\n', (size_t)(end - log));
+        const char *line = newline ? newline + 1 : log;
+        size_t length = (size_t)(end - line);
+        log_line_clean(line, length < MATCHED_BYTES ? length : MATCHED_BYTES, &clean);
+        end = newline ?: log;
+        if (strspn(text_get(&clean), " \t") == clean.length)
+            continue;
+        lines++;
+        if ((regexec(&pattern, text_get(&clean), 0, NULL, 0) == 0) == must_match)
+            found = line;
+    }
+    regfree(&pattern);
+    text_free(&clean);
+    return found;
+}
+
+void crash_reason_identify(const char *log, size_t length, bool chose_to_end, struct text *message)
+{
+    static const char fatal[] = "(^|[^a-z])(assert|assertion|fatal|panic|panicked)([^a-z]|$)";
+    /* Such a line says that the program ends, but does not go on to give a reason. */
+    static const char farewell[] =
+        "(^|[^a-z])(abort(ed|ing)|bye|goodbye|exit(ed|ing)|shut(ting)? ?down|stopp(ed|ing)"
+        "|terminat(ed|ing)|(exit )?(code|status))( (now|complete|completed|\\(core dumped\\)))?"
+        "[^a-z]*$";
+    struct findings found = search(log, length);
+    const char *end = log + length;
+    const char *line = found.panic ?: found.exception.line ?: find_final_line(log, end, fatal, true);
+    if (!line && chose_to_end)
+        line = find_final_line(log, end, farewell, false) ?: find_final_line(log, end, ".", true);
+    if (!line)
+        return;
+    quote_message(line, end, MATCHED_BYTES, message);
+    if (!found.panic && found.exception.frame)
+        quote(" at ", found.exception.frame, end, MATCHED_BYTES, message);
+    if (!found.panic && found.exception.cause && found.exception.cause > line)
+        quote(" ... ", found.exception.cause, end, MATCHED_BYTES, message);
 }

@@ -4,6 +4,8 @@
 #ifndef SEVER_CHAOS_PROCESS_CRASH_REASON_H
 #define SEVER_CHAOS_PROCESS_CRASH_REASON_H
 
+#include <stdbool.h>
+
 #include "proxy/base/text.h"
 
 /* Only this much of the end of a log is searched. A dump of all threads can be long. */
@@ -12,5 +14,10 @@ enum { CRASH_REASON_WINDOW_BYTES = 1 << 20 };
 /* Returns the line of the log at which the message begins, or NULL if there is none. Appends the
  * message to `summary` as one sanitized line. */
 const char *crash_reason_find(const char *log, size_t length, struct text *summary);
+
+/* Appends the one message that best tells this failure from others, without the lines that merely
+ * came last. If the log has no panic or exception, a line that reports a fatal error will do. The
+ * last line counts only if the program has chosen to end, because a signal may come after any. */
+void crash_reason_identify(const char *log, size_t length, bool chose_to_end, struct text *message);
 
 #endif

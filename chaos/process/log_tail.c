@@ -1,9 +1,11 @@
 #include "chaos/process/log_tail.h"
 
 #include <fcntl.h>
+#include <signal.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
+#include <sys/wait.h>
 #include <unistd.h>
 
 #include "chaos/process/crash_reason.h"
@@ -42,12 +44,13 @@ void process_append_log_tail(const char *path, struct text *message)
     close(fd);
 }
 
-bool process_append_crash_reason(const char *path, off_t from, struct text *message)
+/* Returns the end of what a log has after the offset `from`. */
+static struct text read_since(const char *path, off_t from)
 {
+    struct text content = {0};
     int fd = open(path, O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC);
     if (fd < 0)
-        return false;
-    struct text reason = {0};
+        return content;
     off_t size = lseek(fd, 0, SEEK_END);
     if (from > size) /* The log has been shortened. */
         from = 0;
@@ -55,12 +58,34 @@ bool process_append_crash_reason(const char *path, off_t from, struct text *mess
         from = size - CRASH_REASON_WINDOW_BYTES;
     char *buffer = memory_allocate_zeroed(CRASH_REASON_WINDOW_BYTES, 1);
     ssize_t length = pread(fd, buffer, CRASH_REASON_WINDOW_BYTES, from);
-    bool is_found = length > 0 && crash_reason_find(buffer, (size_t)length, &reason);
-    if (is_found)
-        text_append(message, ": %s", text_get(&reason));
-    text_free(&reason);
+    text_append_bytes(&content, buffer, length > 0 ? (size_t)length : 0);
     free(buffer);
     close(fd);
+    return content;
+}
+
+/* A shell reports the signal that has ended its command as a status above 128. */
+static void identify(const struct text *log, int status, struct text *message)
+{
+    enum { SHELL_SIGNALS = 128 };
+    int signal = WIFSIGNALED(status) ? WTERMSIG(status) : WEXITSTATUS(status) - SHELL_SIGNALS;
+    bool is_signal = signal > 0 && signal < SIGRTMIN;
+    crash_reason_identify(text_get(log), log->length, !is_signal || signal == SIGABRT, message);
+    if (is_signal && !message->length)
+        text_append(message, "%s", strsignal(signal));
+}
+
+bool process_append_crash_reason(const char *path, off_t from, int status, struct text *description,
+                                 struct text *message)
+{
+    struct text log = read_since(path, from), reason = {0};
+    bool is_found = crash_reason_find(text_get(&log), log.length, &reason);
+    if (is_found)
+        text_append(description, ": %s", text_get(&reason));
+    if (message)
+        identify(&log, status, message);
+    text_free(&reason);
+    text_free(&log);
     return is_found;
 }
 

@@ -12,8 +12,10 @@ void process_append_log_tail(const char *path, struct text *message);
 /* Does the same for an open log, and does not change its offset. */
 void process_append_open_log_tail(int fd, struct text *message);
 /* Appends ": " and the panic, assertion or exception that the log has after the offset `from`.
- * Returns false if there is none. */
-bool process_append_crash_reason(const char *path, off_t from, struct text *message);
+ * Returns false if there is none. Unless `message` is NULL, it must be empty, and gets what the
+ * process with this wait status gave as its reason (crash_reason_identify), or else its signal. */
+bool process_append_crash_reason(const char *path, off_t from, int status, struct text *description,
+                                 struct text *message);
 
 /* Returns whether the last kilobytes of a log contain a phrase, in any letter case. */
 bool process_log_tail_has(const char *path, const char *phrase);

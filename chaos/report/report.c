@@ -14,6 +14,7 @@ void report_free(struct report *report)
     free(report->observed.role_spans);
     verdict_findings_free(&report->verdicts);
     text_free(&report->observed.clients);
+    text_free(&report->observed.responses);
     text_free(&report->observed.power_doubt);
     *report = (struct report){0};
 }

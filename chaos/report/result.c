@@ -9,6 +9,7 @@
 #include "chaos/verdict/failover.h"
 #include "chaos/verdict/input.h"
 #include "chaos/verdict/shortfalls.h"
+#include "chaos/verdict/signature.h"
 #include "chaos/verdict/stalls.h"
 #include "proxy/base/array.h"
 #include "proxy/base/plain.h"
@@ -169,10 +170,16 @@ static struct result_violation describe_violation(const struct report *report,
 {
     struct result_violation violation = {
         .status = found->status,
-        .time_ns = found->at_ns ? (int64_t)(found->at_ns - report->observed.start_ns) : 0,
+        .time_ns = found->at_ns ? (int64_t)(found->at_ns - report->observed.start_ns) ?: 1 : 0,
+        .signature = signature_of(found->message, &report->experiment->cluster),
         .sample = found->sample,
         .is_covered = found->is_covered};
     text_append(&violation.kind, "%s", found->kind ?: "");
+    text_append(&violation.node, "%s", found->node);
+    text_append(&violation.message, "%s", found->message);
+    if (found->line)
+        text_append(&violation.signature, "%s(the check on line %u)", *found->message ? " " : "",
+                    found->line);
     for (size_t i = 0; i < report->observed.record_count; i++)
         violation.blocking_steps += report_step_obstructs(report, &report->observed.records[i]);
     return violation;
@@ -201,7 +208,7 @@ static struct result_expectation describe_expectation(const struct report *repor
     item.cause = found->cause;
     item.is_explained = found->explained;
     item.has_violation = found->verdict == CHECK_FAIL;
-    if (item.has_violation)
+    if (item.has_violation || item.doubts_client || item.needs_baseline)
         item.violation = describe_violation(report, &found->violation);
     text_append(&item.summary, "%s", found->summary);
     text_append(&item.log, "%s", text_get(&found->log));

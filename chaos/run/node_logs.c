@@ -141,7 +141,10 @@ void node_logs_explain_exits(struct report *report, struct nemesis *nemesis, boo
         struct text reason = {0};
         text_append(&reason, "; its log says: ");
         if (crash_reason_find(text_get(&log.content), log.content.length, &reason)) {
-            nemesis_amend_exit(nemesis, i, text_get(&reason));
+            struct text message = {0};
+            crash_reason_identify(text_get(&log.content), log.content.length, false, &message);
+            nemesis_amend_exit(nemesis, i, text_get(&reason), text_get(&message));
+            text_free(&message);
             if (is_run_error)
                 snprintf(error + strlen(error), sizeof(report->verdicts.run_error) - strlen(error),
                          "%s", text_get(&reason));
@@ -199,6 +202,24 @@ static size_t replace_with_matches(const struct report *report, struct log *log)
     return lines;
 }
 
+/* Returns when a log was first seen with this length, or 0 if it never was. */
+static uint64_t find_time_of(const struct nemesis_log *marks, size_t length)
+{
+    for (size_t i = 0; marks && i < marks->count; i++)
+        if (marks->marks[i].length >= length)
+            return marks->marks[i].at_ns;
+    return 0;
+}
+
+/* `process` is 0 for the node's command, and counts its sidecar processes from 1. */
+static const struct nemesis_log *find_marks(const struct observations *observed, size_t node,
+                                            size_t process)
+{
+    if (process)
+        return observed->sidecar_logs ? &observed->sidecar_logs[node][process - 1] : NULL;
+    return observed->logs ? &observed->logs[node] : NULL;
+}
+
 void node_logs_search(const struct report *report, const char *pattern,
                       struct check_log_search *search)
 {
@@ -208,11 +229,16 @@ void node_logs_search(const struct report *report, const char *pattern,
             cluster->launches ? &cluster->launches[node] : NULL;
         for (size_t i = 0; i <= (launch ? launch->also_count : 0); i++) {
             struct log log = read_log(report, node, i ? launch->also[i - 1].name : NULL);
+            struct check_log_search own = {.node = node};
+            bool has_offsets = !log.is_shortened;
             if (log.is_shortened)
-                search->lines += replace_with_matches(report, &log);
-            log_search_add(search, pattern, text_get(&log.name), &log.content);
-            if (search->gap.length == 0)
-                text_append(&search->gap, "%s", text_get(&log.gap));
+                own.lines = replace_with_matches(report, &log);
+            log_search_add(&own, pattern, text_get(&log.name), &log.content);
+            if (own.gap.length == 0)
+                text_append(&own.gap, "%s", text_get(&log.gap));
+            if (own.matches && has_offsets)
+                own.at_ns = find_time_of(find_marks(&report->observed, node, i), own.end);
+            log_search_merge(search, &own);
             free_log(&log);
         }
     }

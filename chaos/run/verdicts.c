@@ -1,11 +1,13 @@
 /* Passes a run's observations to chaos/verdict, and adds the logs that belong to its failures. */
 #include "chaos/run/verdicts.h"
 
+#include <stdio.h>
 #include <string.h>
 
 #include "chaos/cluster/load.h"
 #include "chaos/experiment/expect/type.h"
 #include "chaos/experiment/experiment.h"
+#include "chaos/process/crash_reason.h"
 #include "chaos/run/node_logs.h"
 #include "chaos/terminal/terminal.h"
 #include "chaos/verdict/message.h"
@@ -50,6 +52,29 @@ static void append_node_log(const struct report *report, struct check_result *re
         node_logs_append_tail(report, place.node, place.at_ns, &result->log);
 }
 
+/* A command that was killed has not chosen its last line. */
+static void read_message(const struct report *report, const char *log,
+                         struct check_violation *violation)
+{
+    struct text output = node_logs_read_command(report, log), message = {0};
+    crash_reason_identify(text_get(&output), output.length,
+                          violation->status >= 0 && !violation->kind, &message);
+    snprintf(violation->message, sizeof(violation->message), "%s", text_get(&message));
+    text_free(&message);
+    text_free(&output);
+}
+
+/* Returns the name of the log of the check that has violated its expectation, or NULL. */
+static const char *find_check_log(const struct observations *observed,
+                                  const struct check_violation *violation)
+{
+    for (size_t i = 0; i < observed->record_count; i++)
+        if (observed->records[i].step->line == violation->line &&
+            observed->records[i].proved_ns == violation->at_ns)
+            return observed->records[i].output;
+    return NULL;
+}
+
 static void attach_logs(struct report *report, size_t index, bool explains)
 {
     enum expectation_input input =
@@ -64,6 +89,12 @@ static void attach_logs(struct report *report, size_t index, bool explains)
         node_logs_append_command_tail(report, CLUSTER_LOAD_LOG, &result->log);
     if (input == INPUT_CHECKS)
         append_check_outputs(report, &result->log);
+    const char *log = input == INPUT_COMMAND ? CLUSTER_LOAD_LOG
+                      : input == INPUT_CHECKS
+                          ? find_check_log(&report->observed, &result->violation)
+                          : NULL;
+    if (log && result->verdict == CHECK_FAIL)
+        read_message(report, log, &result->violation);
 }
 
 static void add_advice(struct report *report)

@@ -151,9 +151,7 @@ void failed_run_set_violation(struct failed_run *run, const struct result_expect
     if (!entry || !entry->has_violation)
         return;
     run->has_violation = true;
-    run->violation = entry->violation;
-    run->violation.kind = (struct text){0};
-    text_append(&run->violation.kind, "%s", text_get(&entry->violation.kind));
+    run->violation = result_violation_copy(&entry->violation);
     run->clues.failure_ns = entry->violation.time_ns < 0 ? 0 : (uint64_t)entry->violation.time_ns;
 }
 
@@ -228,7 +226,7 @@ void failed_run_free(struct failed_run *run)
         close(run->directory_fd);
     free(run->roles);
     free(run->clues.facts);
-    text_free(&run->violation.kind);
+    result_violation_free(&run->violation);
     experiment_free(&run->experiment);
     experiment_free(&run->exact);
     text_free(&run->exact_text);

@@ -109,6 +109,7 @@ static bool poll_exit(void *context, struct cluster_exit *exit)
             continue;
         node->exited = false;
         *exit = (struct cluster_exit){.node = i, node->exited_ns, node->exit_status};
+        snprintf(exit->message, sizeof(exit->message), "%s", node->failure);
         if (node->failure[0])
             snprintf(exit->what, sizeof(exit->what), "%s", node->failure);
         else

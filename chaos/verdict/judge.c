@@ -3,8 +3,10 @@
 #include <assert.h>
 #include <errno.h>
 #include <stdlib.h>
+#include <string.h>
 
 #include "chaos/check/log_search.h"
+#include "chaos/check/violation.h"
 #include "chaos/experiment/expect/optional.h"
 #include "chaos/experiment/expect/type.h"
 #include "chaos/experiment/type.h"
@@ -194,6 +196,35 @@ static void waive_coverage(const struct check_audit *audit, struct check_result 
         check_result_set(result, CAUSE_NONE, "not tested by this run");
 }
 
+/* Returns the attempt that followed the last success of a command that has stopped working. */
+static const struct nemesis_record *find_first_failure(const struct observations *observed,
+                                                       const struct nemesis_record *last)
+{
+    const struct nemesis_record *first = last;
+    for (const struct nemesis_record *record = last; record-- > observed->records;) {
+        if (!step_is_named_command(record->step) || record->is_skipped ||
+            strcmp(record->step->name, last->step->name) != 0)
+            continue;
+        if (judge_command_has_succeeded(record))
+            break;
+        first = record;
+    }
+    return first;
+}
+
+/* Dates a lack of service that no checker has found, and that a control run may have to confirm. */
+static void date_outage(const struct judge *judge, struct check_result *result)
+{
+    struct verdict_input input = verdict_input_create(&judge->experiment->cluster, judge->observed);
+    struct checker checker = {
+        .history = judge->observed->history, .timeline = &input.timeline, .result = result};
+    if (result->shortfalls.count && result->shortfalls.at_ns)
+        violation_set(&checker, result->shortfalls.node, result->shortfalls.at_ns);
+    else
+        violation_set_final_outage(&checker);
+    verdict_input_free(&input);
+}
+
 void judge_qualify(const struct judge *judge, const struct experiment_expectation *expectation,
                    struct check_result *result)
 {
@@ -205,6 +236,9 @@ void judge_qualify(const struct judge *judge, const struct experiment_expectatio
         nemesis_find_lasting_failure(observed->records, observed->record_count, true);
     if (broken && type->demand == DEMAND_EVENTUAL_SERVICE && result->verdict != CHECK_FAIL) {
         result->violation = (struct check_violation){.kind = "command"};
+        violation_set_named(&(struct checker){.result = result},
+                            experiment->cluster.nodes[node_set_first(broken->nodes)],
+                            find_first_failure(observed, broken)->began_ns);
         check_result_set(
             result, CAUSE_VIOLATION,
             "the command '%s' had worked, but keeps failing on %s after the faults: %s",
@@ -213,6 +247,7 @@ void judge_qualify(const struct judge *judge, const struct experiment_expectatio
     } else if (observed->startup_failed &&
                (type->demand == DEMAND_EVENTUAL_SERVICE || type->demand == DEMAND_RECOVERY)) {
         result->violation = (struct check_violation){.kind = "never-ready"};
+        date_outage(judge, result);
         check_result_set(
             result, CAUSE_VIOLATION,
             "the cluster starts without faults, but never became ready after the startup faults");
@@ -235,6 +270,8 @@ void judge_qualify(const struct judge *judge, const struct experiment_expectatio
         waive_coverage(observed->audit, result);
     if (result->verdict != CHECK_PASS)
         result->shortfalls.count = 0;
+    if (result->shortfalls.count)
+        date_outage(judge, result);
     if (result->shortfalls.count)
         check_result_set(result,
                          fault_policy_of(experiment)->seed_draws_faults ? CAUSE_DRAWN_FAULTS

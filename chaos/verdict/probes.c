@@ -88,9 +88,12 @@ static bool applies(const struct experiment *experiment, size_t probe,
 static void add_shortfalls(struct check_shortfalls *all, const struct check_shortfalls *own,
                            const char *probe)
 {
-    if (own->count && !all->count)
+    if (own->count && !all->count) {
         snprintf(all->summary, sizeof(all->summary), "%s (probe %s)", own->summary,
                  own->items[0].probe[0] ? own->items[0].probe : probe);
+        all->at_ns = own->at_ns;
+        all->node = own->node;
+    }
     all->has_more |= own->has_more;
     for (size_t i = 0; i < own->count; i++) {
         struct check_shortfall shortfall = own->items[i];

@@ -76,7 +76,7 @@ static struct text *overrule(struct result_expectation *item, enum check_verdict
     return &item->summary;
 }
 
-/* The evidence and the time refer to the variation's history, so they are left there. */
+/* The evidence refers to the variation's history, so it is left there. */
 static void adopt_failure(struct run_result *first, const struct result_expectation *failed)
 {
     const struct result_expectation *known = run_result_find(first, text_get(&failed->text));
@@ -93,9 +93,8 @@ static void adopt_failure(struct run_result *first, const struct result_expectat
     text_append(&item->log, "%s", text_get(&failed->log));
     item->subject = failed->subject;
     item->has_violation = failed->has_violation;
-    item->violation.status = failed->violation.status;
-    text_clear(&item->violation.kind);
-    text_append(&item->violation.kind, "%s", text_get(&failed->violation.kind));
+    result_violation_free(&item->violation);
+    item->violation = result_violation_copy(&failed->violation);
 }
 
 bool regression_add(struct run_result *first, const struct run_result *variation)

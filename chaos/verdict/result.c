@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "chaos/verdict/causes.h"
 #include "chaos/verdict/verdict.h"
 #include "proxy/base/array.h"
 #include "proxy/base/json_text.h"
@@ -104,6 +105,9 @@ static const struct field violation_fields[] = {
     {"kind", AT(violation.kind), TYPE_TEXT, EMPTY_NULL},
     {"status", AT(violation.status), TYPE_NUMBER, EMPTY_WRITTEN},
     {"time_ns", AT(violation.time_ns), TYPE_NUMBER, EMPTY_NULL},
+    {"node", AT(violation.node), TYPE_TEXT, EMPTY_NULL},
+    {"message", AT(violation.message), TYPE_TEXT, EMPTY_NULL},
+    {"signature", AT(violation.signature), TYPE_TEXT, EMPTY_NULL},
     {"sample", AT(violation.sample), TYPE_NUMBER, EMPTY_WRITTEN},
     {"covered", AT(violation.is_covered), TYPE_FLAG, EMPTY_WRITTEN},
     {"blocking_steps", AT(violation.blocking_steps), TYPE_NUMBER, EMPTY_WRITTEN},
@@ -198,15 +202,31 @@ static json_t *encode_fields(const struct field *field, const void *from, json_t
 static json_t *encode_details(const struct run_result *result)
 {
     json_t *expectations = json_array(), *suspects = json_array();
-    for (size_t i = 0; i < result->expectation_count; i++)
-        json_array_append_new(expectations, encode_fields(expectation_detail_fields,
-                                                          &result->expectations[i], json_object()));
+    for (size_t i = 0; i < result->expectation_count; i++) {
+        const struct result_expectation *item = &result->expectations[i];
+        json_t *details = encode_fields(expectation_detail_fields, item, json_object());
+        if (!item->has_violation && (item->doubts_client || item->needs_baseline))
+            json_object_set_new(details, "possible_violation",
+                                encode_fields(violation_fields, item, json_object()));
+        json_array_append_new(expectations, details);
+    }
     for (size_t i = 0; i < result->suspect_count; i++)
         json_array_append_new(suspects,
                               encode_fields(suspect_fields, &result->suspects[i], json_object()));
     return encode_fields(
         detail_fields, result,
         json_pack("{s:o, s:o}", "expectations", expectations, "suspects", suspects));
+}
+
+static json_t *encode_violation(const struct run_result *result,
+                                const struct result_expectation *item)
+{
+    const struct result_expectation *lead = causes_find_lead(result, item);
+    json_t *object = encode_fields(violation_fields, item, json_object());
+    json_object_set_new(object, "follows_from",
+                        lead == item ? json_null()
+                                     : encode_text(text_get(&lead->text), lead->text.length));
+    return object;
 }
 
 /* The null values only put their fields first. */
@@ -220,8 +240,7 @@ json_t *run_result_encode(const struct run_result *result)
                       expectation->is_checked ? check_verdict_name(expectation->verdict) : NULL);
         json_array_append_new(list, encode_fields(expectation_fields, expectation, item));
         if (expectation->has_violation)
-            json_object_set_new(item, "violation",
-                                encode_fields(violation_fields, expectation, json_object()));
+            json_object_set_new(item, "violation", encode_violation(result, expectation));
         if (expectation->evidence || expectation->is_explained)
             encode_fields(evidence_fields, expectation, item);
     }
@@ -294,10 +313,13 @@ struct run_result run_result_decode(const json_t *object)
             expectation->verdict = CHECK_FAIL;
         expectation->has_violation = json_object_get(item, "violation");
         decode_fields(expectation_fields, item, expectation);
-        decode_fields(expectation_detail_fields,
-                      json_array_get(json_object_get(details, "expectations"), i), expectation);
+        const json_t *own_details = json_array_get(json_object_get(details, "expectations"), i);
+        decode_fields(expectation_detail_fields, own_details, expectation);
         decode_fields(evidence_fields, item, expectation);
-        decode_fields(violation_fields, json_object_get(item, "violation"), expectation);
+        decode_fields(violation_fields,
+                      json_object_get(item, "violation")
+                          ?: json_object_get(own_details, "possible_violation"),
+                      expectation);
     }
     return result;
 }
@@ -342,6 +364,13 @@ struct run_result run_result_copy(const struct run_result *result)
     return copy;
 }
 
+struct result_violation result_violation_copy(const struct result_violation *violation)
+{
+    struct result_expectation owner = {.violation = *violation};
+    copy_fields(violation_fields, &owner);
+    return owner.violation;
+}
+
 static void free_fields(const struct field *field, void *owner)
 {
     for (; field->name; field++) {
@@ -351,6 +380,13 @@ static void free_fields(const struct field *field, void *owner)
         else if (field->type == TYPE_JSON)
             json_decref(*(json_t **)member);
     }
+}
+
+void result_violation_free(struct result_violation *violation)
+{
+    struct result_expectation owner = {.violation = *violation};
+    free_fields(violation_fields, &owner);
+    *violation = (struct result_violation){0};
 }
 
 void run_result_free(struct run_result *result)

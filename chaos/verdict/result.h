@@ -14,10 +14,17 @@
 struct result_violation { /* See struct check_violation. */
     struct text kind;
     int64_t status;
-    int64_t time_ns; /* This counts from the start of the workload, and is 0 if it is unknown. */
+    /* The time counts from the start of the workload, and is negative before it. Only results of
+     * earlier releases lack these two, and then have 0 and "". */
+    int64_t time_ns;
+    struct text node;
+    struct text message;
+    struct text signature; /* Violations with the same cause have the same one (causes.h). */
     uint64_t sample, blocking_steps;
     bool is_covered;
 };
+struct result_violation result_violation_copy(const struct result_violation *violation);
+void result_violation_free(struct result_violation *violation);
 
 struct result_expectation {
     struct text text;
@@ -26,6 +33,7 @@ struct result_expectation {
     enum check_cause cause;
     struct text summary, log;
     bool has_violation; /* Only a failure has one, unless an early release recorded it. */
+    /* If a control run may turn this result into a failure, its time and node are set already. */
     struct result_violation violation;
     json_t *shortfalls; /* A control run can decide these (shortfalls.h), unless this is NULL. */
     json_t *evidence;   /* These are indexes into the history. */

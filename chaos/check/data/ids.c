@@ -4,6 +4,7 @@
 
 #include "chaos/check/checker.h"
 #include "chaos/check/data/collections.h"
+#include "chaos/check/violation.h"
 #include "proxy/base/sorted.h"
 #include "proxy/base/text.h"
 
@@ -32,7 +33,7 @@ void check_unique(const struct history *history, struct check_result *result)
     if (!check_understands(history, CHECK_FUNCTION(HISTORY_GENERATE), false, "a generator of ids",
                            result))
         return;
-    struct checker checker = {.result = result};
+    struct checker checker = {.history = history, .result = result};
     struct given *given = memory_allocate_zeroed(history->count + 1, sizeof(*given));
     struct text shown = {0};
     size_t count = 0, twice = 0;
@@ -47,9 +48,11 @@ void check_unique(const struct history *history, struct check_result *result)
             append_id(&history->operations[given[i].operation], &shown);
         checker_add_evidence(&checker, given[i - 1].operation);
         checker_add_evidence(&checker, given[i].operation);
+        violation_offer(&checker, given[i].operation);
     }
     if (count > 0 && given[0].id == HISTORY_NIL) {
         result->evidence_count = 0;
+        result->violation.at_ns = 0;
         checker_add_evidence(&checker, given[0].operation);
         checker_conclude(checker_classify(&checker, "missing-id"), CAUSE_VIOLATION,
                          "a request was acknowledged without an id");
@@ -75,15 +78,17 @@ void check_echoes(const struct history *history, struct check_result *result)
 {
     if (!check_understands(history, CHECK_FUNCTION(HISTORY_ECHO), false, "an echo service", result))
         return;
-    struct checker checker = {.result = result};
+    struct checker checker = {.history = history, .result = result};
     size_t answered = 0, wrong = 0;
     for (size_t i = 0; i < history->count; i++) {
         const struct history_operation *operation = &history->operations[i];
         bool other = operation->outcome == HISTORY_MISMATCH;
         answered += other || operation->outcome == HISTORY_OK;
         wrong += other;
-        if (other)
-            checker_add_evidence(&checker, i);
+        if (!other)
+            continue;
+        checker_add_evidence(&checker, i);
+        violation_offer(&checker, i);
     }
     if (answered == 0)
         checker_untested(&checker, CAUSE_NO_SERVICE, "no request was answered");

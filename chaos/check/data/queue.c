@@ -6,6 +6,7 @@
 
 #include "chaos/check/checker.h"
 #include "chaos/check/data/collections.h"
+#include "chaos/check/violation.h"
 #include "proxy/base/sorted.h"
 #include "proxy/base/text.h"
 
@@ -50,6 +51,13 @@ static size_t collect_events(const struct history *history, struct event *events
     return count;
 }
 
+/* Keeps the lower one of two indexes plus 1. A history is in the order of invocation. */
+static void keep_first(size_t *first, size_t operation)
+{
+    if (operation != SIZE_MAX && (!*first || operation + 1 < *first))
+        *first = operation + 1;
+}
+
 static void count_message(const struct event *events, size_t count, struct check_set *result)
 {
     size_t enqueued = 0, waiting = 0, required = 0, delivered = 0, taken = 0, fulfilled = 0;
@@ -68,7 +76,8 @@ static void count_message(const struct event *events, size_t count, struct check
             result->unexpected++;
             check_set_note(result, event->operation != SIZE_MAX ? event->operation : refused);
         } else {
-            delivered++;
+            if (delivered++ > 0)
+                keep_first(&result->repeating_dequeue, event->operation);
             result->twice += waiting == 0;
             taken += waiting > 0, waiting -= waiting > 0;
             fulfilled += required > 0, required -= required > 0;
@@ -78,8 +87,10 @@ static void count_message(const struct event *events, size_t count, struct check
     result->repeated += delivered > 1 ? delivered - 1 : 0;
     result->recovered += taken - fulfilled;
     result->lost += required;
-    if (required > 0 && result->read)
+    if (required > 0 && result->read) {
         check_set_note(result, last_acknowledged);
+        keep_first(&result->lost_write, last_acknowledged);
+    }
 }
 
 void check_queue(const struct history *history, struct check_set *result)
@@ -143,6 +154,13 @@ void checker_once(struct checker *checker)
     if (!is_queue(checker->history, checker->result))
         return;
     check_queue(checker->history, &queue);
+    if (queue.read)
+        violation_set_final_read(checker);
+    if (queue.repeating_dequeue)
+        violation_offer(checker, queue.repeating_dequeue - 1);
+    for (size_t i = 0; !queue.repeated && i < queue.evidence_count; i++)
+        if (checker->history->operations[queue.evidence[i]].function == HISTORY_DEQUEUE)
+            violation_offer(checker, queue.evidence[i]);
     if (queue.repeated > 0)
         checker_conclude(checker_classify(checker, "duplicate"), CAUSE_VIOLATION,
                          "%zu messages were delivered again", queue.repeated);

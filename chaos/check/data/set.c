@@ -2,10 +2,12 @@
  * against the earlier reads: an element that was read once exists, even if nobody acknowledged its
  * addition. Earlier reads may be stale, but they must not invent or repeat elements. */
 #include <stdlib.h>
+#include <string.h>
 
 #include "chaos/check/checker.h"
 #include "chaos/check/data/collections.h"
 #include "chaos/check/data/elements.h"
+#include "chaos/check/violation.h"
 #include "chaos/history/reads.h"
 #include "proxy/base/hash_table.h"
 #include "proxy/base/text.h"
@@ -17,6 +19,7 @@ struct checking {
     const struct history_operation **witnesses;
     uint64_t invoke_ns, return_ns; /* the times of the final read */
     struct check_set *result;
+    bool *is_lost; /* For each operation, whether the final read lacks its acknowledged change. */
 };
 
 static void note(struct checking *self, const struct history_operation *operation)
@@ -88,11 +91,13 @@ static void check_element(struct checking *self, const struct element *element, 
         result->acknowledged++;
         result->lost += !there;
         note(self, there ? NULL : binding);
+        self->is_lost[binding - self->history->operations] = !there;
     } else if (last->undone_by && last->undone_by->return_ns < self->invoke_ns) {
         result->acknowledged++;
         result->lost += there;
         result->back += there;
         note(self, there ? last->operation : NULL);
+        self->is_lost[last->undone_by - self->history->operations] = there;
     } else {
         bool vanished = !there && witness && element->additions[0].removable_ns > self->return_ns;
         result->unknown++;
@@ -102,8 +107,26 @@ static void check_element(struct checking *self, const struct element *element, 
     }
 }
 
+/* One fault often takes a series of writes, the first of which may be much older than it. The
+ * series ends with a write that began after all of them and has survived. */
+static void find_end_of_first_loss(struct checking *self)
+{
+    const struct history_operation *operations = self->history->operations, *last = NULL;
+    for (size_t i = 0; i < self->history->count; i++) {
+        if (self->is_lost[i])
+            last = &operations[i];
+        else if (last && operations[i].function == HISTORY_ADD &&
+                 operations[i].outcome == HISTORY_OK && operations[i].invoke_ns > last->return_ns &&
+                 elements_find(&self->elements, operations[i].value)->additions->removable_ns ==
+                     HISTORY_NEVER)
+            break;
+    }
+    self->result->lost_write = last ? (size_t)(last - operations) + 1 : 0;
+}
+
 static void check_final_read(struct checking *self)
 {
+    self->is_lost = memory_allocate_zeroed(self->history->count + 1, sizeof(*self->is_lost));
     const struct history_final *final = &self->history->final;
     struct hash_table there = {0};
     for (size_t i = 0; i < final->count; i++) {
@@ -115,6 +138,8 @@ static void check_final_read(struct checking *self)
     for (size_t i = 0; i < self->elements.count; i++)
         check_element(self, &self->elements.items[i],
                       hash_table_count(&there, self->elements.items[i].value) > 0);
+    find_end_of_first_loss(self);
+    free(self->is_lost);
     hash_table_free(&there);
 }
 
@@ -196,6 +221,37 @@ static bool blame_foreign_element(struct checker *checker, const struct check_se
     return true;
 }
 
+/* Returns the last read that still had an element, or NULL. */
+static const struct history_operation *find_last_sighting(const struct history *history,
+                                                          int64_t element)
+{
+    const struct history_operation *last = NULL;
+    struct reads_walk walk;
+    for (reads_walk_open(&walk, history); reads_walk_next(&walk);) {
+        const struct history_operation *read = &history->operations[walk.index];
+        if (strcmp(read->node, history->final.node) == 0 && reads_walk_has(&walk, element) &&
+            (!last || read->invoke_ns > last->invoke_ns))
+            last = read;
+    }
+    reads_walk_close(&walk);
+    return last;
+}
+
+/* A write was lost only after the last read that had it. */
+static void date_final_read(struct checker *checker, const struct check_set *set)
+{
+    const struct history *history = checker->history;
+    violation_set_final_read(checker);
+    if (set->impossible)
+        violation_offer(checker, set->impossible_read);
+    if (!set->lost_write || set->unexpected || !checker->expectation->at_most)
+        return;
+    const struct history_operation *known = &history->operations[set->lost_write - 1];
+    if (known->function == HISTORY_ADD)
+        known = find_last_sighting(history, known->value) ?: known;
+    violation_set_loss(checker, known->node, known->invoke_ns, known->return_ns);
+}
+
 void checker_lost(struct checker *checker)
 {
     const struct experiment_expectation *expectation = checker->expectation;
@@ -237,5 +293,7 @@ void checker_lost(struct checker *checker)
                          set.acknowledged ? 100.0 * (double)set.lost / (double)set.acknowledged
                                           : 0.0,
                          node, text_get(&losses), set.recovered, set.unknown);
+    if (checker->result->verdict == CHECK_FAIL)
+        date_final_read(checker, &set);
     text_free(&losses);
 }

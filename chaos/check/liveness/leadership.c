@@ -9,6 +9,7 @@
 #include <string.h>
 
 #include "chaos/check/liveness/progress.h"
+#include "chaos/check/violation.h"
 
 struct episode {
     size_t node;
@@ -269,6 +270,8 @@ static void check_slowest(struct checker *checker, bool election)
     double took = checker_seconds(slowest.took_ns);
     double allowed = checker_seconds(checker->expectation->within_ns);
     bool random = fault_policy_of(checker->expectation)->faults_overlap;
+    if (slowest.failed)
+        violation_set(checker, slowest.node, slowest.begin_ns);
     if (random && slowest.failed)
         checker_conclude(checker, CAUSE_VIOLATION,
                          "%s %s for %.2f s from %.2f s on (%.3g s allowed)",
@@ -335,6 +338,7 @@ void checker_one_leader(struct checker *checker)
             if (!first->leads || first->term != second->term || first->node == second->node)
                 continue;
             checker_show_log(checker, second->node, second->at_ns);
+            violation_set(checker, second->node, second->at_ns);
             checker_conclude(checker, CAUSE_VIOLATION,
                              "term %llu had two leaders: %s from %.2f s and %s from %.2f s",
                              (unsigned long long)first->term, timeline->nodes[first->node],
@@ -366,7 +370,20 @@ static uint64_t highest_term(const struct checker *checker, uint64_t at_ns, bool
 
 struct rise {
     uint64_t from, to, by;
+    uint64_t excess_ns; /* The rise first exceeded the limit at this time, unless that is 0. */
+    size_t node;        /* This node reported that term. */
 };
+
+static void note_excess(const struct checker *checker, struct rise *rise, uint64_t at_ns)
+{
+    if (rise->excess_ns || rise->by <= checker->expectation->count)
+        return;
+    rise->excess_ns = at_ns;
+    for (size_t node = 0; node < checker->timeline->node_count; node++) {
+        const struct check_role *role = role_at(checker, node, at_ns);
+        rise->node = role && role->term == rise->to ? node : rise->node;
+    }
+}
 
 /* Finds the highest term that any node reported from begin_ns to end_ns, including its last report
  * before that interval. */
@@ -376,6 +393,7 @@ static struct rise find_rise(const struct checker *checker, uint64_t from, uint6
     struct rise rise = {.from = from, .to = highest_term(checker, begin_ns, true)};
     if (rise.to > from && !progress_meets_stall(checker, begin_ns, begin_ns))
         rise.by = rise.to - from;
+    note_excess(checker, &rise, begin_ns);
     for (size_t i = 0; i < checker->timeline->role_count; i++) {
         const struct check_role *role = &checker->timeline->roles[i];
         if (role->at_ns <= begin_ns || role->at_ns > end_ns || role->term <= rise.to)
@@ -383,6 +401,7 @@ static struct rise find_rise(const struct checker *checker, uint64_t from, uint6
         if (role->term > from && !progress_meets_stall(checker, role->at_ns, role->at_ns))
             rise.by += role->term - (rise.to > from ? rise.to : from);
         rise.to = role->term;
+        note_excess(checker, &rise, role->at_ns);
     }
     return rise;
 }
@@ -489,6 +508,8 @@ static void check_terms_of_windows(struct checker *checker)
             worst_ns = led_ns;
         }
     }
+    if (worst.by > expectation->count)
+        violation_set(checker, worst.node, worst.excess_ns);
     if (worst.by <= expectation->count && (tested == 0 || worst.from == 0))
         checker_untested(checker, CAUSE_DRAWN_FAULTS,
                          "no leader with a term was left alone for a second in that phase");
@@ -538,6 +559,8 @@ void checker_terms(struct checker *checker)
     if (expectation->phase == EXPERIMENT_PHASE_AFTER)
         begin_ns = checker->end_ns;
     struct rise rise = find_rise(checker, initial_term(checker, begin_ns), begin_ns, end_ns);
+    if (rise.by > expectation->count)
+        violation_set(checker, rise.node, rise.excess_ns);
     if (expectation->phase != EXPERIMENT_PHASE_ALL && !checker->faults)
         checker_untested(checker, CAUSE_DRAWN_FAULTS, "no fault was ever active");
     else if (rise.from == 0)

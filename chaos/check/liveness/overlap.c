@@ -11,6 +11,7 @@
 
 #include "chaos/check/coverage/conditions.h"
 #include "chaos/check/liveness/progress.h"
+#include "chaos/check/violation.h"
 #include "proxy/base/array.h"
 
 /* A node that was paused or down must run for this long before it can know what has changed. */
@@ -198,6 +199,20 @@ static bool have_settled_later(const struct checker *checker, const struct overl
     return checker->expectation->has_default_deadline;
 }
 
+/* Returns the node of an overlap that has led the longest, and so has failed to step down. */
+static size_t find_old_leader(const struct check_timeline *timeline, const struct overlap *overlap)
+{
+    const struct check_role_span *oldest = NULL;
+    for (size_t i = 0; i < timeline->role_span_count; i++) {
+        const struct check_role_span *span = &timeline->role_spans[i];
+        if (span->leads && span->end_ns > overlap->begin_ns &&
+            node_set_has(overlap->leaders, span->node) &&
+            (!oldest || span->begin_ns < oldest->begin_ns))
+            oldest = span;
+    }
+    return oldest ? oldest->node : node_set_first(overlap->leaders);
+}
+
 void checker_single_leader(struct checker *checker)
 {
     struct sweep sweep = sweep_phase(checker);
@@ -208,6 +223,8 @@ void checker_single_leader(struct checker *checker)
     bool fails = is_late && !have_settled_later(checker, &sweep.proven);
     checker->result->is_warning = is_late && !fails;
     struct text names = {0};
+    if (fails)
+        violation_set(checker, find_old_leader(checker->timeline, &proven), proven.begin_ns);
     if (!fails && is_unresolved(&sweep))
         checker_untested(checker, CAUSE_EXPERIMENT,
                          "the run ended with several leaders, before their %.3g s were over; make "

@@ -15,6 +15,7 @@
 #include "chaos/check/liveness/duty.h"
 #include "chaos/check/liveness/outage.h"
 #include "chaos/check/liveness/progress.h"
+#include "chaos/check/violation.h"
 #include "proxy/base/array.h"
 
 #define LAST_REPORT_NS NS_PER_S /* A role that was reported this recently still holds. */
@@ -272,7 +273,7 @@ static bool find_two_leaders(struct checker *checker, const struct quiet_time *q
                              checker_seconds(from_ns - quiet->healed_ns),
                              checker_seconds(until_ns - quiet->healed_ns), quiet->name,
                              is_late ? "" : "; make the 'duration' longer");
-            checker_classify(checker, "two-leaders")->result->violation.at_ns = from_ns;
+            violation_set(checker_classify(checker, "two-leaders"), spans[i].node, from_ns);
             return true;
         }
     }
@@ -325,6 +326,20 @@ static void reconsider_default(struct recovery *recovery, const struct quiet_tim
     }
 }
 
+/* An outage that was there at the heal has begun with an earlier fault. */
+static void date_outage(struct recovery *recovery, const struct quiet_time *quiet,
+                        const struct outage *outage)
+{
+    struct checker *checker = recovery->checker;
+    node_set nodes =
+        outage->may_move ? node_set_all(checker->timeline->node_count) : node_set_of(outage->node);
+    uint64_t from_ns = outage->from_ns;
+    if (from_ns == quiet->healed_ns &&
+        violation_set_outage(checker, &recovery->account, nodes, outage->service, from_ns))
+        from_ns = checker->result->violation.at_ns;
+    violation_set(checker, outage->node, from_ns);
+}
+
 /* Sets the checker's result for this quiet time alone. Returns whether it has found an outage that
  * is longer than allowed. */
 static bool check_quiet_time(struct recovery *recovery, const struct quiet_time *quiet)
@@ -342,6 +357,7 @@ static bool check_quiet_time(struct recovery *recovery, const struct quiet_time 
     bool is_late = outage_cause(&finding.worst) == CAUSE_VIOLATION;
     if (is_late) {
         outage_conclude(checker, &recovery->account, quiet, &finding.worst);
+        date_outage(recovery, quiet, &finding.worst);
         reconsider_default(recovery, quiet, &finding.worst);
     }
     if (checker->result->verdict == CHECK_FAIL || find_two_leaders(checker, quiet) || is_late)
@@ -463,6 +479,8 @@ static void describe_shortfalls(struct recovery *recovery)
     struct text text = {0};
     outage_describe(recovery->checker, &recovery->unclear_time, &recovery->unclear, &text);
     result->shortfalls = recovery->shortfalls;
+    result->shortfalls.at_ns = recovery->unclear.from_ns;
+    result->shortfalls.node = recovery->unclear.node;
     snprintf(result->shortfalls.summary, sizeof(result->shortfalls.summary), "%s", text_get(&text));
     text_free(&text);
 }

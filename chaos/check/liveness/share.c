@@ -10,6 +10,7 @@
 #include <string.h>
 
 #include "chaos/check/liveness/progress.h"
+#include "chaos/check/violation.h"
 #include "proxy/base/random.h"
 #include "proxy/base/sorted.h"
 
@@ -247,12 +248,39 @@ static void append_omissions(const struct share *share, struct text *out)
                     percent(good, all), good, all);
 }
 
+/* Most faults cost a few requests, so the violation is dated by the longest series of requests to
+ * one node that have all counted against the expectation. */
+static void date_violation(struct checker *checker, const struct question *question)
+{
+    struct series {
+        const struct account_request *first;
+        size_t length;
+    } nodes[RULESET_NODES_MAX + 1] = {0}, longest = {0};
+    for (size_t i = 0; i < question->account.count; i++) {
+        const struct account_request *request = &question->account.requests[i];
+        struct series *own =
+            &nodes[request->node == ACCOUNT_NO_NODE ? RULESET_NODES_MAX : request->node];
+        if (!add_request(question, request, &(struct share){0}))
+            continue;
+        if (is_good(question, request) != checker->expectation->at_most)
+            own->length = 0;
+        else if (own->length++ == 0)
+            own->first = request;
+        longest = own->length > longest.length ? *own : longest;
+    }
+    if (longest.first)
+        violation_set_request(checker, longest.first);
+}
+
 /* Concludes with the figure, which it frees. */
-static void conclude(struct checker *checker, const struct share *share, struct text *figure)
+static void conclude(struct checker *checker, const struct question *question,
+                     const struct share *share, struct text *figure)
 {
     uint64_t counted = share->requests[SHARE_COUNTED];
     bool has_held = holds(checker->expectation, share->good, counted);
     append_omissions(share, figure);
+    if (!has_held)
+        date_violation(checker, question);
     if (counted == 0)
         checker_untested(checker, CAUSE_DRAWN_FAULTS,
                          "no operation started on that side and in that phase%s", text_get(figure));
@@ -321,7 +349,7 @@ void checker_availability(struct checker *checker)
     if (silence.longest_ns >= NS_PER_S) /* A shorter gap may be an election or chance. */
         text_append(&figure, "; the longest time without an answer was %.2f s",
                     checker_seconds(silence.longest_ns));
-    conclude(checker, &share, &figure);
+    conclude(checker, &question, &share, &figure);
     account_free(&question.account);
 }
 
@@ -350,7 +378,7 @@ void checker_latency(struct checker *checker)
     else if (count)
         text_append(&figure, "took up to %.*g ms", last_ns < 999 * NS_PER_MS ? 3 : 7,
                     (double)last_ns / 1e6);
-    conclude(checker, &share, &figure);
+    conclude(checker, &question, &share, &figure);
     free(latencies);
     account_free(&question.account);
 }

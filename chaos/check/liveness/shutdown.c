@@ -14,11 +14,14 @@
 #include <stdio.h>
 
 #include "chaos/check/liveness/progress.h"
+#include "chaos/check/violation.h"
 
 enum { NAMED_EXITS_MAX = 4 }; /* more would not fit into the summary */
 
 struct findings {
     char failure[CHECK_SUMMARY_MAX]; /* the first one, or "" */
+    size_t failed_node;
+    uint64_t failed_ns;
     char untested[CHECK_SUMMARY_MAX];
     struct text exits; /* "n4 after 0.91 s, n5 after 0.93 s" */
     size_t exit_count;
@@ -29,6 +32,15 @@ struct findings {
 
 #define NOTE_FIRST(buffer, ...)                                                                    \
     ((buffer)[0] ? (void)0 : (void)snprintf(buffer, sizeof(buffer), __VA_ARGS__))
+
+/* Call this before a failure is noted. Only the first one counts. */
+static void date_failure(struct findings *findings, size_t node, uint64_t at_ns)
+{
+    if (findings->failure[0])
+        return;
+    findings->failed_node = node;
+    findings->failed_ns = at_ns;
+}
 
 static bool runs_in_minority(const struct check_period *period, size_t node)
 {
@@ -58,6 +70,8 @@ static void check_stay(const struct checker *checker, size_t node, size_t first,
     if (progress_stalls_explain(checker, timeline->periods[first].begin_ns,
                                 timeline->periods[end - 1].end_ns))
         return;
+    date_failure(findings, node,
+                 timeline->periods[how == CHECK_EXIT_UNEXPECTED ? end : first].begin_ns);
     if (how == CHECK_EXIT_UNEXPECTED) {
         NOTE_FIRST(findings->failure,
                    "%s did not shut down cleanly: %.2f s after it lost the majority, it was killed "
@@ -94,6 +108,7 @@ static void check_absence(const struct checker *checker, size_t node, size_t i,
     const char *name = checker->timeline->nodes[node];
     bool restarts =
         period->exit[node] == CHECK_EXIT_RESTARTS && before->exit[node] == CHECK_EXIT_NONE;
+    date_failure(findings, node, period->begin_ns);
     if ((restarts || period->exit[node] == CHECK_EXIT_UNEXPECTED) &&
         before->side[node] == CHECK_SIDE_MAJORITY)
         NOTE_FIRST(findings->failure, "%s exited although it was on the majority side", name);
@@ -133,6 +148,8 @@ void checker_shuts_down(struct checker *checker)
     if (findings.exit_count > NAMED_EXITS_MAX)
         text_append(&findings.exits, " and %zu more, all within %.2f s",
                     findings.exit_count - NAMED_EXITS_MAX, checker_seconds(findings.slowest_ns));
+    if (findings.failure[0])
+        violation_set(checker, findings.failed_node, findings.failed_ns);
     if (findings.failure[0])
         checker_conclude(checker, CAUSE_VIOLATION, "%s", findings.failure);
     else if (findings.untested[0])

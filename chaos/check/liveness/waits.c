@@ -1,5 +1,6 @@
 /* Checks the expectation that writes wait while a link is cut. */
 #include "chaos/check/checker.h"
+#include "chaos/check/violation.h"
 
 struct stretch { /* an interval in which some link is cut */
     uint64_t begin_ns, end_ns;
@@ -26,6 +27,7 @@ static void look_at_stretch(struct checker *checker, const struct stretch *stret
         if (operation->return_ns < stretch->end_ns) {
             waits->early++;
             checker_add_evidence(checker, i);
+            violation_offer(checker, i);
         } else {
             waits->waited++;
         }

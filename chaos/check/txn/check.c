@@ -368,3 +368,11 @@ void txn_check(const struct txn_history *history, enum txn_model model,
         explain_unknown(&work);
     work_release(&work, 0);
 }
+
+uint32_t txn_of_operation(const struct txn_history *history, uint32_t operation)
+{
+    for (uint32_t i = 0; i < history->count; i++)
+        if (operation - history->txns[i].operation < history->txns[i].count)
+            return i;
+    return 0;
+}

@@ -122,14 +122,6 @@ static void write_reason(const struct txn_history *history, const struct txn_ste
         text_append(out, "the same process invoked T%zu first", from);
 }
 
-static uint32_t txn_of(const struct txn_history *history, uint32_t operation)
-{
-    for (uint32_t i = 0; i < history->count; i++)
-        if (operation - history->txns[i].operation < history->txns[i].count)
-            return i;
-    return 0;
-}
-
 /* Transactions are numbered as they are first named: those on the cycle, and then the witnesses. */
 struct names {
     uint32_t txns[2 * STEPS_SHOWN];
@@ -191,7 +183,7 @@ static void write_cycle(const struct txn_history *history, const struct txn_resu
         name(&names, result->cycle[i].from);
     for (size_t i = 0; i < shown; i++)
         if (result->cycle[i].witness != TXN_NO_OPERATION)
-            witnesses[i] = name(&names, txn_of(history, result->cycle[i].witness));
+            witnesses[i] = name(&names, txn_of_operation(history, result->cycle[i].witness));
     for (size_t i = 0; i < names.count; i++)
         write_txn(history, names.txns[i], i + 1, out);
     text_append(out, "  %s%s%s: ", txn_anomaly_name(result->cycle_anomaly),

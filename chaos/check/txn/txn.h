@@ -148,6 +148,8 @@ struct txn_result {
 void txn_check(const struct txn_history *history, enum txn_model model,
                const struct txn_limits *limits, struct txn_result *result);
 void txn_result_free(struct txn_result *result);
+/* Returns the number of the transaction that has this operation. */
+uint32_t txn_of_operation(const struct txn_history *history, uint32_t operation);
 /* Returns the first acyclic anomaly of the result that a model forbids, or TXN_ANOMALY_COUNT. */
 enum txn_anomaly txn_forbidden_anomaly(const struct txn_result *result, enum txn_model model);
 /* Appends lines that explain why the model fails: the transactions involved, and then the cycle or

@@ -232,14 +232,15 @@ static bool fails_to_restart(struct real_cluster *cluster, size_t i, char *what,
 
 /* ---- faults on processes --------------------------------------------------------------------- */
 
-static void describe_exit(const struct real_cluster *cluster, const struct process *process,
-                          const char *name, const char *log_path, char *what, size_t size)
+static void describe_exit(const struct real_cluster *cluster, struct cluster_node *node,
+                          const struct process *process, const char *name, const char *log_path,
+                          char *what, size_t size)
 {
     char status[64];
     struct text tail = {0};
     if (process->is_pid_1 && WIFSIGNALED(process->status) && WTERMSIG(process->status) == SIGSEGV)
         text_append(&tail, " (in PID 1, abort() also ends with this signal)");
-    cluster_append_exit_reason(cluster, process, log_path, &tail);
+    cluster_append_exit_reason(cluster, process, log_path, process->status, node, &tail);
     snprintf(what, size, "%s%sended by itself, %s%s%s", name, *name ? " " : "",
              process_describe_status(process->status, status, sizeof(status)),
              process->daemonized
@@ -314,7 +315,7 @@ static int kill_node(struct real_cluster *cluster, size_t i, char *evidence, siz
     if (by_us || !ran || cluster_is_between_starts(cluster, i))
         return 0;
     char what[CLUSTER_EXIT_TEXT_MAX];
-    describe_exit(cluster, &node->local->process, "", node->log_path, what, sizeof(what));
+    describe_exit(cluster, node, &node->local->process, "", node->log_path, what, sizeof(what));
     cluster_set_state(node, CLUSTER_RUNNING); /* cluster_poll_exit has yet to report this exit. */
     return error_set(error, -ECHILD, "%s had just %s", cluster_node_name(cluster, i), what);
 }
@@ -396,7 +397,7 @@ static bool has_ended(struct real_cluster *cluster, size_t i, char *what, size_t
         return false;
     const struct process *process = cluster_process_at(node, k);
     node->status = process->status;
-    describe_exit(cluster, process,
+    describe_exit(cluster, node, process,
                   k ? cluster->experiment->cluster.launches[i].also[k - 1].name : "",
                   k ? node->local->sidecars[k - 1].log_path : node->log_path, what, size);
     struct text advice = {0};

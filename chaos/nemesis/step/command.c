@@ -94,6 +94,7 @@ static void poll_command(struct nemesis *nemesis, size_t index, size_t node)
     }
     if (code == -ECHILD && record->proof == NEMESIS_PENDING &&
         step_is_check(record->step->action)) {
+        record->failed_on = node;
         record->output =
             memory_copy_text(nemesis->cluster->command_log(nemesis->context, record->step, node));
         record->status = nemesis->cluster->command_status(nemesis->context, record->step, node,

@@ -1,9 +1,26 @@
-/* Finds the time at which the report opens. Not every checker dates its violation, so the label
- * says what happened at that time. */
+/* Finds the time at which the report opens, which is that of the first cause. Earlier releases did
+ * not date every violation, so their reports open at an event, which the label names. */
 #include <math.h>
 #include <string.h>
 
 #include "chaos/report/html/data.h"
+
+/* Chooses as causes_find_first does. Violations of earlier releases have no node. */
+static struct html_failure find_first_cause(const struct html_report *html)
+{
+    struct html_failure first = {0};
+    const json_t *expectation;
+    size_t i;
+    json_array_foreach(json_object_get(html->verdict, "expectations"), i, expectation)
+    {
+        const json_t *violation = json_object_get(expectation, "violation");
+        double at = fmax(html_seconds(violation, "time_ns"), 0);
+        if (*json_text_at(violation, "node") && !*json_text_at(violation, "follows_from") &&
+            (!first.label || at < first.at))
+            first = (struct html_failure){at, "failure on ", json_text_at(violation, "node")};
+    }
+    return first;
+}
 
 static struct html_failure find_violation(const struct html_report *html, const json_t *expectation)
 {
@@ -70,7 +87,8 @@ struct html_failure html_find_failure(const struct html_report *html)
     if (!html_has_failed(html->verdict) ||
         *json_text_at(json_object_get(html->verdict, "variations"), "directory"))
         return (struct html_failure){0};
-    struct html_failure found = find_violation(html, html->proof);
+    struct html_failure found = find_first_cause(html);
+    found = found.label ? found : find_violation(html, html->proof);
     json_array_foreach(json_object_get(html->verdict, "expectations"), i, expectation)
     {
         if (!found.label && html_has_failed(expectation))

@@ -10,6 +10,7 @@ export interface Entry {
   isFault?: boolean;
 }
 
+export const ROUNDING = 0.0005; // The times of entries are rounded to milliseconds.
 const SUSPECTS_MAX = 3;
 const STAMP = /^ *(before|after|\S+ s) {2}/;
 /** Plain "error" is left out, because a healthy server logs it during every fault. */
@@ -45,6 +46,7 @@ export function readEntries(): Entry[] {
 /** Returns the last fault before a failure, and the first one in each gap of its counterexample.
  * If no gap has one, the next fault is added, because it may have lost the example's writes. */
 export function findSuspects(entries: Entry[], failedAt: number): Entry[] {
+  failedAt += ROUNDING;
   const story = entries.filter(({isFault, kind}) => isFault ?? kind === 'evidence');
   const last = story.filter(({isFault, at}) => isFault && at <= failedAt).pop();
   const firsts = story.filter(({isFault}, i) => isFault && i > 0 && !story[i - 1].isFault);

@@ -1,11 +1,10 @@
 // Shows the merged log, which follows the selected time. Only the rows near that time are in the
 // document, so that long logs stay fast.
-import {type Entry, findSuspects, readEntries} from 'chaos/web/report/entries';
+import {type Entry, findSuspects, readEntries, ROUNDING} from 'chaos/web/report/entries';
 import type {View} from 'chaos/web/report/view';
 import {html} from 'chaos/web/shared/dom';
 
 const ROWS = 100; // on each side of the selected time
-const ROUNDING = 0.0005; // The times of entries are rounded to milliseconds.
 
 function button(name: string, act: () => void): HTMLElement {
   const element = html('button', {type: 'button'}, name);

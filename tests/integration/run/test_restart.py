@@ -1,6 +1,7 @@
 """Tests the restart policy on real nodes."""
 import json
 import os
+import re
 import subprocess
 from pathlib import Path
 
@@ -53,6 +54,17 @@ def test_a_signal_is_restarted_but_remains_a_crash():
 def test_a_loop_fails_even_if_the_timeline_ends_first():
     output, exits = run(UNTIL_BROKEN + 'exit 12', '{when: [12], within: 3s}')
     assert 'verdict: fail' in output and 'is in a restart loop' in exits[-1]['what']
+
+
+def test_a_loop_is_dated_by_its_first_exit():
+    script = UNTIL_BROKEN + 'echo page $$ is torn; exit 12'
+    _, exits = run(script, '{when: [12], within: 1s}')
+    verdict = json.loads(Path('out/journal.json').read_text())['verdict']
+    violation = verdict['expectations'][0]['violation']
+    assert len(exits) > 1 and violation['time_ns'] == exits[0]['time_ns']
+    assert (violation['node'], violation['signature']) == ('n1', 'page # is torn')
+    mark = re.search('class="failure" data-at="([0-9.]+)"', Path('out/report.html').read_text())
+    assert abs(float(mark[1]) - exits[0]['time_ns'] / 1e9) < 0.001
 
 
 def test_a_loop_is_noticed_while_a_client_waits_for_its_last_operation():

@@ -1,4 +1,4 @@
-/* Runs a checker without its coverage conditions. */
+/* Runs a checker without its coverage conditions, and fails the test if a violation has no time. */
 #ifndef SEVER_TESTS_UNIT_CHAOS_CHECK_LIB_EXPECTATION_H
 #define SEVER_TESTS_UNIT_CHAOS_CHECK_LIB_EXPECTATION_H
 

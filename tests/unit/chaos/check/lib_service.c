@@ -3,6 +3,8 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "tests/unit/chaos/check/lib_expectation.h"
+
 static const char names[3][RULESET_NAME_MAX] = {"n1", "n2", "n3"};
 
 void service_begin(struct service_run *run, uint64_t fault_ms, uint64_t end_ms)
@@ -64,6 +66,6 @@ void service_withhold(struct service_run *run, size_t index, enum history_missed
 enum check_verdict service_check(struct service_run *run,
                                  const struct experiment_expectation *expectation)
 {
-    checker_run(checker_begin(expectation, &run->history, &run->timeline), &run->result);
+    check_expectation(expectation, &run->history, &run->timeline, &run->result);
     return run->result.verdict;
 }

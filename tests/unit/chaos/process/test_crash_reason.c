@@ -53,11 +53,38 @@ static void an_error_that_the_program_survived_hides_nothing(void **state)
     check("panic: first\npanic: second\a", "panic: first ... panic: second\\x07");
 }
 
+static void check_message(const char *log, bool chose_to_end, const char *expected)
+{
+    struct text message = {0};
+    crash_reason_identify(log, strlen(log), chose_to_end, &message);
+    assert_string_equal(text_get(&message), expected);
+    text_free(&message);
+}
+
+static void the_message_leaves_out_the_lines_that_merely_came_last(void **state)
+{
+    (void)state;
+    check_message("", true, "");
+    check_message("[7] PANIC:  empty\n[1] LOG:  client left\n", true, "[7] PANIC:  empty");
+    check_message("up\nassertion failed: page\nflushing\n", false, "assertion failed: page");
+    check_message("up\nthe id file is empty\n\n", true, "the id file is empty");
+    check_message("the id file is empty\nshutting down\nexit status 1\n", true,
+                  "the id file is empty");
+    check_message("up\nshutting down: no quorum\n", true, "shutting down: no quorum");
+    check_message("Bye\n", true, "Bye");
+    check_message("up\ncompacting\n", false, "");
+    check_message("  File \"m.py\", line 2, in f\n    assert n, n\nAssertionError: 0\n", true,
+                  "AssertionError: 0 at File \"m.py\", line 2, in f");
+    check_message("a.BException: c\n\tat M.f(M.java:1)\nCaused by: d.E: empty\n", true,
+                  "a.BException: c ... Caused by: d.E: empty");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(the_message_of_each_runtime_is_found),
         cmocka_unit_test(an_error_that_the_program_survived_hides_nothing),
+        cmocka_unit_test(the_message_leaves_out_the_lines_that_merely_came_last),
     };
     return cmocka_run_group_tests_name("crash_reason", tests, NULL, NULL);
 }

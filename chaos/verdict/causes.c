@@ -1,0 +1,98 @@
+#include "chaos/verdict/causes.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "chaos/experiment/expect/type.h"
+#include "chaos/verdict/suspect.h"
+#include "proxy/base/monotonic.h"
+
+#define CRASH_NS                                                                                   \
+    (2 * (int64_t)NS_PER_S) /* A program may take this long from a panic to its exit. */
+
+/* A violation can only be explained by one that is listed earlier, or by one of its own class. */
+enum harm { HARM_CRASH, HARM_SAFETY, HARM_LOG, HARM_LIVENESS };
+
+static enum harm classify(const struct result_expectation *item)
+{
+    if (strcmp(text_get(&item->violation.kind), "crash") == 0)
+        return HARM_CRASH;
+    if (item->subject == SUBJECT_LOG)
+        return HARM_LOG;
+    bool is_safety = item->subject == SUBJECT_DATA || item->subject == SUBJECT_FRESHNESS ||
+                     item->subject == SUBJECT_SPLIT_BRAIN;
+    return is_safety && !(item->dependencies & TEST_CHECK) ? HARM_SAFETY : HARM_LIVENESS;
+}
+
+bool causes_is_anonymous(const struct result_violation *violation)
+{
+    return !violation->kind.length && !violation->status && !violation->signature.length;
+}
+
+static bool is_alike(const struct result_violation *a, const struct result_violation *b)
+{
+    return a->status == b->status && strcmp(text_get(&a->kind), text_get(&b->kind)) == 0 &&
+           strcmp(text_get(&a->signature), text_get(&b->signature)) == 0;
+}
+
+static bool explains(const struct result_expectation *lead, const struct result_expectation *item)
+{
+    const struct result_violation *first = &lead->violation, *second = &item->violation;
+    switch (classify(item)) {
+    case HARM_CRASH:
+        return is_alike(first, second);
+    case HARM_SAFETY:
+        return classify(lead) == HARM_SAFETY;
+    case HARM_LOG:
+        return classify(lead) == HARM_CRASH
+                   ? strcmp(text_get(&first->node), text_get(&second->node)) == 0 &&
+                         llabs(first->time_ns - second->time_ns) <= CRASH_NS
+                   : is_alike(first, second);
+    case HARM_LIVENESS:
+        break;
+    }
+    return true;
+}
+
+/* A result of an earlier release may lack the time. */
+static int64_t time_of(const struct result_expectation *item)
+{
+    return item->violation.time_ns ?: INT64_MAX;
+}
+
+static bool leads_better(const struct result_expectation *a, const struct result_expectation *b)
+{
+    if (classify(a) != classify(b))
+        return classify(a) < classify(b);
+    if (causes_is_anonymous(&a->violation) != causes_is_anonymous(&b->violation))
+        return causes_is_anonymous(&b->violation);
+    if (time_of(a) != time_of(b))
+        return time_of(a) < time_of(b);
+    if ((a->subject == SUBJECT_CRASH) != (b->subject == SUBJECT_CRASH))
+        return a->subject == SUBJECT_CRASH;
+    return a < b;
+}
+
+const struct result_expectation *causes_find_lead(const struct run_result *result,
+                                                  const struct result_expectation *item)
+{
+    const struct result_expectation *lead = item;
+    for (size_t i = 0; i < result->expectation_count; i++) {
+        const struct result_expectation *other = &result->expectations[i];
+        if (other->verdict == CHECK_FAIL && explains(other, item) && leads_better(other, lead))
+            lead = other;
+    }
+    return lead;
+}
+
+const struct result_expectation *causes_find_first(const struct run_result *result)
+{
+    const struct result_expectation *first = NULL;
+    for (size_t i = 0; i < result->expectation_count; i++) {
+        const struct result_expectation *item = &result->expectations[i];
+        if (item->verdict == CHECK_FAIL && causes_find_lead(result, item) == item &&
+            (!first || time_of(item) < time_of(first)))
+            first = item;
+    }
+    return first;
+}
