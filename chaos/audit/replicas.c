@@ -181,8 +181,24 @@ static uint64_t find_end_of_wait(const struct audit *audit, const struct rules *
     return until_ns > audit->deadline_ns ? until_ns : audit->deadline_ns;
 }
 
-static void describe_loss(const struct audit *audit, node_set nodes, size_t count, size_t example,
-                          const char *advice, char text[CHECK_AUDIT_TEXT_MAX])
+/* The nodes lack `count` writes in common, or the first one does. Others may lack far more. */
+static void append_own_counts(const struct audit *audit, const struct round *round, node_set nodes,
+                              size_t count, struct text *out)
+{
+    const char *separator = "; in total, ";
+    for (size_t node = 0; node < audit->experiment->cluster.node_count; node++) {
+        size_t missing = round->missing[node];
+        if (!node_set_has(nodes, node) || missing == count)
+            continue;
+        text_append(out, "%s%s lacked %zu write%s", separator, audit_node_name(audit, node),
+                    missing, missing == 1 ? "" : "s");
+        separator = ", and ";
+    }
+}
+
+static void describe_loss(const struct audit *audit, const struct round *round, node_set nodes,
+                          size_t count, size_t example, const char *advice,
+                          char text[CHECK_AUDIT_TEXT_MAX])
 {
     const struct writes_entry *write = &audit->writes.entries[example];
     struct text out = {0};
@@ -201,6 +217,8 @@ static void describe_loss(const struct audit *audit, node_set nodes, size_t coun
         text_append(&out, ", which %s acknowledged at %.3f s", write->operation->node,
                     (double)(int64_t)(write->operation->return_ns - first->begin_ns) /
                         (double)NS_PER_S);
+    if (write->effect != HISTORY_ADDS)
+        append_own_counts(audit, round, nodes, count, &out);
     snprintf(text, CHECK_AUDIT_TEXT_MAX, "%s%s", text_get(&out), advice);
     text_free(&out);
     if (text != audit->findings->violation)
@@ -224,7 +242,7 @@ static node_set report_losses(struct audit *audit, const struct rules *rules,
             round->missing[node] > rules->tolerated ? node_set_of(node) & round->behind & full : 0;
     }
     if (round->authority && round->lost > rules->tolerated) {
-        describe_loss(audit, round->authority, round->lost, round->lost_example, "",
+        describe_loss(audit, round, round->authority, round->lost, round->lost_example, "",
                       findings->violation);
         return 0; /* The run fails anyway, so the other nodes got little time to catch up. */
     }
@@ -236,7 +254,8 @@ static node_set report_losses(struct audit *audit, const struct rules *rules,
     if (round->behind) {
         size_t node = node_set_first(failed ? failed : round->behind);
         describe_loss(
-            audit, failed ? failed : round->behind, round->missing[node], round->example[node],
+            audit, round, failed ? failed : round->behind, round->missing[node],
+            round->example[node],
             failed || audit->experiment->audit.is_replicated
                 ? ""
                 : "; if every node must serve all data, write 'audit: {replicated: true}'",
@@ -248,7 +267,7 @@ static node_set report_losses(struct audit *audit, const struct rules *rules,
         system_type_of(audit->experiment->cluster.system)->answers_by_program &&
         writes_may_overdraw(&audit->writes);
     if (round->lost > rules->tolerated)
-        describe_loss(audit, round->read, round->lost, round->lost_example,
+        describe_loss(audit, round, round->read, round->lost, round->lost_example,
                       may_have_declined ? "; the client may have acknowledged a declined transfer"
                                         : "",
                       is_certain && !may_have_declined ? findings->violation : findings->warning);

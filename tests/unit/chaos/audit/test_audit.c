@@ -35,7 +35,8 @@ struct scenario {
     int lag;                /* A lagging node lacks this many writes at first, */
     unsigned fetch_every_s; /* and fetches one at this interval, unless it is 0. */
     unsigned silent_s;
-    int holder; /* This owner has the lock until it is released or `held_s` is over. */
+    node_set stopped; /* These nodes lack all writes. */
+    int holder;       /* This owner has the lock until it is released or `held_s` is over. */
     unsigned held_s;
     bool is_read_only, is_interrupted, cannot_release;
     /* The expected findings follow. A text that is NULL must be empty. */
@@ -96,6 +97,10 @@ static struct scenario scenarios[] = {
      .lagging = N1, .lag = 2, .final_count = WRITES},
     {"tolerated loss", WORKLOAD("set") "expect: [acknowledged writes lost at most 2]\n" REPLICATED,
      .lagging = N3, .lag = 2, .warning = "n3 still", .final_count = WRITES},
+    {"loss beside a stopped replica", LOG REPLICATED, .lagging = ALL, .lag = 1, .stopped = N3,
+     .violation = "; in total, n3 lacked 6 writes"},
+    {"replicas that lag unequally", LOG REPLICATED, .lagging = N2, .lag = 2, .stopped = N3,
+     .violation = "; in total, n3 lacked 6 writes"},
     {"empty polls", .text = LOG},
     {"truncated log", LOG, .lagging = ALL, .lag = 1, .violation = "such as 6"},
     {"probe of a chosen node", REGISTER PROBE("n3"), .silent = N3, .silent_s = NEVER,
@@ -157,6 +162,7 @@ static int64_t last_value(const struct model *model, size_t node)
 {
     const struct scenario *scenario = model->scenario;
     int64_t lag = node_set_has(scenario->lagging, node) ? scenario->lag : 0;
+    lag = node_set_has(scenario->stopped, node) ? WRITES : lag;
     if (scenario->fetch_every_s)
         lag -= (int64_t)(model->elapsed_ns / NS_PER_S / scenario->fetch_every_s);
     return lag > 0 ? WRITES - lag : WRITES;
