@@ -189,8 +189,15 @@ $(BUILD)/lib/%.a:
 
 # A program with AddressSanitizer starts faster if the loader need not relocate its many tables.
 FIXED_ADDRESS := $(if $(filter asan,$(CONFIG)),-no-pie)
+# Sever uses only libarchive's reader of tar headers. The shared library would also load libxml2, ICU
+# and libstdc++ into every sever process, and Debian's needs a newer glibc than `make dist` allows.
+# LIBARCHIVE=-larchive links it anyway.
+ifndef LIBARCHIVE
+LIBARCHIVE := $(or $(wildcard $(shell $(CC) -print-file-name=libarchive.a 2>/dev/null)),-larchive)
+endif
+libraries = $(patsubst -larchive,$(LIBARCHIVE),$(call pkg_libs,$(call all_pkgs,$(MODULE)) $(EXTRA_PKGS)))
 link = mkdir -p $(@D) && $(CC) $(ALL_LDFLAGS) $(FIXED_ADDRESS) $(EXTRA_LINK) $(1) $(filter %.o,$^) -Wl,--start-group \
-    $(filter %.a,$^) -Wl,--end-group $(call pkg_libs,$(call all_pkgs,$(MODULE)) $(EXTRA_PKGS)) -lm $(LDLIBS) -o $@
+    $(filter %.a,$^) -Wl,--end-group $(libraries) -lm $(LDLIBS) -o $@
 
 # --version names this commit. In a source archive, Git has written it into .ci/commit.
 COMMIT := $(shell { [ -e .git ] && git rev-parse HEAD || cat .ci/commit; } 2>/dev/null | grep -o '^[0-9a-f]\{12\}')

@@ -14,6 +14,7 @@
 #include "chaos/image/owners.h"
 #include "proxy/base/file_tree.h"
 #include "proxy/base/kernel.h"
+#include "proxy/base/monotonic.h"
 #include "proxy/base/safe_path.h"
 #include "proxy/base/siphash.h"
 #include "proxy/base/subordinate.h"
@@ -151,6 +152,14 @@ struct image_path image_cache_keyed(const char *section, const char *key)
              siphash((struct siphash_key){0, 0}, key, strlen(key)),
              siphash((struct siphash_key){0, 1}, key, strlen(key)));
     return locate(section, name);
+}
+
+struct image_path image_cache_temporary(void)
+{
+    static unsigned count;
+    char key[64];
+    snprintf(key, sizeof(key), "%d %u %" PRId64, (int)getpid(), count++, wall_now_ns());
+    return image_cache_keyed("partial", key);
 }
 
 static int empty_directory(const char *path)

@@ -43,6 +43,8 @@ const char *image_cache_directory(void);
 /* These return the path of an entry, which need not exist. */
 struct image_path image_cache_unpacked(const char *digest);
 struct image_path image_cache_keyed(const char *section, const char *key);
+/* Returns an unused path for a file that the caller will remove again. */
+struct image_path image_cache_temporary(void);
 
 /* Creates an entry unless it exists, and waits while another process creates it. `fill` gets an
  * empty directory, and must create the subdirectory "entry" there. `progress` may be NULL. */

@@ -50,20 +50,20 @@ static int flatten(struct image_found *found, const char *work, const char *root
                    struct error *error)
 {
     struct image_path archive = image_path_join(work, "export.tar");
-    struct text listing = {0};
     struct image_tool extract = {"unpacking",
                                  IMAGE_WORDS("tar", "-xpf", archive.text, "--no-same-owner",
-                                             IMAGE_LISTING_OPTIONS, "--delay-directory-restore",
-                                             "--anchored", "--exclude=dev/?*"),
-                                 root, .output = &listing};
+                                             "--delay-directory-restore", "--anchored",
+                                             "--exclude=dev/?*"),
+                                 .directory = root};
     mkdir(root, 0755);
     int code = export_files(found, archive.text, error);
     code = code ?: image_tool_run(&found->job->progress, extract, error);
+    int count =
+        code
+            ?: image_owners_read_archive(archive.text, found->owners, &found->job->progress, error);
     unlink(archive.text);
-    if (code == 0 && !listing.length)
-        code = error_set(error, -EPROTO, "%s has exported no files", found->tool);
-    code = code ?: image_owners_read_listing(listing.data, found->owners, error);
-    text_free(&listing);
+    if (count <= 0)
+        code = count ?: error_set(error, -EPROTO, "%s has exported no files", found->tool);
     found->config = json_copy(json_object_get(found->details, "Config"));
     /* Podman reports the health check beside the configuration. */
     json_object_set(found->config, "Healthcheck", json_object_get(found->details, "Healthcheck"));
@@ -94,6 +94,8 @@ static int take(struct image_job *job, const char *engine, const char *name, boo
                                 json_text_at(details, "Id"),
                                 find_digest(details),
                                 details,
+                                json_text_at(details, "Os"),
+                                json_text_at(details, "Architecture"),
                                 .flatten = flatten};
     code = image_unpack(&found, error);
     json_decref(list);
@@ -133,22 +135,36 @@ static void add_pair(struct words *words, const char *first, const char *second)
     ARRAY_APPEND(words->items, words->count, second);
 }
 
-/* The image gets no tag, so that the user's own tags keep their meaning. */
-static int build(struct image_job *job, const char *engine, const char *id_path,
-                 struct error *error)
+struct build {
+    const char *engine, *tag;
+    struct image_path id_file;
+    struct image_ignore ignore;
+};
+
+static const char *unless_empty(const char *text)
+{
+    return *text ? text : NULL;
+}
+
+static int run_build(struct image_job *job, const struct build *build, struct error *error)
 {
     const struct image_source *source = job->source;
     bool is_remote = strstr(source->context, "://") || strncmp(source->context, "git@", 4) == 0;
+    bool is_podman = strcmp(build->engine, "podman") == 0;
     struct words words = {0};
     struct text file = {0};
-    if (source->dockerfile && source->dockerfile[0] != '/' && !is_remote)
+    if (build->ignore.dockerfile.text[0])
+        text_append(&file, "%s", build->ignore.dockerfile.text);
+    else if (source->dockerfile && source->dockerfile[0] != '/' && !is_remote)
         text_append(&file, "%s/%s", source->context, source->dockerfile);
-    add_pair(&words, engine, "build");
-    add_pair(&words, "--iidfile", id_path);
+    add_pair(&words, build->engine, "build");
+    add_pair(&words, "--iidfile", build->id_file.text);
+    add_pair(&words, "--tag", build->tag);
+    add_pair(&words, "--ignorefile", is_podman ? unless_empty(build->ignore.file.text) : NULL);
     add_pair(&words, "--file", file.data ?: source->dockerfile);
     add_pair(&words, "--target", source->target);
     /* Podman's default format has no place for a health check. */
-    add_pair(&words, "--format", strcmp(engine, "podman") == 0 ? "docker" : NULL);
+    add_pair(&words, "--format", is_podman ? "docker" : NULL);
     for (size_t i = 0; i < source->argument_count; i++)
         add_pair(&words, "--build-arg", source->arguments[i]);
     if (source->pulls_always)
@@ -156,7 +172,9 @@ static int build(struct image_job *job, const char *engine, const char *id_path,
     add_pair(&words, "--force-rm", "--");
     ARRAY_APPEND(words.items, words.count, source->context);
     ARRAY_APPEND(words.items, words.count, NULL);
+    /* Docker's default attestation has the time of the build, which would change the digest. */
     struct image_tool tool = {"building", words.items, source->directory,
+                              .enables = "BUILDX_NO_DEFAULT_ATTESTATIONS",
                               .may_print_secrets = true};
     int code = image_tool_run(&job->progress, tool, error);
     free(words.items);
@@ -164,13 +182,22 @@ static int build(struct image_job *job, const char *engine, const char *id_path,
     return code;
 }
 
+/* The reported ID is preferred, because a parallel build can move the tag. With Docker's containerd
+ * image store, some versions of buildx report an ID that the engine does not know. The tag is
+ * Sever's own, so that the user's tags keep their meaning. It stays, because removing it would
+ * delete the image, and the next build would then create another one. */
 int image_engine_build(struct image_job *job, const char *engine, struct error *error)
 {
-    char key[64], id[IMAGE_DIGEST_BYTES];
-    snprintf(key, sizeof(key), "build %d %" PRId64, (int)getpid(), wall_now_ns());
-    struct image_path id_file = image_cache_keyed("partial", key);
-    int code = build(job, engine, id_file.text, error);
-    kernel_file_read(id_file.text, id, sizeof(id));
-    unlink(id_file.text);
-    return code ?: take(job, engine, id, false, error);
+    char tag[64], id[IMAGE_DIGEST_BYTES];
+    snprintf(tag, sizeof(tag), "localhost/sever-build:%s",
+             basename(image_cache_keyed("names", job->description).text));
+    struct build build = {engine, tag, .id_file = image_cache_temporary()};
+    int code = image_ignore_write(job->source, engine, &build.ignore, error);
+    code = code ?: run_build(job, &build, error);
+    kernel_file_read(build.id_file.text, id, sizeof(id));
+    unlink(build.id_file.text);
+    image_ignore_remove(&build.ignore);
+    if (code == 0 && id[0])
+        code = take(job, engine, id, true, error);
+    return code < 0 || job->digest[0] ? code : take(job, engine, tag, false, error);
 }

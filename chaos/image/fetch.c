@@ -168,6 +168,7 @@ int image_fetch(const struct image_source *source, const atomic_bool *stop,
     struct error cause = {0};
     struct text key = {0};
     describe(source, &key);
+    job.description = key.data;
     resolved = resolved ?: json_object();
     const char *known = json_string_value(json_object_get(resolved, key.data));
     int code = known ? 0 : resolve(&job, &cause);

@@ -1,1 +1,1 @@
-$(eval $(call module,chaos/image,proxy/base chaos/process,jansson))
+$(eval $(call module,chaos/image,proxy/base chaos/process,jansson libarchive zlib))

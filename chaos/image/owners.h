@@ -15,11 +15,12 @@
 #include <jansson.h>
 
 #include "chaos/image/image.h"
+#include "chaos/image/progress.h"
 
-#define IMAGE_LISTING_OPTIONS "-vv", "--numeric-owner", "--quoting-style=c"
-/* Updates a map from paths to [UID, GID] with what GNU tar prints with these options. The listing
- * is overwritten, and may be NULL. */
-int image_owners_read_listing(char *listing, json_t *map, struct error *error);
+/* Updates a map from paths to [UID, GID] with the entries of a tar archive, which may be compressed
+ * with gzip. Returns the number of entries, or -errno. */
+int image_owners_read_archive(const char *path, json_t *map, struct image_progress *progress,
+                              struct error *error);
 
 struct image_survey {
     json_t *listed;    /* such a map */

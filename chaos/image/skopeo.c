@@ -2,6 +2,7 @@
  * layers. umoci verifies their digests, and resolves every path within the image's root. */
 #include <errno.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "chaos/image/internal.h"
 #include "proxy/base/json_text.h"
@@ -19,23 +20,30 @@ static bool is_in_registry(const char *reference)
     return strncmp(reference, IMAGE_REGISTRY_PREFIX, strlen(IMAGE_REGISTRY_PREFIX)) == 0;
 }
 
-static int inspect(struct image_job *job, const char *reference, json_t **details,
-                   struct error *error)
+/* A plain `skopeo inspect` would report the digest too. But it first lists all tags of the
+ * repository, which can take minutes, and only skopeo 1.5.1 and later can be told not to. */
+static int find_digest(struct image_job *job, const char *reference, struct text *digest,
+                       struct error *error)
 {
-    struct image_tool tool = {"inspecting",
-                              IMAGE_WORDS("skopeo", "inspect", "--no-tags", reference),
-                              job->source->directory, .json = details};
-    return image_tool_run(&job->progress, tool, error);
+    struct image_path manifest = image_cache_temporary();
+    struct image_tool read = {"inspecting", IMAGE_WORDS("skopeo", "inspect", "--raw", reference),
+                              job->source->directory, .output_path = manifest.text};
+    struct image_tool hash = {"inspecting", IMAGE_WORDS("skopeo", "manifest-digest", manifest.text),
+                              .output = digest};
+    int code =
+        image_tool_run(&job->progress, read, error) ?: image_tool_run(&job->progress, hash, error);
+    unlink(manifest.text);
+    return code;
 }
 
 /* A local image cannot be named by its digest, so it could be cached under its predecessor's. */
 static int check_unchanged(const struct image_found *found, struct error *error)
 {
-    json_t *details = NULL;
-    int code = inspect(found->job, found->reference, &details, error);
-    if (code == 0 && strcmp(json_text_at(details, "Digest"), found->digest) != 0)
+    struct text digest = {0};
+    int code = find_digest(found->job, found->reference, &digest, error);
+    if (code == 0 && strcmp(text_get(&digest), found->digest) != 0)
         code = error_set(error, -EAGAIN, "it has changed while it was being copied; try again");
-    json_decref(details);
+    text_free(&digest);
     return code;
 }
 
@@ -46,14 +54,9 @@ static int read_owners(struct image_found *found, const char *work, const char *
     if (!image_is_digest(digest))
         return error_set(error, -EPROTO, "one of its layers has no SHA-256 digest");
     struct image_path blob = image_path_join("layout/blobs/sha256", strchr(digest, ':') + 1);
-    struct text listing = {0};
-    struct image_tool list = {"unpacking",
-                              IMAGE_WORDS("tar", "-tf", blob.text, IMAGE_LISTING_OPTIONS), work,
-                              .output = &listing};
-    int code = image_tool_run(&found->job->progress, list, error);
-    code = code ?: image_owners_read_listing(listing.data, found->owners, error);
-    text_free(&listing);
-    return code;
+    int count = image_owners_read_archive(image_path_join(work, blob.text).text, found->owners,
+                                          &found->job->progress, error);
+    return count < 0 ? count : 0;
 }
 
 static int flatten(struct image_found *found, const char *work, const char *root,
@@ -61,12 +64,9 @@ static int flatten(struct image_found *found, const char *work, const char *root
 {
     const char *directory = found->job->source->directory;
     struct text layout = {0};
-    json_t *original = NULL, *manifest = NULL;
+    json_t *manifest = NULL;
     text_append(&layout, "oci:%s/layout:image", work);
-    /* The configuration comes from the original, because the OCI format has no health check. */
     const struct image_tool steps[] = {
-        {"inspecting", IMAGE_WORDS("skopeo", "inspect", "--config", "--raw", found->reference),
-         directory, .json = &original},
         {"copying",
          IMAGE_WORDS("skopeo", "copy", "--remove-signatures", "--dest-compress-format=gzip",
                      "--dest-compress-level=1", found->reference, layout.data),
@@ -83,39 +83,55 @@ static int flatten(struct image_found *found, const char *work, const char *root
     for (size_t i = 0; code == 0 && i < json_array_size(layers); i++)
         code = read_owners(found, work, json_text_at(json_array_get(layers, i), "digest"), error);
     json_decref(manifest);
-    found->config = json_incref(json_object_get(original, "config"));
-    json_decref(original);
+    found->config = json_incref(json_object_get(found->details, "config"));
     text_free(&layout);
     return code < 0 || is_in_registry(found->reference) ? code : check_unchanged(found, error);
 }
 
 /* skopeo refuses NAME:TAG@DIGEST, in which the engines ignore the tag. */
-static void drop_tag(char *reference)
+static void pin(const char *reference, const char *digest, struct text *out)
 {
-    char *tag = strchr(strrchr(reference, '/'), ':'), *digest = strchr(reference, '@');
-    if (tag && digest && tag < digest)
-        memmove(tag, digest, strlen(digest) + 1);
+    const char *name = strrchr(reference, '/');
+    text_clear(out);
+    text_append(out, "%.*s@%s", (int)(name + strcspn(name, ":@") - reference), reference, digest);
+}
+
+/* The configuration comes from the original, because the OCI format has no health check. */
+static int unpack(struct image_job *job, const char *reference, const char *digest,
+                  struct error *error)
+{
+    json_t *details = NULL;
+    struct image_tool inspect = {"inspecting",
+                                 IMAGE_WORDS("skopeo", "inspect", "--config", "--raw", reference),
+                                 job->source->directory, .json = &details};
+    int code = image_tool_run(&job->progress, inspect, error);
+    struct image_found found = {job,
+                                "skopeo",
+                                reference,
+                                digest,
+                                details,
+                                json_text_at(details, "os"),
+                                json_text_at(details, "architecture"),
+                                .flatten = flatten};
+    code = code ?: image_unpack(&found, error);
+    json_decref(details);
+    return code;
 }
 
 int image_skopeo_copy(struct image_job *job, const char *reference, struct error *error)
 {
-    const char *missing = image_skopeo_find_missing();
+    const char *missing = image_skopeo_find_missing(), *pinned = strchr(reference, '@');
     if (missing)
         return error_set(error, -ENOENT, "install %s to read this kind of image", missing);
-    struct text exact = {0};
-    json_t *details = NULL;
+    struct text exact = {0}, digest = {0};
     text_append(&exact, "%s", reference);
+    if (is_in_registry(reference) && pinned)
+        pin(reference, pinned + 1, &exact);
+    int code = find_digest(job, exact.data, &digest, error);
     if (is_in_registry(reference))
-        drop_tag(exact.data);
-    int code = inspect(job, exact.data, &details, error);
-    const char *digest = json_text_at(details, "Digest");
-    if (is_in_registry(reference)) {
-        text_clear(&exact);
-        text_append(&exact, IMAGE_REGISTRY_PREFIX "%s@%s", json_text_at(details, "Name"), digest);
-    }
-    struct image_found found = {job, "skopeo", exact.data, digest, details, .flatten = flatten};
-    code = code ?: image_unpack(&found, error);
-    json_decref(details);
+        pin(reference, text_get(&digest), &exact);
+    code = code ?: unpack(job, exact.data, text_get(&digest), error);
+    text_free(&digest);
     text_free(&exact);
     return code;
 }

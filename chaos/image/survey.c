@@ -10,48 +10,6 @@
 
 #include "chaos/image/owners.h"
 
-/* Decodes the rest of a C string literal in place. Returns false if it is malformed. */
-static bool unquote(char *text)
-{
-    static const char names[] = "abfnrtv\\\"?", values[] = "\a\b\f\n\r\t\v\\\"?";
-    char *out = text;
-    for (; *text && *text != '"'; text++) {
-        if (*text != '\\') {
-            *out++ = *text;
-        } else if (strspn(text + 1, "01234567") >= 3) {
-            *out++ = (char)((text[1] - '0') << 6 | (text[2] - '0') << 3 | (text[3] - '0'));
-            text += 3;
-        } else if (*++text && strchr(names, *text)) {
-            *out++ = values[strchr(names, *text) - names];
-        } else {
-            return false;
-        }
-    }
-    bool is_closed = *text == '"';
-    *out = '\0';
-    return is_closed;
-}
-
-int image_owners_read_listing(char *listing, json_t *map, struct error *error)
-{
-    while (listing && *listing) {
-        char *line = strsep(&listing, "\n"), *name = strchr(line, '"');
-        unsigned user = 0, group = 0;
-        /* A line without an owner announces a parent directory that the archive lacks. */
-        if (!name || !unquote(++name) ||
-            (sscanf(line, "%*s %u/%u", &user, &group) != 2 && line[0] != 'd'))
-            return error_set(error, -EPROTO, "cannot read the list of its files; install GNU tar");
-        name += strncmp(name, "./", 2) == 0 ? 2 : strspn(name, "/");
-        if (*name && name[strlen(name) - 1] == '/')
-            name[strlen(name) - 1] = '\0';
-        json_object_del(map, name);
-        if (user || group)
-            json_object_set_new_nocheck(map, name,
-                                        json_pack("[I, I]", (json_int_t)user, (json_int_t)group));
-    }
-    return 0;
-}
-
 /* A guest shows every directory of the host as readable by all. */
 static mode_t readable_mode(mode_t mode)
 {

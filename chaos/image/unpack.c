@@ -5,7 +5,6 @@
 #include <sys/stat.h>
 
 #include "chaos/image/internal.h"
-#include "proxy/base/json_text.h"
 #include "proxy/base/plain.h"
 
 #if defined(__x86_64__)
@@ -16,14 +15,19 @@
 #define ARCHITECTURE ""
 #endif
 
-static int write_file(const char *entry, const char *name, const char *bytes, size_t length,
-                      struct error *error)
+int image_write_file(const char *path, const char *bytes, size_t length, struct error *error)
 {
-    FILE *file = fopen(image_path_join(entry, name).text, "wxe");
+    FILE *file = fopen(path, "wxe");
     bool is_written = file && fwrite(bytes, 1, length, file) == length;
     if (file && fclose(file) == 0 && is_written)
         return 0;
-    return error_set(error, -errno, "cannot write to %s: %s", entry, strerror(errno));
+    return error_set(error, -errno, "cannot write %.300s: %s", path, strerror(errno));
+}
+
+static int write_file(const char *entry, const char *name, const char *bytes, size_t length,
+                      struct error *error)
+{
+    return image_write_file(image_path_join(entry, name).text, bytes, length, error);
 }
 
 /* The configuration is a file of its own, because a guest must not see by which name it came. */
@@ -72,8 +76,7 @@ static bool differ(const char *a, const char *b)
 
 int image_unpack(struct image_found *found, struct error *error)
 {
-    const char *os = json_text_at(found->details, "Os");
-    const char *architecture = json_text_at(found->details, "Architecture");
+    const char *os = found->os, *architecture = found->architecture;
     if (!image_is_digest(found->digest))
         return error_set(error, -EPROTO, "%s did not report a SHA-256 digest", found->tool);
     if (differ(os, "linux") || differ(architecture, ARCHITECTURE))

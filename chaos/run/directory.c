@@ -13,6 +13,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "chaos/image/results.h"
 #include "proxy/base/file_tree.h"
 #include "proxy/base/kernel.h"
 #include "proxy/base/plain.h"
@@ -129,8 +130,10 @@ int directory_make(const char *wanted, const char *name, char **shown, char **ab
     if (fd < 0)
         return fd;
     *absolute = realpath(own_path(fd, own), NULL);
-    if (*absolute)
+    if (*absolute) {
+        image_results_note(*absolute);
         return fd;
+    }
     close(fd);
     return error_set_at(error, -errno, *shown, "%s", strerror(errno));
 }

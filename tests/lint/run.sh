@@ -43,7 +43,7 @@ sizes() { LC_ALL=C awk -f tests/lint/sizes.awk tests/lint/exceptions.txt "${sour
 messages() {
     git ls-files 'chaos/*.c' 'ctl/*.c' 'proxy/*.c' | xargs python3 tests/lint/messages.py chaos/doc/TROUBLESHOOTING.md
 }
-packages=$(pkg-config --cflags cmocka jansson libcurl libmicrohttpd libfyaml libpq libnl-route-3.0 libpcap fuse3 2>/dev/null)
+packages=$(pkg-config --cflags cmocka jansson libcurl libmicrohttpd libfyaml libpq libnl-route-3.0 libpcap fuse3 libarchive zlib 2>/dev/null)
 # The analyzer explores a tenth of its default number of nodes per function, which is five times as
 # fast. Of 90 planted defects, it then finds 37 instead of 38.
 nodes='--extra-arg=-Xclang --extra-arg=-analyzer-config --extra-arg=-Xclang --extra-arg=max-nodes=20000'

@@ -2,13 +2,15 @@
 """Stands in for Docker or Podman, with its state in the directory $ENGINE.
 
 The file `local` is the engine's image as a flat archive, and `remote` is what a pull or a build
-yields. A file `VERB.fails`, `VERB.hangs` or `VERB.garbles` makes that command misbehave.
+yields. A file `VERB.fails`, `VERB.hangs` or `VERB.garbles` makes that command misbehave. With a
+file `containerd`, a build reports an ID that the engine does not know, as some versions of buildx do.
 """
 import hashlib
 import os
 import signal
 import sys
 
+UNKNOWN_ID = 'sha256:' + '0' * 64
 os.chdir(os.environ['ENGINE'])
 words = sys.argv[1:]
 verb = words[0]
@@ -30,6 +32,17 @@ def identify():
     return 'sha256:' + hashlib.sha256(read('local')).hexdigest()
 
 
+def record_inputs():
+    """Saves the ignore file and the Dockerfile of a build, if it got them from Sever."""
+    options = dict(zip(words, words[1:]))
+    if '--ignorefile' in options:
+        write('ignored', read(options['--ignorefile']))
+    elif options.get('--file', '').startswith('/'):
+        write('ignored', read(options['--file'] + '.dockerignore'))
+        write('steps', read(options['--file']))
+    write('attestations', os.environ.get('BUILDX_NO_DEFAULT_ATTESTATIONS', '').encode())
+
+
 hangs = os.path.exists(f'{verb}.hangs')  # A test may remove the file once it sees the call.
 write('calls', ' '.join(words).encode() + b'\n', 'ab')
 if os.path.exists(f'{verb}.fails'):
@@ -38,6 +51,8 @@ if hangs:
     signal.pause()
 if os.path.exists(f'{verb}.garbles'):
     sys.stdout.buffer.write(read(f'{verb}.garbles'))
+elif verb == 'image' and words[-1] == UNKNOWN_ID:
+    sys.exit('Error: no such image')
 elif verb == 'image':
     print('[{"Id": "%s", "Os": "linux", "Config": {"Env": ["PATH=/bin"]}}]' % identify())
 elif verb == 'export':
@@ -45,4 +60,6 @@ elif verb == 'export':
 elif verb in ('pull', 'build'):
     write('local', read('remote'))
     if verb == 'build':
-        write(words[words.index('--iidfile') + 1], identify().encode())
+        reported = UNKNOWN_ID if os.path.exists('containerd') else identify()
+        write(words[words.index('--iidfile') + 1], reported.encode())
+        record_inputs()

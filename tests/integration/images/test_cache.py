@@ -177,6 +177,51 @@ def test_a_suite_builds_once_and_a_failed_build_is_not_quoted():
     assert 'docker failed while building' in result and 'canary' not in result, result
 
 
+def test_a_build_is_found_by_its_tag_if_the_engine_does_not_know_the_reported_id():
+    install_engine()
+    put_version('remote', '1\n')
+    Path('engine/containerd').touch()
+    experiment({'build': '.'}, 'cat /version')
+    assert printed(run()) == ['1']
+    words = calls('build')[0].split()
+    assert calls('image')[-1] == 'image inspect -- ' + words[words.index('--tag') + 1]
+    assert Path('engine/attestations').read_text() == '1'
+
+
+@pytest.mark.parametrize('engine', ['docker', 'podman'])
+def test_a_build_ignores_results_besides_what_the_user_ignores(engine):
+    install_engine(engine)
+    put_version('remote', '1')
+    Path('Dockerfile').write_text('COPY . /app\n')
+    Path('.dockerignore').write_text('mine')
+    experiment({'build': '.'})
+    run('--out', 'odd[1]')
+    run('--out', 'search', '--search', '2')
+    ask('test', 'test.yaml', '--seeds', '1', '--out', 'suite', status=UNKNOWN)
+    run()
+    assert Path('engine/ignored').read_text().split() == ['mine', 'cache', r'odd\[1\]',
+                                                          'search', 'suite']
+    Path('Dockerfile.dockerignore').write_text('special\n')
+    run()
+    assert Path('engine/ignored').read_text().split()[:2] == ['special', 'cache']
+    assert 'sever-results' in Path('engine/ignored').read_text().split()
+    assert engine == 'podman' or Path('engine/steps').read_text() == 'COPY . /app\n'
+    assert Path('.dockerignore').read_text() == 'mine'
+    assert not list(Path('cache').glob('partial/*/*'))
+
+
+def test_a_layer_may_end_without_padding_and_skopeo_may_be_old():
+    layer = oci.Layer().file('/note', 'hello', owner=oci.APP)
+    whole = layer.archive()
+    layer.archive = lambda: whole[:whole.index(b'hello') + 5]
+    experiment(write_layout(layer), 'stat -c %u /note; cat /note; echo')
+    os.mkdir('old')
+    Path('old/skopeo').write_text('#!/bin/sh\ncase "$*" in *--no-tags*) exit 1; esac\n'
+                                  f'exec {shutil.which("skopeo")} "$@"\n')
+    Path('old/skopeo').chmod(0o755)
+    assert printed(run(PATH=f'{os.getcwd()}/old:{os.environ["PATH"]}')) == ['999', 'hello']
+
+
 def test_a_waiting_job_takes_over_from_an_interrupted_one():
     install_engine()
     Path('engine/local').write_bytes(add_owned_files(oci.small()[0]).archive())
