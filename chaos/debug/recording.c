@@ -98,7 +98,7 @@ int recording_open(struct recording *recording, const struct debug_options *opti
     if (code == 0)
         code = run_virtual_check(&context->experiment, &context->options, error);
     if (code == 0)
-        code = run_images_fetch(&context->experiment, context->options.file, error);
+        code = run_images_fetch_recorded(&context->experiment, context->options.file, error);
     return code < 0 ? code : make_directory(recording, options, error);
 }
 

@@ -57,6 +57,9 @@ struct disk_usage {
     uint64_t read_marks;   /* These are the marks of the files that it has read or listed. */
     uint64_t opened_marks; /* These are the marks of the empty files that it has opened to read. */
     int64_t synced_ns;     /* when it last asked for a sync */
+    /* In a layered disk, this data file outside the volumes is the latest that it has synced. */
+    char stray_path[DISK_PATH_MAX];
+    int64_t stray_ns;
     /* For each kind of fault, this is the time of the last operation that it would affect. */
     int64_t exposed_ns[DISK_FAULT_KINDS];
     struct disk_progress progress; /* of DISK_AIM */

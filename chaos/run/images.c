@@ -2,11 +2,13 @@
 
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "chaos/experiment/health.h"
 #include "chaos/experiment/image.h"
 #include "chaos/image/fetch.h"
 #include "chaos/image/image.h"
+#include "chaos/image/results.h"
 #include "chaos/run/directory.h"
 #include "chaos/terminal/signals.h"
 #include "proxy/base/json_text.h"
@@ -76,6 +78,71 @@ int run_images_fetch(struct experiment *experiment, const char *file, struct err
         inherit_health(experiment);
     free(directory);
     return code;
+}
+
+int run_images_fetch_recorded(struct experiment *experiment, const char *file, struct error *error)
+{
+    int code = experiment_has_images(&experiment->cluster) ? image_cache_open(error) : 0;
+    bool is_complete = code == 0 && experiment_has_images(&experiment->cluster);
+    for (size_t i = 0; code == 0 && i < count_launches(experiment); i++) {
+        struct experiment_image *image = experiment->cluster.launches[i].image;
+        const char *digest = image ? image->recorded_digest : NULL;
+        if (digest && image_is_digest(digest) &&
+            access(image_cache_unpacked(digest).text, F_OK) == 0)
+            memcpy(image->digest, digest, IMAGE_DIGEST_BYTES);
+        is_complete &= !image || image->digest[0];
+    }
+    if (is_complete)
+        inherit_health(experiment);
+    return code ?: run_images_fetch(experiment, file, error);
+}
+
+static bool contains(const char *directory, const char *path)
+{
+    size_t length = strlen(directory);
+    return strncmp(path, directory, length) == 0 && (!path[length] || path[length] == '/');
+}
+
+/* Appends the real path of a copied volume to `needed`, and those of its results to `results`. */
+static void find_results(const char *directory, const char *copy, struct experiment_words *needed,
+                         struct experiment_words *results)
+{
+    struct image_results found = {0};
+    char *real = image_results_find(directory, copy, &found);
+    for (size_t i = 0; i < found.count; i++) {
+        struct text path = {0};
+        text_append(&path, "%s/%s", real, found.paths[i]);
+        experiment_add_unique_word(results, path.data);
+        text_free(&path);
+    }
+    if (real)
+        experiment_add_unique_word(needed, real);
+    image_results_free(&found);
+    free(real);
+}
+
+struct experiment_words run_images_list_hidden(const struct experiment *experiment,
+                                               const char *directory, const char *work)
+{
+    struct experiment_words needed = {0}, results = {0}, hidden = {0};
+    experiment_add_unique_word(&needed, directory);
+    experiment_add_unique_word(&needed, work);
+    for (size_t i = 0; i < count_launches(experiment); i++) {
+        const struct experiment_image *image = experiment->cluster.launches[i].image;
+        for (size_t k = 0; image && k < image->volume_count; k++)
+            if (image->volumes[k].copy)
+                find_results(directory, image->volumes[k].copy, &needed, &results);
+    }
+    for (size_t i = 0; i < results.count; i++) {
+        bool is_needed = false;
+        for (size_t k = 0; k < needed.count; k++)
+            is_needed |= contains(results.items[i], needed.items[k]);
+        if (!is_needed)
+            experiment_add_unique_word(&hidden, results.items[i]);
+    }
+    experiment_free_words(&needed);
+    experiment_free_words(&results);
+    return hidden;
 }
 
 void run_images_append_changes(const struct experiment *experiment, struct text *warnings)

@@ -564,6 +564,7 @@ static int play(struct run *run, struct error *error)
         if (run->load.audit.has_vanished && !expectation_any_examines(experiment, INPUT_VALUES))
             experiment_imply(&run->context->experiment, EXPECT_SERVES_AGAIN);
         cluster_warn_of_shared_files(run->cluster, &report->verdicts.warnings);
+        image_warnings_append_stray_data(run->cluster, &report->verdicts.warnings);
         doubt_power_losses(run);
         report->observed.periods = nemesis_periods(run->nemesis);
         code = play_final_checks(run, error) ?: repeat_commands(run, error);

@@ -119,18 +119,23 @@ static int open_descriptors(const struct guest_setup *setup, struct boot *boot, 
 
 static int write_input(const struct guest_setup *setup, const int *fds, struct error *error)
 {
-    struct text variables = {0}, path = {0};
+    struct text variables = {0}, path = {0}, hidden = {0};
+    for (size_t i = 0; i < setup->hidden_count; i++)
+        view_append_all_names(&setup->view, setup->hidden[i], &hidden);
     text_append(&path, "%s:", getenv("PATH") ?: "");
     append_own_directory(&path);
     int code = guest_append_environment(setup->variables, setup->variable_count, &variables, error);
     if (code == 0)
         code = guest_link_programs(&setup->view, text_get(&path), fds[GUEST_FD_PATH], error);
-    if (code == 0 && (write(fds[GUEST_FD_ENVIRONMENT], variables.data, variables.length) !=
-                          (ssize_t)variables.length ||
-                      dprintf(fds[GUEST_FD_REQUEST], "%s", setup->request) < 0 ||
-                      dprintf(fds[GUEST_FD_LATE_REQUEST], "%s", setup->late_request) < 0))
+    if (code == 0 &&
+        (write(fds[GUEST_FD_ENVIRONMENT], variables.data, variables.length) !=
+             (ssize_t)variables.length ||
+         write(fds[GUEST_FD_HIDDEN], text_get(&hidden), hidden.length) != (ssize_t)hidden.length ||
+         dprintf(fds[GUEST_FD_REQUEST], "%s", setup->request) < 0 ||
+         dprintf(fds[GUEST_FD_LATE_REQUEST], "%s", setup->late_request) < 0))
         code = error_set(error, -EIO, "can't write the guest's input: %s", strerror(errno));
     text_free(&variables);
+    text_free(&hidden);
     text_free(&path);
     return code;
 }

@@ -36,6 +36,8 @@ struct guest_setup {
     /* This real path appears as GUEST_IMAGES, unless it is NULL. Its files are not listed in the
      * outcome, because their digests identify them. */
     const char *images;
+    char *const *hidden; /* The guest does not see the directories with these real paths. */
+    size_t hidden_count;
     uint64_t entropy;
     uint64_t date_s;              /* the wall clock at boot, in seconds since 1970 */
     uint64_t memory_bytes;        /* 0 selects the default */

@@ -45,6 +45,24 @@ static enum guest_order read_order(int host)
     return fstatat(host, name, &file, 0) < 0 ? GUEST_ORDER_NONE : (enum guest_order)file.st_size;
 }
 
+/* Linux derives some of its default limits from the size of the memory, and others are too low for
+ * servers. Elasticsearch, for example, refuses to start without 262,144 memory maps, 65,536 open
+ * files and 4,096 threads, or if it was told to lock its memory and cannot. */
+static int raise_limits(void)
+{
+    static const char *const settings[][2] = {{"/proc/sys/vm/max_map_count", "1048576"},
+                                              {"/proc/sys/kernel/threads-max", "32768"},
+                                              {"/proc/sys/fs/file-max", "1048576"}};
+    const struct rlimit unlimited = {RLIM_INFINITY, RLIM_INFINITY};
+    int code = 0;
+    if (setrlimit(RLIMIT_NOFILE, &(struct rlimit){OPEN_FILES_MAX, OPEN_FILES_MAX}) < 0 ||
+        setrlimit(RLIMIT_NPROC, &unlimited) < 0 || setrlimit(RLIMIT_MEMLOCK, &unlimited) < 0)
+        return -errno;
+    for (size_t i = 0; code == 0 && i < sizeof(settings) / sizeof(settings[0]); i++)
+        code = kernel_file_write(settings[i][0], settings[i][1]);
+    return code;
+}
+
 /* With unlimited overcommit, a lack of memory always ends in a kill, which the launcher sees. The
  * victim must be the process that allocates, because no other one would get to run and exit.
  *
@@ -53,29 +71,29 @@ static int prepare_system(const char *entropy, struct error *error)
 {
     struct ifreq loopback = {.ifr_name = "lo", .ifr_flags = IFF_UP};
     int fd = socket(AF_INET, SOCK_DGRAM | SOCK_CLOEXEC, 0);
-    int code = ioctl(fd, SIOCSIFFLAGS, &loopback) < 0 || sethostname("sever", 5) < 0 ||
-                       setrlimit(RLIMIT_NOFILE, &(struct rlimit){OPEN_FILES_MAX, OPEN_FILES_MAX})
+    int code = ioctl(fd, SIOCSIFFLAGS, &loopback) < 0 || sethostname("sever", 5) < 0
                    ? -errno
                    : kernel_file_write("/proc/sys/vm/overcommit_memory", "1");
     kernel_close(&fd);
     if (code == 0)
-        code = kernel_file_write("/proc/sys/vm/oom_kill_allocating_task", "1");
+        code = kernel_file_write("/proc/sys/vm/oom_kill_allocating_task", "1") ?: raise_limits();
     monotonic_sleep_until(START_NS);
     if (code == 0)
         code = kernel_file_write("/sys/module/sever/parameters/seed", entropy);
     return code < 0 ? error_set(error, code, "can't configure the guest: %s", strerror(-code)) : 0;
 }
 
-static char **read_environment(int host)
+/* Returns the channel's texts, followed by NULL. An exec frees them. */
+static char **read_texts(int host, int channel)
 {
-    FILE *in = memory_must(fdopen(open_channel(host, GUEST_FD_ENVIRONMENT, O_RDONLY), "r"));
-    char **variables = NULL, *variable = NULL;
+    FILE *in = memory_must(fdopen(open_channel(host, channel, O_RDONLY), "r"));
+    char **texts = NULL, *text = NULL;
     size_t count = 0;
-    for (size_t size = 0; getdelim(&variable, &size, '\0', in) > 0; variable = NULL)
-        ARRAY_APPEND(variables, count, variable);
-    ARRAY_APPEND(variables, count, NULL);
+    for (size_t size = 0; getdelim(&text, &size, '\0', in) > 0; text = NULL)
+        ARRAY_APPEND(texts, count, text);
+    ARRAY_APPEND(texts, count, NULL);
     fclose(in);
-    return variables;
+    return texts;
 }
 
 static void inherit_as(int fd, int number)
@@ -93,7 +111,8 @@ static _Noreturn void become_command(int host)
     inherit_as(open_channel(host, GUEST_FD_ERRORS, O_WRONLY), STDERR_FILENO);
     for (int channel = GUEST_FD_REQUEST; channel <= GUEST_FD_COMPUTING; channel++)
         inherit_as(open_channel(host, channel, O_RDWR), channel);
-    execle(GUEST_BIN "/sever", "sever", GUEST_RUN_COMMAND, NULL, read_environment(host));
+    execle(GUEST_BIN "/sever", "sever", GUEST_RUN_COMMAND, NULL,
+           read_texts(host, GUEST_FD_ENVIRONMENT));
     _exit(127);
 }
 
@@ -137,7 +156,7 @@ static int run_command(int host, int *status, struct error *error)
 static int restart_in_new_root(int host, const char *entropy, struct error *error)
 {
     monotonic_sleep_until(SETUP_NS);
-    int code = mounts_build_root(error);
+    int code = mounts_build_root(read_texts(host, GUEST_FD_HIDDEN), error);
     if (code < 0)
         return code;
     code = guest_isolate_own_programs();

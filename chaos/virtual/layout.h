@@ -45,6 +45,7 @@ enum guest_fd {
     GUEST_FD_SAVING,      /* It writes a byte here before it saves the files. */
     GUEST_FD_ERRORS,      /* the command's standard error */
     GUEST_FD_ENVIRONMENT, /* Each variable ends with a NUL. */
+    GUEST_FD_HIDDEN,      /* the paths that the guest must not see, in the same form */
     GUEST_FD_ORDER,       /* Its size is an enum guest_order, because sizes are not cached. */
     GUEST_FD_RESULT,      /* a struct guest_result */
     GUEST_FD_STATUS,      /* a struct sever_status */

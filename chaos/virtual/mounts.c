@@ -5,6 +5,7 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <limits.h>
 #include <stdbool.h>
 #include <stdio.h>
 #include <string.h>
@@ -24,6 +25,7 @@ enum { NAME_BYTES = 128, LOADER_CACHE_BYTES = 1 << 20 };
 struct builder {
     struct error failure; /* the first one */
     unsigned overlays;
+    char *const *hidden;
 };
 
 static void check(struct builder *builder, long result, const char *path)
@@ -40,6 +42,25 @@ static void mount_at(struct builder *builder, const char *type, const char *path
     check(builder, mount(type, path, type, flags | MS_NOATIME, options), path);
 }
 
+/* Puts a whiteout into the upper layer, if the lower one has the path, which begins with a slash.
+ * An overlay shows the attributes of the upper directories, so these repeat the lower ones. */
+static void hide(const char *lower, const char *upper, const char *path)
+{
+    char from[PATH_MAX], to[PATH_MAX];
+    struct stat status;
+    snprintf(from, sizeof(from), "%s%s", lower, path);
+    if (access(from, F_OK) < 0)
+        return;
+    for (const char *end = path; (end = strchr(end + 1, '/'));) {
+        snprintf(from, sizeof(from), "%s%.*s", lower, (int)(end - path), path);
+        snprintf(to, sizeof(to), "%s%.*s", upper, (int)(end - path), path);
+        if (stat(from, &status) == 0 && mkdir(to, status.st_mode) == 0)
+            (void)!chown(to, status.st_uid, status.st_gid);
+    }
+    snprintf(to, sizeof(to), "%s%s", upper, path);
+    mknod(to, S_IFCHR, 0);
+}
+
 static void mount_overlay(struct builder *builder, const char *host_path, const char *path)
 {
     char lower[16], upper[16], work[16], options[NAME_BYTES];
@@ -51,6 +72,10 @@ static void mount_overlay(struct builder *builder, const char *host_path, const 
     mkdir(upper, 0755);
     mkdir(work, 0755);
     mount_at(builder, "hostfs", lower, MS_RDONLY, host_path);
+    const char *top = path + strlen("root");
+    for (char *const *name = builder->hidden; *name; name++)
+        if (strncmp(*name, top, strlen(top)) == 0 && (*name)[strlen(top)] == '/')
+            hide(lower, upper, *name + strlen(top));
     mount_at(builder, "overlay", path, 0, options);
 }
 
@@ -165,9 +190,9 @@ int mounts_open_host(void)
     return fd;
 }
 
-int mounts_build_root(struct error *error)
+int mounts_build_root(char *const *hidden, struct error *error)
 {
-    struct builder builder = {0};
+    struct builder builder = {.hidden = hidden};
     mode_t mask = umask(0);
     mount_at(&builder, "tmpfs", "/dev", 0, TMPFS_OPTIONS);
     check(&builder, chdir("/dev"), "/dev");

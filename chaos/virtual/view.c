@@ -24,6 +24,28 @@ char *view_to_guest(const struct guest_view *view, const char *path)
     return name.data ?: memory_copy_text(path);
 }
 
+/* The directory's parents are mounted above `mount`, so the path may be in several of them. */
+static void append_names_below(const char *directory, const char *mount, const char *path,
+                               struct text *out)
+{
+    size_t length = strlen(directory);
+    for (size_t up = 0; up <= strlen(GUEST_PARENTS) / 2; up++) {
+        if (strncmp(path, directory, length) == 0 && path[length] == '/') {
+            text_append(out, "%.*s%s", (int)(strlen(mount) - 2 * up), mount, path + length);
+            text_append_bytes(out, "", 1);
+        }
+        while (length > 0 && directory[--length] != '/')
+            continue;
+    }
+}
+
+void view_append_all_names(const struct guest_view *view, const char *path, struct text *out)
+{
+    text_append_bytes(out, path, strlen(path) + 1);
+    append_names_below(view->project, GUEST_PROJECT, path, out);
+    append_names_below(view->work, GUEST_WORK, path, out);
+}
+
 /* Appends the host's path for a mounted directory or one of its parents. `levels` is the text after
  * the top of the mount. Returns the end of the name. */
 static const char *append_level(const char *directory, const char *levels, struct text *out)

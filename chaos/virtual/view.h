@@ -15,6 +15,8 @@ struct guest_view {
 
 /* Returns the guest's name for an absolute host path. The caller frees it. */
 char *view_to_guest(const struct guest_view *view, const char *path);
+/* Appends every name that a real host path has in the guest. Each ends with a NUL. */
+void view_append_all_names(const struct guest_view *view, const char *path, struct text *out);
 /* Returns a copy of a text in which all fixed names are replaced by the host's paths. */
 char *view_to_host(const struct guest_view *view, const char *text);
 

@@ -76,6 +76,8 @@ static bool call_server(struct cluster_disk *disk, const struct disk_request *re
         const struct disk_usage *usage = &response->usage;
         disk->was_written |= response->effect.counters.written_bytes > 0;
         disk->has_synced |= disk->serves && usage->synced_ns > disk->serving_ns;
+        if (disk->serves && usage->stray_ns > disk->serving_ns && !disk->stray.length)
+            text_append(&disk->stray, "%s", usage->stray_path);
         /* Finding a file empty shows a truncation, but recovers no data. */
         disk->read_marks |= usage->read_marks | (usage->opened_marks & ~(uint64_t)DATA_MARK);
         return true;
@@ -264,6 +266,7 @@ void cluster_free_disks(struct real_cluster *cluster)
         text_free(&disk->log_path);
         text_free(&disk->outside);
         text_free(&disk->shared);
+        text_free(&disk->stray);
         free(disk->data_times);
     }
 }

@@ -5,6 +5,7 @@
 #include "chaos/cluster/local/images.h"
 #include "chaos/experiment/image.h"
 #include "chaos/image/image.h"
+#include "chaos/image/results.h"
 
 /* One node creates each volume, and mounts it at `view`. All its users copy that mount. */
 struct volume {
@@ -25,6 +26,8 @@ struct volume {
     const struct lab_image *recipient; /* The copy belongs to this user, unless it is NULL. */
     struct text layer;                 /* What is written to PATH goes to LAYER/files/PATH. */
     struct text view;
+    struct image_results hidden; /* The node does not see these directories of the copied path. */
+    struct text fixed;           /* This lists the directories that cannot be renamed. */
 };
 
 struct node_image {
@@ -42,6 +45,7 @@ struct node_image {
     bool has_name_server; /* See name_server.h. */
     bool shows_directory; /* The image gets {dir}, because the experiment may use it. */
     bool has_disk, has_root, has_started;
+    bool has_redirects; /* See image_renames.c. */
     bool gets_copies; /* Our own files seem to be root's, so their copies go to the image's user. */
     struct volume *volumes; /* A volume precedes those that are mounted inside it. */
     size_t volume_count;
@@ -62,6 +66,13 @@ int image_users_resolve(struct node_image *image, struct text *home, struct erro
 
 /* Sets the limits of image->process. It may raise our own hard limits. */
 void image_limits_resolve(struct node_image *image);
+
+/* Returns whether we may let overlayfs rename the directories of a lower layer. */
+bool image_renames_can_redirect(void);
+/* Returns whether the volume will need the next function, once the node's layers are mounted. */
+bool image_renames_need_copies(const struct node_image *image, const struct volume *volume);
+/* Replaces the directories of a new volume by copies, which can be renamed. */
+int image_renames_copy(const struct node_image *image, struct volume *volume, struct error *error);
 
 int image_volumes_list(const struct real_cluster *cluster, size_t node, struct error *error);
 /* Adds the node's implied volumes, after those of all nodes have been listed. */

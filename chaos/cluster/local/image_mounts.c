@@ -184,31 +184,55 @@ static void copy_file(const char *source, const char *path)
     close(to);
 }
 
-/* The options name descriptors, because a path could contain a comma or a colon. */
-static long try_overlay(int lower, const char *layer, const char *path, const char *view)
+struct overlay {
+    int lower;
+    const char *layer, *path, *view;
+    const struct image_results *hidden; /* This may be NULL. */
+    bool is_on_disk, has_redirects;
+};
+
+/* A whiteout is a character device with the number 0. */
+static void hide(int lower, const char *upper, const char *path)
 {
-    const char *upper = PATH("%s/files%s", layer, path), *work = PATH("%s/work", layer);
-    if (create(upper, S_IFDIR))
-        copy_attributes(lower, upper);
+    for (const char *end = path; (end = strchr(end + 1, '/'));) {
+        const char *parent = PATH("%.*s", (int)(end - path), path);
+        int original = require(openat(lower, parent, O_PATH), "open", parent);
+        if (create(PATH("%s/%s", upper, parent), S_IFDIR))
+            copy_attributes(original, PATH("%s/%s", upper, parent));
+        close(original);
+    }
+    require(mknod(PATH("%s/%s", upper, path), S_IFCHR, 0), "hide", path);
+}
+
+/* The options name descriptors, because a path could contain a comma or a colon. */
+static long try_overlay(const struct overlay *overlay)
+{
+    const char *upper = PATH("%s/files%s", overlay->layer, overlay->path);
+    const char *work = PATH("%s/work", overlay->layer);
+    if (create(upper, S_IFDIR)) {
+        for (size_t i = 0; overlay->hidden && i < overlay->hidden->count; i++)
+            hide(overlay->lower, upper, overlay->hidden->paths[i]);
+        copy_attributes(overlay->lower, upper);
+    }
     create(work, S_IFDIR);
-    create(view, S_IFDIR);
-    require(fchdir(descriptors), "mount", view);
-    return syscall(SYS_mount, "overlay", view, "overlay", MS_NODEV | MS_NOATIME,
-                   PATH("lowerdir=%d,upperdir=%d,workdir=%d,userxattr,index=off,xino=off", lower,
-                        open_path(upper, O_PATH), open_path(work, O_PATH)));
+    create(overlay->view, S_IFDIR);
+    require(fchdir(descriptors), "mount", overlay->view);
+    return syscall(SYS_mount, "overlay", overlay->view, "overlay", MS_NODEV | MS_NOATIME,
+                   PATH("lowerdir=%d,upperdir=%d,workdir=%d,%s,index=off,xino=off", overlay->lower,
+                        open_path(upper, O_PATH), open_path(work, O_PATH),
+                        overlay->has_redirects ? "redirect_dir=on,metacopy=off" : "userxattr"));
 }
 
 /* Some file systems, such as overlayfs itself, cannot hold a writable layer. It is then kept in
  * memory, unless that would take it away from the node's disk. */
-static void mount_overlay(int lower, const char *layer, const char *path, const char *view,
-                          bool is_on_disk)
+static void mount_overlay(struct overlay overlay)
 {
-    long result = try_overlay(lower, layer, path, view);
-    if (result < 0 && !is_on_disk) {
-        mount_new("tmpfs", layer, "tmpfs", NULL);
-        result = try_overlay(lower, layer, path, view);
+    long result = try_overlay(&overlay);
+    if (result < 0 && !overlay.is_on_disk) {
+        mount_new("tmpfs", overlay.layer, "tmpfs", NULL);
+        result = try_overlay(&overlay);
     }
-    require(result, "mount an overlay for", path[0] ? path : "/");
+    require(result, "mount an overlay for", overlay.path[0] ? overlay.path : "/");
 }
 
 /* The base is the image with the right owners. Restoring them takes time, so nodes share it. */
@@ -257,7 +281,8 @@ static void create_stage(const struct node_image *image, const char *base)
     mount_base(image, base);
 }
 
-static void mount_volume(const struct volume *volume, const char *base, bool is_on_disk)
+static void mount_volume(const struct node_image *image, const struct volume *volume,
+                         const char *base)
 {
     const struct experiment_volume *wanted = &volume->wanted;
     const char *files = PATH("%s/files%s", volume->layer.data, wanted->path);
@@ -270,7 +295,10 @@ static void mount_volume(const struct volume *volume, const char *base, bool is_
         return;
     }
     if (volume->origin == VOLUME_FROM_HOST || volume->origin == VOLUME_FROM_IMAGE) {
-        mount_overlay(lower, volume->layer.data, wanted->path, volume->view.data, is_on_disk);
+        mount_overlay((struct overlay){
+            lower, volume->layer.data, wanted->path, volume->view.data, &volume->hidden,
+            .is_on_disk = volume->place == VOLUME_ON_DISK && image->has_disk,
+            .has_redirects = image->has_redirects});
         return;
     }
     bool is_new = create(files, volume->origin == VOLUME_FILE ? S_IFREG : S_IFDIR);
@@ -310,15 +338,16 @@ static void create_layers(const struct node_image *image)
     if (image->shows_directory)
         create_own_directory(image);
     syscall(SYS_umount2, image->process.root, DETACH);
-    mount_overlay(open_path(base, O_PATH), PATH("%s/root", image->data), "",
-                  PATH("%s/next", image->stage.data), image->has_disk);
+    mount_overlay((struct overlay){open_path(base, O_PATH), PATH("%s/root", image->data), "",
+                                   PATH("%s/next", image->stage.data),
+                                   .is_on_disk = image->has_disk});
     for (size_t i = 0; i < image->volume_count; i++) {
         const struct volume *volume = &image->volumes[i];
         bool is_own = volume->place == VOLUME_ON_DISK;
         if (volume->owner != volume || (!is_own && image->has_root))
             continue;
         bool is_new = !image->has_root || access(PATH("%s/files", volume->layer.data), F_OK) < 0;
-        mount_volume(volume, base, is_own && image->has_disk);
+        mount_volume(image, volume, base);
         if (volume->recipient && is_new)
             (void)!chown(volume->view.data, volume->recipient->user, volume->recipient->groups[0]);
     }

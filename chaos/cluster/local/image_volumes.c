@@ -12,6 +12,7 @@
 #include "chaos/cluster/local/image_internal.h"
 #include "chaos/cluster/local/internal.h"
 #include "chaos/experiment/experiment.h"
+#include "chaos/image/cache.h"
 #include "proxy/base/array.h"
 #include "proxy/base/file_tree.h"
 
@@ -240,6 +241,10 @@ void image_volumes_place(const struct real_cluster *cluster, size_t node)
     for (size_t i = 0; i < image->volume_count; i++) {
         struct volume *volume = &image->volumes[i];
         choose_place(cluster, volume);
+        /* A guest, which alone has a read-only cache, has already hidden the results. */
+        if (volume->owner == volume && volume->origin == VOLUME_FROM_HOST &&
+            image_cache_is_writable())
+            free(image_results_find("/", volume->wanted.copy, &volume->hidden));
         text_append(&volume->view, "%s/%zu", image->stage.data, i + 1);
         if (volume->place == VOLUME_SHARED)
             text_append(&volume->layer, "%s/_volumes/data/%s-%zu", cluster->directory,
@@ -326,6 +331,8 @@ void image_volumes_free(const struct real_cluster *cluster, struct node_image *i
         free(volume->wanted.copy);
         text_free(&volume->layer);
         text_free(&volume->view);
+        text_free(&volume->fixed);
+        image_results_free(&volume->hidden);
     }
     free(image->volumes);
     remove_directory(cluster, image->data, "/root/work");

@@ -1,8 +1,10 @@
 #include "chaos/cluster/local/image_warnings.h"
 
+#include "chaos/cluster/local/disks.h"
 #include "chaos/cluster/local/image_internal.h"
 #include "chaos/cluster/local/internal.h"
 #include "chaos/experiment/experiment.h"
+#include "proxy/base/plain.h"
 
 static void warn_of_limits(const struct node_image *image, const char *node, struct text *warnings)
 {
@@ -18,12 +20,42 @@ static void warn_of_limits(const struct node_image *image, const char *node, str
     }
 }
 
+static void warn_of_fixed_directories(const struct node_image *image, const char *node,
+                                      struct text *warnings)
+{
+    for (size_t i = 0; i < image->volume_count; i++)
+        if (image->volumes[i].fixed.length)
+            plain_append_line(warnings,
+                              "%s cannot rename existing directories in %s, which Sever does not "
+                              "copy because of their size or owner: if it needs to, run Sever as "
+                              "root" IF_VIRTUAL_TIME(" or with --virtual"),
+                              node, image->volumes[i].fixed.data);
+}
+
 void image_warnings_append_setup(const struct real_cluster *cluster, struct text *warnings)
 {
     const struct experiment_cluster *section = &cluster->experiment->cluster;
     for (size_t i = 0; i < experiment_launch_count(section); i++) {
         const struct node_image *image = cluster->nodes[i].local->image;
-        if (image)
-            warn_of_limits(image, section->nodes[i], warnings);
+        if (!image)
+            continue;
+        warn_of_limits(image, section->nodes[i], warnings);
+        warn_of_fixed_directories(image, section->nodes[i], warnings);
+    }
+}
+
+/* An image without volumes and without a Compose file says nothing about where its data belongs. */
+void image_warnings_append_stray_data(struct real_cluster *cluster, struct text *warnings)
+{
+    for (size_t i = 0; i < cluster->node_count; i++) {
+        const struct local_node *node = cluster->nodes[i].local;
+        if (!node->image || (!node->image->volume_count && !cluster->experiment->stack.text))
+            continue;
+        cluster_count_disk(cluster, i);
+        if (node->disk.stray.length)
+            plain_append_line(warnings,
+                              "%s syncs /%s, which is in none of its volumes and would be lost "
+                              "with its container: mount a volume there, or move the data into one",
+                              cluster_node_name(cluster, i), node->disk.stray.data);
     }
 }

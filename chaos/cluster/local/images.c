@@ -139,6 +139,7 @@ int images_prepare(struct real_cluster *cluster, size_t i, struct error *error)
     image->wanted = section->launches[i].image;
     image->init_pid = node->local->init_pid;
     image->has_name_server = name_server_serves(cluster, i);
+    image->has_redirects = image_renames_can_redirect();
     image->data = node->directory;
     image->shows_directory = section->mentions_directory || section->launches[i].files.count;
     text_append(&image->stage, "%s/%s/image", cluster->directory, section->nodes[i]);
@@ -190,6 +191,17 @@ static int renew_lent_volumes(const struct real_cluster *cluster, size_t owner, 
     return code;
 }
 
+static int create_layers(struct node_image *image, struct error *error)
+{
+    bool needs_copies[EXPERIMENT_VOLUMES_MAX] = {0};
+    for (size_t i = 0; i < image->volume_count; i++)
+        needs_copies[i] = image_renames_need_copies(image, &image->volumes[i]);
+    int code = image_mounts_create_layers(image, error);
+    for (size_t i = 0; code == 0 && i < image->volume_count; i++)
+        code = needs_copies[i] ? image_renames_copy(image, &image->volumes[i], error) : 0;
+    return code;
+}
+
 int images_mount(struct real_cluster *cluster, size_t i, struct error *error)
 {
     struct node_image *image = cluster->nodes[i].local->image;
@@ -198,7 +210,7 @@ int images_mount(struct real_cluster *cluster, size_t i, struct error *error)
     if (image->has_root)
         kill_users_of_root(image);
     image->has_disk = cluster->nodes[i].local->disk.server != 0;
-    int code = image_mounts_create_layers(image, error);
+    int code = create_layers(image, error);
     if (code == 0 && image->has_root)
         code = image_mounts_create_root(image, error) ?: renew_lent_volumes(cluster, i, error);
     return name_node(cluster, i, code, error);

@@ -7,7 +7,8 @@
  * that the node writes. A power loss replaces the disk, so the root is then mounted again.
  *
  * A volume that begins with files of the image or the host is an overlay too. Nothing is copied
- * before it is changed, and the original never changes.
+ * before it is changed, except as image_renames.c explains, and the original never changes.
+ * Whiteouts in the writable layer hide Sever's own results.
  *
  * A volume that several nodes write cannot be on the disk of one of them. It is in _volumes/data,
  * and a run cannot pass if such a volume is written and one of its nodes gets a disk fault.

@@ -41,6 +41,7 @@ struct cluster_disk {
     uint64_t damage_count, recent_marks;
     bool had_fault;      /* The disk has had a fault other than a power loss. */
     struct text shared;  /* This file of a shared volume has escaped a fault. */
+    struct text stray;   /* The node has synced this file outside its volumes while serving. */
     struct text outside; /* The node writes to this file, which is not on its disk. */
 };
 

@@ -21,6 +21,7 @@
 #include "proxy/base/file_tree.h"
 #include "proxy/base/kernel.h"
 
+#define REDIRECT ".sever-redirect" /* This link holds the overlayfs redirect of its directory. */
 enum { OPEN_MAX = 256 };
 
 static struct {
@@ -185,6 +186,24 @@ static void decode_overlay_marks(struct disk_file *file)
         file->mode &= ~(uint32_t)S_ISUID;
 }
 
+static int import_redirect(struct disk_file *directory, const char *path)
+{
+    char target[PATH_MAX] = "";
+    if (readlink(path, target, sizeof(target) - 1) < 0)
+        return report("read", path);
+    directory->target = memory_copy_text(target);
+    return 0;
+}
+
+static bool export_redirect(const struct disk_file *directory, const char *parent)
+{
+    struct text path = {0};
+    text_append(&path, "%s/" REDIRECT, parent);
+    bool is_done = symlink(directory->target, path.data) == 0 || !report("create", path.data);
+    text_free(&path);
+    return is_done;
+}
+
 static int import_file(struct disk *disk, struct disk_file *file, const char *path,
                        struct stat status);
 
@@ -200,6 +219,8 @@ static int import_name(struct disk *disk, struct disk_file *directory, const cha
     if (lstat(path.data, &status) ||
         ((!S_ISREG(status.st_mode) || status.st_nlink > 1) && !is_inside(path.data, 0)))
         return report("import", path.data);
+    if (disk->options.is_layered && strcmp(name, REDIRECT) == 0 && S_ISLNK(status.st_mode))
+        return import_redirect(directory, path.data);
     int64_t *number = hash_table_at(&numbers, (int64_t)status.st_ino, 0);
     if (*number && !S_ISDIR(status.st_mode) && status.st_nlink > 1) {
         ++*hash_table_at(&names, *number, 0);
@@ -306,7 +327,7 @@ static void export_attributes(const struct disk_file *file, const char *path)
         found.st_mode != file->mode) {
         /* An ordinary user cannot give files away, and then keeps them without set-ID bits. */
         mode_t allowed = lchown(path, file->uid, file->gid) ? 01777 : 07777;
-        if (!file->target)
+        if (!S_ISLNK(file->mode))
             chmod(path, file->mode & allowed);
     }
     if (server_nanoseconds(found.st_atim) != file->accessed_ns ||
@@ -321,7 +342,7 @@ static bool export_file(const struct disk_file *file, const char *path)
             ? (mkdir(path, 0700) && errno != EEXIST) || !is_inside(path, O_DIRECTORY)
             : !export_leaf(file, path))
         return !report("create", path);
-    bool complete = true;
+    bool complete = !S_ISDIR(file->mode) || !file->target || export_redirect(file, path);
     for (size_t i = 0; i < file->entry_count; i++) {
         if (!file->entries[i].file)
             continue;

@@ -61,6 +61,8 @@ static bool examine(const struct fuse_in_header *header)
     bool syncs = aim_classify(header) == DISK_SYNC, syncs_all = syncs && code == FUSE_IOCTL;
     if (syncs)
         server_usage.synced_ns = wall_now_ns();
+    if (code == FUSE_FSYNC && disk->options.is_layered)
+        stray_note_sync(disk, disk->files[header->nodeid]);
     if (code == FUSE_READ || code == FUSE_READDIR || code == FUSE_READLINK)
         server_usage.read_marks |= disk->files[header->nodeid]->marks;
     if (syncs_all && queue_count && disk->fault.kind == DISK_SLOW_WRITE)

@@ -19,7 +19,6 @@
 #include "proxy/base/monotonic.h"
 
 #define CACHE_SECONDS 1e6 /* Every change comes through the kernel, or is announced to it. */
-#define OVERLAY_PREFIX "user.overlay."
 #define SIZE_LIMIT ((off_t)1 << 40)
 
 /* After the requests of a write with O_DSYNC, the same thread sends an fsync request that does not
@@ -67,7 +66,8 @@ struct stat server_status(const struct disk_file *file)
                          .st_uid = file->uid,
                          .st_gid = file->gid,
                          .st_rdev = file->device,
-                         .st_size = (off_t)(file->target ? strlen(file->target) : file->size),
+                         .st_size =
+                             (off_t)(S_ISLNK(file->mode) ? strlen(file->target) : file->size),
                          .st_blksize = DISK_PAGE,
                          .st_blocks = (blkcnt_t)(file->reserved_size + 511) / 512,
                          .st_atim = to_timespec(file->accessed_ns),
@@ -436,27 +436,50 @@ static void on_statfs(fuse_req_t request, fuse_ino_t number)
     fuse_reply_statfs(request, &status);
 }
 
-/* Extended attributes exist only for overlayfs, which needs just one of them to be stored. After
- * ENOSYS, the kernel stops asking for them before each write. */
+/* Returns the name of one of overlayfs's attributes without its prefix, and otherwise NULL. */
+static const char *find_overlay_name(const char *name)
+{
+    static const char *const prefixes[] = {"user.overlay.", "trusted.overlay."};
+    for (size_t i = 0; i < 2; i++)
+        if (strncmp(name, prefixes[i], strlen(prefixes[i])) == 0)
+            return name + strlen(prefixes[i]);
+    return NULL;
+}
+
+/* Extended attributes exist only for overlayfs, which needs just two of them to be stored. A renamed
+ * directory keeps its redirect in `target`. After ENOSYS, the kernel stops asking for attributes
+ * before each write. */
 static void on_getxattr(fuse_req_t request, fuse_ino_t number, const char *name, size_t size)
 {
-    if (!file_of(request, number)->is_opaque || strcmp(name, OVERLAY_PREFIX "opaque") != 0)
+    const struct disk_file *file = file_of(request, number);
+    const char *own = find_overlay_name(name) ?: "", *value = NULL;
+    if (strcmp(own, "opaque") == 0 && file->is_opaque)
+        value = "y";
+    else if (strcmp(own, "redirect") == 0 && S_ISDIR(file->mode))
+        value = file->target;
+    if (!value)
         fuse_reply_err(request, disk_of(request)->options.is_layered ? ENODATA : ENOSYS);
-    else if (size)
-        fuse_reply_buf(request, "y", 1);
+    else if (!size)
+        fuse_reply_xattr(request, strlen(value));
+    else if (size < strlen(value))
+        fuse_reply_err(request, ERANGE);
     else
-        fuse_reply_xattr(request, 1);
+        fuse_reply_buf(request, value, strlen(value));
 }
 
 static void on_setxattr(fuse_req_t request, fuse_ino_t number, const char *name, const char *value,
                         size_t size, int flags)
 {
     (void)flags;
-    bool is_known = disk_of(request)->options.is_layered &&
-                    strncmp(name, OVERLAY_PREFIX, strlen(OVERLAY_PREFIX)) == 0;
-    if (is_known && strcmp(name, OVERLAY_PREFIX "opaque") == 0)
-        file_of(request, number)->is_opaque = size == 1 && value[0] == 'y';
-    fuse_reply_err(request, is_known ? 0 : EOPNOTSUPP);
+    struct disk_file *file = file_of(request, number);
+    const char *own = disk_of(request)->options.is_layered ? find_overlay_name(name) : NULL;
+    if (own && strcmp(own, "opaque") == 0)
+        file->is_opaque = size == 1 && value[0] == 'y';
+    if (own && strcmp(own, "redirect") == 0 && S_ISDIR(file->mode)) {
+        free(file->target);
+        file->target = memory_must(strndup(value, size));
+    }
+    fuse_reply_err(request, own ? 0 : EOPNOTSUPP);
 }
 
 const struct fuse_lowlevel_ops server_operations = {.init = on_init,

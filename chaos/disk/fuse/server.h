@@ -28,6 +28,9 @@ const char *aim_count_sync(const struct disk *disk, const struct fuse_in_header 
 /* Returns whether a request must wait for the fault. */
 bool aim_holds(const struct fuse_in_header *header, const char *sync_class);
 
+/* Notes a file in server_usage if it is data that no volume holds. Call it after setting synced_ns. */
+void stray_note_sync(const struct disk *disk, const struct disk_file *file);
+
 /* Creates a disk from the working directory. Prints the reason and returns NULL if it cannot. */
 struct disk *host_import(const struct disk_options *options);
 /* Replaces the imported files with the disk's, whose contents must be durable, and frees the disk.

@@ -39,6 +39,7 @@ struct launch {
     struct guest_outcome outcome;
     json_t *record; /* It is NULL unless the guest has given a verdict. */
     struct guest_debugger *debugger;
+    const char *file_directory;
     char *project, *work; /* The view borrows these. */
 };
 
@@ -294,10 +295,14 @@ static int execute(struct launch *launch, struct error *error)
     qsort(options.variables, options.variable_count, sizeof(char *), compare_names);
     char *request = json_dumps(launch->request, JSON_COMPACT), *late = encode_late_request(launch);
     struct image_path images = image_path_join(image_cache_directory(), IMAGE_CACHE_UNPACKED);
+    struct experiment_words hidden = run_images_list_hidden(
+        &launch->context->experiment, launch->file_directory, launch->view.work);
     struct guest_setup setup = {
         .view = launch->view,
         .directory_fd = launch->directory_fd,
         .images = json_object_get(launch->request, "digests") ? images.text : NULL,
+        .hidden = hidden.items,
+        .hidden_count = hidden.count,
         .entropy = launch->context->experiment.seed,
         .memory_bytes = options.memory_bytes ?: VIRTUAL_MEMORY_DEFAULT,
         .date_s = options.date_s ?: VIRTUAL_DATE_DEFAULT,
@@ -317,6 +322,7 @@ static int execute(struct launch *launch, struct error *error)
     code = code < 0 ? code : interpret(launch, error);
     if (code >= 0 && !signals_count())
         launch->record = make_record(launch, &setup);
+    experiment_free_words(&hidden);
     free(request);
     free(late);
     return code;
@@ -417,6 +423,7 @@ static struct launch prepare_launch(struct run_context *context, const char *fil
                                      .experiment = context->options.file},
                             .directory_fd = context->directory_fd,
                             .is_repository = repository != NULL,
+                            .file_directory = file_directory,
                             .project = project,
                             .work = work};
     launch.request = encode_request(&launch, file_directory);

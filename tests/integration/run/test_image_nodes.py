@@ -11,7 +11,7 @@ from pathlib import Path
 import pytest
 
 import oci
-from harness import also_as_nobody, note_omission, sever
+from harness import also_as_nobody, note_omission, only_as_nobody, sever
 
 REQUIRES = ['root', 'namespaces', 'fuse', 'skopeo', 'umoci', 'busybox', 'tini']
 SERVE = 'exec httpd -f -p 80'
@@ -46,10 +46,10 @@ def write(cluster, timeline=(), **keys):
                                           'expect': ['no node crashes'], **steps, **keys}))
 
 
-def run(*arguments, **keys):
+def run(*arguments, before=(), **keys):
     write(*arguments, **keys)
     shutil.rmtree('out', ignore_errors=True)
-    return ' '.join(sever(None, 'run e.yaml --out out').split())
+    return ' '.join(sever(None, 'run e.yaml --out out', before=before).split())
 
 
 def log(name='a/log'):
@@ -188,6 +188,71 @@ def test_a_power_loss_reaches_every_path():
                       'disk': {'names': names}}, timeline)
         assert log() == ['init', 'new'] + ['synced'] * 7 + ['gone'] * 2
         assert '5 bytes of var/lib/app/f' in output and '5 bytes of copy/f' in output
+
+
+RENAME = """#include <stdio.h>
+int main(int count, char **words) { return rename(words[1], words[2]) && (perror(words[1]), 1); }
+"""
+
+
+def build_with_rename(layer):
+    """BusyBox's mv would copy a directory that it cannot rename."""
+    subprocess.run(['cc', '-xc', '-', '-o', 'rename'], input=RENAME, text=True, check=True)
+    return build(layer.copy('rename', '/bin/rename').libraries('./rename'))
+
+
+@also_as_nobody
+def test_the_directories_of_volumes_can_be_renamed():
+    Path('data/a/inner').mkdir(parents=True)
+    Path('data/a/inner/f').write_text('host\n')
+    name = build_with_rename(oci.Layer().file('/seeded/a/f', 'image\n'))
+    image = {'name': name, 'volumes': [{'path': '/data', 'copy': 'data'}, {'path': '/seeded'}]}
+    script = 'rename /data/a /data/b; rename /data/b/inner /data/c; rename /seeded/a /seeded/b'
+    show = 'ls /data /data/b; cat /data/c/f /seeded/b/f'
+    seen = ['/data:', 'b', 'c', '/data/b:', 'host', 'image']
+    assert 'cannot rename' not in run({'image': image,
+                                       'command': shell(f'{script}; {show}; {SERVE}')})
+    assert log() == seen
+    for before in ([], ['unshare', '-Ur']) if os.geteuid() == 0 else ():  # Others may lack FUSE.
+        run({'image': image, 'command': starts('true', show)}, power_loss_after(f'{script}; sync'),
+            before=before)
+        assert log() == seen
+        run({'image': image, 'command': starts('true', 'cat /data/a/inner/f'),
+             'disk': {'names': 'posix'}}, power_loss_after('rename /data/a /data/b'), before=before)
+        assert log() == ['host']
+    assert sorted(map(str, Path('data').rglob('*'))) == ['data/a', 'data/a/inner', 'data/a/inner/f']
+
+
+@only_as_nobody
+def test_a_directory_that_is_too_large_to_copy_is_named():
+    Path('data/large').mkdir(parents=True)
+    with open('data/large/sparse', 'wb') as file:
+        file.truncate(300 << 20)
+    output = run({'image': {'name': build(), 'volumes': [{'path': '/data', 'copy': 'data'}]}})
+    assert 'a cannot rename existing directories in /data/large,' in output
+
+
+@also_as_nobody
+def test_a_mounted_project_does_not_show_results():
+    for name in 'sever-results/old/log', 'src/sever-results/old', 'src/code', 'reports/junit.xml':
+        Path(name).parent.mkdir(parents=True, exist_ok=True)
+        Path(name).touch()
+    write({'image': {'name': build(), 'volumes': [{'path': '/app', 'copy': '.'}]},
+           'command': shell(f'cd /app; echo * src/*; {SERVE}')}, duration='100ms')
+    sever(None, 'run e.yaml --out runs/first')
+    sever(None, 'run e.yaml --out out')
+    assert log() == ['e.yaml', 'layout', 'reports', 'src', 'src/code']
+
+
+def test_data_that_is_synced_outside_the_volumes_is_named():
+    image = {'name': build(), 'volumes': [{'path': '/data'}]}
+    command = starts('echo >/etc/settings; sync /etc/settings', 'sync /etc/settings')
+    harmless = 'echo >>/etc/passwd; for f in /data/f /tmp/f /a.pid; do echo >$f; sync $f; done'
+    output = run({'image': image, 'command': command}, power_loss_after(harmless))
+    assert 'none of its volumes' not in output
+    output = run({'image': image, 'command': command},
+                 power_loss_after(f'echo >/opt/log; sync /opt/log; {harmless}'))
+    assert 'a syncs /opt/log, which is in none of its volumes' in output
 
 
 def test_a_full_disk_stays_full_after_a_power_loss():
