@@ -204,7 +204,8 @@ int audit_run(const struct audit_setup *setup, struct check_audit *findings, str
     if (experiment_workload_has_clients(&experiment->workload))
         audit_workload(&audit);
     for (size_t i = 0; i < experiment->probe_count; i++)
-        audit_probe(&audit, i);
+        if (!experiment->probes[i].is_ports)
+            audit_probe(&audit, i);
     if (sends_requests || findings->service_is_expected)
         audit_compare_with_baseline(&audit);
     findings->ended_ns = audit_now_ns(&audit);

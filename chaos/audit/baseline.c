@@ -255,6 +255,16 @@ static void await_unknown_writers(struct audit *audit)
     text_free(&reason);
 }
 
+/* The published ports come last, because their outage says nothing about the other services. */
+static void await_ports(struct audit *audit, size_t probe)
+{
+    struct check_audit *findings = audit->findings;
+    if (findings->service != CHECK_SERVICE_RESUMED)
+        return;
+    await_service(audit, AUDIT_PROBES + probe, findings->baseline.probes[probe], 0);
+    findings->lost_only_ports = findings->service == CHECK_SERVICE_LOST;
+}
+
 static void compare(struct audit *audit)
 {
     const struct experiment *experiment = audit->experiment;
@@ -267,12 +277,16 @@ static void compare(struct audit *audit)
     await_service(audit, AUDIT_READS, baseline->reads,
                   audit->running & ~experiment->cluster.clientless);
     await_service(audit, AUDIT_WRITES, baseline->writes, audit->running);
-    for (size_t i = 0; i < experiment->probe_count; i++)
+    bool has_ports =
+        experiment->probe_count && experiment->probes[experiment->probe_count - 1].is_ports;
+    for (size_t i = 0; i + has_ports < experiment->probe_count; i++)
         await_service(audit, AUDIT_PROBES + i, baseline->probes[i],
                       ~experiment->probes[i].workload.skipped_nodes);
     if (baseline->has_leader)
         await_leader(audit);
     await_unknown_writers(audit);
+    if (has_ports)
+        await_ports(audit, experiment->probe_count - 1);
 }
 
 static bool expects_availability(const struct experiment *experiment)

@@ -139,7 +139,8 @@ void checker_apply_audit(const struct checker *checker, struct check_result *res
     if (audit && audit->warning[0] && result->verdict == CHECK_PASS &&
         expectation_concerns_final_data(checker->expectation))
         check_result_append(result, "; warning: %s", audit->warning);
-    if (!audit || audit->service != CHECK_SERVICE_LOST || result->cause > CAUSE_NO_SERVICE)
+    if (!audit || audit->service != CHECK_SERVICE_LOST || audit->lost_only_ports ||
+        result->cause > CAUSE_NO_SERVICE)
         return;
     if (!audit->service_is_expected || expectation_concerns_final_data(checker->expectation))
         check_result_set(result, CAUSE_NO_SERVICE,

@@ -19,15 +19,24 @@ struct new_file {
     struct text shown; /* its path from the working directory, quoted for a shell */
 };
 
-static int read_compose_file(const char *file, struct experiment *parsed, struct error *error)
+static int read_compose_file(const char *file, struct experiment *parsed, json_t **side,
+                             struct error *error)
 {
-    struct text text = {0};
+    struct text text = {0}, key = {0};
+    char *real = realpath(file, NULL);
     int code = text_file_read(file, EXPERIMENT_TEXT_MAX, &text, error);
     if (code == 0 && !compose_recognizes(&text))
         code = error_set_at(error, -EINVAL, file,
                             "this is not a Compose file, because it has no 'services'");
-    if (code == 0)
+    if (code == 0) {
+        *side = compose_load_side_services(file);
+        compose_append_key(real ?: file, basename(real ?: file), *side, &key);
+        text_clear(&text);
+        compose_append_experiment(text_get(&key), &text);
         code = project_parse(&(struct run_options){.file = file}, &text, parsed, error);
+    }
+    free(real);
+    text_free(&key);
     text_free(&text);
     return code;
 }
@@ -58,12 +67,12 @@ static void show_path(const char *directory, struct new_file *file)
 }
 
 /* The first file is for the whole stack, and the others are for the stores. */
-static void compose_files(const char *file, const char *directory, const struct init_stores *stores,
-                          struct new_file *files)
+static void compose_files(const char *file, const char *directory, json_t *side,
+                          const struct init_stores *stores, struct new_file *files)
 {
     struct text key = {0};
     char *real = realpath(file, NULL), *relative = project_make_relative(real ?: file, directory);
-    compose_append_key(real ?: file, relative, &key);
+    compose_append_key(real ?: file, relative, side, &key);
     text_append(&files[0].name, "chaos.yaml");
     compose_append_experiment(text_get(&key), &files[0].content);
     for (size_t i = 0; i < stores->count; i++) {
@@ -95,9 +104,14 @@ static int write_files(int fd, const struct new_file *files, size_t count, struc
 }
 
 /* Standard output has only the paths and the command, which scripts may read. */
-static void print_summary(const struct init_stores *stores, const struct new_file *files)
+static void print_summary(const struct init_stores *stores, json_t *side,
+                          const struct new_file *files)
 {
     struct text line = {0};
+    for (void *at = json_object_iter(side); at; at = json_object_iter_next(side, at))
+        terminal_print_line(stderr, "Left out %s, which no other service needs. %s.",
+                            json_object_iter_key(at),
+                            json_string_value(json_object_iter_value(at)));
     for (size_t i = 0; i < stores->count; i++) {
         text_clear(&line);
         init_stores_describe(stores, i, &line);
@@ -129,20 +143,21 @@ int init_compose(const char *file, const char *out, struct error *error)
     struct experiment parsed = {0};
     struct new_file files[1 + EXPERIMENT_NODES_MAX] = {0};
     struct init_stores stores = {.experiment = &parsed};
+    json_t *side = NULL;
     char *home = NULL, *directory = NULL;
-    int fd = read_compose_file(file, &parsed, error)
+    int fd = read_compose_file(file, &parsed, &side, error)
                  ?: directory_of_file(file, &home, error)
                  ?: open_destination(out, file, &directory, error);
     int code = fd < 0 ? fd : 0;
     if (code == 0) {
         stores.directory = home;
         init_stores_find(&stores);
-        compose_files(file, directory, &stores, files);
+        compose_files(file, directory, side, &stores, files);
         code = write_files(fd, files, 1 + stores.count, error);
         close(fd);
     }
     if (code == 0)
-        print_summary(&stores, files);
+        print_summary(&stores, side, files);
     for (size_t i = 0; i <= stores.count; i++) {
         text_free(&files[i].name);
         text_free(&files[i].content);
@@ -150,6 +165,7 @@ int init_compose(const char *file, const char *out, struct error *error)
     }
     text_free(&stores.notes);
     experiment_free(&parsed);
+    json_decref(side);
     free(directory);
     free(home);
     return code;

@@ -245,7 +245,7 @@ int cluster_clients_prepare(struct real_cluster *cluster, struct error *error)
         code = prepare_programs(cluster, &experiment->cluster.client, cluster->clients, error);
     cluster->programs = cluster->clients->programs;
     for (size_t i = 0; code == 0 && i < experiment->probe_count; i++)
-        if (!experiment->probes[i].is_health)
+        if (!experiment->probes[i].is_health && !experiment->probes[i].is_ports)
             code = prepare_programs(cluster, &experiment->probes[i].client,
                                     &cluster->clients[1 + i], error);
     return code;
@@ -256,7 +256,10 @@ void cluster_set_up_probe(const struct real_cluster *cluster, size_t probe,
 {
     assert(probe < cluster->experiment->probe_count);
     setup->programs = cluster->clients[1 + probe].programs;
-    setup->driver = cluster->experiment->probes[probe].is_health ? &health_driver : &driver_probe;
+    const struct experiment_probe *own = &cluster->experiment->probes[probe];
+    setup->driver = own->is_health  ? &health_driver
+                    : own->is_ports ? &published_driver
+                                    : &driver_probe;
 }
 
 int cluster_clients_move(struct real_cluster *cluster, size_t node, int network,

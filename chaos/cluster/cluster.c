@@ -167,6 +167,7 @@ int cluster_create(const struct cluster_setup *setup, struct real_cluster **out,
     cluster->file_directory = memory_copy_text(setup->file_directory ? setup->file_directory : ".");
     cluster->log_patterns = experiment_list_log_patterns(setup->experiment);
     cluster->progress = setup->progress;
+    cluster->notify = setup->notify;
     cluster->play_startup = setup->play_startup;
     cluster->context = setup->context;
     cluster->type = cluster_type_of(setup->experiment->cluster.network);

@@ -48,12 +48,13 @@ struct cluster_setup {
     int abort_fd; /* Once this is readable, waits fail with -ECANCELED. */
     const char
         *subnet; /* a lab's subnets, such as "10.77.0.0/24,fd77::/64", or NULL for the default */
-    unsigned control_port;           /* an additional port on 127.0.0.1 for severd's API, or 0 */
-    bool is_port_read_only;          /* severd refuses all changes on that port. */
-    bool is_unattended;              /* No user needs the path of severd's socket. */
-    bool is_supervised;              /* severd passes steps on to cluster_channel. */
-    void (*prepare_server)(void);    /* If set, each server calls this before its exec. */
-    cluster_progress_fn progress;    /* This may be NULL. */
+    unsigned control_port;        /* an additional port on 127.0.0.1 for severd's API, or 0 */
+    bool is_port_read_only;       /* severd refuses all changes on that port. */
+    bool is_unattended;           /* No user needs the path of severd's socket. */
+    bool is_supervised;           /* severd passes steps on to cluster_channel. */
+    void (*prepare_server)(void); /* If set, each server calls this before its exec. */
+    void (*notify)(void *context, const char *line); /* This may be NULL. */
+    cluster_progress_fn progress;                    /* This may be NULL. */
     cluster_adoption_fn on_adoption; /* This is required if the nodes are adopted. */
     /* If set, this is called before each node is first launched. From then on, it replaces the
      * pauses and the checks for exits in cluster_start_nodes and cluster_wait_ready. */

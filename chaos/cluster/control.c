@@ -101,6 +101,11 @@ static bool responds(void *context, size_t node)
     return serves;
 }
 
+static node_set find_finished(void *context)
+{
+    return services_find_finished(cluster_of(context));
+}
+
 static bool poll_exit(void *context, struct cluster_exit *exit)
 {
     struct real_cluster *cluster = cluster_of(context);
@@ -277,7 +282,15 @@ static int confirm(void *context, const struct experiment_step *step, size_t nod
                    struct cluster_outcome *outcome, struct error *error)
 {
     ((struct cluster_control *)context)->next_interception_ns = 0;
-    return cluster_confirm(cluster_of(context), step, node, outcome, error);
+    int code = cluster_confirm(cluster_of(context), step, node, outcome, error);
+    if (code == 0 && step_stops_nodes(step->action) &&
+        cluster_of(context)->nodes[node].service.is_finished) {
+        text_clear(&outcome->evidence);
+        text_append(&outcome->evidence, "%s had finished its work",
+                    cluster_node_name(cluster_of(context), node));
+        outcome->failed = true;
+    }
+    return code;
 }
 
 static int signal_process(void *context, size_t node, enum experiment_action action,
@@ -362,6 +375,7 @@ struct nemesis_cluster cluster_control_open(struct cluster_control *control,
         .state = state,
         .leads = leads,
         .responds = responds,
+        .find_finished = find_finished,
         .poll_exit = poll_exit,
         .plan_restart = plan_restart,
         .check = check,

@@ -187,7 +187,7 @@ int cluster_poll_exit(struct real_cluster *cluster, char *what, size_t size)
     for (size_t i = 0; i < cluster->node_count; i++) {
         if (cluster_node_state(cluster, i) == CLUSTER_DOWN ||
             !cluster->backend->nodes->has_ended(cluster, i, what, size) ||
-            standby_absorbs_exit(cluster, i))
+            standby_absorbs_exit(cluster, i) || services_absorb_exit(cluster, i))
             continue;
         cluster_set_state(&cluster->nodes[i], CLUSTER_DOWN);
         return (int)i;

@@ -9,10 +9,14 @@
 #include "chaos/cluster/local/images.h"
 #include "chaos/cluster/local/node.h"
 #include "chaos/driver/driver.h"
+#include "chaos/experiment/expect/type.h"
 #include "chaos/experiment/experiment.h"
 
 #define RETRY_NS (100 * NS_PER_MS)
+#define LONGEST_REST_NS (10 * NS_PER_S)
 enum { POLL_MS = 5 };
+/* A rest is this many times the cost. That after a failure delays the news of a recovery. */
+enum { REST_AFTER_SUCCESS = 9, REST_AFTER_FAILURE = 2 };
 
 static const struct experiment_health *settings_of(const struct real_cluster *cluster, size_t node)
 {
@@ -55,30 +59,19 @@ int health_prepare(struct real_cluster *cluster, size_t node, struct error *erro
     return 0;
 }
 
-void health_warn_of_missing_checks(const struct real_cluster *cluster, struct text *warnings)
-{
-    const struct experiment *experiment = cluster->experiment;
-    struct text names = {0};
-    bool has_load = experiment->workload.command.count ||
-                    (experiment->probe_count ? !experiment->probes->is_health
-                                             : !experiment->workload.is_absent);
-    for (size_t i = 0; experiment->cluster.is_stack && !has_load && i < cluster->node_count; i++)
-        if (!cluster->nodes[i].health.arguments &&
-            !(experiment->cluster.has_system && cluster_is_queried(cluster, i)))
-            text_append(&names, "%s%s", names.length ? ", " : "", cluster_node_name(cluster, i));
-    if (names.length)
-        text_append(warnings,
-                    "there is no health check for %s, so only an exit or a closed port is noticed "
-                    "there: add one, or a workload\n",
-                    text_get(&names));
-    text_free(&names);
-}
-
 void health_free(struct health *health)
 {
     process_kill(&health->attempt.process);
     placeholders_free_words(health->arguments);
     free(health->log_path);
+}
+
+static uint64_t choose_rest_ns(const struct real_cluster *cluster, uint64_t cpu_ns, bool has_passed)
+{
+    uint64_t rest_ns = cpu_ns * (has_passed ? REST_AFTER_SUCCESS : REST_AFTER_FAILURE);
+    if (!format_has(cluster->experiment, FORMAT_PACES_HEALTH))
+        return 0;
+    return rest_ns < LONGEST_REST_NS ? rest_ns : LONGEST_REST_NS;
 }
 
 /* Begins or continues an attempt. Returns -EINPROGRESS while it runs, and 0 if it has passed. */
@@ -103,8 +96,12 @@ static int advance(const struct real_cluster *cluster, size_t index, struct heal
     else if (process->status != 0)
         code = error_set(&attempt->failure, -ECHILD, "the health check failed, %s",
                          process_describe_status(process->status, status, sizeof(status)));
-    if (code != -EINPROGRESS)
-        process_kill(process);
+    if (code == -EINPROGRESS)
+        return code;
+    bool has_run = process->pid != 0;
+    process_kill(process);
+    attempt->ended_ns = monotonic_now_ns();
+    attempt->rest_ns = has_run ? choose_rest_ns(cluster, process->cpu_ns, code == 0) : 0;
     return code;
 }
 
@@ -113,8 +110,11 @@ bool health_has_passed(struct real_cluster *cluster, size_t node)
     struct health *health = &cluster->nodes[node].health;
     if (!health->arguments || health->passed_ns > atomic_load(&cluster->nodes[node].since_ns))
         return true;
-    bool is_due =
-        health->attempt.process.pid || monotonic_now_ns() >= health->attempt.began_ns + RETRY_NS;
+    const struct health_attempt *last = &health->attempt;
+    uint64_t now_ns = monotonic_now_ns();
+    bool is_rested = now_ns >= last->ended_ns + last->rest_ns ||
+                     last->ended_ns < atomic_load(&cluster->nodes[node].since_ns);
+    bool is_due = last->process.pid || (is_rested && now_ns >= last->began_ns + RETRY_NS);
     if (!is_due || advance(cluster, node, &health->attempt) < 0)
         return false;
     health->passed_ns = monotonic_now_ns();
@@ -134,7 +134,8 @@ int health_report_failure(const struct real_cluster *cluster, size_t node, struc
     return -ETIMEDOUT;
 }
 
-int health_check(const struct real_cluster *cluster, size_t node, int abort_fd, struct error *error)
+static int run_check(const struct real_cluster *cluster, size_t node, int abort_fd,
+                     uint64_t *rest_ns, struct error *error)
 {
     struct health_attempt attempt = {0};
     struct pollfd interruption = {.fd = abort_fd, .events = POLLIN};
@@ -147,27 +148,57 @@ int health_check(const struct real_cluster *cluster, size_t node, int abort_fd, 
         }
     }
     *error = attempt.failure;
+    *rest_ns = attempt.rest_ns;
     return code;
+}
+
+int health_check(const struct real_cluster *cluster, size_t node, int abort_fd, struct error *error)
+{
+    return run_check(cluster, node, abort_fd, &(uint64_t){0}, error);
 }
 
 /* ---- as a probe ------------------------------------------------------------------------------ */
 
+struct prober {
+    struct driver_endpoint endpoint;
+    uint64_t rest_ns;
+};
+
 static void *open_probe(const struct driver_endpoint *endpoint)
 {
-    return memory_copy(endpoint, 1, sizeof(*endpoint));
+    return memory_copy(&(struct prober){.endpoint = *endpoint}, 1, sizeof(struct prober));
 }
 
 /* Each node has its own timeout, which replaces the deadline. */
 static int send_probe(void *client, struct history_operation *operation, uint64_t deadline_ns)
 {
-    const struct driver_endpoint *endpoint = client;
+    struct prober *prober = client;
+    const struct driver_endpoint *endpoint = &prober->endpoint;
     struct error error = {0};
     (void)deadline_ns;
-    int code = health_check(endpoint->context, endpoint->node, endpoint->abort_fd, &error);
+    int code =
+        run_check(endpoint->context, endpoint->node, endpoint->abort_fd, &prober->rest_ns, &error);
     operation->outcome = HISTORY_OK;
     if (code < 0)
         outcome_refuse(operation, error.message);
     return code == -ETIMEDOUT || code == -ECANCELED ? code : 0;
 }
 
-const struct driver health_driver = {.open = open_probe, .close = free, .operate = send_probe};
+/* The user may have chosen the interval, or may expect something that needs every sample. */
+static uint64_t find_rest_ns(void *client)
+{
+    const struct prober *prober = client;
+    const struct real_cluster *cluster = prober->endpoint.context;
+    const struct experiment *experiment = cluster->experiment;
+    const struct experiment_health *settings = settings_of(cluster, prober->endpoint.node);
+    for (size_t i = 0; i < experiment->expectation_count; i++)
+        if (experiment->expectations[i].of_probes &&
+            !experiment->expectations[i].has_default_deadline &&
+            expectation_type_of(experiment->expectations[i].kind)->demand !=
+                DEMAND_EVENTUAL_SERVICE)
+            return 0;
+    return settings->has_interval || prober->rest_ns < settings->interval_ns ? 0 : prober->rest_ns;
+}
+
+const struct driver health_driver = {
+    .open = open_probe, .close = free, .operate = send_probe, .rest_ns = find_rest_ns};

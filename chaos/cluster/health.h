@@ -1,6 +1,8 @@
 /* Runs the health checks of nodes. A check is a command on its node, with the node's environment,
  * and passes if it exits with status 0 in time. It fails while the node is down or paused, whatever
- * the command would say. Its output goes to NODE/health.log. */
+ * the command would say. Its output goes to NODE/health.log.
+ *
+ * A check may start a whole virtual machine, so it rests in proportion to its processor time. */
 #ifndef SEVER_CHAOS_CLUSTER_HEALTH_H
 #define SEVER_CHAOS_CLUSTER_HEALTH_H
 
@@ -11,7 +13,8 @@
 struct health_attempt {
     struct process process;
     uint64_t began_ns;
-    struct error failure; /* This says why the last finished attempt failed. */
+    uint64_t ended_ns, rest_ns; /* The next attempt should wait this long after that time. */
+    struct error failure;       /* This says why the last finished attempt failed. */
 };
 
 struct health {
@@ -22,8 +25,6 @@ struct health {
 };
 
 int health_prepare(struct real_cluster *cluster, size_t node, struct error *error);
-/* Names the nodes of a stack to which nothing but health checks would send a request. */
-void health_warn_of_missing_checks(const struct real_cluster *cluster, struct text *warnings);
 void health_free(struct health *health);
 /* Returns whether the node has no check, or has passed it since its state last changed. It does not
  * wait, but repeats the check in the background as long as it is called. */

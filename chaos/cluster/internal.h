@@ -8,6 +8,8 @@
 #include "chaos/cluster/cluster.h"
 #include "chaos/cluster/crash.h"
 #include "chaos/cluster/health.h"
+#include "chaos/cluster/published.h"
+#include "chaos/cluster/services.h"
 #include "chaos/cluster/severd.h"
 #include "chaos/driver/external/programs.h"
 #include "chaos/experiment/placeholders.h"
@@ -44,6 +46,8 @@ struct cluster_node {
     struct local_node *local; /* This is private to local/. See local/node.h. */
     struct cluster_silence_test silence_test;
     struct health health;
+    struct service_state service;
+    struct published_ports published;
     char *resolver_directory; /* If this is set, its clients look up names with these files. */
     char *directory;
     char *log_path;
@@ -91,10 +95,11 @@ struct real_cluster {
     char token[WIRE_TOKEN_MAX];
     cluster_startup_fn play_startup; /* This may be NULL. */
     bool plays_startup; /* That function has been called, and the workload has not begun. */
-    cluster_progress_fn progress; /* This may be NULL. */
-    void *context;                /* the argument of the setup's callbacks */
-    size_t client_node_count;     /* severd knows these clients as "client-1" and so on. */
-    pid_t *client_init_pids;      /* the node init of each, or NULL if they have no namespaces */
+    void (*notify)(void *context, const char *line); /* This may be NULL. */
+    cluster_progress_fn progress;                    /* This may be NULL. */
+    void *context;                                   /* the argument of the setup's callbacks */
+    size_t client_node_count; /* severd knows these clients as "client-1" and so on. */
+    pid_t *client_init_pids;  /* the node init of each, or NULL if they have no namespaces */
     struct severd severd;
     char *severd_log;
     struct wire_client *client;
@@ -160,6 +165,9 @@ bool cluster_is_watched_by_listener(const struct real_cluster *cluster, size_t n
 /* These connect to the node's ports directly, and return whether all or any of them are open. */
 bool cluster_ports_are_open(struct real_cluster *cluster, size_t node, uint64_t timeout_ns);
 bool cluster_any_port_is_open(struct real_cluster *cluster, size_t node, uint64_t timeout_ns);
+/* Returns those of the ports on which the node listens. It makes no connection. Both sets have one
+ * bit for each entry of the cluster's `ports`. */
+uint64_t cluster_find_listening(struct real_cluster *cluster, size_t node, uint64_t ports);
 /* Returns whether all sockets that listened on the workload's port at the last call are closed,
  * even if new ones listen now. It makes no connection. */
 bool cluster_has_closed_port(struct real_cluster *cluster, size_t node);

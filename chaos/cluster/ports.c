@@ -48,6 +48,22 @@ static struct listeners find_listeners(const struct real_cluster *cluster, size_
     return listeners;
 }
 
+uint64_t cluster_find_listening(struct real_cluster *cluster, size_t node, uint64_t ports)
+{
+    const struct experiment_cluster *section = &cluster->experiment->cluster;
+    uint64_t found = 0;
+    if (!ports || cluster_go_to_node(cluster, node, NULL) < 0)
+        return 0;
+    for (size_t i = 0; i < section->port_count; i++) {
+        if (!(ports >> i & 1))
+            continue;
+        struct listeners listeners = find_listeners(cluster, node, section->ports[i].port);
+        found |= (uint64_t)(listeners.count > 0) << i;
+        free(listeners.inodes);
+    }
+    return found;
+}
+
 bool cluster_has_closed_port(struct real_cluster *cluster, size_t index)
 {
     struct cluster_node *node = &cluster->nodes[index];

@@ -42,11 +42,20 @@ bool cluster_is_watched_by_listener(const struct real_cluster *cluster, size_t n
                                : cluster->experiment->workload.is_absent && !has_ports));
 }
 
+static bool is_idle_on_purpose(const struct real_cluster *cluster, size_t node)
+{
+    return local_node_is_on_standby(&cluster->nodes[node]) ||
+           cluster->nodes[node].service.is_finished;
+}
+
 /* The nodes may run different programs, so each needs only one of the cluster's ports. */
 bool cluster_node_serves(struct real_cluster *cluster, size_t node, uint64_t timeout_ns)
 {
-    if (local_node_is_on_standby(&cluster->nodes[node]))
+    if (is_idle_on_purpose(cluster, node))
         return true;
+    if (local_node_awaits_restart(&cluster->nodes[node]) &&
+        stack_find_restart_dependencies(cluster->experiment, node))
+        return false;
     if (cluster_is_watched_by_listener(cluster, node))
         return !cluster->nodes[node].must_listen || cluster_listens(cluster, node, timeout_ns);
     return lacks_system(cluster) ? cluster_any_port_is_open(cluster, node, timeout_ns)
@@ -106,6 +115,8 @@ static bool has_listener_started(struct real_cluster *cluster, size_t index)
 
 static bool is_ready(struct real_cluster *cluster, size_t node)
 {
+    if (cluster->nodes[node].service.is_finished)
+        return true;
     /* A spare may be unable to respond to its clients before it is added. */
     if (cluster->members &&
         node >= cluster->node_count - cluster->experiment->cluster.membership.spares)
@@ -197,7 +208,7 @@ static bool starts_by_port(const struct real_cluster *cluster, size_t node)
 
 bool cluster_has_started(struct real_cluster *cluster, size_t node)
 {
-    if (local_node_is_on_standby(&cluster->nodes[node]))
+    if (is_idle_on_purpose(cluster, node))
         return true;
     if (is_initializing(cluster, node))
         return false;

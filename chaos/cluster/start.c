@@ -20,6 +20,7 @@
 
 #define QUOTE_AFTER_NS (1900 * NS_PER_MS) /* The next report of progress is then about to be due. */
 enum { INIT_PAUSE_MS = 10, ONCE_PAUSE_MS = 200, READY_PAUSE_MS = 20 };
+enum { LOOP_RESTARTS = 5 };
 
 int cluster_pause(const struct real_cluster *cluster, int pause_ms, struct error *error)
 {
@@ -146,6 +147,19 @@ static int launch_once(struct real_cluster *cluster, uint64_t deadline_ns, struc
     return code;
 }
 
+/* The loop may end once another node is ready, so the startup goes on. */
+static void note_early_restart(struct real_cluster *cluster, size_t i, const char *what)
+{
+    struct text line = {0};
+    if (++cluster->nodes[i].early_restarts != LOOP_RESTARTS || !cluster->notify)
+        return;
+    text_append(&line,
+                "%s keeps exiting, and is restarted until the time of 'ready' is over: it %s",
+                cluster_node_name(cluster, i), what);
+    cluster->notify(cluster->context, text_get(&line));
+    text_free(&line);
+}
+
 int cluster_check_alive(struct real_cluster *cluster, struct error *error)
 {
     char what[CLUSTER_EXIT_TEXT_MAX];
@@ -159,7 +173,7 @@ int cluster_check_alive(struct real_cluster *cluster, struct error *error)
         restart_policy_expects(experiment_restart_of(&cluster->experiment->cluster, (size_t)node),
                                WEXITSTATUS(status)) &&
         cluster_apply_restart_policy(cluster, (size_t)node)) {
-        cluster->nodes[node].early_restarts++;
+        note_early_restart(cluster, (size_t)node, what);
         return 0;
     }
     /* `sever wrap`, which has no duration, gives no verdict. A job need not be declared there. */
@@ -230,7 +244,7 @@ static int poll_job(struct real_cluster *cluster, size_t i, start_progress met, 
     cluster_set_state(job, CLUSTER_DOWN);
     process_kill(&job->health.attempt.process);
     if (job->status != 0 && cluster_apply_restart_policy(cluster, i)) {
-        job->early_restarts++;
+        note_early_restart(cluster, i, what);
     } else if (job->status == 0 || optional_ns(cluster, i)) {
         job->was_skipped |= job->status != 0;
         met[AFTER_HEALTHY] |= node_set_of(i);
@@ -251,6 +265,10 @@ static int advance(struct real_cluster *cluster, size_t i, start_progress met, u
     if (node_set_has(met[AFTER_COMPLETED], i) || find_unmet(order->after[i], met))
         return 0;
     if (!node_set_has(met[AFTER_STARTED], i)) {
+        /* The waits for ports add up along a chain, so they may use only half of the time. */
+        uint64_t half_ns = cluster->experiment->cluster.ready_within_ns / 2;
+        if (monotonic_now_ns() + half_ns < deadline_ns && !services_may_start(cluster, i))
+            return 0;
         met[AFTER_STARTED] |= node_set_of(i);
         return begin(cluster, i, deadline_ns, error);
     }

@@ -14,6 +14,8 @@
 #include "chaos/compose/translate/translate.h"
 #include "chaos/experiment/document.h"
 #include "chaos/experiment/experiment.h"
+#include "proxy/base/json_text.h"
+#include "proxy/base/plain.h"
 #include "proxy/base/text_file.h"
 
 #define NAME_CHARACTERS "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789_"
@@ -60,7 +62,7 @@ static const char *find_override(const char *file)
     return is_default ? found : NULL;
 }
 
-void compose_append_key(const char *file, const char *path, struct text *out)
+static void append_files(const char *file, const char *path, struct text *out)
 {
     const char *override = find_override(file);
     struct text second = {0};
@@ -75,11 +77,33 @@ void compose_append_key(const char *file, const char *path, struct text *out)
     text_free(&second);
 }
 
+void compose_append_key(const char *file, const char *path, json_t *side, struct text *out)
+{
+    const char *name, *separator = ", without: [";
+    json_t *reason;
+    text_append(out, "%s", json_object_size(side) ? "{files: " : "");
+    append_files(file, path, out);
+    if (!json_object_size(side))
+        return;
+    json_object_foreach(side, name, reason)
+    {
+        text_append(out, "%s", separator);
+        step_append_quoted(out, name);
+        separator = ", ";
+    }
+    text_append(out, "]}\n  # These services are left out, because they cannot run in a lab:");
+    json_object_foreach(side, name, reason)
+    {
+        text_append(out, "\n  # - ");
+        plain_append(out, json_text(reason), json_string_length(reason), PLAIN_LINE);
+    }
+}
+
 void compose_append_experiment(const char *key, struct text *out)
 {
     text_append(out,
                 "# This experiment injects random faults into the services of a Compose file.\n"
-                "# Their health checks are the probes. IMAGES.md explains how to go further.\n"
+                "# Their health checks and published HTTP ports are the probes. See IMAGES.md.\n"
                 "name: compose\n"
                 "cluster:\n"
                 "  compose: %s\n"
@@ -99,7 +123,7 @@ void compose_replace_text(const char *file, struct text *text)
         return;
     char *real = realpath(file, NULL);
     struct text key = {0};
-    compose_append_key(real ?: file, basename(real ?: file), &key);
+    compose_append_key(real ?: file, basename(real ?: file), NULL, &key);
     text_clear(text);
     compose_append_experiment(text_get(&key), text);
     text_free(&key);
@@ -155,31 +179,65 @@ static int read_files(const struct experiment_words *files, const char *director
     return code;
 }
 
-int compose_load(const struct experiment_stack *request, const char *directory, const char *project,
-                 char **stack, struct text *warnings, struct error *error)
+/* Sets the input's model and source. The caller frees them, even after a failure. */
+static int read_model(const struct experiment_stack *request, struct compose_input *input,
+                      struct text *source, struct text *warnings, struct error *error)
 {
     struct experiment_stack absolute = {.profiles = request->profiles};
-    struct text source = {0};
-    int code = read_files(&request->files, directory, &absolute.files, &source, error);
-    struct compose_input input = {.source = text_get(&source),
-                                  .environment = environ,
-                                  .directory = directory,
-                                  .project = project};
+    int code = read_files(&request->files, input->directory, &absolute.files, source, error);
+    input->source = text_get(source);
     if (code == 0) {
         assert(absolute.files.count > 0);
         char *home = memory_copy_text(absolute.files.items[0]);
         strrchr(home, '/')[1] = '\0';
         char *extra = make_extra_file(home);
-        code = compose_run_config(&absolute, home, extra, &input.model, warnings, error);
-        compose_read_secret_files(input.model);
-        code = code ?: compose_translate(&input, stack, warnings, error);
+        code = compose_run_config(&absolute, home, extra, &input->model, warnings, error);
         if (code < 0)
             text_file_name(error, request->files.items[0]);
         free(extra);
         free(home);
     }
-    json_decref(input.model);
     experiment_free_words(&absolute.files);
+    return code;
+}
+
+int compose_load(const struct experiment_stack *request, const char *directory, const char *project,
+                 char **stack, struct text *warnings, struct error *error)
+{
+    struct text source = {0};
+    struct compose_input input = {.environment = environ,
+                                  .directory = directory,
+                                  .project = project,
+                                  .without = &request->without};
+    int code = read_model(request, &input, &source, warnings, error);
+    compose_read_secret_files(input.model);
+    if (code == 0 && (code = compose_translate(&input, stack, warnings, error)) < 0)
+        text_file_name(error, request->files.items[0]);
+    json_decref(input.model);
     text_free(&source);
     return code;
+}
+
+json_t *compose_load_side_services(const char *file)
+{
+    struct experiment_stack request = {0};
+    struct text source = {0}, warnings = {0};
+    char *directory = realpath(file, NULL);
+    json_t *side = NULL;
+    if (!directory)
+        return NULL;
+    experiment_add_unique_word(&request.files, directory);
+    if (find_override(directory))
+        experiment_add_unique_word(&request.files, find_override(directory));
+    *strrchr(directory, '/') = '\0';
+    struct compose_input input = {
+        .environment = environ, .directory = directory, .project = directory};
+    if (read_model(&request, &input, &source, &warnings, &(struct error){0}) == 0)
+        side = compose_find_side_services(&input);
+    json_decref(input.model);
+    experiment_free_words(&request.files);
+    text_free(&source);
+    text_free(&warnings);
+    free(directory);
+    return side;
 }

@@ -2,6 +2,8 @@
 #ifndef SEVER_CHAOS_COMPOSE_COMPOSE_H
 #define SEVER_CHAOS_COMPOSE_COMPOSE_H
 
+#include <jansson.h>
+
 #include "chaos/experiment/stack.h"
 #include "proxy/base/error.h"
 #include "proxy/base/text.h"
@@ -9,9 +11,14 @@
 /* Returns whether the text is a Compose file rather than an experiment. */
 bool compose_recognizes(const struct text *text);
 
+/* Returns a new map from the refused services that the stack can do without to the reasons. It is
+ * empty or NULL if there are none, or if the file would still be refused. */
+json_t *compose_load_side_services(const char *file);
+
 /* Appends the value of the key `compose` for a file whose `path` is relative to the experiment.
- * `file` is the path by which Sever can open it now. */
-void compose_append_key(const char *file, const char *path, struct text *out);
+ * `file` is the path by which Sever can open it now. The services of `side`, which may be NULL, are
+ * left out, and lines of comments then follow the value. */
+void compose_append_key(const char *file, const char *path, json_t *side, struct text *out);
 /* Appends the first experiment for a Compose file, with that value. */
 void compose_append_experiment(const char *key, struct text *out);
 /* If `text` is that of a Compose file, replaces it with the first experiment for that file. */

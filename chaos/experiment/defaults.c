@@ -42,6 +42,9 @@ void defaults_note_expectations(struct experiment *experiment)
         !experiment_expected_names(&experiment->expected, experiment->expectations->text);
     experiment->expectations->has_default_deadline =
         is_default(experiment, INPUT_REQUESTS) || is_default(experiment, INPUT_ROLES);
+    experiment->stack.has_default_recovery = experiment->stack.text &&
+                                             is_default(experiment, INPUT_REQUESTS) &&
+                                             format_has(experiment, FORMAT_PROBES_PORTS);
     if (!is_default(experiment, INPUT_ROLES))
         return;
     defaults_follow_election(experiment, system_type_of(experiment->cluster.system)->any_voter_leads

@@ -450,6 +450,7 @@ void experiment_free(struct experiment *experiment)
     free(experiment->draws);
     experiment_free_words(&experiment->stack.files);
     experiment_free_words(&experiment->stack.profiles);
+    experiment_free_words(&experiment->stack.without);
     experiment_free_words(&experiment->stack.masked);
     free(experiment->stack.text);
     system_file_free(&experiment->system_file);

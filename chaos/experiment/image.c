@@ -238,9 +238,10 @@ static int read_build(const struct reader *reader, const struct document_node *n
 static int read_map(const struct reader *reader, const struct document_node *map,
                     struct experiment_image *image)
 {
-    static const char *const keys[] = {
-        "name",      "pull",    "entrypoint", "user",  "groups", "directory", "stop_signal",
-        "read_only", "volumes", "unset",      "hosts", "build",  "init",      "ulimits"};
+    static const char *const keys[] = {"name",    "pull",      "entrypoint",  "user",
+                                       "groups",  "directory", "stop_signal", "read_only",
+                                       "volumes", "unset",     "hosts",       "build",
+                                       "init",    "ulimits",   "tty",         "stdin_open"};
     static const struct {
         const char *key;
         int (*read)(const struct reader *reader, const struct document_node *node,
@@ -266,7 +267,11 @@ static int read_map(const struct reader *reader, const struct document_node *map
              read_path(reader, document_get(map, "directory"), "directory", &image->directory)))
         return result;
     image->name = image->name ?: memory_copy_text(image->build.context);
-    return reader_flag(reader, document_get(map, "init"), "init", &image->has_init)
+    if (format_has(reader->experiment, FORMAT_TERMINALS))
+        result = reader_flag(reader, document_get(map, "tty"), "tty", &image->has_terminal)
+                     ?: reader_flag(reader, document_get(map, "stdin_open"), "stdin_open",
+                                    &image->has_open_input);
+    return result ?: reader_flag(reader, document_get(map, "init"), "init", &image->has_init)
                ?: reader_flag(reader, document_get(map, "read_only"), "read_only",
                               &image->is_read_only);
 }

@@ -434,10 +434,13 @@ int experiment_read_nemesis(const struct reader *reader, const struct document_n
 
 int experiment_read_replay(const struct reader *reader, const struct document_node *node)
 {
-    static const char *const keys[] = {"spare"};
+    static const char *const keys[] = {"spare", "default_recovery"};
     struct experiment *experiment = reader->experiment;
-    int result = reader_check_map(reader, node, "replay", keys, 1, 1);
-    if (!result)
+    const struct document_node *recovery = document_get(node, keys[1]);
+    int result =
+        reader_check_map(reader, node, "replay", keys, 2, !recovery)
+            ?: reader_flag(reader, recovery, keys[1], &experiment->stack.has_default_recovery);
+    if (!result && document_get(node, "spare"))
         result = read_each(reader, document_get(node, "spare"), "spare", read_spared);
     experiment->always_serving = find_always_serving(experiment);
     experiment->nemesis = (struct experiment_nemesis){0};

@@ -1,12 +1,16 @@
 /* Reads the `probes` section, which maps names to HTTP requests or shell commands. */
+#include "chaos/experiment/probes.h"
+
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
+#include "chaos/experiment/expect/type.h"
 #include "chaos/experiment/reader.h"
 #include "proxy/base/monotonic.h"
 
 #define DEFAULT_INTERVAL_NS (100 * NS_PER_MS)
+#define PORTS_INTERVAL_NS (250 * NS_PER_MS)
 #define HOUR_NS (3600 * NS_PER_S)
 enum { PROBE_NAME_MAX = 40, PROBES_IN_FLIGHT_MAX = 64 };
 
@@ -120,7 +124,8 @@ int experiment_read_probes(const struct reader *reader, const struct document_no
                              "a node's probes are sent from the place of its clients: set the "
                              "workload's 'clients' to at least %zu",
                              needed);
-    experiment->probes = memory_allocate_zeroed(node->count / 2, sizeof(*experiment->probes));
+    /* experiment_add_ports_probe needs room, because the probes must not move during a run. */
+    experiment->probes = memory_allocate_zeroed(node->count / 2 + 1, sizeof(*experiment->probes));
     int result = 0;
     for (size_t i = 0; i < node->count && !result; i += 2)
         result = read_probe(reader, node->items[i], node->items[i + 1],
@@ -149,7 +154,32 @@ void experiment_set_health_probe(struct experiment *experiment)
         return;
     workload->probes_in_flight = 1; /* A check may be as heavy as the start of a JVM. */
     free(experiment->probes);
-    experiment->probes = memory_copy(&probe, 1, sizeof(probe));
+    experiment->probes = memory_allocate_zeroed(2, sizeof(probe));
+    experiment->probes[0] = probe;
     experiment->probe_count = 1;
     experiment->workload.is_absent = false;
+}
+
+bool experiment_wants_ports_probe(const struct experiment *experiment)
+{
+    return experiment->stack.text && format_has(experiment, FORMAT_PROBES_PORTS) &&
+           experiment->probe_count < EXPERIMENT_PROBES_MAX &&
+           (experiment->stack.has_default_recovery ||
+            expectation_any_demands(experiment, DEMAND_EVENTUAL_SERVICE));
+}
+
+/* No probe of the user's can have this name. The workload stays absent if it was, so that the
+ * coverage conditions of other expectations do not change. */
+void experiment_add_ports_probe(struct experiment *experiment, node_set nodes, uint64_t timeout_ns)
+{
+    if (!experiment->probes)
+        experiment->probes = memory_allocate_zeroed(1, sizeof(*experiment->probes));
+    struct experiment_probe *probe = &experiment->probes[experiment->probe_count++];
+    *probe = (struct experiment_probe){.client.on_node = true, .is_ports = true};
+    init_workload(experiment, "GET /", &probe->workload);
+    probe->workload.side = EXPERIMENT_WITH_NODE;
+    probe->workload.skipped_nodes = ~nodes;
+    probe->workload.interval_ns = PORTS_INTERVAL_NS;
+    probe->workload.timeout_ns = timeout_ns;
+    probe->workload.probes_in_flight = 1;
 }

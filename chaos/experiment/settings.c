@@ -120,6 +120,7 @@ static int read_health(const struct reader *reader, const struct document_node *
     int result = 0;
     health->is_off = node->kind == DOCUMENT_LIST && node->count == 0;
     health->is_given = !health->is_off;
+    health->has_interval = document_get(node, "every") != NULL;
     health->has_timeout = document_get(node, "timeout") != NULL;
     if (node->kind == DOCUMENT_MAP) {
         command = document_get(node, "command");

@@ -7,12 +7,14 @@
 #include "chaos/experiment/reader.h"
 #include "proxy/base/json_text.h"
 
+enum { NAMES_MAX = 256 };
+
 /* Reads a string or a list of strings. */
 static int read_names(const struct reader *reader, const struct document_node *node,
                       const char *what, struct experiment_words *words)
 {
     bool is_list = node->kind == DOCUMENT_LIST;
-    int result = is_list ? reader_check_list(reader, node, what, 1, EXPERIMENT_FILES_MAX) : 0;
+    int result = is_list ? reader_check_list(reader, node, what, 1, NAMES_MAX) : 0;
     for (size_t i = 0; !result && i < (is_list ? node->count : 1); i++) {
         const char *text;
         result =
@@ -25,14 +27,17 @@ static int read_names(const struct reader *reader, const struct document_node *n
 
 static int read_compose(const struct reader *reader, const struct document_node *node)
 {
-    static const char *const keys[] = {"files", "profiles"};
+    static const char *const keys[] = {"files", "profiles", "without"};
     struct experiment_stack *stack = &reader->experiment->stack;
     const struct document_node *profiles = document_get(node, "profiles");
+    const struct document_node *without = document_get(node, "without");
     if (node->kind != DOCUMENT_MAP)
         return read_names(reader, node, "compose", &stack->files);
-    int result = reader_check_map(reader, node, "compose", keys, 2, 1);
+    int result = reader_check_map(reader, node, "compose", keys, 3, 1);
     if (!result)
         result = read_names(reader, document_get(node, "files"), "files", &stack->files);
+    if (!result && without)
+        result = read_names(reader, without, "without", &stack->without);
     return result || !profiles ? result
                                : read_names(reader, profiles, "profiles", &stack->profiles);
 }
@@ -114,6 +119,31 @@ static void merge(struct document_node *base, const struct document_node *own,
     }
 }
 
+/* Older formats take the guessed services for jobs. They are nodes now, but a system for the whole
+ * cluster still does not apply to them. */
+static void apply_guess(const struct reader *reader, const struct document_node *root,
+                        json_t *guessed, json_t *keys)
+{
+    const struct document_node *own = document_get(root, "cluster");
+    const struct document_node *system = document_get(own, "system");
+    const struct document_node *workload = document_get(root, "workload");
+    const struct document_node *load = workload ? document_get(workload, "service") : NULL;
+    bool are_jobs = !format_has(reader->experiment, FORMAT_OBSERVES_JOBS);
+    if (!json_object_size(guessed) || document_get(own, "jobs") ||
+        (!are_jobs && (!system || document_get(system, "nodes"))))
+        return;
+    json_t *names = are_jobs ? json_array() : json_object();
+    for (void *at = json_object_iter(guessed); at; at = json_object_iter_next(guessed, at)) {
+        const char *name = json_object_iter_key(at);
+        if (are_jobs)
+            json_array_append_new(names, json_string(name));
+        else if (json_is_boolean(json_object_iter_value(at)) &&
+                 !(load && load->text && strcmp(load->text, name) == 0))
+            json_object_set_new(names, name, json_string("non-voting"));
+    }
+    json_object_set_new(keys, are_jobs ? "jobs" : "without_clients", names);
+}
+
 int stack_apply(const struct reader *reader, const char *text, struct document *document)
 {
     struct experiment_stack *stack = &reader->experiment->stack;
@@ -122,10 +152,11 @@ int stack_apply(const struct reader *reader, const char *text, struct document *
     const struct document_node *compose = own ? document_get(own, "compose") : NULL;
     if (!compose)
         return 0;
-    int result = read_compose(reader, compose) ?: check_other_keys(reader, own);
+    int result = format_read(reader, root) ?: read_compose(reader, compose) ?: check_other_keys(reader, own);
     if (result || !text)
         return result;
     json_t *all = memory_must(json_loads(text, 0, NULL)), *keys = json_object_get(all, "cluster");
+    apply_guess(reader, root, json_object_get(all, "guessed"), keys);
     struct document_node *cluster =
         convert(document, keys, json_object_get(keys, "overrides"), compose);
     merge(cluster, own, compose);

@@ -7,7 +7,7 @@
  *
  *   cluster     ordinary keys of a cluster, over which the user's own keys are laid
  *   guessed     a map whose keys are the nodes that older formats take for jobs, and whose values
- *               say whether the name suggests that
+ *               say whether the name suggests that, or are null if the file decides the question
  *   masked      a map whose keys are the values that came from .env files or from the environment
  *   published   the {node, port, listen} of each port that the file publishes
  *   stores      a map whose keys are the nodes that have the image of a known store

@@ -103,7 +103,10 @@ static void append_replay(struct text *out, const struct experiment *experiment)
     for (size_t i = 0; i < experiment->expectation_count; i++)
         if (expectation_is_share(&experiment->expectations[i]))
             nodes = experiment->always_serving;
-    text_append(out, nodes ? "replay: {spare: [" : "replay: true\n");
+    if (experiment->stack.has_default_recovery)
+        text_append(out, "replay: {default_recovery: true%s", nodes ? ", spare: [" : "}\n");
+    else
+        text_append(out, nodes ? "replay: {spare: [" : "replay: true\n");
     for (; nodes; nodes &= nodes - 1) {
         append_string(out, experiment->cluster.nodes[node_set_first(nodes)]);
         text_append(out, nodes & (nodes - 1) ? ", " : "]}\n");

@@ -276,10 +276,11 @@ static struct nemesis_exit note_exit(struct nemesis *nemesis, const struct clust
     if (restart == RESTART_NONE)
         found.excused = disk_failed || is_excused(nemesis, exit);
     if (found.restarts) {
+        const struct restart_policy *policy =
+            experiment_restart_of(&nemesis->setup.experiment->cluster, node);
+        /* A node without a policy is restarted only if a fault has disturbed its start. */
         found.excused =
-            disk_failed ||
-            restart_policy_expects(experiment_restart_of(&nemesis->setup.experiment->cluster, node),
-                                   exit->status);
+            disk_failed || !policy->delay_ns || restart_policy_expects(policy, exit->status);
         nemesis->nodes[node].had_disk_error = false;
     }
     snprintf(found.what, sizeof(found.what), "%.40s%.*s%s", prefixes[restart],

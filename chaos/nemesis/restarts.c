@@ -8,6 +8,7 @@
 #include "proxy/base/monotonic.h"
 
 #define STABLE_MARGIN_NS NS_PER_S
+#define NEXT_ATTEMPT_NS (500 * NS_PER_MS)
 
 /* The end of the run heals the network, but does not bring back nodes that steps have stopped. */
 static bool lacks_majority(const struct periods_state *state)
@@ -33,11 +34,37 @@ static uint64_t uptime_ns(const struct nemesis *nemesis, const struct nemesis_no
     return exit_ns > since_ns ? exit_ns - since_ns : 0;
 }
 
+/* A service without a restart policy needs its dependencies in order to start. If a fault has got in
+ * the way, the operator would start it again, and only an exit without one is a crash. */
+static bool was_start_disturbed(const struct nemesis *nemesis, const struct cluster_exit *exit)
+{
+    const struct nemesis_node *node = &nemesis->nodes[exit->node];
+    node_set dependencies = stack_find_restart_dependencies(nemesis->setup.experiment, exit->node);
+    uint64_t since_ns = exit->at_ns - uptime_ns(nemesis, node, exit->at_ns);
+    if (!dependencies || !node_set_has(nemesis->state.restarting, exit->node) ||
+        exit->node_survives || exit->status < 0 || exit->status > 128 || node->is_damaged)
+        return false;
+    for (size_t i = nemesis->periods.count; i-- > 0;) {
+        const struct check_period *period = &nemesis->periods.items[i];
+        bool is_open = i + 1 == nemesis->periods.count && !nemesis->finished;
+        if (!is_open && period->end_ns <= since_ns)
+            break;
+        if (period->partitioned || period->degraded || (dependencies & ~period->alive))
+            return true;
+    }
+    return false;
+}
+
 enum nemesis_restart nemesis_apply_policy(struct nemesis *nemesis, const struct cluster_exit *exit)
 {
     const struct restart_policy *policy =
         experiment_restart_of(&nemesis->setup.experiment->cluster, exit->node);
     struct nemesis_node *node = &nemesis->nodes[exit->node];
+    if (was_start_disturbed(nemesis, exit)) {
+        node->restart_ns = exit->at_ns + NEXT_ATTEMPT_NS;
+        nemesis->cluster->plan_restart(nemesis->context, exit->node, node->restart_ns);
+        return RESTART_PLANNED;
+    }
     if (exit->node_survives || !restart_policy_applies(policy, exit->status) ||
         (node->is_damaged && !nemesis->setup.keeps_restarting) ||
         nemesis->state.membership[exit->node] == CHECK_NO_MEMBER)

@@ -51,6 +51,7 @@
 #include <sys/ioctl.h>
 #include <sys/mman.h>
 #include <sys/prctl.h>
+#include <sys/resource.h>
 #include <sys/signalfd.h>
 #include <sys/syscall.h>
 #include <sys/wait.h>
@@ -61,6 +62,7 @@
 #include "chaos/process/proc.h"
 #include "chaos/process/resolver.h"
 #include "chaos/process/stop_signal.h"
+#include "chaos/process/streams.h"
 #include "proxy/base/kernel.h"
 #include "proxy/base/monotonic.h"
 #include "proxy/base/text.h"
@@ -69,6 +71,7 @@
 #include "proxy/wire/lab_image.h"
 
 #define GIVE_UP_NS (PROCESS_GIVE_UP_S * NS_PER_S)
+enum { TERMINAL_READS = 64 }; /* A terminal passes its buffer on in small parts. */
 enum { POLL_PAUSE_MS = 2, KILL_PAUSE_MS = 20, PIPE_BYTES = LOG_WRITER_BYTES };
 
 /* These are the descriptors of a reaper. kept_fd follows them. */
@@ -121,7 +124,7 @@ static int reaper_wait(int *output, int timeout_ms)
     ssize_t n = wait[0].revents ? read(*output, bytes, sizeof(bytes)) : -1;
     if (n > 0)
         log_writer_write(&writer, bytes, (size_t)n);
-    if (n == 0)
+    if (n == 0 || (n < 0 && wait[0].revents && errno == EIO))
         *output = -1;
     return wait[1].revents && read(REAPER_SIGNALS, &received, sizeof(received)) > 0
                ? (int)received.ssi_signo
@@ -134,7 +137,8 @@ static void reaper_finish_log(int output, bool shares_node)
 {
     int unread = 0;
     ioctl(REAPER_OUTPUT, FIONREAD, &unread);
-    for (int turns = unread / PIPE_BYTES + 2; turns > 0; turns--)
+    for (int turns = unread / PIPE_BYTES + (isatty(REAPER_OUTPUT) ? TERMINAL_READS : 2); turns > 0;
+         turns--)
         reaper_wait(&output, 0);
     pid_t child = shares_node && output >= 0 ? fork() : -1;
     while (child == 0 && output >= 0)
@@ -248,6 +252,8 @@ static void execute(const struct process_setup *setup, pid_t parent)
     }
     for (int fd = STDIN_FILENO; fd <= STDERR_FILENO; fd++)
         lab_image_hand_over(setup->image, fd);
+    if (setup->has_terminal) /* The image's user may open /dev/stdout. */
+        (void)!fchown(STDOUT_FILENO, setup->image->user, (gid_t)-1);
     sigaction(setup->stop_signal, &(struct sigaction){.sa_handler = SIG_DFL}, NULL);
     kernel_close_from_at_exec(STDERR_FILENO + 1);
     environ = (char **)(uintptr_t)setup->environment;
@@ -272,6 +278,8 @@ static void child_main(const struct process_setup *setup, pid_t parent, int log_
     sigset_t none;
     sigemptyset(&none);
     sigprocmask(SIG_SETMASK, &none, NULL);
+    if (setup->has_terminal) /* This succeeds for PID 1, which leads a session. */
+        ioctl(log_fd, TIOCSCTTY, 0);
     int input = setup->input ? setup->input : open("/dev/null", O_RDONLY);
     int output = setup->output ? setup->output : log_fd;
     if (setup->before_exec)
@@ -379,11 +387,14 @@ static void reaper_main(const struct process_setup *setup, pid_t parent, int log
         _exit(127);
     int ends[2], signals = signalfd(-1, &all, SFD_CLOEXEC), output = REAPER_OUTPUT;
     int matches = setup->log_pattern_count ? open_matches(setup) : log_fd;
-    if (signals < 0 || matches < 0 || pipe2(ends, O_CLOEXEC) < 0) {
+    if (signals < 0 || matches < 0 || streams_open_output(setup->has_terminal, ends) < 0) {
         report_failure(report_fd);
         _exit(127);
     }
-    reaper_start(setup, ends[1], report_fd, shared);
+    struct process_setup own = *setup;
+    if (setup->has_terminal || setup->has_open_input)
+        own.input = setup->has_terminal ? ends[1] : streams_open_endless_input();
+    reaper_start(&own, ends[1], report_fd, shared);
     /* This closes our end of the report, so from here on only the exec holds it open. */
     reaper_arrange_files((int[]){ends[0], log_fd, matches, signals, kept_fd});
     writer.log_fd = REAPER_LOG;
@@ -471,11 +482,19 @@ static void take_status(struct process *process, int reaper_status)
     kernel_close(&process->init_fd);
 }
 
+static uint64_t to_ns(struct timeval time)
+{
+    return (uint64_t)time.tv_sec * NS_PER_S + (uint64_t)time.tv_usec * 1000;
+}
+
 bool process_poll(struct process *process)
 {
     int status;
-    if (process->running && waitpid(process->reaper, &status, WNOHANG) == process->reaper)
+    struct rusage usage;
+    if (process->running && wait4(process->reaper, &status, WNOHANG, &usage) == process->reaper) {
+        process->cpu_ns = to_ns(usage.ru_utime) + to_ns(usage.ru_stime);
         take_status(process, status);
+    }
     return process->running;
 }
 

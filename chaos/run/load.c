@@ -276,6 +276,39 @@ void load_tick(struct load *load, struct workload_counts *counts)
     }
 }
 
+/* A health check may pass while the page is broken, and the page may be a static one. A node then
+ * serves only while none of its probes fails. */
+void load_note_probes(struct load *load, node_set *served, node_set *failed)
+{
+    const struct experiment *experiment = load->experiment;
+    size_t count = experiment->probe_count;
+    node_set failing = 0;
+    if (!count || !experiment->probes[count - 1].is_ports)
+        return;
+    for (size_t i = 0; i < count && load->probes[i]; i++) {
+        struct workload_counts now[EXPERIMENT_NODES_MAX];
+        struct load_tally *tally = &load->tallies[i];
+        threads_read_counts(load->probes[i], now);
+        for (size_t node = 0; node < experiment->cluster.node_count; node++) {
+            uint64_t failures = now[node].refused + now[node].timed_out;
+            if (now[node].ok > tally->successes[node] || failures > tally->failures[node])
+                node_set_put(&tally->failing, node, failures > tally->failures[node]);
+            *served |= now[node].ok > tally->successes[node] ? node_set_of(node) : 0;
+            tally->successes[node] = now[node].ok;
+            tally->failures[node] = failures;
+        }
+        failing |= tally->failing;
+    }
+    *served &= ~failing;
+    *failed |= failing;
+}
+
+void load_wake_probes(const struct load *load)
+{
+    for (size_t i = 0; i < EXPERIMENT_PROBES_MAX && load->probes[i]; i++)
+        threads_wake(load->probes[i]);
+}
+
 /* Each probe and node gets a client number of its own. A probe that never succeeds is broken,
  * because its first attempt came before any fault. */
 static void collect_probe(struct load *load, size_t index, const struct history *own,
@@ -299,7 +332,7 @@ static void collect_probe(struct load *load, size_t index, const struct history 
     }
     for (size_t i = 0; i < own->missed_count; i++)
         history_add_missed(&load->probe_history, &own->missed[i]);
-    if (succeeded || !failed || !report)
+    if (succeeded || !failed || !report || load->experiment->probes[index].is_ports)
         return;
     error_set(&error, -EINVAL, "the probe %s never succeeded; on %s it failed with '%s'",
               failed->key, failed->node, failed->reason);

@@ -11,6 +11,11 @@
 
 struct experiment;
 
+struct load_tally { /* the outcomes of one probe so far, for each node */
+    uint64_t successes[EXPERIMENT_NODES_MAX], failures[EXPERIMENT_NODES_MAX];
+    node_set failing; /* The latest outcome on these nodes is a failure. */
+};
+
 struct load {
     struct check_baseline baseline; /* The audit completes it. */
     struct check_audit audit;
@@ -18,6 +23,7 @@ struct load {
     struct real_cluster *cluster;
     bool is_wrapped; /* The steps arrive from outside, and the user ends the load. */
     struct threads *clients, *probes[EXPERIMENT_PROBES_MAX]; /* NULL unless they run */
+    struct load_tally tallies[EXPERIMENT_PROBES_MAX];
     uint64_t start_ns; /* when the clients and the probes began */
     struct history history, probe_history;
     struct check_command command;
@@ -44,6 +50,11 @@ int load_start(struct load *load, const struct driver_setup *setup, uint64_t *st
 int load_play(struct load *load, struct nemesis *nemesis, struct error *error);
 /* Call this at each tick of the nemesis. It fills in the outcomes so far, one entry per node. */
 void load_tick(struct load *load, struct workload_counts *counts);
+/* Corrects the nodes that have served and failed since the last call, if the published ports are
+ * probed. */
+void load_note_probes(struct load *load, node_set *served, node_set *failed);
+/* Ends the rest of expensive probes. */
+void load_wake_probes(const struct load *load);
 /* Waits for the operations in flight, which can take as long as their timeout. */
 int load_drain(struct load *load, struct nemesis *nemesis, struct error *error);
 /* Stops the clients and the probes, and gives their histories to the report, which borrows them. */

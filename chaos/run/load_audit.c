@@ -113,6 +113,9 @@ void load_measure_baseline(struct load *load, const struct driver_setup *setup)
     load->baseline.has_single_leader = node_set_count(leaders) == 1;
     for (size_t i = 0; i < experiment->cluster.node_count; i++)
         load->baseline.start_ns[i] = cluster_node_start_ns(load->cluster, i);
+    for (size_t i = 0; i < experiment->probe_count; i++)
+        if (experiment->probes[i].is_ports) /* It is sent only to nodes that have answered. */
+            load->baseline.probes[i] = ~experiment->probes[i].workload.skipped_nodes;
 }
 
 int load_audit(struct load *load, const struct driver_setup *setup, struct nemesis *nemesis,

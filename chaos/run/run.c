@@ -18,13 +18,15 @@
 #include <unistd.h>
 
 #include "chaos/cluster/exit_watch.h"
-#include "chaos/cluster/health.h"
 #include "chaos/cluster/local/disks.h"
 #include "chaos/cluster/local/image_warnings.h"
+#include "chaos/cluster/published.h"
+#include "chaos/cluster/services.h"
 #include "chaos/driver/direct.h"
 #include "chaos/experiment/defaults.h"
 #include "chaos/experiment/expect/type.h"
 #include "chaos/experiment/format.h"
+#include "chaos/experiment/probes.h"
 #include "chaos/experiment/type.h"
 #include "chaos/nemesis/startup.h"
 #include "chaos/run/directory.h"
@@ -86,6 +88,12 @@ static void print_progress(void *argument, const char *what, double seconds)
     struct run *run = argument;
     event_log_print(&run->context->event_log, monotonic_now_ns(), EVENT_LOG_PROGRESS,
                     "%s for %.0f s", what, seconds);
+}
+
+static void print_notice(void *argument, const char *line)
+{
+    struct run *run = argument;
+    event_log_print(&run->context->event_log, monotonic_now_ns(), EVENT_LOG_PLAIN, "%s", line);
 }
 
 static int check_nodes(void *argument, struct error *error)
@@ -158,6 +166,18 @@ static int prepare_data(struct run *run, uint64_t deadline_ns, struct error *err
     return code == -ECANCELED && !signals_count() ? check_nodes(run, error) ?: code : code;
 }
 
+static int add_ports_probe(struct run *run, struct error *error)
+{
+    node_set nodes = 0;
+    uint64_t timeout_ns = 0;
+    if (!experiment_wants_ports_probe(&run->context->experiment))
+        return 0;
+    int code = published_discover(run->cluster, &nodes, &timeout_ns, error);
+    if (code == 0 && nodes)
+        experiment_add_ports_probe(&run->context->experiment, nodes, timeout_ns);
+    return code;
+}
+
 /* The client's `setup` may create the stream or queue that has a leader. In that case the wait for
  * a leader must follow it. */
 static int prepare_load(struct run *run, uint64_t deadline_ns, struct error *error)
@@ -170,9 +190,12 @@ static int prepare_load(struct run *run, uint64_t deadline_ns, struct error *err
             &run->context->event_log, monotonic_now_ns(), EVENT_LOG_PLAIN,
             "'setup' never ran: it runs only when every node is ready, so 'ready' must not "
             "depend on it");
+    code = code ?: services_await_jobs(run->cluster, error);
     if (code == 0 && (has_setup || experiment_workload_has_clients(run->driver_setup.workload)))
         code = prepare_data(run, monotonic_now_ns() + cluster->ready_within_ns, error);
-    return code == 0 && has_setup ? wait_until_ready(run, true, deadline_ns, error) : code;
+    if (code == 0 && has_setup)
+        code = wait_until_ready(run, true, deadline_ns, error);
+    return code ?: add_ports_probe(run, error);
 }
 
 /* Only a running process shows whether its clock can be shifted. */
@@ -202,6 +225,7 @@ static int choose_kinds(struct run *run, struct error *error)
 {
     struct experiment *experiment = &run->context->experiment;
     struct text kinds = {0};
+    experiment->nemesis.spared |= services_find_finished(run->cluster);
     int code = experiment_nemesis_check_kinds(experiment, check_clocks, run, error);
     for (enum nemesis_kind kind = 0; code == 0 && kind < NEMESIS_KINDS; kind++)
         if (experiment->nemesis.kinds >> kind & 1)
@@ -220,7 +244,10 @@ static int start_cluster(struct run *run, uint64_t deadline_ns, struct error *er
     if (code == 0 && (!run_lacks_load(run) || run->context->experiment.cluster.leader_line))
         code = run_start_observing(run, error);
     fill_workload_setup(run);
-    return code < 0 || run_lacks_load(run) ? code : prepare_load(run, deadline_ns, error);
+    if (code < 0)
+        return code;
+    return run_lacks_load(run) ? services_await_jobs(run->cluster, error)
+                               : prepare_load(run, deadline_ns, error);
 }
 
 static int play_startup(void *argument, uint64_t for_ns, struct error *error)
@@ -284,6 +311,7 @@ static int create_cluster(struct run *run, struct error *error)
         .abort_fd = run->context->abort_fd,
         .prepare_server = experiment->virtual.has_stalls ? stalls_join : NULL,
         .progress = print_progress,
+        .notify = print_notice,
         .on_adoption = on_adoption,
         .play_startup = experiment->startup_ns ? play_startup : NULL,
         .namespace = origin ? origin->namespace : NULL,
@@ -333,8 +361,6 @@ static int bring_up(struct run *run, struct error *error)
         code = choose_kinds(run, error);
     }
     cluster_warn_of_shared_files(run->cluster, &run->context->report.verdicts.warnings);
-    if (code == 0)
-        health_warn_of_missing_checks(run->cluster, &run->context->report.verdicts.warnings);
     image_warnings_append_setup(run->cluster, &run->context->report.verdicts.warnings);
     cluster_warn_of_startup(run->cluster, &run->context->report.verdicts.warnings);
     if (code == 0)
@@ -618,6 +644,16 @@ static int rehearse(void *argument, struct error *error)
     return code;
 }
 
+static void warn_of_services(struct run *run)
+{
+    struct text *warnings = &run->context->report.verdicts.warnings;
+    if (!run->cluster)
+        return;
+    services_warn(run->cluster, run->load.start_ns, warnings);
+    if (run->load.start_ns)
+        services_warn_of_unchecked(run->cluster, warnings);
+}
+
 static void perform(struct run *run)
 {
     struct error error = {0};
@@ -633,6 +669,7 @@ static void perform(struct run *run)
     if (code == 0)
         code = run_lacks_load(run) ? play_without_load(run, &error) : play(run, &error);
     end_stalls(run);
+    warn_of_services(run);
     host_disk_look(&run->host_disk, &run->context->report, NULL);
     if (code < 0)
         report_set_run_error(&run->context->report, &error);

@@ -66,6 +66,17 @@ static void note_outage(const struct run *run)
         threads_note_outage(run->load.clients);
 }
 
+/* A probe has to meet each fault of a timeline. Random faults are too many for an expensive one, so
+ * it is woken only when none is left. */
+static void wake_probes(const struct run *run)
+{
+    const struct periods *periods = nemesis_periods(run->nemesis);
+    const struct check_period *now = &periods->items[periods->count - 1];
+    if (fault_policy_of(&run->context->experiment)->needs_every_fault || !now->faulty ||
+        now->only_restarting)
+        load_wake_probes(&run->load);
+}
+
 static void on_step(void *argument, const struct nemesis_record *record)
 {
     const struct run *run = argument;
@@ -76,6 +87,7 @@ static void on_step(void *argument, const struct nemesis_record *record)
                           step_starts_nodes(record->step->action) ||
                               step_replaces_pods(record->step->action));
     note_outage(run);
+    wake_probes(run);
     events_print_step(&run->printer, record, record->evidence);
 }
 
@@ -143,6 +155,7 @@ static void note_requests(struct run *run, const struct workload_counts *now)
         run->successes[i] = now[i].ok;
         run->failures[i] = failures;
     }
+    load_note_probes(&run->load, &served, &failed);
     nemesis_note_requests(run->nemesis, served, failed);
 }
 

@@ -63,6 +63,7 @@ void run_wrap_adapt(struct run_context *context, unsigned clients)
     experiment->duration_ns = experiment->startup_ns = 0;
     experiment->random_faults = experiment->has_default_deadline = experiment->has_triggers = false;
     experiment->always_serving = 0;
+    experiment->stack.has_default_recovery = false;
     experiment->virtual.has_stalls = false;
     experiment->failure.is_recorded = false;
     experiment->cluster.network = EXPERIMENT_LAB;

@@ -75,13 +75,23 @@ static void evaluate_probe(const struct judge *judge, size_t probe,
     history_free(&own);
 }
 
-/* An expectation about one node ignores the probes that leave out that node. */
-static bool applies(const struct experiment *experiment, size_t probe,
+/* The user has not asked for the probe of the published ports, so few expectations use it. An
+ * expectation about one node ignores the probes that leave out that node. */
+static bool applies(const struct judge *judge, size_t index,
                     const struct experiment_expectation *expectation)
 {
+    const struct experiment *experiment = judge->experiment;
+    const struct experiment_probe *probe = &experiment->probes[index];
+    const struct check_audit *audit = judge->observed->audit;
+    enum expectation_demand demand = expectation_type_of(expectation->kind)->demand;
     node_set nodes = experiment_find_nodes(&experiment->cluster, expectation->node);
-    return expectation->side != EXPERIMENT_SIDE_NODE ||
-           (nodes & ~experiment->probes[probe].workload.skipped_nodes);
+    if (demand == DEMAND_EVENTUAL_SERVICE && audit && audit->lost_only_ports)
+        return probe->is_ports;
+    if (probe->is_ports && demand == DEMAND_EVENTUAL_SERVICE)
+        return audit && audit->service == CHECK_SERVICE_RESUMED;
+    if (probe->is_ports)
+        return demand == DEMAND_RECOVERY && experiment->stack.has_default_recovery;
+    return expectation->side != EXPERIMENT_SIDE_NODE || (nodes & ~probe->workload.skipped_nodes);
 }
 
 /* The checker does not know the probe's name, but the audit has named those that it has found. */
@@ -115,7 +125,7 @@ void probe_verdicts_evaluate(const struct judge *judge,
     check_result_set(finding, CAUSE_EXPERIMENT, "not tested: no probe is sent to that node");
     for (size_t i = 0; judge->observed->probes && i < judge->experiment->probe_count; i++) {
         struct check_result next;
-        if (!applies(judge->experiment, i, expectation))
+        if (!applies(judge, i, expectation))
             continue;
         evaluate_probe(judge, i, expectation, *timeline, settings, &next);
         add_shortfalls(&shortfalls, &next.shortfalls, judge->experiment->probes[i].workload.probe);

@@ -7,8 +7,12 @@
 int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t size)
 {
     static const char file[] = "{nemesis: random, cluster: {compose: c.yaml}}";
-    struct compose_input input = {json_loadb((const char *)bytes, size, 0, NULL), "",
-                                  (char *[]){NULL}, "/p/tests", "/p"};
+    struct compose_input input = {json_loadb((const char *)bytes, size, 0, NULL),
+                                  "",
+                                  (char *[]){NULL},
+                                  "/p/tests",
+                                  "/p",
+                                  NULL};
     struct experiment experiment = {0};
     struct text warnings = {0};
     char *stack = NULL;

@@ -314,9 +314,9 @@ bool coverage_service_met_faults(struct coverage *coverage)
     const struct checker *checker = &coverage->checker;
     if (!checker->faults)
         return coverage_missing(coverage, CAUSE_DRAWN_FAULTS, "the run had no fault");
-    if (coverage->workload->is_absent)
-        return coverage_met(coverage, "the run had faults, but no workload");
     size_t before = count_answers(coverage, &(struct fault){.begin_ns = checker->end_ns}).before;
+    if (coverage->workload->is_absent && !before)
+        return coverage_met(coverage, "the run had faults, but no workload");
     return before ? coverage_met(coverage, "it had answered %zu operation%s until then", before,
                                  plural(before))
                   : coverage_missing(coverage, CAUSE_DRAWN_FAULTS,

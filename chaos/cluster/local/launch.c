@@ -18,6 +18,7 @@
 #include "chaos/cluster/local/node.h"
 #include "chaos/cluster/local/script.h"
 #include "chaos/experiment/experiment.h"
+#include "chaos/experiment/image.h"
 #include "chaos/experiment/placeholders.h"
 #include "chaos/nemesis/cluster.h"
 #include "proxy/base/text_file.h"
@@ -205,6 +206,10 @@ struct process_setup cluster_setup_in_node(const struct real_cluster *cluster,
                                            const char *log_path, char *own)
 {
     bool is_entry_point = node->local->image && arguments == node->local->arguments;
+    const struct experiment_image *image =
+        is_entry_point
+            ? experiment_image_of(&cluster->experiment->cluster, (size_t)(node - cluster->nodes))
+            : NULL;
     return (struct process_setup){
         .arguments = arguments,
         .environment = node->local->environment,
@@ -218,6 +223,8 @@ struct process_setup cluster_setup_in_node(const struct real_cluster *cluster,
         .stop_signal = is_entry_point ? images_stop_signal(node) : 0,
         .pid_in_node = is_entry_point ? IMAGES_MAIN_PID : 0,
         .is_pid_1 = is_entry_point && images_runs_as_pid_1(node),
+        .has_terminal = image && image->has_terminal,
+        .has_open_input = image && image->has_open_input,
         .joins_container = images_runs_as_pid_1(node),
         .clock = node->local->clock,
         .disk = {node->local->disk.path.data, cluster_hurry_disk, &node->local->disk},

@@ -31,6 +31,7 @@
 #include "proxy/clock/clock_program.h"
 
 #define PROOF_TIMEOUT_NS (2 * NS_PER_S)
+enum { QUICK_RESTARTS = 10 }; /* A service that keeps failing to start then slows down. */
 
 /* ---- preparing ------------------------------------------------------------------------------- */
 
@@ -139,6 +140,7 @@ static int prepare_all(struct real_cluster *cluster, struct error *error)
     for (size_t i = 0; code == 0 && i < cluster->node_count + cluster->job_count; i++)
         code = prepare(cluster, i, pages, error) ?: health_prepare(cluster, i, error);
     json_decref(pages);
+    services_prepare(cluster);
     if (code == 0)
         code = images_mount_all(cluster, clock_library(cluster), error);
     return code < 0 ? code : members_prepare(cluster, error) ?: name_server_start(cluster, error);
@@ -150,6 +152,7 @@ int cluster_start_node(struct real_cluster *cluster, size_t i, struct error *err
 {
     struct cluster_node *node = &cluster->nodes[i];
     node->local->restart_ns = 0;
+    node->service.is_finished = false;
     memset(node->local->killed_as, 0, sizeof(node->local->killed_as));
     cluster_note_serving(cluster, i, false);
     name_server_update(cluster, node_set_of(i));
@@ -198,8 +201,12 @@ bool cluster_apply_restart_policy(struct real_cluster *cluster, size_t i)
     struct cluster_node *node = &cluster->nodes[i];
     bool applies = restart_policy_applies(policy, exit_status_of(node->status)) &&
                    restart_policy_attempt(policy, 0, &node->restarts);
+    uint64_t delay_ns = node->restarts.delay_ns;
+    if (node->early_restarts >= QUICK_RESTARTS && delay_ns < NS_PER_S &&
+        cluster->experiment->stack.text && format_has(cluster->experiment, FORMAT_AWAITS_SERVICES))
+        delay_ns = NS_PER_S;
     if (applies)
-        cluster_plan_restart(cluster, i, monotonic_now_ns() + node->restarts.delay_ns);
+        cluster_plan_restart(cluster, i, monotonic_now_ns() + delay_ns);
     return applies;
 }
 
@@ -214,8 +221,9 @@ bool cluster_is_between_starts(struct real_cluster *cluster, size_t i)
     size_t k;
     return node->local->restart_ns ||
            (cluster_find_exited(node, &k) &&
-            restart_policy_expects(experiment_restart_of(&cluster->experiment->cluster, i),
-                                   exit_status_of(cluster_process_at(node, k)->status)));
+            (services_has_done_its_work(cluster, i) ||
+             restart_policy_expects(experiment_restart_of(&cluster->experiment->cluster, i),
+                                    exit_status_of(cluster_process_at(node, k)->status))));
 }
 
 /* Carries out the planned restart if it is due. Returns true and fills `what` if that fails. */
@@ -223,7 +231,7 @@ static bool fails_to_restart(struct real_cluster *cluster, size_t i, char *what,
 {
     struct error error = {0};
     if (monotonic_now_ns() < cluster->nodes[i].local->restart_ns ||
-        cluster_start_node(cluster, i, &error) == 0)
+        !services_may_restart(cluster, i) || cluster_start_node(cluster, i, &error) == 0)
         return false;
     cluster->nodes[i].status = W_EXITCODE(127, 0); /* A shell would exit with this status. */
     snprintf(what, size, "could not be started: %.400s", error.message);
@@ -356,7 +364,11 @@ int cluster_restart(struct real_cluster *cluster, size_t i, struct error *error)
 {
     char evidence[CLUSTER_EXIT_TEXT_MAX];
     int code = kill_node(cluster, i, evidence, sizeof(evidence), error);
-    return code < 0 ? code : cluster_start_node(cluster, i, error);
+    if (code < 0 || services_may_restart(cluster, i))
+        return code ?: cluster_start_node(cluster, i, error);
+    cluster->nodes[i].service.is_finished = false;
+    cluster_plan_restart(cluster, i, monotonic_now_ns());
+    return 0;
 }
 
 static int complete(struct real_cluster *cluster, size_t i, enum experiment_action action,
@@ -403,6 +415,8 @@ static bool has_ended(struct real_cluster *cluster, size_t i, char *what, size_t
     struct text advice = {0};
     if (k == 0 && WIFEXITED(node->status) && WEXITSTATUS(node->status) != 0)
         script_append_advice(cluster, i, node->local->arguments, node->log_path, &advice);
+    if (node->service.may_finish && node->service.has_outlasted_startup && node->status != 0)
+        text_append(&advice, " (if it must finish before the faults, list it in 'jobs')");
     snprintf(what + strlen(what), size - strlen(what), "%s", text_get(&advice));
     text_free(&advice);
     return true;

@@ -55,20 +55,35 @@ static const char *identify_volume(const struct compose_input *input, const char
     return source;
 }
 
+/* Docker keeps a volume in memory as long as any container has mounted it. One that several nodes
+ * share is therefore an ordinary volume here. */
+static bool is_own_tmpfs(const struct service *service, const char *source)
+{
+    const json_t *volume = json_object_get(json_object_get(service->all->model, "volumes"), source);
+    json_t *users = compose_find_users(service->all, "volumes", source);
+    json_t *nodes = compose_name_nodes(service->name, service->keys);
+    bool is_shared = json_array_size(users) > 1 || json_array_size(nodes) > 1;
+    json_decref(users);
+    json_decref(nodes);
+    return !is_shared &&
+           strcmp(json_text_at(json_object_get(volume, "driver_opts"), "type"), "tmpfs") == 0;
+}
+
 static json_t *make_volume(const struct service *service, const json_t *mount)
 {
     const struct compose_input *input = service->all->input;
     const char *type = json_text_at(mount, "type"), *source = json_text_at(mount, "source");
     json_t *volume = json_object();
     compose_set(volume, "path", compose_unescape(json_object_get(mount, "target")));
-    if (strcmp(type, "tmpfs") == 0)
+    if (strcmp(type, "tmpfs") == 0 ||
+        (strcmp(type, "volume") == 0 && is_own_tmpfs(service, source)))
         json_object_set_new(volume, "tmpfs", json_true());
     else if (strcmp(type, "bind") != 0)
         compose_set(volume, "name", json_string(identify_volume(input, source)));
     else if (reaches_into_host(source))
-        compose_refuse(service, "volumes",
+        compose_refuse(service, "volumes", "remove this mount",
                        "%s would give the service a socket or another part of the host, but a node "
-                       "gets only copies of files: remove this mount",
+                       "gets only copies of files",
                        source);
     else
         compose_set(volume, "copy", make_host_path(input, json_object_get(mount, "source")));
@@ -94,7 +109,7 @@ static void add_files(const struct service *service, const char *kind, const cha
         json_t *content = *variable ? compose_find_variable(input, variable)
                                     : compose_unescape(json_object_get(file, "content"));
         if (*variable && !content)
-            compose_refuse(service, kind, "'%s' needs the variable %s: set it", source, variable);
+            compose_refuse(service, kind, "set it", "'%s' needs the variable %s", source, variable);
         text_append(&service->all->passed, "%s\n", json_text(content));
         if (json_object_get(file, "file"))
             compose_set(volume, "copy", make_host_path(input, json_object_get(file, "file")));
@@ -137,12 +152,12 @@ static json_t *make_build(const struct service *service, const json_t *keys)
 }
 
 /* A service may name the image that another one builds. */
-static const json_t *find_build(const struct service *service)
+const json_t *compose_find_build(const struct service *service)
 {
     const json_t *build = json_object_get(service->keys, "build");
     const char *name;
     json_t *other;
-    json_object_foreach(service->all->services, name, other)
+    json_object_foreach(json_object_get(service->all->input->model, "services"), name, other)
     {
         if (!build &&
             json_equal(json_object_get(other, "image"), json_object_get(service->keys, "image")))
@@ -184,6 +199,7 @@ json_t *compose_make_image(const struct service *service)
                                            {"user", "user"},
                                            {"directory", "working_dir"},
                                            {"stop_signal", "stop_signal"}};
+    static const char *const flags[] = {"read_only", "init", "tty", "stdin_open"};
     const json_t *keys = service->keys;
     const char *pull = json_text_at(keys, "pull_policy");
     json_t *image = json_object();
@@ -191,13 +207,12 @@ json_t *compose_make_image(const struct service *service)
         compose_set(image, texts[i][0], compose_unescape(json_object_get(keys, texts[i][1])));
     if (compose_is_among(pull, "always never"))
         compose_set(image, "pull", json_string(pull));
-    if (json_is_true(json_object_get(keys, "read_only")))
-        json_object_set_new(image, "read_only", json_true());
-    if (json_is_true(json_object_get(keys, "init")))
-        json_object_set_new(image, "init", json_true());
+    for (size_t i = 0; i < sizeof(flags) / sizeof(flags[0]); i++)
+        if (json_is_true(json_object_get(keys, flags[i])))
+            json_object_set_new(image, flags[i], json_true());
     json_object_set_new(image, "entrypoint",
                         compose_pass_command(service->all, json_object_get(keys, "entrypoint")));
-    compose_set(image, "build", make_build(service, find_build(service)));
+    compose_set(image, "build", make_build(service, compose_find_build(service)));
     compose_set(image, "groups", json_incref(json_object_get(keys, "group_add")));
     compose_set(image, "volumes", make_volumes(service));
     compose_set(image, "ulimits", make_ulimits(service));

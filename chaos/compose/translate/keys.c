@@ -1,5 +1,4 @@
 /* Classifies every key of the Compose specification. */
-#include <errno.h>
 #include <string.h>
 
 #include "chaos/compose/translate/internal.h"
@@ -39,14 +38,14 @@ static const struct rule {
              "cpu_period cpu_quota cpu_rt_period cpu_rt_runtime cpu_shares cpus cpuset develop "
              "dns_opt domainname isolation label_file labels logging mac_address mem_limit "
              "mem_reservation mem_swappiness memswap_limit oom_kill_disable oom_score_adj "
-             "pids_limit platform pull_policy pull_refresh_after security_opt shm_size stdin_open "
-             "stop_grace_period storage_opt tty"},
+             "pids_limit platform pull_policy pull_refresh_after security_opt shm_size "
+             "stop_grace_period storage_opt"},
     /* A node has these capabilities, or they only lift limits. */
     {SERVICE, IGNORED, "cap_add",
      .values = "AUDIT_WRITE CHOWN DAC_OVERRIDE FOWNER FSETID IPC_LOCK KILL NET_ADMIN "
                "NET_BIND_SERVICE NET_BROADCAST NET_RAW SETGID SETPCAP SETUID SYS_CHROOT SYS_NICE "
                "SYS_RESOURCE"},
-    {SERVICE, USED, .keys = "sysctls ulimits"},
+    {SERVICE, USED, .keys = "stdin_open sysctls tty ulimits"},
     {SERVICE ".sysctls", IGNORED, .keys = "net.core.somaxconn net.ipv4.tcp_max_syn_backlog"},
     {SERVICE ".sysctls", REFUSED, "*", .reason = "Sever does not set kernel parameters"},
     {SERVICE, REFUSED,
@@ -110,6 +109,11 @@ static const struct rule {
     {"networks.*", REFUSED, "driver", "host none null", SHARING},
     {"networks.*", IGNORED, .keys = "attachable driver driver_opts external labels"},
     {"volumes.*", USED, "driver", .values = "local"},
+    {"volumes.*", USED, .keys = "driver_opts external"},
+    {"volumes.*.driver_opts", USED, "type", .values = "tmpfs"},
+    {"volumes.*.driver_opts", USED, "device", .values = "tmpfs none"},
+    {"volumes.*.driver_opts", IGNORED, .keys = "o"},
+    {"volumes.*.driver_opts", REFUSED, "*", .reason = OUTSIDE},
     {"secrets.* configs.*", USED, .keys = "content environment file"},
     {"volumes.* secrets.* configs.*", USED, .keys = "name"},
     {"volumes.* secrets.* configs.*", IGNORED, .keys = "labels"},
@@ -156,31 +160,36 @@ static bool is_set(const json_t *value)
            json_array_size(value) || json_object_size(value);
 }
 
+struct entry { /* such as "volumes" and "data", as far as they are known */
+    const char *kind, *name;
+};
+
 /* `pattern` is the path of the value as the table spells it, and `place` has the real names. */
-static void check(struct translation *all, json_t *parent, const char *pattern, const char *place)
+static void check(struct translation *all, json_t *parent, const char *pattern, const char *place,
+                  struct entry entry)
 {
     const char *key, *dot = *pattern ? "." : "";
     json_t *value;
     for (size_t i = 0; i < json_array_size(parent); i++)
-        check(all, json_array_get(parent, i), pattern, place);
+        check(all, json_array_get(parent, i), pattern, place, entry);
     json_object_foreach(parent, key, value)
     {
         const struct rule *rule = is_set(value) ? find_rule(pattern, key, value) : NULL;
         struct text inner = {0}, here = {0};
-        if (!rule || all->error.code)
+        struct entry own = {entry.kind ?: key, entry.kind ? entry.name ?: key : NULL};
+        if (!rule)
             continue;
         text_append(&here, "%s%s%s", place, dot, key);
         text_append(&inner, "%s%s%s", pattern, dot,
                     rule->treatment == USED && matches_any_key(rule) ? "*" : key);
         size_t prefix = strncmp(pattern, SERVICE, strlen(SERVICE)) ? 0 : strlen(SERVICE ".");
         if (rule->treatment == USED)
-            check(all, value, text_get(&inner), text_get(&here));
+            check(all, value, text_get(&inner), text_get(&here), own);
         else if (rule->treatment == IGNORED)
             compose_ignore(all, text_get(&inner) + prefix);
         else
-            error_set_at(&all->error, -EINVAL, text_get(&here),
-                         "%s: remove the key, or start the stack yourself and use 'adopt'",
-                         rule->reason);
+            compose_refuse_at(all, own.kind, own.name, text_get(&here), rule->reason,
+                              "remove the key, or start the stack yourself and use 'adopt'");
         text_free(&inner);
         text_free(&here);
     }
@@ -188,5 +197,5 @@ static void check(struct translation *all, json_t *parent, const char *pattern, 
 
 void compose_check_keys(struct translation *all)
 {
-    check(all, all->input->model, "", "");
+    check(all, all->model, "", "", (struct entry){0});
 }

@@ -66,7 +66,8 @@ json_t *compose_make_hosts(const struct service *service)
     const json_t *entries = json_object_get(service->keys, "extra_hosts");
     json_t *hosts = json_object();
     if (json_object_size(entries))
-        compose_refuse(service, "extra_hosts", "this needs a newer version of Compose");
+        compose_refuse(service, "extra_hosts", "upgrade it",
+                       "this needs a newer version of Compose");
     for (size_t i = 0; i < json_array_size(entries); i++) {
         const char *entry = json_text(json_array_get(entries, i)), *address = address_of(entry);
         size_t length = strcspn(entry, "=:");
@@ -74,13 +75,12 @@ json_t *compose_make_hosts(const struct service *service)
         if (strcmp(address, "host-gateway") == 0)
             compose_ignore(service->all, "host-gateway");
         else if (!is_in_lab(service->all, address))
-            compose_refuse(service, "extra_hosts",
-                           "%s is not the address of a service, and a lab has no other hosts: "
-                           "remove this entry, or use a network alias",
+            compose_refuse(service, "extra_hosts", "remove this entry, or use a network alias",
+                           "%s is not the address of a service, and a lab has no other hosts",
                            address);
         else if (namesake && !has_address(namesake, address))
-            compose_refuse(service, "extra_hosts",
-                           "%s redirects the name of a service: use another name", entry);
+            compose_refuse(service, "extra_hosts", "use another name",
+                           "%s redirects the name of a service", entry);
         else
             json_object_setn_new(hosts, entry, length, json_string(address));
     }
@@ -154,7 +154,7 @@ static const char *find_subnet(const json_t *network)
 /* A subnet applies without fixed addresses too, because access rules often name it. */
 static void add_address(const struct service *service, json_t *node)
 {
-    const json_t *networks = json_object_get(service->all->input->model, "networks");
+    const json_t *networks = json_object_get(service->all->model, "networks");
     json_t *cluster = service->all->cluster, *use;
     const char *name;
     if (json_object_size(networks) > 1)
@@ -165,10 +165,10 @@ static void add_address(const struct service *service, json_t *node)
         const char *address = json_text_at(use, "ipv4_address");
         const char *chosen = json_text_at(cluster, "subnet");
         if (json_is_false(json_object_get(json_object_get(networks, name), "enable_ipv4")))
-            compose_refuse(service, "networks", "a lab always has IPv4: remove 'enable_ipv4'");
+            compose_refuse(service, "networks", "remove 'enable_ipv4'", "a lab always has IPv4");
         if (*address && *chosen && strcmp(chosen, subnet) != 0)
-            compose_refuse(service, "networks",
-                           "a lab has only one subnet: put all fixed addresses into one network");
+            compose_refuse(service, "networks", "put all fixed addresses into one network",
+                           "a lab has only one subnet");
         if (*address || json_object_size(networks) == 1)
             compose_set(cluster, "subnet", json_string(subnet));
         compose_set(node, "address", json_string(address));
@@ -180,7 +180,7 @@ void compose_choose_families(struct translation *all)
 {
     const char *subnet = json_string_value(json_object_get(all->cluster, "subnet")), *name;
     json_t *network;
-    json_object_foreach(json_object_get(all->input->model, "networks"), name, network)
+    json_object_foreach(json_object_get(all->model, "networks"), name, network)
     {
         if (json_is_true(json_object_get(network, "enable_ipv6")))
             return;

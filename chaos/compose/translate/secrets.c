@@ -74,7 +74,7 @@ static void consider_files(struct translation *all, json_t *found)
     json_t *files = json_object(), *value;
     const char *name;
     size_t longest = 0;
-    json_object_foreach(json_object_get(all->input->model, "secrets"), name, value)
+    json_object_foreach(json_object_get(all->model, "secrets"), name, value)
     {
         json_t *lines = list_secret_lines(all, json_text_at(value, COMPOSE_CONTENT));
         longest = json_array_size(lines) > longest ? json_array_size(lines) : longest;

@@ -57,8 +57,8 @@ static json_t *make_restart(const struct service *service)
     if (!*when || compose_is_among(when, "no none false"))
         return NULL;
     if (!is_limited && !is_always && strcmp(when, "on-failure") != 0)
-        compose_refuse(service, "restart",
-                       "unknown policy '%s': write no, always, on-failure or unless-stopped", when);
+        compose_refuse(service, "restart", "write no, always, on-failure or unless-stopped",
+                       "unknown policy '%s'", when);
     json_t *restart = json_pack("{s:s}", "when", is_always ? "always" : "on-failure");
     json_int_t attempts = is_limited ? strtoll(strchr(when, ':') + 1, NULL, 10)
                                      : json_integer_value(json_object_get(policy, "max_attempts"));
@@ -131,46 +131,80 @@ static json_t *make_node(const struct service *service)
     return node;
 }
 
-/* Compose has no key for a one-shot service. The parser knows those whose completion is awaited,
- * and this guesses the others. After a wrong guess, the startup fails with advice to set `jobs`. */
-static bool seems_to_be_job(const struct service *service, const json_t *node)
+static bool is_named_like_job(const char *name)
 {
     static const char *const stems[] = {"bootstrap", "creat",     "flyway", "init", "liquibase",
                                         "migrat",    "provision", "seed",   "setup"};
-    const json_t *keys = service->keys;
-    if (json_array_size(json_object_get(keys, "ports")) ||
-        json_array_size(json_object_get(keys, "expose")) ||
-        strcmp(json_text_at(json_object_get(node, "restart"), "when"), "always") == 0)
-        return false;
-    for (const char *word = service->name; *word; word += strspn(word, "-_.")) {
+    for (const char *word = name; *word; word += strspn(word, "-_.")) {
         for (size_t i = 0; i < sizeof(stems) / sizeof(stems[0]); i++)
             if (strncmp(word, stems[i], strlen(stems[i])) == 0)
                 return true;
         word += strcspn(word, "-_.");
     }
-    return strcmp(json_text_at(keys, "restart"), "no") == 0 && json_object_get(node, "after") &&
-           !json_object_get(node, "health");
+    return false;
+}
+
+/* Returns whether another service waits for its health or for its completion. */
+static bool is_awaited(const struct service *service)
+{
+    const char *name;
+    json_t *other;
+    json_object_foreach(service->all->services, name, other)
+    {
+        const json_t *use = json_object_get(json_object_get(other, "depends_on"), service->name);
+        if (use && strcmp(json_text_at(use, "condition"), "service_started") != 0)
+            return true;
+    }
+    return false;
+}
+
+/* Returns the service's value in the stack's member `guessed`, or NULL if it has none. */
+static json_t *guess_job(const struct service *service, const json_t *node)
+{
+    const json_t *keys = service->keys, *health = json_object_get(node, "health");
+    bool has_name = is_named_like_job(service->name);
+    if (json_array_size(json_object_get(keys, "ports")) ||
+        json_array_size(json_object_get(keys, "expose")) ||
+        strcmp(json_text_at(json_object_get(node, "restart"), "when"), "always") == 0)
+        return NULL;
+    if (!has_name && (strcmp(json_text_at(keys, "restart"), "no") != 0 ||
+                      !json_object_get(node, "after") || health))
+        return NULL;
+    return json_is_object(health) || is_awaited(service) ? json_null() : json_boolean(has_name);
+}
+
+/* No single service is to blame for this, so `sever init` leaves none out. */
+static bool is_full(const struct service *service)
+{
+    const json_t *overrides = json_object_get(service->all->cluster, "overrides");
+    struct text reason = {0};
+    if (json_object_size(overrides) < EXPERIMENT_NODES_MAX)
+        return false;
+    text_append(&reason, "a lab has at most %d nodes", EXPERIMENT_NODES_MAX);
+    compose_refuse_at(service->all, NULL, NULL, "services", text_get(&reason),
+                      "use fewer replicas, or list some services in the key 'without' of the "
+                      "experiment's 'compose'");
+    text_free(&reason);
+    return true;
 }
 
 static void add_service(const struct service *service)
 {
     json_t *cluster = service->all->cluster, *overrides = json_object_get(cluster, "overrides");
     json_t *names = compose_name_nodes(service->name, service->keys), *common = make_node(service);
-    for (size_t i = 0; i < json_array_size(names) && !service->all->error.code; i++) {
+    for (size_t i = 0; i < json_array_size(names) && !is_full(service); i++) {
         const char *name = json_text(json_array_get(names, i));
         json_t *node = json_copy(common);
         if (json_object_get(overrides, name))
-            compose_refuse(service, "scale", "two nodes would be called %s: rename a service",
+            compose_refuse(service, "scale", "rename a service", "two nodes would be called %s",
                            name);
-        if (json_object_size(overrides) == EXPERIMENT_NODES_MAX)
-            compose_refuse(service, "scale", "a lab has at most %d nodes: use fewer replicas",
-                           EXPERIMENT_NODES_MAX);
         compose_connect(service, i, name, node);
         json_object_set_new(overrides, name, node);
+        json_object_set(service->all->guessed, name, guess_job(service, common));
+        if (compose_is_store(service->keys))
+            json_object_set_new(service->all->stores, name, json_true());
     }
     json_array_extend(json_object_get(cluster, "nodes"), names);
-    if (seems_to_be_job(service, common))
-        json_array_extend(service->all->jobs, names);
     json_decref(common);
     json_decref(names);
 }
@@ -186,50 +220,89 @@ static void append_warning(const char *subject, json_t *names, struct text *warn
         text_append(warnings, "\n");
 }
 
-int compose_translate(const struct compose_input *input, char **stack, struct text *warnings,
-                      struct error *error)
+static void translate_services(const struct compose_input *input, struct translation *all)
 {
-    struct translation all = {
+    *all = (struct translation){
         .input = input,
         .model_text = memory_must(json_dumps(input->model, JSON_ENCODE_ANY)),
-        .services = json_object_get(input->model, "services"),
+        .refusals = json_array(),
+        .external = json_object(),
         .cluster = json_pack("{s:s, s:[], s:{}}", "network", "lab", "nodes", "overrides"),
-        .jobs = json_array(),
+        .guessed = json_object(),
+        .stores = json_object(),
         .published = json_array(),
         .unmasked = json_object(),
         .ignored = json_object()};
-    struct service service = {.all = &all};
+    struct service service = {.all = all};
+    const char *name;
+    json_t *volume;
+    compose_select_services(all);
+    extend_startup(&all->startup, NULL);
+    compose_check_keys(all);
+    json_object_foreach(all->services, service.name, service.keys) add_service(&service);
+    json_object_foreach(json_object_get(all->model, "volumes"), name, volume)
+    {
+        const json_t *external = json_object_get(volume, "external");
+        if (json_is_true(external) || json_object_size(external))
+            json_object_set_new(all->external, name, json_true());
+    }
+}
+
+static void free_translation(struct translation *all)
+{
+    json_t *const parts[] = {all->model,  all->refusals,  all->external, all->cluster, all->guessed,
+                             all->stores, all->published, all->unmasked, all->ignored};
+    for (size_t i = 0; i < sizeof(parts) / sizeof(parts[0]); i++)
+        json_decref(parts[i]);
+    text_free(&all->passed);
+    free(all->model_text);
+}
+
+int compose_translate(const struct compose_input *input, char **stack, struct text *warnings,
+                      struct error *error)
+{
+    struct translation all;
     char within[UNITS_TEXT_MAX];
-    extend_startup(&all.startup, NULL);
-    compose_check_keys(&all);
-    json_object_foreach(all.services, service.name, service.keys) add_service(&service);
+    translate_services(input, &all);
     compose_choose_families(&all);
-    compose_set(all.cluster, "jobs", all.jobs);
     uint64_t within_ns = startup_limit_ns(&all.startup);
     compose_set(all.cluster, "ready",
                 json_pack("{s:s}", "within", units_format_duration(within_ns, within)));
     json_t *masked = compose_find_secrets(&all);
-    json_t *result = json_pack("{s:o, s:o, s:o}", "cluster", all.cluster, "published",
-                               all.published, "masked", masked);
+    json_t *result =
+        json_pack("{s:O, s:O, s:O, s:O, s:o}", "cluster", all.cluster, "guessed", all.guessed,
+                  "stores", all.stores, "published", all.published, "masked", masked);
+    if (!all.error.code && json_array_size(all.refusals))
+        compose_report_refusals(&all, warnings, &all.error);
     if (!all.error.code && json_array_size(json_object_get(all.cluster, "nodes")) == 0)
-        error_set(&all.error, -EINVAL, "no service is active: add one, or select its profile");
-    if (json_object_size(masked) > SECRETS_MASKED_MAX - SECRETS_MAX)
+        error_set(&all.error, -EINVAL,
+                  "no service is active: add one, or select a profile with COMPOSE_PROFILES or "
+                  "with the key 'profiles' of the experiment's 'compose'");
+    if (!all.error.code && json_object_size(masked) > SECRETS_MASKED_MAX - SECRETS_MAX)
         error_set(&all.error, -EINVAL,
                   "Sever can mask only %d values of variables: write some into the Compose file",
                   SECRETS_MASKED_MAX - SECRETS_MAX);
-    if (all.error.code) {
+    int code = all.error.code;
+    if (code) {
         *error = all.error;
     } else {
         /* The order of the environment must not change the stack. */
         *stack = memory_must(json_dumps(result, JSON_COMPACT | JSON_SORT_KEYS));
         append_warning("these settings have no effect in a lab: ", all.ignored, warnings);
+        append_warning("these external volumes start empty in each run: ", all.external, warnings);
         append_warning("these secrets have too many lines, so logs may show the later ones: ",
                        all.unmasked, warnings);
     }
     json_decref(result);
-    json_decref(all.ignored);
-    json_decref(all.unmasked);
-    text_free(&all.passed);
-    free(all.model_text);
-    return all.error.code;
+    free_translation(&all);
+    return code;
+}
+
+json_t *compose_find_side_services(const struct compose_input *input)
+{
+    struct translation all;
+    translate_services(input, &all);
+    json_t *side = compose_choose_side_services(&all);
+    free_translation(&all);
+    return side;
 }

@@ -10,6 +10,7 @@
 
 #include <jansson.h>
 
+#include "chaos/experiment/template.h"
 #include "proxy/base/error.h"
 #include "proxy/base/text.h"
 
@@ -23,11 +24,17 @@ struct compose_input {
     /* Paths within `project` become relative to `directory`, so that every checkout gets the same
      * stack. Both are absolute. */
     const char *directory, *project;
+    const struct experiment_words *without; /* These services are left out. This may be NULL. */
 };
 
 /* Sets *stack to the text that chaos/experiment/stack.h describes, which the caller frees. Appends
- * whole lines to `warnings`. Returns -EINVAL with the path of a refused key. */
+ * whole lines to `warnings`. Returns -EINVAL with the path of a refused key. If there are several,
+ * each gets a line, and the error lists their paths. */
 int compose_translate(const struct compose_input *input, char **stack, struct text *warnings,
                       struct error *error);
+
+/* Returns a new map from the services that `sever init` leaves out to the reasons why they are
+ * refused. It is empty unless the file is accepted without them. */
+json_t *compose_find_side_services(const struct compose_input *input);
 
 #endif

@@ -1,22 +1,7 @@
-#include <errno.h>
-#include <stdio.h>
 #include <string.h>
 
 #include "chaos/compose/translate/internal.h"
 #include "proxy/base/json_text.h"
-
-void compose_refuse(const struct service *service, const char *key, const char *format, ...)
-{
-    struct error *error = &service->all->error;
-    va_list arguments;
-    if (error->code)
-        return;
-    error->code = -EINVAL;
-    snprintf(error->place, sizeof(error->place), "services.%s.%s", service->name, key);
-    va_start(arguments, format);
-    vsnprintf(error->message, sizeof(error->message), format, arguments);
-    va_end(arguments);
-}
 
 void compose_ignore(struct translation *all, const char *key)
 {

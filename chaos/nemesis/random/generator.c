@@ -672,6 +672,8 @@ bool generator_begin_turn(struct generator *generator)
     generator->limit_ns = nemesis->is_starting ? nemesis->setup.experiment->startup_ns - NS_PER_MS
                                                : generator->end_ns;
     generator->healthy = generator->voters = generator->outsiders = 0;
+    if (nemesis->cluster->find_finished)
+        generator->usable.spared |= nemesis->cluster->find_finished(nemesis->context);
     for (size_t i = 0; i < generator->node_count; i++) {
         if (node_set_has(nemesis->state.alive, i) &&
             nemesis->cluster->state(nemesis->context, i) == CLUSTER_RUNNING)

@@ -78,7 +78,7 @@ def test_init_writes_a_valid_experiment_and_keeps_an_existing_one():
 
 
 def test_every_command_names_a_refused_key():
-    write_stack(privileged=True)
+    write_stack(privileged=True, build={"context": "/app"})
     for command in "init", "wrap", "run", "validate", "test":
         assert "compose.yaml: services.web.privileged" in sever(CANNOT_RUN, command, "compose.yaml")
     assert not Path("chaos.yaml").exists()

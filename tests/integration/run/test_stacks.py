@@ -165,7 +165,7 @@ def test_without_health_checks_a_port_must_open_again():
     output = run({'db': db, 'other': {'command': REDIS, 'ports': {'redis': 6379}, 'after': 'db'}},
                  timeline=KILL, audit={'within': '1s'})
     assert 'verdict: fail' in output and 'had responded before the faults' in output
-    assert 'no health check for db, other' in output
+    assert 'nothing checked db, other' in output
 
 
 def test_names_and_fixed_addresses():

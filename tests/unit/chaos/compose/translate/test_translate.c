@@ -12,6 +12,8 @@
 #include "chaos/compose/translate/translate.h"
 #include "chaos/experiment/experiment.h"
 #include "chaos/experiment/health.h"
+#include "chaos/experiment/image.h"
+#include "chaos/experiment/probes.h"
 #include "chaos/experiment/write.h"
 
 #define SERVICE(keys) "'services': {'a': {'image': 'i', " keys "}}"
@@ -20,6 +22,7 @@
 static char *stack;
 static struct text warnings, file;
 static struct error error;
+static struct experiment_words without;
 static struct experiment experiment;
 
 static json_t *load(const char *before, const char *quoted, const char *after)
@@ -37,8 +40,12 @@ static json_t *load(const char *before, const char *quoted, const char *after)
 static int try_translation(const char *model)
 {
     char token[] = "TOKEN=from-the-shell", unused[] = "OTHER=not-in-use";
-    struct compose_input input = {load("{", model, "}"), "the file says in-the-file",
-                                  (char *[]){token, unused, NULL}, "/p/tests", "/p"};
+    struct compose_input input = {load("{", model, "}"),
+                                  "the file says in-the-file",
+                                  (char *[]){token, unused, NULL},
+                                  "/p/tests",
+                                  "/p",
+                                  &without};
     free(stack);
     stack = NULL;
     text_clear(&warnings);
@@ -47,16 +54,21 @@ static int try_translation(const char *model)
     return code;
 }
 
-static int parse(const char *own_keys)
+static int parse_file(const char *top_keys, const char *own_keys)
 {
     experiment_free(&experiment);
     text_clear(&file);
     text_append(&file,
-                "nemesis: random\nvars: {v: x}\nname: '{var.v}'\ncluster: {compose: c.yaml, %s}",
-                own_keys);
+                "%snemesis: random\nvars: {v: x}\nname: '{var.v}'\ncluster: {compose: c.yaml, %s}",
+                top_keys, own_keys);
     return experiment_parse_with(file.data, file.length, "e.yaml",
                                  &(struct experiment_overrides){.stack = stack}, NULL, &experiment,
                                  &error);
+}
+
+static int parse(const char *own_keys)
+{
+    return parse_file("", own_keys);
 }
 
 /* Every translation must also be a valid cluster. */
@@ -212,14 +224,164 @@ static void a_service_is_optional_unless_another_requires_it(void **state)
     expect("cluster/overrides/b/optional", "null");
 }
 
-static void the_user_can_correct_the_guessed_jobs(void **state)
+#define GUESSED                                                                                    \
+    "'services': {'db-init': {'image': 'i'}, 'minit': {'image': 'i'}, 'seed': {'image': 'i', "     \
+    "'expose': ['7000']}, 'setup': {'image': 'i', 'restart': 'always'}, 'db-seed': {'image': "     \
+    "'i', "                                                                                        \
+    "'healthcheck': {'test': ['CMD', 'x']}}, 'worker': {'image': 'i', 'restart': 'no', "           \
+    "'depends_on': {'minit': {'condition': 'service_started'}}}}"
+
+static void only_older_formats_guess_jobs(void **state)
 {
     (void)state;
-    translate("'services': {'db-init': {'image': 'i'}, 'minit': {'image': 'i'}, 'seed': {'image': "
-              "'i', 'expose': ['7000']}, 'setup': {'image': 'i', 'restart': 'always'}}");
-    expect("cluster/jobs", "['db-init']");
-    assert_int_equal(parse("jobs: []"), 0);
+    translate(GUESSED);
+    expect("guessed", "{'db-init': true, 'db-seed': null, 'worker': false}");
     assert_int_equal(experiment.cluster.job_count, 0);
+    assert_int_equal(parse("jobs: [worker]"), 0);
+    assert_int_equal(experiment.cluster.job_count, 1);
+    assert_int_equal(parse_file("format: 7\n", ""), 0);
+    assert_int_equal(experiment.cluster.job_count, 3);
+    assert_int_equal(parse_file("format: 7\n", "jobs: []"), 0);
+    assert_int_equal(experiment.cluster.job_count, 0);
+}
+
+static void a_system_still_passes_over_the_guessed_jobs(void **state)
+{
+    (void)state;
+    translate(GUESSED);
+    assert_int_equal(
+        parse("system: redis, ports: {client: 6379}, without_clients: {setup: non-voting}"), 0);
+    assert_int_equal(experiment.cluster.unqueried,
+                     experiment_find_nodes(&experiment.cluster, "db-init") |
+                         experiment_find_nodes(&experiment.cluster, "worker") |
+                         experiment_find_nodes(&experiment.cluster, "setup"));
+}
+
+static void terminals_and_ordered_restarts_need_the_current_format(void **state)
+{
+    (void)state;
+    translate("'services': {'a': {'image': 'i', 'tty': true, 'stdin_open': true, 'depends_on': "
+              "{'b': {'condition': 'service_started'}}}, 'b': {'image': 'i'}, 'c': {'image': 'i', "
+              "'restart': 'always', 'depends_on': {'b': {'condition': 'service_started'}}}}");
+    assert_int_equal(warnings.length, 0);
+    assert_true(experiment.cluster.launches[0].image->has_terminal);
+    assert_true(experiment.cluster.launches[0].image->has_open_input);
+    assert_int_equal(stack_find_restart_dependencies(&experiment, 0), node_set_of(1));
+    assert_int_equal(stack_find_restart_dependencies(&experiment, 2), 0);
+    assert_int_equal(parse_file("format: 7\n", ""), 0);
+    assert_false(experiment.cluster.launches[0].image->has_terminal);
+    assert_int_equal(stack_find_restart_dependencies(&experiment, 0), 0);
+}
+
+static void ports_are_probed_only_for_two_expectations(void **state)
+{
+    (void)state;
+    static const struct {
+        const char *keys;
+        bool is_probed, feeds_recovery;
+    } cases[] = {
+        {"", true, true},
+        {"expect: [serves again, recovers within 5s]\n", true, false},
+        {"expect: [recovers within 5s]\n", false, false},
+        {"format: 7\n", false, false},
+    };
+    translate(SERVICE("'healthcheck': {'test': ['CMD', 'x']}"));
+    for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+        struct text replay = {0};
+        struct experiment again;
+        assert_int_equal(parse_file(cases[i].keys, ""), 0);
+        assert_int_equal(
+            experiment_write(file.data, file.length, &experiment, NULL, 0, &replay, &error), 0);
+        assert_int_equal(
+            experiment_parse_derived(replay.data, replay.length, "", &experiment, &again), 0);
+        assert_int_equal(experiment_wants_ports_probe(&experiment), cases[i].is_probed);
+        assert_int_equal(experiment_wants_ports_probe(&again), cases[i].is_probed);
+        assert_int_equal(again.stack.has_default_recovery, cases[i].feeds_recovery);
+        experiment_free(&again);
+        text_free(&replay);
+    }
+}
+
+static void external_and_tmpfs_volumes_start_empty(void **state)
+{
+    (void)state;
+    translate("'volumes': {'e': {'name': 'e', 'external': true}, 'own': {'name': 'o', "
+              "'driver_opts': {'type': 'tmpfs', 'device': 'tmpfs'}}, 'both': {'name': 'b', "
+              "'driver_opts': {'type': 'tmpfs', 'device': 'tmpfs'}}}, 'services': {'a': {'image': "
+              "'i', 'volumes': [{'type': 'volume', 'source': 'e', 'target': '/e'}, {'type': "
+              "'volume', 'source': 'own', 'target': '/o'}, {'type': 'volume', 'source': 'both', "
+              "'target': '/b'}]}, 'b': {'image': 'i', 'volumes': [{'type': 'volume', 'source': "
+              "'both', 'target': '/b'}]}}");
+    expect(NODE "image/volumes", "[{'path': '/e', 'name': 'e'}, {'path': '/o', 'tmpfs': true}, "
+                                 "{'path': '/b', 'name': 'both'}]");
+    assert_string_equal(text_get(&warnings), "these external volumes start empty in each run: e\n");
+}
+
+#define REFUSED                                                                                    \
+    "'volumes': {'v': {'driver': 'nfs'}}, 'services': {'a': {'image': 'i'}, 'logs': {'image': "    \
+    "'i', 'pid': 'host', 'restart': 'often'}, 'backup': {'image': 'i', 'volumes': [{'type': "      \
+    "'volume', 'source': 'v', 'target': '/v'}]}}"
+
+static void all_refusals_appear_at_once(void **state)
+{
+    (void)state;
+    assert_int_equal(try_translation(REFUSED), -EINVAL);
+    assert_string_equal(error.message, "3 settings are refused: volumes.v.driver, "
+                                       "services.logs.pid, services.logs.restart");
+    assert_non_null(strstr(warnings.data, "services.logs.restart: unknown policy 'often': write"));
+    assert_non_null(strstr(warnings.data, "'without: [backup]'"));
+    assert_non_null(strstr(warnings.data, "'without: [logs]'"));
+}
+
+static void services_can_be_left_out(void **state)
+{
+    (void)state;
+    experiment_add_unique_word(&without, "logs");
+    assert_int_equal(try_translation(REFUSED), -EINVAL);
+    assert_string_equal(error.place, "volumes.v.driver");
+    experiment_add_unique_word(&without, "backup");
+    translate(REFUSED);
+    expect("cluster/nodes", "['a']");
+    translate("'services': {'a': {'image': 'i', 'depends_on': {'logs': {'condition': "
+              "'service_healthy'}}}, 'logs': {'image': 'j'}, 'backup': {'image': 'i', 'build': "
+              "{'context': '/p'}}}");
+    expect(NODE, "{'image': {'name': 'i', 'build': {'context': '..'}}, 'ports': {}}");
+    assert_int_equal(try_translation(SERVICE("'user': '1'")), -EINVAL);
+    assert_non_null(strstr(error.message, "remove it from 'without'"));
+    experiment_free_words(&without);
+    without = (struct experiment_words){0};
+}
+
+static void only_side_services_are_chosen_to_be_left_out(void **state)
+{
+    (void)state;
+    static const struct {
+        const char *refused, *other;
+        bool is_side;
+    } cases[] = {
+        {"'image': 'kafka-ui'", "'environment': {'MODE': 's', 'URL': 'http://s.example'}", true},
+        {"'image': 'docker.io/library/postgres:16'", "'user': '1'", false},
+        {"'image': 'apache/kafka:4'", "'user': '1'", false},
+        {"'build': {'context': '/p'}", "'user': '1'", false},
+        {"'image': 'j'", "'depends_on': {'s': {'condition': 'service_started'}}", false},
+        {"'image': 'j'", "'environment': {'URL': 'http://s/x'}", false},
+        {"'image': 'j'", "'environment': {'PROXY_HOST': 's'}", false},
+        {"'image': 'j'", "'command': ['--to=s:80']", false},
+        {"'image': 'j'", "'privileged': true", false}, /* Nothing would be left. */
+    };
+    for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+        struct text model = {0};
+        text_append(&model, "'services': {'s': {'pid': 'host', %s}, 'a': {'image': 'i', %s}}",
+                    cases[i].refused, cases[i].other);
+        struct compose_input input = {
+            load("{", model.data, "}"), "", (char *[]){NULL}, "/p", "/p", NULL};
+        json_t *side = compose_find_side_services(&input);
+        assert_int_equal(json_object_size(side), cases[i].is_side);
+        assert_int_equal(json_object_get(side, "s") != NULL, cases[i].is_side);
+        json_decref(side);
+        json_decref(input.model);
+        text_free(&model);
+    }
 }
 
 static void overrides_are_laid_over_the_service(void **state)
@@ -322,10 +484,11 @@ static void other_keys_are_refused_by_name(void **state)
         {"'networks': {'n': {'enable_ipv4': false}}, " SERVICE("'networks': {'n': null}"),
          "services.a.networks"},
         {SERVICE("'restart': 'often'"), "services.a.restart"},
-        {SERVICE("'scale': 9999999999"), "services.a.scale"},
+        {SERVICE("'scale': 9999999999"), "services"},
         {"'services': {'a': {'scale': 2}, 'a-1': {}}", "services.a-1.scale"},
         {"'services': {'x-a': {'pid': 'host'}}", "services.x-a.pid"},
-        {"'volumes': {'v': {'external': true}}", "volumes.v.external"},
+        {"'secrets': {'s': {'external': true}}", "secrets.s.external"},
+        {"'volumes': {'v': {'driver_opts': {'type': 'nfs'}}}", "volumes.v.driver_opts.type"},
         {"'services': {}", ""},
     };
     for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
@@ -345,7 +508,14 @@ int main(void)
         cmocka_unit_test(health_checks_and_restart_policies_apply),
         cmocka_unit_test(the_check_of_an_image_replaces_only_defaults),
         cmocka_unit_test(a_service_is_optional_unless_another_requires_it),
-        cmocka_unit_test(the_user_can_correct_the_guessed_jobs),
+        cmocka_unit_test(only_older_formats_guess_jobs),
+        cmocka_unit_test(a_system_still_passes_over_the_guessed_jobs),
+        cmocka_unit_test(terminals_and_ordered_restarts_need_the_current_format),
+        cmocka_unit_test(ports_are_probed_only_for_two_expectations),
+        cmocka_unit_test(external_and_tmpfs_volumes_start_empty),
+        cmocka_unit_test(all_refusals_appear_at_once),
+        cmocka_unit_test(services_can_be_left_out),
+        cmocka_unit_test(only_side_services_are_chosen_to_be_left_out),
         cmocka_unit_test(overrides_are_laid_over_the_service),
         cmocka_unit_test(values_from_outside_are_masked_and_never_written),
         cmocka_unit_test(the_lines_of_a_secrets_file_are_masked),

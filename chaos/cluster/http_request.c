@@ -1,0 +1,107 @@
+/* Theory of operation. libcurl cannot listen before it sends, and would wait for the end of a
+ * stream of events. The body is read and discarded, because some servers log an error or die if a
+ * client leaves early. */
+#include "chaos/cluster/http_request.h"
+
+#include <errno.h>
+#include <poll.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/socket.h>
+
+#include "proxy/base/kernel.h"
+#include "proxy/base/monotonic.h"
+
+#define BODY_WAIT_NS (250 * NS_PER_MS)
+enum { POLL_MS = 50, READS_MAX = 64 };
+
+/* Applications often accept only the host names that a user of the published port would type. */
+static const char text[] = "GET / HTTP/1.1\r\nHost: localhost\r\nUser-Agent: sever\r\n"
+                           "Accept: */*\r\nConnection: close\r\n\r\n";
+
+void http_request_abandon(struct http_request *request)
+{
+    kernel_close(&request->fd);
+}
+
+static int end(struct http_request *request, int code)
+{
+    http_request_abandon(request);
+    return request->status ? 0 : code;
+}
+
+/* A reset leaves no socket in TIME_WAIT, which could keep a restarted server from binding. */
+static int end_after_server(struct http_request *request)
+{
+    const struct linger at_once = {.l_onoff = 1};
+    if (request->status)
+        setsockopt(request->fd, SOL_SOCKET, SO_LINGER, &at_once, sizeof(at_once));
+    return end(request, request->length ? -EPROTO : -ECONNRESET);
+}
+
+/* Returns false if the bytes so far cannot begin a response. */
+static bool take_bytes(struct http_request *request, const char *bytes, size_t count)
+{
+    static const char form[sizeof(request->head)] = "HTTP/1.0 000"; /* A 0 stands for any digit. */
+    uint64_t now_ns = monotonic_now_ns();
+    if (request->status)
+        return true;
+    for (size_t i = 0; i < count && form[request->length]; i++) {
+        char wanted = form[request->length];
+        if (wanted == '0' ? bytes[i] < '0' || bytes[i] > '9' : bytes[i] != wanted)
+            return false;
+        request->head[request->length++] = bytes[i];
+    }
+    if (form[request->length])
+        return true;
+    request->status = (int)strtol(request->head + strlen("HTTP/1.0 "), NULL, 10);
+    request->latency_ns = now_ns > request->send_ns ? now_ns - request->send_ns : 0;
+    request->deadline_ns = now_ns + BODY_WAIT_NS;
+    return request->status > 0;
+}
+
+int http_request_advance(struct http_request *request)
+{
+    char bytes[16 * 1024];
+    if (!request->is_sent && (request->length || monotonic_now_ns() >= request->send_ns)) {
+        request->is_sent = send(request->fd, text, strlen(text), MSG_NOSIGNAL) > 0;
+        if (!request->is_sent && errno != EAGAIN)
+            return end(request, -errno);
+    }
+    for (unsigned i = 0; i < READS_MAX; i++) {
+        ssize_t count = recv(request->fd, bytes, sizeof(bytes), 0);
+        if (count == 0)
+            return end_after_server(request);
+        if (count < 0 && errno == EAGAIN)
+            break;
+        if (count < 0 || !take_bytes(request, bytes, (size_t)count))
+            return end(request, count < 0 ? -errno : -EPROTO);
+    }
+    return monotonic_now_ns() < request->deadline_ns ? -EINPROGRESS : end(request, -ETIMEDOUT);
+}
+
+int http_request_begin(struct http_request *request, const struct address *target,
+                       uint64_t delay_ns, uint64_t deadline_ns)
+{
+    *request =
+        (struct http_request){.send_ns = monotonic_now_ns() + delay_ns, .deadline_ns = deadline_ns};
+    request->fd = socket(target->storage.ss_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
+    if (request->fd < 0 ||
+        (connect(request->fd, (const struct sockaddr *)&target->storage, target->length) < 0 &&
+         errno != EINPROGRESS))
+        return end(request, -errno);
+    return http_request_advance(request);
+}
+
+int http_request_finish(struct http_request *request, int abort_fd)
+{
+    int code = -EINPROGRESS;
+    while (code == -EINPROGRESS) {
+        bool may_send = !request->is_sent && monotonic_now_ns() >= request->send_ns;
+        struct pollfd fds[] = {{.fd = request->fd, .events = may_send ? POLLOUT : POLLIN},
+                               {.fd = abort_fd, .events = POLLIN}};
+        poll(fds, 2, POLL_MS);
+        code = fds[1].revents ? end(request, -ECANCELED) : http_request_advance(request);
+    }
+    return code;
+}

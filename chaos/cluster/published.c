@@ -1,0 +1,226 @@
+#include "chaos/cluster/published.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "chaos/cluster/http_request.h"
+#include "chaos/cluster/internal.h"
+#include "chaos/driver/driver.h"
+#include "chaos/experiment/experiment.h"
+
+#define GREETING_NS (100 * NS_PER_MS)
+#define RETRY_NS (250 * NS_PER_MS)
+/* An application may compile its first page, and a proxy may be waiting for its backend. */
+#define WARM_UP_NS (15 * NS_PER_S)
+#define LEAST_TIMEOUT_NS (2 * NS_PER_S)
+enum { PAUSE_MS = 10, SLOWDOWN_MAX = 4 };
+enum { CLIENT_ERROR = 400, TOO_MANY_REQUESTS = 429, SERVER_ERROR = 500 };
+
+/* The probe itself may exceed a rate limit. */
+bool published_is_as_good(int now, int before)
+{
+    return now < CLIENT_ERROR || now == TOO_MANY_REQUESTS || before >= SERVER_ERROR ||
+           (now < SERVER_ERROR && before >= CLIENT_ERROR);
+}
+
+static struct address locate(const struct real_cluster *cluster, size_t node, uint16_t port)
+{
+    struct address target = *cluster_private_address(cluster, node);
+    address_set_port(&target, port);
+    return target;
+}
+
+/* ---- before the faults ----------------------------------------------------------------------- */
+
+struct candidate {
+    size_t node, port; /* `port` is an index into the cluster's ports. */
+    struct http_request request;
+    uint64_t due_ns, warm_ns;
+    int status; /* that of the latest response, or 0 */
+    uint64_t latency_ns;
+    bool is_decided;
+};
+
+/* A stray request could fill a log with errors, enter a stream of data, or end a debugger. */
+static bool has_other_protocol(uint16_t port)
+{
+    static const uint16_t ports[] = {
+        21,   22,   25,   53,   110,  143,  389,  443,  465,  514,   587,   636,   993,  995,
+        1433, 1521, 1883, 2181, 2345, 3306, 4222, 4317, 4369, 5005,  5044,  5432,  5671, 5672,
+        6379, 7233, 8443, 8883, 9042, 9092, 9229, 9300, 9443, 11211, 24224, 26379, 27017};
+    for (size_t i = 0; i < sizeof(ports) / sizeof(ports[0]); i++)
+        if (ports[i] == port)
+            return true;
+    return false;
+}
+
+static size_t list_candidates(const struct real_cluster *cluster, struct candidate *candidates)
+{
+    const struct experiment_cluster *section = &cluster->experiment->cluster;
+    size_t count = 0;
+    for (size_t node = 0; node < cluster->node_count; node++) {
+        const struct service_state *service = &cluster->nodes[node].service;
+        if (service->is_store || (section->has_system && cluster_is_queried(cluster, node)))
+            continue;
+        for (size_t i = 0, own = 0; i < section->port_count && own < PUBLISHED_PORTS_MAX; i++) {
+            if (!(service->published >> i & 1) || has_other_protocol(section->ports[i].port))
+                continue;
+            candidates[count++] = (struct candidate){.node = node, .port = i, .request.fd = -1};
+            own++;
+        }
+    }
+    return count;
+}
+
+static int begin_request(struct real_cluster *cluster, struct candidate *candidate)
+{
+    uint16_t number = cluster->experiment->cluster.ports[candidate->port].port;
+    struct address target = locate(cluster, candidate->node, number);
+    bool is_settled = services_have_ports_settled(cluster, candidate->node);
+    if (!(cluster->nodes[candidate->node].service.open_ports >> candidate->port & 1) ||
+        cluster_go_to_node(cluster, candidate->node, NULL) < 0) {
+        candidate->is_decided = is_settled;
+        return -ECONNREFUSED;
+    }
+    candidate->warm_ns = candidate->warm_ns ?: monotonic_now_ns() + WARM_UP_NS;
+    return http_request_begin(&candidate->request, &target, candidate->status ? 0 : GREETING_NS,
+                              monotonic_now_ns() + WARM_UP_NS);
+}
+
+/* Two equal responses show the usual status, and the second shows the usual latency. A port that
+ * has taken a request without ever answering with HTTP gets no other. */
+static void examine(struct real_cluster *cluster, struct candidate *candidate)
+{
+    if (candidate->request.fd < 0 && monotonic_now_ns() < candidate->due_ns)
+        return;
+    int code = candidate->request.fd < 0 ? begin_request(cluster, candidate)
+                                         : http_request_advance(&candidate->request);
+    if (code == -EINPROGRESS)
+        return;
+    int status = code == 0 ? candidate->request.status : 0;
+    bool serves = status && status < SERVER_ERROR;
+    candidate->is_decided |= (serves && status == candidate->status) ||
+                             (!status && !candidate->status && code != -ECONNREFUSED) ||
+                             (candidate->warm_ns && monotonic_now_ns() >= candidate->warm_ns);
+    candidate->due_ns = serves && !candidate->status ? 0 : monotonic_now_ns() + RETRY_NS;
+    candidate->status = status ?: candidate->status;
+    candidate->latency_ns = status ? candidate->request.latency_ns : candidate->latency_ns;
+}
+
+static int examine_all(struct real_cluster *cluster, struct candidate *candidates, size_t count,
+                       struct error *error)
+{
+    for (;;) {
+        bool is_decided = true;
+        for (size_t i = 0; i < count; i++) {
+            if (!candidates[i].is_decided)
+                examine(cluster, &candidates[i]);
+            is_decided &= candidates[i].is_decided;
+        }
+        int code = is_decided ? 0 : services_pause(cluster, PAUSE_MS, error);
+        if (is_decided || code < 0)
+            return code == -ETIMEDOUT ? 0 : code;
+    }
+}
+
+int published_discover(struct real_cluster *cluster, node_set *nodes, uint64_t *timeout_ns,
+                       struct error *error)
+{
+    struct candidate *candidates =
+        memory_allocate_zeroed(cluster->node_count * PUBLISHED_PORTS_MAX, sizeof(*candidates));
+    size_t count = list_candidates(cluster, candidates);
+    int code = examine_all(cluster, candidates, count, error);
+    *nodes = 0;
+    *timeout_ns = LEAST_TIMEOUT_NS;
+    for (struct candidate *candidate = candidates; candidate < candidates + count; candidate++) {
+        struct published_ports *ports = &cluster->nodes[candidate->node].published;
+        http_request_abandon(&candidate->request);
+        if (!candidate->status)
+            continue;
+        ports->items[ports->count++] = (struct published_port){
+            cluster->experiment->cluster.ports[candidate->port].port, candidate->status};
+        *nodes |= node_set_of(candidate->node);
+        *timeout_ns += SLOWDOWN_MAX * candidate->latency_ns;
+    }
+    free(candidates);
+    return code;
+}
+
+bool published_has_served(const struct real_cluster *cluster, size_t node)
+{
+    const struct published_ports *ports = &cluster->nodes[node].published;
+    for (size_t i = 0; i < ports->count; i++)
+        if (ports->items[i].status < SERVER_ERROR)
+            return true;
+    return false;
+}
+
+void published_warn_of_errors(const struct real_cluster *cluster, struct text *warnings)
+{
+    for (size_t node = 0; node < cluster->node_count; node++) {
+        const struct published_ports *ports = &cluster->nodes[node].published;
+        for (size_t i = 0; i < ports->count; i++)
+            if (ports->items[i].status >= SERVER_ERROR)
+                text_append(warnings,
+                            "%s answered GET / on port %u with HTTP %d before the faults, so any "
+                            "status is accepted there\n",
+                            cluster_node_name(cluster, node), ports->items[i].number,
+                            ports->items[i].status);
+    }
+}
+
+/* ---- as a probe ------------------------------------------------------------------------------ */
+
+struct prober {
+    struct driver_endpoint endpoint;
+    uint64_t rest_ns;
+};
+
+static void *open_probe(const struct driver_endpoint *endpoint)
+{
+    cluster_go_to_node(endpoint->context, endpoint->node, NULL);
+    return memory_copy(&(struct prober){.endpoint = *endpoint}, 1, sizeof(struct prober));
+}
+
+static int send_probe(void *client, struct history_operation *operation, uint64_t deadline_ns)
+{
+    struct prober *prober = client;
+    const struct real_cluster *cluster = prober->endpoint.context;
+    const struct published_ports *ports = &cluster->nodes[prober->endpoint.node].published;
+    char reason[HISTORY_REASON_MAX];
+    uint64_t busy_ns = 0;
+    prober->rest_ns = 0;
+    for (const struct published_port *port = ports->items; port < ports->items + ports->count;
+         port++) {
+        struct address target = locate(cluster, prober->endpoint.node, port->number);
+        struct http_request request;
+        int code = http_request_begin(&request, &target, 0, deadline_ns);
+        if (code == -EINPROGRESS)
+            code = http_request_finish(&request, prober->endpoint.abort_fd);
+        busy_ns += request.latency_ns;
+        if (code == 0 && published_is_as_good(request.status, port->status))
+            continue;
+        if (code == 0)
+            snprintf(reason, sizeof(reason), "port %u answered with HTTP %d instead of %d",
+                     port->number, request.status, port->status);
+        else
+            snprintf(reason, sizeof(reason), "port %u did not answer: %s", port->number,
+                     strerror(-code));
+        outcome_refuse(operation, reason);
+        return code == -ETIMEDOUT || code == -ECANCELED ? code : 0;
+    }
+    /* An expensive page must not keep the application busy, but a fault may have delayed it. */
+    prober->rest_ns = 2 * busy_ns < NS_PER_S ? 2 * busy_ns : NS_PER_S;
+    operation->outcome = HISTORY_OK;
+    return 0;
+}
+
+static uint64_t find_rest_ns(void *client)
+{
+    return ((const struct prober *)client)->rest_ns;
+}
+
+const struct driver published_driver = {
+    .open = open_probe, .close = free, .operate = send_probe, .rest_ns = find_rest_ns};

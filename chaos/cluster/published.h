@@ -1,0 +1,36 @@
+/* Asks an application through the ports that its Compose file publishes.
+ *
+ * Theory of operation. Before the faults, each such port is sent "GET /" once. Those that answer
+ * with HTTP form one probe, and the others are left alone from then on. Sever does not know the
+ * application, so any status is an answer. The probe succeeds if no port answers worse than it did
+ * at first. It is sent from the node's own network namespace, so a partition affects only the
+ * requests that the application makes in turn. */
+#ifndef SEVER_CHAOS_CLUSTER_PUBLISHED_H
+#define SEVER_CHAOS_CLUSTER_PUBLISHED_H
+
+#include "chaos/cluster/cluster.h"
+
+enum { PUBLISHED_PORTS_MAX = 8 };
+
+struct published_ports { /* the ports of one node that have answered with HTTP */
+    struct published_port {
+        uint16_t number;
+        int status;
+    } items[PUBLISHED_PORTS_MAX];
+    size_t count;
+};
+
+/* Finds the nodes that answer, and the time within which they should do so again. */
+int published_discover(struct real_cluster *cluster, node_set *nodes, uint64_t *timeout_ns,
+                       struct error *error);
+/* Returns whether a port of the node has answered with anything but a server error. */
+bool published_has_served(const struct real_cluster *cluster, size_t node);
+void published_warn_of_errors(const struct real_cluster *cluster, struct text *warnings);
+
+/* Returns whether a response with the status `now` is as good as one with `before`. */
+bool published_is_as_good(int now, int before);
+
+/* This driver sends the probe. The context of its endpoint is the cluster. */
+extern const struct driver published_driver;
+
+#endif

@@ -1,0 +1,237 @@
+#include "chaos/cluster/services.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "chaos/cluster/internal.h"
+#include "chaos/cluster/local/node.h"
+#include "chaos/experiment/experiment.h"
+#include "proxy/base/json_text.h"
+
+#define LEAST_PATIENCE_NS (10 * NS_PER_S)
+#define NEXT_PORT_NS (5 * NS_PER_S) /* A server opens its ports in quick succession. */
+enum { PAUSE_MS = 20 };
+
+static const struct experiment_settings *settings_of(const struct real_cluster *cluster, size_t i)
+{
+    return &cluster->experiment->cluster.launches[i].settings;
+}
+
+/* The experiment may have replaced the node's ports. */
+static uint64_t find_published(const struct real_cluster *cluster, size_t node, json_t *entries)
+{
+    const struct experiment_cluster *section = &cluster->experiment->cluster;
+    uint64_t ports = 0;
+    json_t *entry;
+    size_t k;
+    json_array_foreach(entries, k, entry)
+    {
+        for (size_t i = 0; i < section->port_count; i++)
+            if (strcmp(json_text_at(entry, "node"), section->nodes[node]) == 0 &&
+                json_integer_value(json_object_get(entry, "port")) == section->ports[i].port)
+                ports |= UINT64_C(1) << i;
+    }
+    return ports & settings_of(cluster, node)->ports;
+}
+
+static bool may_finish(const struct real_cluster *cluster, size_t node)
+{
+    const struct experiment_cluster *section = &cluster->experiment->cluster;
+    return format_has(cluster->experiment, FORMAT_OBSERVES_JOBS) &&
+           !settings_of(cluster, node)->ports && !cluster->nodes[node].health.arguments &&
+           !node_set_has(section->order.must_listen, node) &&
+           !restart_policy_expects(experiment_restart_of(section, node), 0) &&
+           !(section->has_system && cluster_is_queried(cluster, node));
+}
+
+void services_prepare(struct real_cluster *cluster)
+{
+    const char *text = cluster->experiment->stack.text;
+    json_t *stack = text ? json_loads(text, 0, NULL) : NULL;
+    for (size_t i = 0; stack && i < cluster->node_count; i++) {
+        struct service_state *service = &cluster->nodes[i].service;
+        const char *name = cluster_node_name(cluster, i);
+        service->is_store = json_object_get(json_object_get(stack, "stores"), name) != NULL;
+        service->may_finish = may_finish(cluster, i);
+        service->is_named_like_job =
+            json_is_true(json_object_get(json_object_get(stack, "guessed"), name));
+        service->published = find_published(cluster, i, json_object_get(stack, "published"));
+    }
+    json_decref(stack);
+}
+
+/* ---- finishing ------------------------------------------------------------------------------- */
+
+/* `sever wrap` without a load gives no verdict, and shows the exit instead. */
+bool services_has_done_its_work(const struct real_cluster *cluster, size_t node)
+{
+    const struct process *process = local_node_process(&cluster->nodes[node], 0);
+    return cluster->nodes[node].service.may_finish && !process->running && process->status == 0 &&
+           !process->daemonized &&
+           (cluster->experiment->duration_ns || !cluster->experiment->workload.is_absent);
+}
+
+bool services_absorb_exit(struct real_cluster *cluster, size_t node)
+{
+    if (!services_has_done_its_work(cluster, node))
+        return false;
+    cluster->nodes[node].service.is_finished = true;
+    cluster->nodes[node].service.finished_ns = monotonic_now_ns();
+    cluster_plan_restart(cluster, node, UINT64_MAX);
+    return true;
+}
+
+node_set services_find_finished(const struct real_cluster *cluster)
+{
+    node_set nodes = 0;
+    for (size_t i = 0; i < cluster->node_count; i++)
+        node_set_put(&nodes, i, cluster->nodes[i].service.is_finished);
+    return nodes;
+}
+
+int services_pause(struct real_cluster *cluster, int pause_ms, struct error *error)
+{
+    int code = cluster_pause(cluster, pause_ms, error) ?: cluster_check_alive(cluster, error);
+    return code == -EHOSTUNREACH ? -ETIMEDOUT : code;
+}
+
+static uint64_t patience_ns(const struct real_cluster *cluster)
+{
+    uint64_t third_ns = cluster->experiment->cluster.ready_within_ns / 3;
+    return third_ns > LEAST_PATIENCE_NS ? third_ns : LEAST_PATIENCE_NS;
+}
+
+static bool is_awaited_job(const struct real_cluster *cluster, size_t i)
+{
+    const struct cluster_node *node = &cluster->nodes[i];
+    return node->service.may_finish && node->service.is_named_like_job && !node->must_listen &&
+           !node->service.is_finished && cluster_node_state(cluster, i) == CLUSTER_RUNNING;
+}
+
+int services_await_jobs(struct real_cluster *cluster, struct error *error)
+{
+    uint64_t until_ns = monotonic_now_ns() + cluster->experiment->cluster.ready_within_ns / 3;
+    char what[RULESET_NAME_MAX + 40];
+    struct cluster_wait wait = {.what = what};
+    int code = 0;
+    for (size_t i = 0; i < cluster->node_count; i++) {
+        snprintf(what, sizeof(what), "waiting for %s to finish", cluster_node_name(cluster, i));
+        while (code == 0 && is_awaited_job(cluster, i) && monotonic_now_ns() < until_ns) {
+            cluster_report_wait(cluster, &wait);
+            code = services_pause(cluster, PAUSE_MS, error);
+        }
+    }
+    for (size_t i = 0; i < cluster->node_count; i++) {
+        struct service_state *service = &cluster->nodes[i].service;
+        service->has_outlasted_startup = !service->is_finished;
+        if (!service->is_finished && cluster->nodes[i].must_listen) /* It is a server. */
+            service->may_finish = false;
+    }
+    if (code == 0 && services_find_finished(cluster) == node_set_all(cluster->node_count))
+        return error_set(error, -ECHILD,
+                         "every service has finished with status 0: add one that keeps running");
+    return code == -ETIMEDOUT ? 0 : code;
+}
+
+/* ---- dependencies ---------------------------------------------------------------------------- */
+
+bool services_have_ports_settled(struct real_cluster *cluster, size_t node)
+{
+    struct service_state *service = &cluster->nodes[node].service;
+    uint64_t declared = settings_of(cluster, node)->ports, now_ns = monotonic_now_ns();
+    uint64_t opened = cluster_find_listening(cluster, node, declared & ~service->open_ports);
+    if (opened || !service->ports_changed_ns)
+        service->ports_changed_ns = now_ns;
+    service->open_ports |= opened;
+    return service->open_ports == declared ||
+           now_ns >= service->ports_changed_ns +
+                         (service->open_ports ? NEXT_PORT_NS : patience_ns(cluster));
+}
+
+bool services_may_start(struct real_cluster *cluster, size_t node)
+{
+    const struct experiment *experiment = cluster->experiment;
+    const node_set *after = experiment->cluster.order.after[node];
+    bool may_start = true;
+    if (!experiment->stack.text || !format_has(experiment, FORMAT_AWAITS_SERVICES))
+        return true;
+    for (size_t i = 0; i < cluster->node_count; i++)
+        if (node_set_has(after[AFTER_STARTED] | after[AFTER_HEALTHY], i) &&
+            !cluster->nodes[i].was_skipped)
+            may_start &= services_have_ports_settled(cluster, i);
+    return may_start;
+}
+
+/* The dependency owes the ports that it had opened before. */
+static bool is_back(struct real_cluster *cluster, size_t i, bool must_be_healthy)
+{
+    const struct cluster_node *node = &cluster->nodes[i];
+    if (node->service.is_finished || node->was_skipped)
+        return true;
+    return cluster_node_state(cluster, i) == CLUSTER_RUNNING && !local_node_awaits_restart(node) &&
+           cluster_find_listening(cluster, i, node->service.open_ports) ==
+               node->service.open_ports &&
+           (!node->must_listen || cluster_listens(cluster, i, 0)) &&
+           (!must_be_healthy || health_has_passed(cluster, i));
+}
+
+bool services_may_restart(struct real_cluster *cluster, size_t node)
+{
+    node_set dependencies = stack_find_restart_dependencies(cluster->experiment, node);
+    node_set healthy = cluster->experiment->cluster.order.after[node][AFTER_HEALTHY];
+    for (size_t i = 0; i < cluster->node_count; i++)
+        if (node_set_has(dependencies, i) && !is_back(cluster, i, node_set_has(healthy, i)))
+            return false;
+    return true;
+}
+
+/* ---- the verdict ----------------------------------------------------------------------------- */
+
+void services_warn(const struct real_cluster *cluster, uint64_t start_ns, struct text *warnings)
+{
+    const struct experiment_words *without = &cluster->experiment->stack.without;
+    for (size_t i = 0; i < without->count; i++)
+        text_append(warnings, "%s%s%s", i ? ", " : "the stack ran without ", without->items[i],
+                    i + 1 < without->count ? "" : ", which the key 'without' leaves out\n");
+    for (size_t i = 0; i < cluster->node_count; i++) {
+        uint64_t finished_ns = cluster->nodes[i].service.finished_ns;
+        if (finished_ns)
+            text_append(warnings, "%s finished with status 0 %s\n", cluster_node_name(cluster, i),
+                        start_ns && finished_ns > start_ns
+                            ? "after the startup, and counts as a job: if it must keep running, "
+                              "give it a health check"
+                            : "during the startup, and counts as a job");
+    }
+}
+
+static bool is_checked(const struct real_cluster *cluster, size_t node)
+{
+    const struct experiment *experiment = cluster->experiment;
+    for (size_t i = 0; i < experiment->probe_count; i++)
+        if (!experiment->probes[i].is_ports &&
+            !node_set_has(experiment->probes[i].workload.skipped_nodes, node))
+            return true;
+    return cluster->nodes[node].health.arguments || cluster->nodes[node].service.finished_ns ||
+           published_has_served(cluster, node) ||
+           (experiment->cluster.has_system && cluster_is_queried(cluster, node));
+}
+
+/* Only the user knows which services a command checks. */
+void services_warn_of_unchecked(const struct real_cluster *cluster, struct text *warnings)
+{
+    const struct experiment *experiment = cluster->experiment;
+    struct text names = {0};
+    if (!experiment->cluster.is_stack || experiment->workload.command.count)
+        return;
+    published_warn_of_errors(cluster, warnings);
+    for (size_t i = 0; i < cluster->node_count; i++)
+        if (!is_checked(cluster, i))
+            text_append(&names, "%s%s", names.length ? ", " : "", cluster_node_name(cluster, i));
+    if (names.length)
+        text_append(warnings,
+                    "nothing checked %s, so only an exit or a closed port is noticed there: add a "
+                    "health check, a probe or a workload\n",
+                    text_get(&names));
+    text_free(&names);
+}

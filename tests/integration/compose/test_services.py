@@ -1,0 +1,206 @@
+"""Tests how the services of a Compose file start, finish, restart and are asked.
+
+As in test_compose.py, a stand-in prints the file, which is written as Compose would print it.
+"""
+
+import json
+import os
+import shutil
+from pathlib import Path
+
+import oci
+from harness import CANNOT_RUN, FAIL, PASS, UNKNOWN, also_as_nobody, sever
+
+REQUIRES = ["namespaces", "skopeo", "umoci", "busybox", "redis-server"]
+IDLE = "exec sleep 999"
+KILL = [{"at": "600ms", "kill": "db", "for": "100ms"}]
+# This answers with the status in /tmp/PORT.
+PAGE = r"""#!/bin/sh
+while read -r line && [ "${#line}" -gt 1 ]; do :; done
+printf 'HTTP/1.1 %s X\r\n\r\n' "$(cat /tmp/$1)"
+"""
+
+
+def setup_function():
+    os.mkdir("bin")
+    Path("bin/docker-compose").write_text('#!/bin/sh\nexec cat "$2"\n')
+    Path("bin/docker-compose").chmod(0o755)
+    os.environ.update(PATH=f"{os.getcwd()}/bin:{os.environ['PATH']}", SEVER_IMAGE_TOOL="skopeo",
+                      SEVER_IMAGE_CACHE=f"{os.getcwd()}/cache")
+
+
+def service(script, *ports, after=None, health=None, **keys):
+    if after:
+        keys["depends_on"] = {name: {"condition": f"service_{how}"} for name, how in after.items()}
+    if health:
+        keys["healthcheck"] = {"test": ["CMD-SHELL", health]}
+    return {"command": ["sh", "-c", script.replace("$", "$$")],
+            "ports": [{"target": port, "published": str(port)} for port in ports], **keys}
+
+
+def database(before=""):
+    return service(before + "exec nc -ll -p 7000 -e cat", expose=["7000"], health="true")
+
+
+def serve(port, status):
+    return f"echo {status} >/tmp/{port}; nc -ll -p {port} -e /page {port} & "
+
+
+def fragile(status):
+    """Returns an application that answers with 500 once it has lost its only connection."""
+    return service(serve(80, status) + "nc db 7000 -e cat; echo 500 >/tmp/80; wait", 80,
+                   after={"db": "healthy"})
+
+
+def write_stack(services, *layers):
+    layers = [*oci.small(), oci.Layer().file("/page", PAGE, 0o755), *layers]
+    image = oci.write(Path("layout").resolve(), "small", layers)
+    Path("compose.yaml").write_text(json.dumps(
+        {"services": {name: {"image": image, **keys} for name, keys in services.items()}}))
+
+
+def run(status, *options, cluster=None, **keys):
+    if "nemesis" not in keys:
+        keys = {"timeline": KILL, "expect": ["serves again", "no node crashes"], **keys}
+    shutil.rmtree("out", ignore_errors=True)
+    Path("e.yaml").write_text(json.dumps(
+        {"name": "test", "duration": "1500ms", "audit": {"within": "1s"},
+         "cluster": {"compose": "compose.yaml", **(cluster or {})}, **keys}))
+    return " ".join(sever(status, "run", "e.yaml", "--out", "out", *options).split())
+
+
+def log(name):
+    return Path("out", name, "log").read_text()
+
+
+def test_an_application_that_answers_worse_fails_except_in_an_older_format():
+    write_stack({"db": database(), "app": fragile(302)})
+    assert "port 80 answered with HTTP 500 instead of 302" in run(FAIL)
+    assert "FAIL" in sever(FAIL, "run", "out/replay.yaml", "--out", "again")
+    assert "nothing checked app," in run(PASS, format=7)
+
+
+def test_published_ports_feed_no_expectation_that_the_user_has_written():
+    write_stack({"db": database(), "app": fragile(200)})
+    output = run(FAIL, duration="4s", expect=["serves again", "recovers within 2s"])
+    assert "FAIL serves again" in output and "PASS recovers within 2s" in output
+
+
+def test_published_ports_are_probed_beside_a_workload():
+    store = oci.Layer().programs("redis-server")
+    db = service("exec redis-server --port 7000 --protected-mode no --appendonly yes "
+                 "--appendfsync always", 7000)
+    write_stack({"db": db, "app": fragile(200)}, store)
+    output = run(FAIL, cluster={"system": {"from": "redis", "nodes": ["db"], "port": 7000}},
+                 workload={"kind": "set", "clients": 1, "rate": 20},
+                 expect=["serves again", "no acknowledged write lost"])
+    assert "HTTP 500 instead of 200" in output and "PASS no acknowledged write lost" in output
+    assert "SECURITY ATTACK" not in log("db"), "the store must not be sent HTTP"
+
+
+@also_as_nobody
+def test_late_and_restricted_pages_are_probed_and_other_protocols_are_left_alone():
+    late = "sleep 0.5; " + serve(80, 503) + serve(81, 404) + "sleep 0.5; echo 401 >/tmp/80; wait"
+    binary = "exec nc -ll -p 9000 -e sh -c 'head -c 1 >/dev/null; echo asked >/proc/1/fd/1; echo ?'"
+    write_stack({"db": database(), "late": service(late, 80, 81, health="true"),
+                 "binary": service(binary, 9000, health="true"),
+                 "tls": service(binary.replace("9000", "443"), 443, health="true")})
+    output = run(PASS)
+    assert "(probe GET /)" in output and "warning" not in output
+    history = map(json.loads, Path("out/history.jsonl").read_text().splitlines())
+    assert {event["node"] for event in history if event.get("key") == "GET /"} == {"late"}
+    assert (log("binary"), log("tls")) == ("asked\n", "")
+
+
+def test_a_service_may_finish_or_keep_running_whatever_its_name():
+    after = {"db": "healthy"}
+    write_stack({"db": database(), "buckets": service("echo done", after=after),
+                 "migrate": service("sleep 3.5", after=after),
+                 "late": service("until [ -e /tmp/go ]; do sleep 0.1; done"),
+                 "db-seed": database(), "worker": service(IDLE, after=after, restart="no")})
+    output = run(PASS, timeline=[{"at": "0s", "run": {"node": "late", "command": "touch /tmp/go"}},
+                                 *KILL])
+    for words in ("buckets finished with status 0 during the startup",
+                  "migrate finished with status 0 during the startup",
+                  "late finished with status 0 after the startup", "nothing checked worker,"):
+        assert words in output
+
+
+def test_no_fault_affects_a_finished_service():
+    write_stack({"db": database(), "once": service("echo done")})
+    run(PASS, duration="2s", nemesis={"faults": ["kill"], "interval": "100ms", "quiet": "1s"},
+        expect=["no node crashes"])
+    assert log("once") == "done\n"
+    output = run({UNKNOWN, CANNOT_RUN}, timeline=[{"at": "600ms", "pause": "once", "for": "100ms"}])
+    assert "once had finished its work" in output
+
+
+def test_a_service_with_a_port_must_not_finish():
+    write_stack({"db": database(), "app": service("true", 80)})
+    assert "before it was ready, app ended by itself" in run(CANNOT_RUN)
+
+
+def test_a_dependent_waits_for_the_declared_port_and_restarts_after_its_dependency():
+    app = "echo start; nc db 7000 </dev/null && exec nc -ll -p 7001 -e cat"
+    write_stack({"db": database("nc -ll -p 4369 -e cat & sleep 0.5; "),
+                 "app": service(app, after={"db": "started"}, expose=["7001"])})
+    run(PASS, duration="2500ms", timeline=[{"at": "600ms", "kill": "db", "for": "500ms"},
+                                           {"at": "700ms", "kill": "app", "for": "100ms"}])
+    assert log("app") == "start\nstart\n"
+
+
+def test_a_start_that_a_fault_disturbs_is_repeated_but_a_broken_one_is_a_crash():
+    timeline = [{"at": "600ms", "cut": "app <-> db", "for": "2s"},
+                {"at": "700ms", "kill": "app", "for": "100ms"}]
+    for check, status in ("timeout 1 nc db 7000 </dev/null", PASS), ("mkdir /lock", FAIL):
+        app = service(f"{check} || exit 1; exec nc -ll -p 7001 -e cat", after={"db": "started"},
+                      expose=["7001"])
+        write_stack({"db": database(), "app": app})
+        output = run(status, duration="4500ms",
+                     timeline=timeline if status == PASS else timeline[1:])
+        assert ("app exited and was restarted" in output) == (status == PASS)
+
+
+def test_a_crash_loop_at_the_start_shows_its_error_at_once():
+    write_stack({"db": service("echo no password; exit 1", health="false", restart="always"),
+                 "app": service(IDLE, after={"db": "healthy"})})
+    output = run(CANNOT_RUN, cluster={"ready": {"within": "3s"}})
+    assert "db keeps exiting" in output
+    assert "no password" in output.partition("db keeps exiting")[2].partition("verdict")[0]
+
+
+def test_an_expensive_health_check_runs_less_often():
+    # The loop ends when the shell has used a quarter of a second of processor time.
+    check = ("echo ran; until read -r _ _ _ _ _ _ _ _ _ _ _ _ _ user system _ </proc/self/stat; "
+             "[ $((user + system)) -ge 25 ]; do :; done")
+    write_stack({"db": database(), "heavy": service(IDLE, health=check)})
+    run(PASS, duration="5s", timeline=[{"at": "1500ms", "kill": "db", "for": "100ms"}])
+    # Beside the probe, the startup and the audit run the check.
+    assert 3 <= Path("out/heavy/health.log").read_text().count("ran") <= 7
+
+
+@also_as_nobody
+def test_a_terminal_or_an_open_input_keeps_a_shell_alive():
+    script = "[ -t 0 ] && echo terminal >/dev/stdout || echo none; exec sh"
+    write_stack({"db": database(), "closed": service(script),
+                 "tty": service(script, tty=True, health="true"),
+                 "open": service(script, stdin_open=True, health="true")})
+    assert "closed finished" in run(PASS, timeline=[{**KILL[0], "kill": ["tty", "open"]}])
+    assert log("tty").count("terminal\n") == 2 and log("open") == "none\nnone\n"
+
+
+def test_init_leaves_out_side_services_and_each_verdict_says_so():
+    services = {"db": database(), "logs": service(IDLE, pid="host"),
+                "metrics": service(IDLE, privileged=True)}
+    write_stack({**services, "app": service(IDLE, after={"logs": "started"})})
+    output = sever(CANNOT_RUN, "init", "compose.yaml")
+    assert "'without: [logs]'" in output and "'without: [metrics]'" in output
+    write_stack(services)
+    assert "Left out logs" in sever(PASS, "init", "compose.yaml")
+    text = Path("chaos.yaml").read_text()
+    assert 'without: ["logs", "metrics"]' in text and "# - services.logs.pid: " in text
+    Path("chaos.yaml").write_text(text.replace("interval: 1s", "interval: 100ms\n  quiet: 1s")
+                                  + "duration: 2500ms\n")
+    for command in ["run"], ["test", "--seeds", "1"]:
+        output = sever(PASS, *command, "chaos.yaml", "--out", command[0])
+        assert "ran without logs, metrics" in " ".join(output.split())

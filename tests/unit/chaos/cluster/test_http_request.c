@@ -1,0 +1,120 @@
+#include <errno.h>
+#include <poll.h>
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <string.h>
+#include <unistd.h>
+
+#include <cmocka.h>
+
+#include "chaos/cluster/http_request.h"
+#include "chaos/cluster/published.h"
+#include "proxy/base/monotonic.h"
+
+static struct http_request request;
+static struct address address;
+
+static int listen_anywhere(void)
+{
+    int listener = socket(AF_INET, SOCK_STREAM, 0);
+    address = address_from_bytes("\x7f\0\0\1", 4, 0);
+    assert_int_equal(bind(listener, (struct sockaddr *)&address.storage, address.length), 0);
+    assert_int_equal(listen(listener, 1), 0);
+    assert_int_equal(getsockname(listener, (struct sockaddr *)&address.storage, &address.length),
+                     0);
+    return listener;
+}
+
+/* Returns the server's end of the connection. */
+static int begin(uint64_t delay_ns, uint64_t timeout_ns)
+{
+    int listener = listen_anywhere();
+    assert_int_equal(
+        http_request_begin(&request, &address, delay_ns, monotonic_now_ns() + timeout_ns),
+        -EINPROGRESS);
+    int server = accept(listener, NULL, NULL);
+    close(listener);
+    return server;
+}
+
+static void reply(int server, const char *text)
+{
+    assert_int_equal(write(server, text, strlen(text)), strlen(text));
+}
+
+static void a_status_may_arrive_in_parts_and_its_body_need_not_end(void **state)
+{
+    (void)state;
+    char bytes[200] = "";
+    int server = begin(0, 60 * NS_PER_S);
+    reply(server, "HTTP/1.0 4");
+    assert_int_equal(poll(&(struct pollfd){.fd = request.fd, .events = POLLIN}, 1, -1), 1);
+    assert_int_equal(http_request_advance(&request), -EINPROGRESS);
+    reply(server, "01 Unauthorized\r\n\r\n");
+    assert_int_equal(http_request_finish(&request, -1), 0);
+    assert_int_equal(request.status, 401);
+    assert_true(read(server, bytes, sizeof(bytes) - 1) > 0);
+    assert_non_null(strstr(bytes, "GET / HTTP/1.1\r\nHost: localhost\r\n"));
+    close(server);
+}
+
+static void a_server_that_greets_is_sent_nothing(void **state)
+{
+    (void)state;
+    char byte;
+    int server = begin(60 * NS_PER_S, 60 * NS_PER_S);
+    reply(server, "220 mail ready\r\n");
+    assert_int_equal(http_request_finish(&request, -1), -EPROTO);
+    assert_int_equal(read(server, &byte, 1), 0);
+    close(server);
+}
+
+static void other_protocols_have_no_status(void **state)
+{
+    (void)state;
+    static const char *const replies[] = {"\x15\x03\x01", "GET / HTTP/1.1\r\n", "HTTP/1.1 2",
+                                          "HTTP/1.1 000 x"};
+    for (size_t i = 0; i < sizeof(replies) / sizeof(replies[0]); i++) {
+        int server = begin(0, 60 * NS_PER_S);
+        reply(server, replies[i]);
+        shutdown(server, SHUT_WR);
+        assert_int_equal(http_request_finish(&request, -1), -EPROTO);
+        close(server);
+    }
+}
+
+static void silence_and_a_closed_port_are_told_apart(void **state)
+{
+    (void)state;
+    int server = begin(NS_PER_S, 300 * NS_PER_MS);
+    assert_int_equal(http_request_finish(&request, -1), -ETIMEDOUT);
+    close(server);
+    close(listen_anywhere());
+    int code = http_request_begin(&request, &address, 0, UINT64_MAX);
+    assert_int_equal(code == -EINPROGRESS ? http_request_finish(&request, -1) : code,
+                     -ECONNREFUSED);
+}
+
+static void an_answer_must_not_get_worse(void **state)
+{
+    (void)state;
+    static const int cases[][3] = {{200, 302, true},  {302, 200, true},  {200, 429, true},
+                                   {401, 403, true},  {404, 200, true},  {502, 500, true},
+                                   {200, 404, false}, {302, 502, false}, {401, 500, false}};
+    for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++)
+        assert_int_equal(published_is_as_good(cases[i][1], cases[i][0]), cases[i][2]);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(a_status_may_arrive_in_parts_and_its_body_need_not_end),
+        cmocka_unit_test(a_server_that_greets_is_sent_nothing),
+        cmocka_unit_test(other_protocols_have_no_status),
+        cmocka_unit_test(silence_and_a_closed_port_are_told_apart),
+        cmocka_unit_test(an_answer_must_not_get_worse),
+    };
+    return cmocka_run_group_tests_name("http_request", tests, NULL, NULL);
+}
