@@ -191,17 +191,19 @@ struct overlay {
     bool is_on_disk, has_redirects;
 };
 
-/* A whiteout is a character device with the number 0. */
-static void hide(int lower, const char *upper, const char *path)
+/* A whiteout is a character device with the number 0. Returns -1 if the file system refuses it. */
+static int hide(int lower, const char *upper, const char *path)
 {
     for (const char *end = path; (end = strchr(end + 1, '/'));) {
         const char *parent = PATH("%.*s", (int)(end - path), path);
-        int original = require(openat(lower, parent, O_PATH), "open", parent);
+        int original = openat(lower, parent, O_PATH);
+        if (original < 0) /* The user has removed it since the search. */
+            return 0;
         if (create(PATH("%s/%s", upper, parent), S_IFDIR))
             copy_attributes(original, PATH("%s/%s", upper, parent));
         close(original);
     }
-    require(mknod(PATH("%s/%s", upper, path), S_IFCHR, 0), "hide", path);
+    return mknod(PATH("%s/%s", upper, path), S_IFCHR, 0);
 }
 
 /* The options name descriptors, because a path could contain a comma or a colon. */
@@ -211,7 +213,8 @@ static long try_overlay(const struct overlay *overlay)
     const char *work = PATH("%s/work", overlay->layer);
     if (create(upper, S_IFDIR)) {
         for (size_t i = 0; overlay->hidden && i < overlay->hidden->count; i++)
-            hide(overlay->lower, upper, overlay->hidden->paths[i]);
+            if (hide(overlay->lower, upper, overlay->hidden->paths[i]) < 0)
+                return -1;
         copy_attributes(overlay->lower, upper);
     }
     create(work, S_IFDIR);

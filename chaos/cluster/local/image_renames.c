@@ -83,21 +83,33 @@ static int remove_directory(int top, const char *name)
     return file_tree_empty(top, name) ?: unlinkat(top, name, AT_REMOVEDIR) < 0 ? -errno : 0;
 }
 
+/* overlayfs needs an extended attribute to replace a directory. tmpfs has none before Linux 6.6. */
+static bool can_replace(const struct volume *volume)
+{
+    struct text layer = {0};
+    text_append(&layer, "/proc/%d/root%s", (int)volume->init_pid, volume->layer.data);
+    bool result = setxattr(layer.data, "user.overlay.opaque", "n", 1, 0) == 0;
+    text_free(&layer);
+    return result;
+}
+
 /* All changes go through the overlay, so the original stays as it is. */
 static int replace_directory(struct volume *volume, int top, const char *name)
 {
     struct text from = {0}, to = {0};
-    int code = 0;
     text_append(&from, "/proc/self/fd/%d/%s", top, name);
     text_append(&to, "/proc/self/fd/%d/" TEMPORARY, top);
-    if (!can_copy(from.data, volume->origin == VOLUME_FROM_HOST))
-        text_append(&volume->fixed, "%s%s/%s", volume->fixed.length ? ", " : "",
-                    volume->wanted.path, name);
-    else if ((code = tree_copy(from.data, to.data, "") ?: remove_directory(top, name)) == 0)
-        code = renameat(top, TEMPORARY, top, name) < 0 ? -errno : 0;
+    bool is_copied = can_replace(volume) &&
+                     can_copy(from.data, volume->origin == VOLUME_FROM_HOST) &&
+                     tree_copy(from.data, to.data, "") == 0;
     text_free(&from);
     text_free(&to);
-    return code;
+    if (is_copied)
+        return remove_directory(top, name) ?: renameat(top, TEMPORARY, top, name) < 0 ? -errno : 0;
+    remove_directory(top, TEMPORARY);
+    text_append(&volume->fixed, "%s%s/%s", volume->fixed.length ? ", " : "", volume->wanted.path,
+                name);
+    return 0;
 }
 
 int image_renames_copy(const struct node_image *image, struct volume *volume, struct error *error)

@@ -26,9 +26,9 @@ static void warn_of_fixed_directories(const struct node_image *image, const char
     for (size_t i = 0; i < image->volume_count; i++)
         if (image->volumes[i].fixed.length)
             plain_append_line(warnings,
-                              "%s cannot rename existing directories in %s, which Sever does not "
-                              "copy because of their size or owner: if it needs to, run Sever as "
-                              "root" IF_VIRTUAL_TIME(" or with --virtual"),
+                              "%s cannot rename %s or the directories inside, which Sever has not "
+                              "copied because of their size, owner or file system: if it needs to, "
+                              "run Sever as root" IF_VIRTUAL_TIME(" or with --virtual"),
                               node, image->volumes[i].fixed.data);
 }
 

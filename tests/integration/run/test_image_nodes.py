@@ -229,7 +229,7 @@ def test_a_directory_that_is_too_large_to_copy_is_named():
     with open('data/large/sparse', 'wb') as file:
         file.truncate(300 << 20)
     output = run({'image': {'name': build(), 'volumes': [{'path': '/data', 'copy': 'data'}]}})
-    assert 'a cannot rename existing directories in /data/large,' in output
+    assert 'a cannot rename /data/large or' in output
 
 
 @also_as_nobody
@@ -242,6 +242,19 @@ def test_a_mounted_project_does_not_show_results():
     sever(None, 'run e.yaml --out runs/first')
     sever(None, 'run e.yaml --out out')
     assert log() == ['e.yaml', 'layout', 'reports', 'src', 'src/code']
+
+
+def test_results_on_overlayfs_are_hidden_too():
+    """This is the situation in a container. Such a file system can hold no whiteout."""
+    for name in 'lower', 'layers', 'project':
+        os.mkdir(name)
+    write({'image': {'name': build(), 'volumes': [{'path': '/app', 'copy': 'project'}]},
+           'command': shell(f'cd /app; mv a b; echo *; {SERVE}')}, duration='100ms')
+    script = ('mount -t tmpfs none layers; mkdir layers/upper layers/work; mount -t overlay none '
+              'project -o lowerdir=lower,upperdir=layers/upper,workdir=layers/work; '
+              'mkdir project/a; "$@" || :; cp project/out/a/log log')
+    sever(None, 'run e.yaml --out project/out', before=['unshare', '-m', *shell(script), 'sh'])
+    assert Path('log').read_text() == 'b\n'
 
 
 def test_data_that_is_synced_outside_the_volumes_is_named():
