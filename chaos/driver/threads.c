@@ -37,6 +37,7 @@
 #include <sys/eventfd.h>
 #include <unistd.h>
 
+#include "chaos/driver/external/programs.h"
 #include "chaos/experiment/type.h"
 #include "chaos/workload/read_back.h"
 #include "chaos/workload/watchdog.h"
@@ -476,6 +477,9 @@ static struct threads *create(const struct driver_setup *setup)
         client->node = node_set_cycle(workload->nodes, i % clients);
         client->target = locate(setup, client->node);
         workload_client_init(&client->client, i % clients, setup->seed, workload->parameters.keys);
+        client->client.cannot_read =
+            system_type_of(setup->system)->answers_by_program &&
+            !programs_client(setup->programs)->answers[EXPERIMENT_REQUEST_READ];
         if (workload_type_of(workload->parameters.kind)->transactions)
             client->client.txns = client->history.txns =
                 memory_allocate_zeroed(1, sizeof(*client->history.txns));

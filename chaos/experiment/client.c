@@ -439,6 +439,7 @@ static int check_mix(const struct reader *reader, const struct document_node *wo
     struct experiment_workload *here = &reader->experiment->workload;
     const struct workload_mix *mix = workload_type_of(here->kind)->mix;
     const struct document_node *given = document_get(workload, "mix");
+    const struct workload_mix *conditional = NULL;
     unsigned sum = 0;
     for (unsigned i = 0; i < EXPERIMENT_MIX_MAX && mix[i].name; i++) {
         unsigned request_kind = request_find(mix[i].name);
@@ -460,7 +461,16 @@ static int check_mix(const struct reader *reader, const struct document_node *wo
                 here->keys, mix[i].name);
         here->weights[i] = can ? here->weights[i] : 0;
         sum += here->weights[i];
+        if (here->weights[i] &&
+            (request_kind == EXPERIMENT_REQUEST_CAS || request_kind == EXPERIMENT_REQUEST_REMOVE))
+            conditional = &mix[i];
     }
+    if (conditional && sum == here->weights[conditional - mix] &&
+        !reader->experiment->cluster.client.answers[EXPERIMENT_REQUEST_READ])
+        return reader_refuse(reader, given ?: workload,
+                             "'%s' needs a value that the client has read or written: give the "
+                             "client a 'read', or add writes to the mix",
+                             conditional->name);
     return sum ? 0
                : reader_refuse(reader, workload,
                                "the client has no read, write or cas: the register workload needs "

@@ -24,7 +24,7 @@ static void choose(struct workload_client *client, const struct experiment_workl
     unsigned key = (unsigned)random_below(key_bits, workload->keys);
     operation->function = choose_function(workload, function_bits);
     if (operation->function == HISTORY_CAS && client->last_seen[key] == HISTORY_NIL)
-        operation->function = HISTORY_READ;
+        operation->function = client->cannot_read ? HISTORY_WRITE : HISTORY_READ;
     operation->key[0] = 'k';
     text_format_decimal(key + 1, operation->key + 1);
     if (operation->function != HISTORY_READ)

@@ -13,7 +13,7 @@ static void choose(struct workload_client *client, const struct experiment_workl
     bool adds_only = workload->weights[1] == 0 && workload->weights[2] == 0;
     operation->function = parts[adds_only ? 0 : choice_pick(client, workload)];
     if (operation->function == HISTORY_REMOVE && client->last_seen[0] == HISTORY_NIL)
-        operation->function = HISTORY_LIST;
+        operation->function = client->cannot_read ? HISTORY_ADD : HISTORY_LIST;
     snprintf(operation->key, sizeof(operation->key), "%s", HISTORY_SET_KEY);
     if (operation->function == HISTORY_ADD)
         operation->value = choice_next_value(client);

@@ -28,6 +28,7 @@ struct workload_client {
     unsigned index;                      /* the client's number, from 0 */
     struct random_stream stream, before; /* `before` is the stream before the last choice. */
     enum workload_only only;             /* This can restrict it to reads or writes. */
+    bool cannot_read;                    /* The user's client defines no `read`. */
     uint64_t slot;                       /* the current slot, from 0 */
     uint64_t values;                     /* how many values it has handed out */
     uint64_t stride;                     /* the distance between two of its values */
@@ -46,7 +47,8 @@ void workload_client_init(struct workload_client *client, unsigned index, uint64
 void workload_client_free(struct workload_client *client);
 
 /* Fills function, key, value and expected of *operation, and *key_index. Values are unique in the
- * run. A cas whose expected value is not known yet is a read instead. */
+ * run. A cas whose expected value is not known yet is a read instead, and so is a removal without
+ * a known element. If the client cannot read, they are a write and an addition. */
 void workload_choose(struct workload_client *client, const struct experiment_workload *workload,
                      struct history_operation *operation, unsigned *key_index);
 /* Chooses the operation of a retry. A deferred write is repeated unchanged. Any other choice gets

@@ -37,6 +37,24 @@ static void the_same_seed_chooses_the_same_operations(void **state)
     workload_client_free(&other);
 }
 
+static void a_client_that_cannot_read_writes_to_learn_a_value(void **state)
+{
+    (void)state;
+    static const struct experiment_workload workloads[] = {
+        {.kind = EXPERIMENT_REGISTER, .clients = 1, .keys = 1, .weights = {0, 0, 1}},
+        {.kind = EXPERIMENT_SET, .clients = 1, .keys = 1, .weights = {0, 0, 1}}};
+    for (size_t i = 0; i < 2; i++) {
+        struct workload_client client;
+        struct history_operation operation = {0};
+        workload_client_init(&client, 0, 7, 1);
+        client.cannot_read = true;
+        workload_choose(&client, &workloads[i], &operation, &(unsigned){0});
+        assert_int_equal(operation.function, i ? HISTORY_ADD : HISTORY_WRITE);
+        assert_compare(operation.value, >, 0);
+        workload_client_free(&client);
+    }
+}
+
 /* A client removes only elements that it has seen, and retries until it knows that they are
  * gone. */
 static void a_client_removes_only_elements_that_it_has_seen(void **state)
@@ -357,6 +375,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(transactions_read_and_append),
+        cmocka_unit_test(a_client_that_cannot_read_writes_to_learn_a_value),
         cmocka_unit_test(the_same_seed_chooses_the_same_operations),
         cmocka_unit_test(a_client_removes_only_elements_that_it_has_seen),
         cmocka_unit_test(operations_follow_the_mix_and_write_unique_values),
