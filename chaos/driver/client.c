@@ -12,6 +12,7 @@
 #include "chaos/driver/external/answer.h"
 #include "chaos/driver/external/programs.h"
 #include "chaos/driver/protocol.h"
+#include "chaos/driver/responses.h"
 #include "chaos/experiment/type.h"
 #include "proxy/base/array.h"
 #include "proxy/base/monotonic.h"
@@ -85,6 +86,17 @@ static void credit_node(const struct client *self, const json_t *response,
         snprintf(operation->node, sizeof(operation->node), "%s", node);
 }
 
+/* A command or an HTTP request has its own output, of which the response is only a translation. */
+static void offer_garbage(const json_t *response, bool is_garbage)
+{
+    const char *output = json_string_value(json_object_get(response, ANSWER_OUTPUT));
+    char *dump =
+        is_garbage && !output ? json_dumps(response, JSON_ENCODE_ANY | JSON_COMPACT) : NULL;
+    if (is_garbage && (output || dump))
+        responses_offer(output ?: dump, strlen(output ?: dump));
+    free(dump);
+}
+
 static int operate(void *client, struct history_operation *operation, uint64_t deadline_ns)
 {
     struct error error;
@@ -94,6 +106,7 @@ static int operate(void *client, struct history_operation *operation, uint64_t d
                             &sent, &error);
     protocol_interpret_response(operation, sent, response, error.message);
     credit_node(client, response, operation);
+    offer_garbage(response, operation->is_garbage);
     json_decref(response);
     return code;
 }
@@ -108,6 +121,7 @@ static int list(void *client, struct history_operation *operation, int64_t **ele
                             &sent, &error);
     protocol_interpret_list(operation, response, error.message, elements, count);
     credit_node(client, response, operation);
+    offer_garbage(response, operation->is_garbage);
     json_decref(response);
     return code;
 }
@@ -122,6 +136,7 @@ static int transact(void *client, struct history_operation *operation, struct tx
                             &response, &sent, &error);
     protocol_interpret_txn(operation, sent, response, error.message, txns);
     credit_node(client, response, operation);
+    offer_garbage(response, operation->is_garbage);
     json_decref(response);
     return code;
 }
@@ -208,6 +223,7 @@ static int drain(struct client *self, uint64_t deadline_ns, int64_t **values, si
         int code = send_query(self, "dequeue", now_ns + DEQUEUE_NS, &response, error);
         bool sent = code == 0 || code == -ETIMEDOUT || code == -ECONNRESET;
         protocol_interpret_response(&taken, sent, response, error->message);
+        offer_garbage(response, taken.is_garbage);
         json_decref(response);
         if (taken.is_garbage)
             return error_set(error, -EBADMSG, "%s", taken.reason);
@@ -234,6 +250,7 @@ static int read_set(void *client, uint64_t deadline_ns, int64_t **values, size_t
     int code = send_query(self, request, deadline_ns, &response, error);
     if (code == 0)
         code = protocol_read_elements(response, values, count, error);
+    offer_garbage(response, code == -EBADMSG);
     json_decref(response);
     return code;
 }

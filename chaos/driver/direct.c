@@ -154,6 +154,7 @@ int direct_send(const struct driver_setup *setup, const struct driver *driver, s
 {
     struct visit visit = {
         .setup = setup, .driver = driver, .abort_fd = setup->abort_fd, .request = request};
+    snprintf(request->operation.node, sizeof(request->operation.node), "%s", setup->nodes[node]);
     int code = visit_node(&visit, node, deadline_ns, deadline_ns, perform);
     if (visit.error.code)
         outcome_refuse(&request->operation, visit.error.message);

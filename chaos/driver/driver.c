@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "chaos/driver/responses.h"
 #include "proxy/base/plain.h"
 #include "proxy/base/secret.h"
 
@@ -123,5 +124,6 @@ int driver_perform(const struct driver *driver, void *client, struct workload_re
 {
     int code = dispatch(driver, client, request, is_final, deadline_ns);
     request->operation.timed_out |= code == -ETIMEDOUT;
+    responses_conclude(&request->operation);
     return code;
 }

@@ -21,6 +21,7 @@
 
 #include "chaos/driver/driver.h"
 #include "chaos/driver/etcd_codec.h"
+#include "chaos/driver/responses.h"
 #include "chaos/history/history.h"
 #include "proxy/base/monotonic.h"
 
@@ -236,6 +237,8 @@ static int send_operation(struct etcd_client *self, const char *path, const stru
     int code = post(self, path, text_get(body), true, deadline_ns, &status, &sent);
     if (code == 0) {
         etcd_codec_interpret(operation, status, text_get(&self->response), self->response.length);
+        if (operation->is_garbage)
+            responses_offer(text_get(&self->response), self->response.length);
         return 0;
     }
     const char *reason = code == -ETIMEDOUT ? (sent ? HISTORY_TIMED_OUT : HISTORY_CONNECT_TIMED_OUT)
@@ -278,6 +281,8 @@ static int read_and_write(struct etcd_client *self, struct history_operation *op
         outcome_set_reason(operation, step.reason, strlen(step.reason));
     if (taken == -EPROTO)
         outcome_set_garbage(operation, text_get(&self->response), self->response.length);
+    if (operation->is_garbage)
+        responses_offer(text_get(&self->response), self->response.length);
     if (taken == -ERANGE)
         outcome_decline(operation);
     text_free(&writes);

@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "chaos/driver/responses.h"
 #include "chaos/history/history.h"
 #include "chaos/workload/exchange.h"
 
@@ -108,6 +109,8 @@ static void run_exchange(struct resp_client *self, struct exchange *exchange, ui
         response.code = send_request(self, &exchange->request, exchange->bound, deadline_ns, &reply,
                                      &response.sent, &error);
     } while (exchange_take(exchange, &response));
+    if (exchange->operation->is_garbage)
+        responses_offer(reply.text, reply.length);
     if (exchange->must_close)
         resp_close(&self->connection);
 }

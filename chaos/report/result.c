@@ -2,6 +2,7 @@
 #include <inttypes.h>
 #include <string.h>
 
+#include "chaos/check/log_search.h"
 #include "chaos/experiment/type.h"
 #include "chaos/experiment/variables.h"
 #include "chaos/nemesis/cluster.h"
@@ -185,6 +186,16 @@ static struct result_violation describe_violation(const struct report *report,
     return violation;
 }
 
+static void quote_responses(const struct text *responses, struct text *out)
+{
+    size_t end = 0;
+    for (size_t lines = 0; end < responses->length && lines < LOG_SEARCH_QUOTED_LINES; end++)
+        lines += responses->data[end] == '\n';
+    if (end)
+        text_append(out, "  The first lines of responses.log are:\n");
+    log_search_quote(text_get(responses), end, LOG_SEARCH_QUOTED_LINES, out);
+}
+
 static struct result_expectation describe_expectation(const struct report *report, size_t index)
 {
     struct result_expectation item = {.cause = CAUSE_ABORTED};
@@ -212,6 +223,8 @@ static struct result_expectation describe_expectation(const struct report *repor
         item.violation = describe_violation(report, &found->violation);
     text_append(&item.summary, "%s", found->summary);
     text_append(&item.log, "%s", text_get(&found->log));
+    if (item.has_violation && strcmp(found->violation.kind ?: "", "corrupt-value") == 0)
+        quote_responses(&report->observed.responses, &item.log);
     item.evidence = found->evidence_count ? json_array() : NULL;
     for (size_t k = 0; k < found->evidence_count; k++)
         json_array_append_new(item.evidence, json_integer((json_int_t)found->evidence[k]));

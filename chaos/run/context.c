@@ -10,6 +10,7 @@
 
 #include "chaos/check/capacity.h"
 #include "chaos/cluster/cluster.h"
+#include "chaos/driver/responses.h"
 #include "chaos/experiment/expect/optional.h"
 #include "chaos/experiment/expect/type.h"
 #include "chaos/experiment/type.h"
@@ -445,6 +446,7 @@ void run_context_conclude(struct run_context *context)
     struct report *report = &context->report;
     struct error error = {0};
     assert(!context->journal);
+    responses_take(&report->observed.responses);
     if (report->observed.history && context->directory) {
         run_publish_unfinished(context);
         if (report_write_history(report, &error) < 0 || replay_file_write(context, &error) < 0) {
