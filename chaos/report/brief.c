@@ -6,6 +6,7 @@
 #include "chaos/report/json_fields.h"
 #include "chaos/report/render.h"
 #include "chaos/terminal/terminal.h"
+#include "chaos/verdict/causes.h"
 #include "proxy/base/plain.h"
 
 /* The worst comes last, where it stays in view. */
@@ -74,7 +75,7 @@ static void append_seeds(const json_t *cause, struct text *out)
 static void append_shared_seeds(const struct run_result *result, enum verdict_outcome outcome,
                                 const char *name, struct text *out)
 {
-    const json_t *causes = json_object_get(result->searched, "causes");
+    const json_t *causes = causes_of(result->searched);
     if (number_of(json_object_get(result->searched, "verdicts"), verdict_outcome_name(outcome)) <
             2 &&
         outcome == verdict_of_run(result) && !json_object_get(result->searched, "values"))
@@ -91,7 +92,7 @@ static void append_shared_seeds(const struct run_result *result, enum verdict_ou
 static void append_other_causes(const struct run_result *result, enum verdict_outcome outcome,
                                 struct text *out)
 {
-    const json_t *causes = json_object_get(result->searched, "causes");
+    const json_t *causes = causes_of(result->searched);
     for (size_t i = 0; i < json_array_size(causes); i++) {
         const json_t *cause = json_array_get(causes, i);
         if (!has_verdict(cause, outcome) || seed_of(cause, 0) == result->seed ||
@@ -102,10 +103,34 @@ static void append_other_causes(const struct run_result *result, enum verdict_ou
         append_seeds(cause, out);
         if (*string_of(cause, "summary"))
             terminal_append_wrapped(out, "  ", "%s", string_of(cause, "summary"));
+        const char *expectation;
+        const json_t *count;
+        json_object_foreach(json_object_get(cause, "expectations"), expectation, count)
+        {
+            if (strcmp(expectation, string_of(cause, "cause")) != 0)
+                terminal_append_wrapped(out, "  also fails: ", "%s", expectation);
+        }
     }
 }
 
 /* ---- one run --------------------------------------------------------------------------------- */
+
+/* A search shows each cause once, so the violations that follow from another stand below it. */
+static bool is_folded(const struct run_result *result, const struct result_expectation *item)
+{
+    return result->searched && item->verdict == CHECK_FAIL &&
+           causes_find_lead(result, item) != item;
+}
+
+static void append_folded(const struct run_result *result, const struct result_expectation *lead,
+                          struct text *out)
+{
+    for (size_t i = 0; i < result->expectation_count; i++) {
+        const struct result_expectation *item = &result->expectations[i];
+        if (is_folded(result, item) && causes_find_lead(result, item) == lead)
+            terminal_append_wrapped(out, "  also fails: ", "%s", text_get(&item->text));
+    }
+}
 
 static void append_expectations(const struct run_result *result, enum verdict_outcome outcome,
                                 struct text *out)
@@ -113,7 +138,8 @@ static void append_expectations(const struct run_result *result, enum verdict_ou
     bool owes_explanation = outcome == VERDICT_FAIL;
     for (size_t i = 0; i < result->expectation_count; i++) {
         const struct result_expectation *item = &result->expectations[i];
-        if (!item->is_checked || verdict_of_check(item->verdict) != outcome)
+        if (!item->is_checked || verdict_of_check(item->verdict) != outcome ||
+            is_folded(result, item))
             continue;
         if (outcome == VERDICT_PASS && item->is_waived &&
             (!result->searched ||
@@ -125,7 +151,8 @@ static void append_expectations(const struct run_result *result, enum verdict_ou
             continue;
         append_shared_seeds(result, outcome, text_get(&item->text), out);
         terminal_append_wrapped(out, "  ", "%s", text_get(&item->summary));
-        if (!render_repeats_log(result, i))
+        append_folded(result, item, out);
+        if (!render_repeats_log(result, i) || (result->searched && outcome == VERDICT_FAIL))
             brief_append_lines(&item->log, "", out);
         if (owes_explanation && item->is_explained) {
             brief_append_lines(&result->explanation, "", out);

@@ -76,6 +76,8 @@ int report_write_history(const struct report *report, struct error *error)
         history_write(report->observed.probes, &history);
         code = report_write_file(report, "probes.jsonl", &history, error);
     }
+    if (report->observed.responses.length && code == 0)
+        code = report_write_file(report, "responses.log", &report->observed.responses, error);
     if (report->observed.logs && code == 0) {
         append_json(report_logs_json(report), JSON_COMPACT, &logs);
         code = report_write_file(report, "logs.json", &logs, error);
@@ -305,7 +307,7 @@ static void link_seed(const struct report *report, const json_t *result, const j
 int report_write_search_page(const struct report *report, const json_t *result, struct error *error)
 {
     const json_t *searched = json_object_get(result, "searched");
-    const json_t *causes = json_object_get(searched, "causes");
+    const json_t *causes = causes_of(searched);
     json_t *links = json_object();
     if (json_object_get(searched, "parts")) /* A merged search has no seeds in its directory. */
         json_object_update(links, json_object_get(searched, "links"));

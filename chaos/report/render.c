@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "chaos/report/html/html.h"
+#include "chaos/report/json_fields.h"
 #include "chaos/verdict/verdict.h"
 #include "proxy/base/monotonic.h"
 #include "proxy/base/plain.h"
@@ -137,7 +138,7 @@ static void append_expectation(struct cases *cases, const struct result_expectat
 static void append_other_causes(struct cases *cases)
 {
     const struct run_result *result = cases->result;
-    const json_t *causes = json_object_get(result->searched, "causes");
+    const json_t *causes = causes_of(result->searched);
     for (size_t i = 0; verdict_of_run(result) != VERDICT_PASS && i < json_array_size(causes); i++) {
         const char *verdict, *cause, *summary;
         json_int_t seed;

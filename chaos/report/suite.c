@@ -126,7 +126,7 @@ static void append_warnings(const struct suite_test *test, const char *indent, s
 static void append_values(const struct suite_test *test, const char *indent, struct text *out)
 {
     const struct values values = {.verdicts = json_object_get(test->totals, "values")};
-    const json_t *causes = json_object_get(test->totals, "causes");
+    const json_t *causes = causes_of(test->totals);
     bool lists_causes = values.verdicts && test_result(test) != SUITE_PASS;
     struct text lines = {0};
     for (size_t i = 0; lists_causes && i < json_array_size(causes); i++) {
@@ -343,13 +343,14 @@ void suite_append_json(const struct suite *suite, struct text *out)
                 json_array_append_new(runs, run_result_encode(&test->runs[k].result));
         json_array_append_new(
             tests,
-            json_pack("{s:o, s:o, s:s, s:o, s:I, s:o, s:O*, s:O*, s:o}", "test",
+            json_pack("{s:o, s:o, s:s, s:o, s:I, s:o, s:O*, s:O*, s:O*, s:o}", "test",
                       suite_encode_text(test->label), "file", suite_encode_text(test->file),
                       "result", results[test_result(test)].name, "reason",
                       suite_encode_text(test->reason), "excused",
                       (json_int_t)summarize(test).excused, "other_failures",
                       find_other_failures(test), "causes", json_object_get(test->totals, "causes"),
-                      "values", json_object_get(test->totals, "values"), "runs", runs));
+                      "distinct_causes", causes_of(test->totals), "values",
+                      json_object_get(test->totals, "values"), "runs", runs));
     }
     json_t *all =
         json_pack("{s:s, s:o, s:o, s:o}", "verdict", verdict_outcome_name(suite_decide(suite)),

@@ -63,8 +63,10 @@ static json_t *link_examples(const struct search_parts *parts, const char *from)
 {
     json_t *links = json_object();
     struct text directory = {0};
-    for (size_t i = 0; i < json_array_size(parts->totals.causes); i++) {
-        const json_t *seeds = json_object_get(json_array_get(parts->totals.causes, i), "seeds");
+    json_t *causes = json_copy(parts->totals.causes);
+    json_array_extend(causes, parts->totals.distinct_causes);
+    for (size_t i = 0; i < json_array_size(causes); i++) {
+        const json_t *seeds = json_object_get(json_array_get(causes, i), "seeds");
         for (size_t k = 0; k < json_array_size(seeds); k++) {
             json_int_t seed = json_integer_value(json_array_get(seeds, k));
             char name[TEXT_DECIMAL_MAX], *to = NULL;
@@ -77,6 +79,7 @@ static json_t *link_examples(const struct search_parts *parts, const char *from)
         }
     }
     text_free(&directory);
+    json_decref(causes);
     return links;
 }
 

@@ -45,8 +45,9 @@ struct search {
 
 /* ---- running the seeds ----------------------------------------------------------------------- */
 
-static struct run_result run_real_seed(struct run_context *context, uint64_t seed)
+_Noreturn static void run_real_seed(const struct search *search, uint64_t seed)
 {
+    const struct run_context *context = search->context;
     struct run_options options = context->options;
     struct text out = {0};
     text_append(&out, "%s/seed-%" PRIu64, context->directory, seed);
@@ -57,7 +58,7 @@ static struct run_result run_real_seed(struct run_context *context, uint64_t see
     if (options.extra == context->experiment.arguments.items)
         options.extra = NULL; /* This seed may draw other values for them. */
     options.search = options.time_ns = 0;
-    single_run_as_child(&options);
+    single_run_as_child(&options, search->totals.distinct_causes);
 }
 
 /* Seeds that are running when the time is up may finish, and the first seed always runs. */
@@ -69,7 +70,7 @@ static uint64_t next_seed(void *argument, uint64_t number, size_t running)
     (void)running;
     if (is_late || number == search->limit)
         return 0;
-    if (search->run_seed == run_real_seed)
+    if (!search->run_seed)
         return CHILDREN_NO_LIMIT; /* Each run of that seed has its own limit. */
     return run_context_timeout_ns(search->context, search->first_seed + number);
 }
@@ -77,6 +78,8 @@ static uint64_t next_seed(void *argument, uint64_t number, size_t running)
 static struct run_result work(void *argument, uint64_t number)
 {
     const struct search *search = argument;
+    if (!search->run_seed)
+        run_real_seed(search, search->first_seed + number);
     return search->run_seed(search->context, search->first_seed + number);
 }
 
@@ -252,7 +255,7 @@ static void summarize(const struct search *search, struct run_result *result)
     char *directory = plain_copy(search->context->directory, PLAIN_LINE);
     json_object_set_new(result->searched, "directory", json_string(directory));
     if (totals->counts[VERDICT_PASS] < totals->seeds.count)
-        text_append(&result->notes, "kept:    %s/seed-N, for at most %d seeds of each cause\n",
+        text_append(&result->notes, "kept:    %s/seed-N, for the first %d seeds of each cause\n",
                     directory, TOTALS_EXAMPLES);
     free(directory);
 }
@@ -417,8 +420,7 @@ enum verdict_outcome search_run(const struct run_options *options)
     if (!run_context_start(&context, options))
         return run_context_end(&context, VERDICT_CANNOT_RUN);
     bool runs_in_process = cluster_mode_of(options->mode)->runs_in_process;
-    struct run_result found =
-        search_seeds(&context, runs_in_process ? run_simulate_seed : run_real_seed);
+    struct run_result found = search_seeds(&context, runs_in_process ? run_simulate_seed : NULL);
     /* A seed that was not checked may have crashed or hung, which would happen again. */
     if (runs_in_process && !signals_count() && found.expectations->is_checked &&
         run_context_draw(&context, found.seed, &(struct error){0}) == 0)

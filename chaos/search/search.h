@@ -13,7 +13,8 @@ enum verdict_outcome search_run(const struct run_options *options);
 /* Runs one seed in a child process. */
 typedef struct run_result search_seed_fn(struct run_context *context, uint64_t seed);
 /* Searches in a started context. Returns the result of the seed that stands for the search, with
- * the summary in its `searched` and at the end of its `notes`. */
+ * the summary in its `searched` and at the end of its `notes`. If `run_seed` is NULL, each seed
+ * is a real run with its own directory. */
 struct run_result search_seeds(struct run_context *context, search_seed_fn *run_seed);
 
 /* Adds that summary to a result. `reason` is NULL if the seeds alone have decided the verdict. */

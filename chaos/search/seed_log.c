@@ -99,20 +99,27 @@ struct seed_log seed_log_create(const struct run_context *context)
     return log;
 }
 
-/* A simulated search tries millions of seeds, so it drops the large fields that no total needs. */
-static void drop_details(json_t *line)
+static void drop_field(json_t *line, const char *key)
+{
+    const json_t *expectations = json_object_get(line, "expectations");
+    json_object_del(line, key);
+    json_object_del(json_object_get(line, "details"), key);
+    for (size_t i = 0; i < json_array_size(expectations); i++)
+        json_object_del(json_array_get(expectations, i), key);
+}
+
+/* Drops the large fields that no total needs. A simulated search tries millions of seeds, so those
+ * that pass lose their summaries too. */
+static void drop_details(json_t *line, const struct run_result *result)
 {
     static const char *const keys[] = {"again",       "audit",     "baseline",    "client_output",
                                        "digests",     "directory", "environment", "evidence",
                                        "explanation", "log",       "name",        "overview",
-                                       "real",        "record",    "summary",     "violation"};
-    const json_t *expectations = json_object_get(line, "expectations");
-    for (size_t i = 0; i < sizeof(keys) / sizeof(keys[0]); i++) {
-        json_object_del(line, keys[i]);
-        json_object_del(json_object_get(line, "details"), keys[i]);
-        for (size_t k = 0; k < json_array_size(expectations); k++)
-            json_object_del(json_array_get(expectations, k), keys[i]);
-    }
+                                       "real",        "record"};
+    for (size_t i = 0; i < sizeof(keys) / sizeof(keys[0]); i++)
+        drop_field(line, keys[i]);
+    if (result->is_model && verdict_of_run(result) == VERDICT_PASS)
+        drop_field(line, "summary");
 }
 
 void seed_log_add(struct seed_log *log, const struct run_result *result, bool may_be_shown)
@@ -121,7 +128,7 @@ void seed_log_add(struct seed_log *log, const struct run_result *result, bool ma
         return;
     json_t *line = run_result_encode(result);
     if (!may_be_shown)
-        drop_details(line);
+        drop_details(line, result);
     toggle_repeats(log, line);
     write_line(log, line);
 }

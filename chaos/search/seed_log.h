@@ -27,7 +27,7 @@ void seed_log_header_free(struct seed_log_header *header);
 
 /* Starts the log if the search has a directory. A log that cannot be written causes a warning. */
 struct seed_log seed_log_create(const struct run_context *context);
-/* Only a seed that may be shown keeps its explanations and other details. */
+/* Only a seed that may be shown keeps its logs, explanations and other details. */
 void seed_log_add(struct seed_log *log, const struct run_result *result, bool may_be_shown);
 /* Closes the log. `stopped` says why the search did not finish, or is NULL. */
 void seed_log_finish(struct seed_log *log, const char *stopped);

@@ -68,7 +68,7 @@ static void perform(struct single *single, enum run_purpose purpose)
     }
 }
 
-enum verdict_outcome single_run(const struct run_options *options)
+static enum verdict_outcome run_seed(const struct run_options *options, const json_t *known_causes)
 {
     struct single single = {.main.context = &single.context};
     struct run_context *context = &single.context;
@@ -76,6 +76,7 @@ enum verdict_outcome single_run(const struct run_options *options)
         return run_context_end(context, VERDICT_CANNOT_RUN);
     control_prepare(context, &single.runs.plan, &single.view);
     variations_prepare(context, &single.runs.plan);
+    single.runs.plan.known_causes = known_causes;
     enum run_purpose purpose = RUN_FIRST;
     do
         perform(&single, purpose);
@@ -92,9 +93,14 @@ enum verdict_outcome single_run(const struct run_options *options)
     return run_context_end(context, outcome);
 }
 
-_Noreturn void single_run_as_child(struct run_options *options)
+enum verdict_outcome single_run(const struct run_options *options)
+{
+    return run_seed(options, NULL);
+}
+
+_Noreturn void single_run_as_child(struct run_options *options, const json_t *known_causes)
 {
     options->json = options->is_child = true;
     options->page_port = 0;
-    exit((int)single_run(options));
+    exit((int)run_seed(options, known_causes));
 }

@@ -76,7 +76,7 @@ static struct run_result do_run(void *context, uint64_t number)
     options.has_seed |= planned->seed != planned->test->first_seed;
     options.jobs = runner->count > 1 ? 1 : options.jobs;
     options.seed = planned->seed;
-    single_run_as_child(&options);
+    single_run_as_child(&options, NULL);
 }
 
 /* Empties the directories at this depth below `path`. Those at depth 2 of a run have its data. */

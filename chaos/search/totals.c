@@ -1,6 +1,9 @@
-/* A cause is an expectation that failed or is unknown, or the reason why a seed could not run. A
- * seed that fails two expectations counts for both. Reasons that differ only in their numbers, such
- * as those of nodes and ports, are one cause. The causes are kept as the JSON that is printed. */
+/* A cause is a distinct failure (chaos/verdict/causes.h), an expectation that is unknown, or the
+ * reason why a seed could not run. Reasons that differ only in their numbers, such as those of
+ * nodes and ports, are one cause. The causes are kept as the JSON that is printed.
+ *
+ * Reports show `distinct_causes`. Scripts may also read `causes`, which counts the failures by
+ * expectation. The two lists share all other entries. */
 #include "chaos/search/totals.h"
 
 #include <assert.h>
@@ -10,6 +13,7 @@
 
 #include "chaos/report/json_fields.h"
 #include "chaos/report/warnings.h"
+#include "chaos/verdict/causes.h"
 
 static void increase(json_t *object, const char *key, uint64_t amount)
 {
@@ -19,11 +23,11 @@ static void increase(json_t *object, const char *key, uint64_t amount)
 
 /* ---- adding ---------------------------------------------------------------------------------- */
 
-static json_t *find_cause(const struct totals *totals, enum verdict_outcome outcome,
-                          const char *kind, const char *name)
+static json_t *find_cause(const json_t *causes, enum verdict_outcome outcome, const char *kind,
+                          const char *name)
 {
-    for (size_t i = 0; i < json_array_size(totals->causes); i++) {
-        json_t *cause = json_array_get(totals->causes, i);
+    for (size_t i = 0; i < json_array_size(causes); i++) {
+        json_t *cause = json_array_get(causes, i);
         const char *known = string_of(cause, "cause");
         if (has_verdict(cause, outcome) && strcmp(string_of(cause, "kind"), kind) == 0 &&
             (outcome == VERDICT_CANNOT_RUN ? warnings_match(known, name)
@@ -33,21 +37,74 @@ static json_t *find_cause(const struct totals *totals, enum verdict_outcome outc
     return NULL;
 }
 
-static bool add_cause(struct totals *totals, uint64_t seed, enum verdict_outcome outcome,
-                      const char *kind, const char *name, const char *summary)
+static json_t *create_cause(json_t *causes, enum verdict_outcome outcome, const char *kind,
+                            const char *name, const char *summary)
 {
-    json_t *cause = find_cause(totals, outcome, kind, name);
-    if (!cause) {
-        cause =
-            json_pack("{s:s, s:s, s:s, s:s, s:i, s:[]}", "verdict", verdict_outcome_name(outcome),
-                      "cause", name, "kind", kind, "summary", summary, "count", 0, "seeds");
-        json_array_append_new(totals->causes, cause);
-    }
+    json_t *cause =
+        json_pack("{s:s, s:s, s:s, s:s, s:i, s:[]}", "verdict", verdict_outcome_name(outcome),
+                  "cause", name, "kind", kind, "summary", summary, "count", 0, "seeds");
+    json_array_append_new(causes, cause);
+    return cause;
+}
+
+/* Returns whether the seed has become an example of the cause. */
+static bool count_seed(const struct totals *totals, uint64_t seed, json_t *cause)
+{
     increase(cause, "count", 1);
     values_add_to_cause(&totals->values, seed, cause);
     return number_of(cause, "count") <= TOTALS_EXAMPLES &&
            json_array_append_new(json_object_get(cause, "seeds"), json_integer((json_int_t)seed)) ==
                0;
+}
+
+static bool add_cause(struct totals *totals, uint64_t seed, enum verdict_outcome outcome,
+                      const char *kind, const char *name, const char *summary)
+{
+    json_t *cause = find_cause(totals->causes, outcome, kind, name);
+    if (!cause) {
+        cause = create_cause(totals->causes, outcome, kind, name, summary);
+        if (outcome != VERDICT_FAIL)
+            json_array_append(totals->distinct_causes, cause);
+    }
+    return count_seed(totals, seed, cause);
+}
+
+static json_t *find_or_create_failure(json_t *causes, const struct run_result *result,
+                                      const struct result_expectation *lead)
+{
+    static const char others[] = "other failures";
+    const char *kind = check_cause_name(lead->cause);
+    json_t *cause = causes_find_known(causes, result, lead);
+    if (cause)
+        return cause;
+    if (json_array_size(causes) >= TOTALS_DISTINCT_MAX)
+        return find_cause(causes, VERDICT_FAIL, kind, others)
+                   ?: create_cause(causes, VERDICT_FAIL, kind, others, "");
+    cause =
+        create_cause(causes, VERDICT_FAIL, kind, text_get(&lead->text), text_get(&lead->summary));
+    causes_describe(lead, cause);
+    return cause;
+}
+
+/* Two leads of one seed may share an entry, which then counts the seed once. */
+static bool add_failures(struct totals *totals, const struct run_result *result)
+{
+    bool is_example = false;
+    json_t *counted = json_array();
+    for (size_t i = 0; i < result->expectation_count; i++) {
+        const struct result_expectation *item = &result->expectations[i];
+        if (item->verdict != CHECK_FAIL || causes_find_lead(result, item) != item)
+            continue;
+        json_t *cause = find_or_create_failure(totals->distinct_causes, result, item);
+        bool is_counted = false;
+        for (size_t k = 0; k < json_array_size(counted); k++)
+            is_counted |= json_array_get(counted, k) == cause;
+        json_array_append(counted, cause);
+        causes_count_expectations(result, item, cause);
+        is_example |= !is_counted && count_seed(totals, result->seed, cause);
+    }
+    json_decref(counted);
+    return is_example;
 }
 
 static bool add_run_error(struct totals *totals, const struct run_result *result)
@@ -59,7 +116,7 @@ static bool add_run_error(struct totals *totals, const struct run_result *result
         is_broken |= result->expectations[i].cause == CAUSE_BROKEN_TEST;
     const char *kind = check_cause_name(is_broken ? CAUSE_BROKEN_TEST : CAUSE_ABORTED);
     if (json_array_size(totals->causes) >= TOTALS_CAUSES_MAX &&
-        !find_cause(totals, VERDICT_CANNOT_RUN, kind, cause))
+        !find_cause(totals->causes, VERDICT_CANNOT_RUN, kind, cause))
         cause = "other reasons";
     return add_cause(totals, result->seed, VERDICT_CANNOT_RUN, kind, cause, "");
 }
@@ -74,7 +131,7 @@ static bool add_causes(struct totals *totals, const struct run_result *result)
             is_example |= add_cause(totals, result->seed, outcome, check_cause_name(item->cause),
                                     text_get(&item->text), text_get(&item->summary));
     }
-    return is_example;
+    return add_failures(totals, result) || is_example;
 }
 
 static void note_untested(struct totals *totals, const struct run_result *result)
@@ -100,6 +157,7 @@ bool totals_add(struct totals *totals, struct run_result *result)
         totals->candidates = json_object();
         totals->untested = json_object();
         totals->causes = json_array();
+        totals->distinct_causes = json_array();
         totals->warnings = json_array();
     }
     bool is_example = add_causes(totals, result);
@@ -146,6 +204,7 @@ void totals_free(struct totals *totals)
     json_decref(totals->faults);
     json_decref(totals->values.verdicts);
     json_decref(totals->causes);
+    json_decref(totals->distinct_causes);
     json_decref(totals->untested);
     json_decref(totals->warnings);
     json_decref(totals->candidates);
@@ -181,6 +240,14 @@ static void append_cause(const struct totals *totals, const json_t *cause, struc
     if (*string_of(cause, "summary"))
         text_append(out, "           seed %lld: %s\n", json_integer_value(json_array_get(seeds, 0)),
                     string_of(cause, "summary"));
+    const char *expectation;
+    const json_t *failures;
+    json_object_foreach(json_object_get(cause, "expectations"), expectation, failures)
+    {
+        if (strcmp(expectation, string_of(cause, "cause")) != 0)
+            text_append(out, "           also fails in %lld of them: %s\n",
+                        json_integer_value(failures), expectation);
+    }
     values_append_shared(&totals->values, cause, "           ", out);
 }
 
@@ -210,9 +277,9 @@ void totals_append_summary(const struct totals *totals, struct text *out)
             out, "excused: %" PRIu64 " seed%s, whose random faults left an expectation untested\n",
             count_excused(totals), plural(count_excused(totals)));
     for (enum verdict_outcome outcome = VERDICT_FAIL; outcome <= VERDICT_UNKNOWN; outcome++)
-        for (size_t i = 0; i < json_array_size(totals->causes); i++)
-            if (has_verdict(json_array_get(totals->causes, i), outcome))
-                append_cause(totals, json_array_get(totals->causes, i), out);
+        for (size_t i = 0; i < json_array_size(totals->distinct_causes); i++)
+            if (has_verdict(json_array_get(totals->distinct_causes, i), outcome))
+                append_cause(totals, json_array_get(totals->distinct_causes, i), out);
     warnings_append(totals->warnings, "", out);
 }
 
@@ -227,13 +294,14 @@ json_t *totals_json(const struct totals *totals)
     }
     for (enum verdict_outcome outcome = VERDICT_PASS; outcome <= VERDICT_UNKNOWN; outcome++)
         increase(verdicts, verdict_outcome_name(outcome), totals->counts[outcome]);
-    return json_pack("{s:o, s:I, s:I, s:I, s:o, s:I, s:o, s:o, s:o, s:O*}", "verdicts", verdicts,
-                     "excused", (json_int_t)count_excused(totals), "operations",
+    return json_pack("{s:o, s:I, s:I, s:I, s:o, s:I, s:o, s:o, s:o, s:o, s:O*}", "verdicts",
+                     verdicts, "excused", (json_int_t)count_excused(totals), "operations",
                      (json_int_t)totals->operations, "leader_changes",
                      (json_int_t)totals->leader_changes, "faults",
                      totals->faults ? json_incref(totals->faults) : json_object(),
                      "faults_without_effect", (json_int_t)totals->faults_without_effect, "causes",
-                     totals->causes ? json_incref(totals->causes) : json_array(), "warnings",
-                     totals->warnings ? json_incref(totals->warnings) : json_array(), "untested",
-                     untested, "values", totals->values.verdicts);
+                     totals->causes ? json_incref(totals->causes) : json_array(), "distinct_causes",
+                     totals->causes ? json_incref(totals->distinct_causes) : json_array(),
+                     "warnings", totals->warnings ? json_incref(totals->warnings) : json_array(),
+                     "untested", untested, "values", totals->values.verdicts);
 }

@@ -8,8 +8,9 @@
 #include "chaos/report/values.h"
 
 enum {
-    TOTALS_CAUSES_MAX = 20, /* Beyond this limit, new reasons for "cannot run" are grouped. */
-    TOTALS_EXAMPLES = 3,    /* the number of seeds that are named for each cause */
+    TOTALS_CAUSES_MAX = 20,    /* Beyond this limit, new reasons for "cannot run" are grouped. */
+    TOTALS_DISTINCT_MAX = 100, /* Beyond this limit, so are new causes of failures. */
+    TOTALS_EXAMPLES = 3,       /* the number of seeds that are named for each cause */
 };
 
 struct totals { /* It starts zeroed. */
@@ -17,7 +18,9 @@ struct totals { /* It starts zeroed. */
     uint64_t counts[VERDICT_OUTCOMES];
     uint64_t operations, leader_changes, faults_without_effect;
     json_t *faults; /* the number of faults of each kind */
-    json_t *causes, *warnings;
+    json_t *distinct_causes;
+    json_t *causes; /* This list has one entry for each failed expectation instead. */
+    json_t *warnings;
     json_t *untested; /* This maps each expectation to a reason, or to null once it was tested. */
     struct values values;
     json_t *candidates; /* This maps the place of each seed that may be reported to its result. */

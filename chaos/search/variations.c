@@ -180,7 +180,7 @@ static struct run_result run_variation(void *argument, uint64_t number)
     signals_catch(false);
     signals_die();
     if (code == 0)
-        single_run_as_child(&options);
+        single_run_as_child(&options, NULL);
     run_result_set_error(&refusal, error.message);
     return refusal;
 }

@@ -5,6 +5,7 @@
 
 #include "chaos/experiment/expect/type.h"
 #include "chaos/verdict/suspect.h"
+#include "proxy/base/json_text.h"
 #include "proxy/base/monotonic.h"
 
 #define CRASH_NS                                                                                   \
@@ -12,6 +13,7 @@
 
 /* A violation can only be explained by one that is listed earlier, or by one of its own class. */
 enum harm { HARM_CRASH, HARM_SAFETY, HARM_LOG, HARM_LIVENESS };
+static const char *const harm_names[] = {"crash", "safety", "log", "liveness"};
 
 static enum harm classify(const struct result_expectation *item)
 {
@@ -24,7 +26,8 @@ static enum harm classify(const struct result_expectation *item)
     return is_safety && !(item->dependencies & TEST_CHECK) ? HARM_SAFETY : HARM_LIVENESS;
 }
 
-bool causes_is_anonymous(const struct result_violation *violation)
+/* Returns whether the violation has nothing but its expectation to tell it from others. */
+static bool is_anonymous(const struct result_violation *violation)
 {
     return !violation->kind.length && !violation->status && !violation->signature.length;
 }
@@ -64,8 +67,8 @@ static bool leads_better(const struct result_expectation *a, const struct result
 {
     if (classify(a) != classify(b))
         return classify(a) < classify(b);
-    if (causes_is_anonymous(&a->violation) != causes_is_anonymous(&b->violation))
-        return causes_is_anonymous(&b->violation);
+    if (is_anonymous(&a->violation) != is_anonymous(&b->violation))
+        return is_anonymous(&b->violation);
     if (time_of(a) != time_of(b))
         return time_of(a) < time_of(b);
     if ((a->subject == SUBJECT_CRASH) != (b->subject == SUBJECT_CRASH))
@@ -95,4 +98,79 @@ const struct result_expectation *causes_find_first(const struct run_result *resu
             first = item;
     }
     return first;
+}
+
+/* ---- the causes of a search ------------------------------------------------------------------ */
+
+void causes_describe(const struct result_expectation *lead, json_t *cause)
+{
+    json_object_set_new(cause, "class", json_string(harm_names[classify(lead)]));
+    json_object_set_new(cause, "violation", result_violation_encode(&lead->violation));
+}
+
+static bool is_led_by(const struct run_result *result, const struct result_expectation *item,
+                      const struct result_expectation *lead)
+{
+    return item->verdict == CHECK_FAIL && causes_find_lead(result, item) == lead;
+}
+
+void causes_count_expectations(const struct run_result *result,
+                               const struct result_expectation *lead, json_t *cause)
+{
+    if (!json_object_get(cause, "expectations"))
+        json_object_set_new(cause, "expectations", json_object());
+    json_t *counts = json_object_get(cause, "expectations");
+    for (size_t i = 0; i < result->expectation_count; i++) {
+        const char *text = text_get(&result->expectations[i].text);
+        if (is_led_by(result, &result->expectations[i], lead))
+            json_object_set_new(
+                counts, text, json_integer(json_integer_value(json_object_get(counts, text)) + 1));
+    }
+}
+
+static bool shares_expectation(const json_t *cause, const struct run_result *result,
+                               const struct result_expectation *lead)
+{
+    for (size_t i = 0; i < result->expectation_count; i++) {
+        const struct result_expectation *item = &result->expectations[i];
+        if (is_led_by(result, item, lead) && classify(item) == classify(lead) &&
+            json_object_get(json_object_get(cause, "expectations"), text_get(&item->text)))
+            return true;
+    }
+    return false;
+}
+
+/* Earlier releases logged a violation only for the first seeds that failed an expectation. */
+static bool has_cause(const json_t *cause, const struct run_result *result,
+                      const struct result_expectation *lead)
+{
+    const json_t *known = json_object_get(cause, "violation");
+    const struct result_violation *own = &lead->violation;
+    if (!known || !lead->has_violation)
+        return known && shares_expectation(cause, result, lead);
+    if (json_integer_value(json_object_get(known, "status")) != own->status ||
+        strcmp(json_text_at(known, "kind"), text_get(&own->kind)) != 0 ||
+        strcmp(json_text_at(known, "signature"), text_get(&own->signature)) != 0 ||
+        strcmp(json_text_at(cause, "class"), harm_names[classify(lead)]) != 0)
+        return false;
+    return !is_anonymous(own) || shares_expectation(cause, result, lead);
+}
+
+json_t *causes_find_known(const json_t *known, const struct run_result *result,
+                          const struct result_expectation *lead)
+{
+    for (size_t i = 0; i < json_array_size(known); i++)
+        if (has_cause(json_array_get(known, i), result, lead))
+            return json_array_get(known, i);
+    return NULL;
+}
+
+bool causes_are_known(const json_t *known, const struct run_result *result)
+{
+    for (size_t i = 0; i < result->expectation_count; i++) {
+        const struct result_expectation *item = &result->expectations[i];
+        if (is_led_by(result, item, item) && !causes_find_known(known, result, item))
+            return false;
+    }
+    return causes_find_first(result) != NULL;
 }

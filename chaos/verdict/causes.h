@@ -21,7 +21,19 @@ const struct result_expectation *causes_find_lead(const struct run_result *resul
 /* Returns the earliest lead, which is where to look first, or NULL if nothing has failed. */
 const struct result_expectation *causes_find_first(const struct run_result *result);
 
-/* Returns whether the violation has nothing but its expectation to tell it from others. */
-bool causes_is_anonymous(const struct result_violation *violation);
+/* A search keeps the causes of its seeds as a list of JSON objects, which is `known` here. Two
+ * leads have the same cause if their kinds, exit statuses and signatures are equal. If they have
+ * none of these, their causes must be of the same class, and share an expectation of that class. */
+
+/* Adds the members that identify the cause of a lead to a new entry of such a list. */
+void causes_describe(const struct result_expectation *lead, json_t *cause);
+/* Counts one more seed in the entry's `expectations`, for each one that this lead stands for. */
+void causes_count_expectations(const struct run_result *result,
+                               const struct result_expectation *lead, json_t *cause);
+/* Returns the entry for the cause of a lead, or NULL. */
+json_t *causes_find_known(const json_t *known, const struct run_result *result,
+                          const struct result_expectation *lead);
+/* Returns whether the run has failed, and only with known causes. `known` may be NULL. */
+bool causes_are_known(const json_t *known, const struct run_result *result);
 
 #endif

@@ -199,6 +199,12 @@ static json_t *encode_fields(const struct field *field, const void *from, json_t
     return object;
 }
 
+json_t *result_violation_encode(const struct result_violation *violation)
+{
+    return encode_fields(violation_fields, &(struct result_expectation){.violation = *violation},
+                         json_object());
+}
+
 static json_t *encode_details(const struct run_result *result)
 {
     json_t *expectations = json_array(), *suspects = json_array();
@@ -207,7 +213,7 @@ static json_t *encode_details(const struct run_result *result)
         json_t *details = encode_fields(expectation_detail_fields, item, json_object());
         if (!item->has_violation && (item->doubts_client || item->needs_baseline))
             json_object_set_new(details, "possible_violation",
-                                encode_fields(violation_fields, item, json_object()));
+                                result_violation_encode(&item->violation));
         json_array_append_new(expectations, details);
     }
     for (size_t i = 0; i < result->suspect_count; i++)
@@ -222,7 +228,7 @@ static json_t *encode_violation(const struct run_result *result,
                                 const struct result_expectation *item)
 {
     const struct result_expectation *lead = causes_find_lead(result, item);
-    json_t *object = encode_fields(violation_fields, item, json_object());
+    json_t *object = result_violation_encode(&item->violation);
     json_object_set_new(object, "follows_from",
                         lead == item ? json_null()
                                      : encode_text(text_get(&lead->text), lead->text.length));

@@ -24,6 +24,8 @@ struct result_violation { /* See struct check_violation. */
     bool is_covered;
 };
 struct result_violation result_violation_copy(const struct result_violation *violation);
+/* Returns a new object. */
+json_t *result_violation_encode(const struct result_violation *violation);
 void result_violation_free(struct result_violation *violation);
 
 struct result_expectation {

@@ -2,6 +2,7 @@
 
 #include <stdlib.h>
 
+#include "chaos/verdict/causes.h"
 #include "chaos/verdict/regression.h"
 #include "chaos/verdict/stalls.h"
 #include "chaos/verdict/verdict.h"
@@ -103,7 +104,8 @@ static bool is_needed(const struct verdict_runs *runs, enum run_purpose purpose,
     case RUN_WITHOUT_STALLS:
         return verdict_find_stall_effect(result) != NULL;
     case RUN_REPEAT:
-        return result->record && !result->repeatable && verdict_of_run(result) == VERDICT_FAIL;
+        return result->record && !result->repeatable && verdict_of_run(result) == VERDICT_FAIL &&
+               !causes_are_known(plan->known_causes, result);
     case RUN_CONTROL:
         return needs_control(plan, result);
     case RUN_BARE_CONTROL:

@@ -34,6 +34,7 @@ struct verdict_plan {
     bool is_legacy;     /* The file does not state whether its run has failed. */
     unsigned variations;
     struct experiment_failure recorded;
+    const json_t *known_causes; /* A search has seen these already (causes.h). It may be NULL. */
     const char *required; /* If this is set, the variations have to test no other expectation. */
 };
 

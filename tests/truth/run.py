@@ -2,6 +2,7 @@
 import argparse
 import collections
 import fnmatch
+import json
 import os
 import shutil
 import socket
@@ -98,6 +99,7 @@ class Trial:
             right = oracle.with_named_failure(runs[0], own)
         self.demand('the verdict', verdict, right)
         self.check_report(runs)
+        self.check_violations()
         sentence = table.EXPECTATIONS[self.cell.expectation].sentence
         if way in table.WITH_KNOWN_LOG and own == {FAIL} and sentence not in self.output:
             kind = Overloaded if 'overload' in self.output else WrongVerdict
@@ -151,6 +153,15 @@ class Trial:
         required = set(map(oracle.required_text, runs)) - {''}
         for missing in (each for each in required if each not in text):
             raise WrongVerdict(f'the report does not mention {missing}')
+
+    def check_violations(self) -> None:
+        for path in self.directory.glob('out/**/journal.json'):
+            journal = json.loads(path.read_text())
+            for item in journal['verdict']['expectations']:
+                if item['verdict'] == 'fail' and not (
+                        item['violation']['time_ns'] and
+                        item['violation']['node'] in journal['experiment']['nodes']):
+                    raise WrongVerdict(f'"{item["expectation"]}" fails without a time or a node')
 
     def check_shrinking(self, verdict):
         status, runs = self.sever('shrink', 'out', '--time', '16s', '--jobs', '1', as_planned=False)

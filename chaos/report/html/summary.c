@@ -9,6 +9,26 @@ static json_int_t number_at(const json_t *object, const char *key)
     return json_integer_value(json_object_get(object, key));
 }
 
+/* Says where the first seed of a failure has failed, and what else the failure has broken. */
+static void append_violation(struct text *out, const json_t *cause)
+{
+    const json_t *violation = json_object_get(cause, "violation"), *count;
+    const char *expectation;
+    if (*json_text_at(violation, "node")) {
+        text_append(out, "<br>In seed %lld, the failure is at %.2f s",
+                    json_integer_value(json_array_get(json_object_get(cause, "seeds"), 0)),
+                    html_seconds(violation, "time_ns"));
+        html_append_between(out, " on ", json_text_at(violation, "node"), ".");
+    }
+    json_object_foreach(json_object_get(cause, "expectations"), expectation, count)
+    {
+        if (strcmp(expectation, json_text_at(cause, "cause")) == 0)
+            continue;
+        text_append(out, "<br>In %lld of these seeds, ", json_integer_value(count));
+        html_append_between(out, "<b>", expectation, "</b> fails too.");
+    }
+}
+
 static void append_cause(struct text *out, const json_t *cause, const json_t *links)
 {
     const json_t *seeds = json_object_get(cause, "seeds");
@@ -19,6 +39,7 @@ static void append_cause(struct text *out, const json_t *cause, const json_t *li
     text_append(out, " in %lld seed%s</td>", count, count == 1 ? "" : "s");
     html_append_between(out, "<td><b>", json_text_at(cause, "cause"), "</b><br>");
     html_append_between(out, "", json_text_at(cause, "summary"), "");
+    append_violation(out, cause);
     json_object_foreach(shared, name, value)
     {
         html_append_between(out, "<br>All of these seeds have <code>", name, "=");
@@ -39,7 +60,9 @@ static void append_cause(struct text *out, const json_t *cause, const json_t *li
 void html_append_causes(struct text *out, const json_t *totals, const json_t *links)
 {
     static const char *const order[] = {"fail", "cannot run", "unknown"};
-    const json_t *causes = json_object_get(totals, "causes"), *item;
+    const json_t *causes = json_object_get(totals, "distinct_causes")
+                               ?: json_object_get(totals, "causes"),
+                 *item;
     json_t *untested = json_object_get(totals, "untested");
     const char *expectation;
     if (json_array_size(causes)) {
