@@ -99,38 +99,6 @@ json_t *power_losses_read(int directory_fd, uint64_t origin_ns)
 
 /* ---- finding --------------------------------------------------------------------------------- */
 
-json_t *power_losses_find(const json_t *losses, const char *node, int64_t until_ns)
-{
-    for (size_t i = json_array_size(losses); i-- > 0;) {
-        json_t *loss = json_array_get(losses, i);
-        if (time_of(loss) <= until_ns && (!*node || strcmp(node, string_of(loss, "node")) == 0))
-            return loss;
-    }
-    return NULL;
-}
-
-json_t *power_losses_find_guilty(const json_t *losses, const json_t *verdict,
-                                 const json_t **expectation)
-{
-    json_t *guilty = NULL, *item;
-    int64_t first_ns = INT64_MAX;
-    size_t i;
-    json_array_foreach(json_object_get(verdict, "expectations"), i, item)
-    {
-        const json_t *violation = json_object_get(item, "violation");
-        json_t *loss = power_losses_find(losses, string_of(violation, "node"), time_of(violation));
-        if (!violation || !loss || time_of(violation) >= first_ns)
-            continue;
-        guilty = loss;
-        first_ns = time_of(violation);
-        if (expectation)
-            *expectation = item;
-    }
-    return guilty;
-}
-
-/* ---- describing ------------------------------------------------------------------------------ */
-
 /* The most suspicious comes first. Programs expect to lose the unsynced end of a file, but rarely
  * expect damage to what they had synced before. */
 enum suspicion { TORN_IN_PLACE, NAME_UNDONE, TORN, LOST_IN_PLACE, LOST, KEPT, HARMLESS };
@@ -147,35 +115,86 @@ static enum suspicion suspect(const json_t *operation)
     return is_torn ? TORN : LOST;
 }
 
+static enum suspicion suspect_loss(const json_t *loss)
+{
+    enum suspicion most = HARMLESS;
+    const json_t *operation;
+    size_t i;
+    json_array_foreach(json_object_get(loss, "operations"), i, operation)
+    {
+        most = suspect(operation) < most ? suspect(operation) : most;
+    }
+    return most;
+}
+
+json_t *power_losses_find(const json_t *losses, const char *node, int64_t until_ns)
+{
+    for (size_t i = json_array_size(losses); i-- > 0;) {
+        json_t *loss = json_array_get(losses, i);
+        if (time_of(loss) <= until_ns && (!*node || strcmp(node, string_of(loss, "node")) == 0))
+            return loss;
+    }
+    return NULL;
+}
+
+/* A power loss that interrupts a recovery must not hide the one that has done the damage. */
+json_t *power_losses_find_suspect(const json_t *losses, const char *node, int64_t until_ns)
+{
+    json_t *found = power_losses_find(losses, node, until_ns), *loss = found;
+    while (json_is_false(json_object_get(loss, "had_served")) &&
+           (loss = power_losses_find(losses, string_of(loss, "node"), time_of(loss) - 1)))
+        found = suspect_loss(loss) < suspect_loss(found) ? loss : found;
+    return found;
+}
+
+json_t *power_losses_find_guilty(const json_t *losses, const json_t *verdict,
+                                 const json_t **expectation)
+{
+    json_t *guilty = NULL, *item;
+    int64_t first_ns = INT64_MAX;
+    size_t i;
+    json_array_foreach(json_object_get(verdict, "expectations"), i, item)
+    {
+        const json_t *violation = json_object_get(item, "violation");
+        json_t *loss =
+            power_losses_find_suspect(losses, string_of(violation, "node"), time_of(violation));
+        if (!violation || !loss || *string_of(violation, "follows_from") ||
+            time_of(violation) >= first_ns)
+            continue;
+        guilty = loss;
+        first_ns = time_of(violation);
+        if (expectation)
+            *expectation = item;
+    }
+    return guilty;
+}
+
+/* ---- describing ------------------------------------------------------------------------------ */
+
 static double seconds_of(const json_t *object)
 {
     return (double)time_of(object) / 1e9;
 }
 
+/* Of equally suspicious operations, the latest comes first, because it usually refers to others. */
 bool power_loss_append_brief(const json_t *loss, struct text *out)
 {
-    const json_t *operations = json_object_get(loss, "operations"), *operation;
-    size_t i, unsynced = 0, shown = 0;
-    bool has_taken = false;
-    json_array_foreach(operations, i, operation)
-    {
-        unsynced += suspect(operation) != HARMLESS;
-        has_taken |= suspect(operation) < KEPT;
-    }
-    if (!has_taken)
+    const json_t *operations = json_object_get(loss, "operations");
+    size_t count = 0;
+    if (suspect_loss(loss) >= KEPT)
         return false;
-    plain_append_line(out, "  The last power loss of %s before the failure, at %.3f s, did this:",
+    plain_append_line(out, "  The suspected power loss, on %s at %.3f s, did this:",
                       string_of(loss, "node"), seconds_of(loss));
     for (enum suspicion level = 0; level < HARMLESS; level++) {
-        json_array_foreach(operations, i, operation)
-        {
-            if (suspect(operation) == level && shown++ < BRIEF_MAX)
+        for (size_t i = json_array_size(operations); i-- > 0;) {
+            const json_t *operation = json_array_get(operations, i);
+            if (suspect(operation) == level && count++ < BRIEF_MAX)
                 plain_append_line(out, "    %s: %s", string_of(operation, "fate"),
                                   string_of(operation, "text"));
         }
     }
-    if (unsynced > BRIEF_MAX)
-        text_append(out, "    The report lists %zu more.\n", unsynced - BRIEF_MAX);
+    if (count > BRIEF_MAX)
+        text_append(out, "    The report lists %zu more.\n", count - BRIEF_MAX);
     return true;
 }
 

@@ -13,14 +13,16 @@
 json_t *power_losses_read(int directory_fd, uint64_t origin_ns);
 /* Returns the last power loss up to this time, or NULL. An empty name stands for every node. */
 json_t *power_losses_find(const json_t *losses, const char *node, int64_t until_ns);
-/* Returns the last power loss of a violation's node before that violation, or NULL. Of the
- * violations in the verdict that have one, the earliest decides. Unless `expectation` is NULL, it
- * is set to the one that was violated. */
+/* Works like power_losses_find. But if the node has lost power several times without serving in
+ * between, this returns the one of those losses that did the most suspicious damage. */
+json_t *power_losses_find_suspect(const json_t *losses, const char *node, int64_t until_ns);
+/* Returns the suspect for the earliest cause in the verdict that has one, or NULL. Unless
+ * `expectation` is NULL, it is set to the one that was violated. */
 json_t *power_losses_find_guilty(const json_t *losses, const json_t *verdict,
                                  const json_t **expectation);
 
 /* Appends a few indented lines with the operations that most likely matter. It appends nothing and
- * returns false if the loss has taken nothing. */
+ * returns false if the loss is NULL or has taken nothing. */
 bool power_loss_append_brief(const json_t *loss, struct text *out);
 /* Appends one line for each operation. */
 void power_loss_append_all(const json_t *loss, struct text *out);

@@ -6,7 +6,9 @@
 #include "chaos/experiment/type.h"
 #include "chaos/experiment/variables.h"
 #include "chaos/nemesis/cluster.h"
+#include "chaos/report/power_losses.h"
 #include "chaos/report/report.h"
+#include "chaos/verdict/causes.h"
 #include "chaos/verdict/failover.h"
 #include "chaos/verdict/input.h"
 #include "chaos/verdict/shortfalls.h"
@@ -313,6 +315,25 @@ json_t *report_drawn_values(const struct experiment *experiment, uint64_t seed)
     return places;
 }
 
+/* Each cause of a failure gets a few lines about the power loss that may explain it. */
+static void describe_power_losses(const struct report *report, struct run_result *result)
+{
+    if (!report->directory || !causes_find_first(result))
+        return;
+    json_t *losses = power_losses_read(report->directory_fd, report->observed.start_ns);
+    for (size_t i = 0; i < result->expectation_count; i++) {
+        struct result_expectation *item = &result->expectations[i];
+        if (!item->has_violation || causes_find_lead(result, item) != item)
+            continue;
+        const json_t *loss = power_losses_find_suspect(losses, text_get(&item->violation.node),
+                                                       item->violation.time_ns);
+        if (power_loss_append_brief(loss, &item->log) && result->is_virtual)
+            text_append(&item->log,
+                        "  'sever debug --export' saves the files from before and after it.\n");
+    }
+    json_decref(losses);
+}
+
 struct run_result report_result(const struct report *report)
 {
     const struct observations *observed = &report->observed;
@@ -358,6 +379,7 @@ struct run_result report_result(const struct report *report)
     add_facts(report, &result);
     verdict_discount_broken(&result);
     verdict_blame_stalls(observed, &result);
+    describe_power_losses(report, &result);
     result.drawn = report_drawn_values(report->experiment, result.seed);
     return result;
 }

@@ -140,6 +140,22 @@ test('the journal of an earlier release still shows its steps and its minority',
   assert.equal(await page.locator('[data-node=""] .fault').count(), 2);
 });
 
+test('what a power loss took is listed, and is merged into the log', async () => {
+  const page = await rebuild('power', (journal) => {
+    const loss = (node: string, ns: number) => {
+      const time_ns = Number(journal.history_origin_ns) + ns;
+      const operations = [{time_ns, operation: 'remove', path: MARKUP, fate: 'lost'}];
+      return `${JSON.stringify({node, time_ns, summary: node, operations})}\n`;
+    };
+    writeFileSync(join(directory, 'power/power-losses.jsonl'),
+      ['n1', 'n2', 'n3'].map((node) => loss(node, 1e9)).join('') + loss('n1', 99e9));
+  });
+  assert.equal(await page.locator('.loss').count(), 4);
+  assert.match(await page.locator('.loss[open] .taken').innerText(), /^1\.0000 s\s+lost\s+remove/);
+  await page.getByLabel('Source').selectOption('n2 disk');
+  assert.equal(await page.locator('.rows .event span').innerText(), `lost: remove ${MARKUP}`);
+});
+
 test('a search shows its causes and its shrunk experiment', async () => {
   sever(1, 'sim', SPLIT, '--search', '2', '--keep-going', '--jobs', '1', '--out', 'found', ...BUG);
   assert.match(readFileSync(join(directory, 'found/junit.xml'), 'utf8'), /found\/shrunk\.yaml/);

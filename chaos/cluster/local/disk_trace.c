@@ -60,6 +60,7 @@ static json_t *encode_loss(const struct traced_loss *loss)
     set_number(object, "time_ns", loss->time_ns);
     set_number(object, "before_ns", loss->before_ns);
     set_number(object, "after_ns", loss->after_ns);
+    json_object_set_new(object, "had_served", json_boolean(loss->had_served));
     set_text(object, "summary", text_get(&summary));
     set_number(object, "omitted", loss->trace->omitted);
     for (size_t i = 0; i < loss->trace->count; i++)

@@ -11,6 +11,7 @@ struct traced_loss {
     uint64_t time_ns;   /* The node's processes were stopped then. */
     uint64_t before_ns; /* The disk still had all its data then. */
     uint64_t after_ns;  /* The disk was mounted again then, and the node was still down. */
+    bool had_served;    /* The node had served since its previous power loss. */
     const struct disk_effect *effect;
     const struct disk_trace *trace;
 };

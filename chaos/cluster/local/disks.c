@@ -351,6 +351,7 @@ void cluster_note_serving(struct real_cluster *cluster, size_t i, bool serves)
         disk->started_ns = wall_now_ns();
     disk->has_restarted = disk->has_lost_power;
     disk->serves = serves;
+    disk->has_served |= serves;
     disk->is_off = false;
     disk->serving_ns = serves ? wall_now_ns() : disk->serving_ns;
     disk->recent_marks = serves ? 0 : disk->recent_marks;
@@ -578,12 +579,14 @@ int cluster_complete_power_off(struct real_cluster *cluster, size_t i,
     struct traced_loss loss = {.node = cluster_node_name(cluster, i),
                                .time_ns = disk->power_lost_ns,
                                .before_ns = monotonic_now_ns(),
+                               .had_served = disk->has_served,
                                .effect = &response.effect,
                                .trace = &trace};
     read_usage(disk); /* `sever debug` needs a system call at which it can stop before the loss. */
     if (code < 0 || (code = inject(cluster, i, &own, &response, error)) < 0)
         return code;
     await_trace(disk, &trace);
+    disk->has_served = false;
     disk->applied_loss_ns = disk->power_lost_ns;
     disk->affected_before += response.effect.counters.affected;
     text_append(&outcome->evidence, "%s ", cluster_node_name(cluster, i));

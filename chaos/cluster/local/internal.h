@@ -35,6 +35,7 @@ struct cluster_disk {
     size_t data_time_count;
     bool has_restarted;  /* The node was started again after a power loss. */
     bool has_lost_power; /* This is true from the first power loss on. */
+    bool has_served;     /* The node has served since its last power loss. */
     bool has_synced;     /* The node has asked for a sync while it was serving. */
     uint64_t read_marks; /* See disks.c. */
     /* recent_marks identifies the files damaged since the node last served. */

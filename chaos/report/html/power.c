@@ -58,7 +58,7 @@ void html_append_guilty_loss(const struct html_report *html)
     {
         if (!is_guilty(loss))
             continue;
-        begin_section(html->out, "The node's last power loss before the failure");
+        begin_section(html->out, "The suspected power loss");
         append_loss(html->out, loss);
         text_append(html->out, "</section>\n");
     }

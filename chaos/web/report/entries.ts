@@ -1,4 +1,4 @@
-// Merges the report's logs, events and counterexample into one list in the order of time.
+// Merges the report's logs, events, disk operations and counterexample in the order of time.
 import {all, one} from 'chaos/web/shared/dom';
 
 export interface Entry {
@@ -30,6 +30,15 @@ function readLog(log: HTMLElement): Entry[] {
   });
 }
 
+/** The operations that a power loss has taken stand out like events. */
+function readLoss(loss: HTMLElement): Entry[] {
+  return all<HTMLTableRowElement>('tr', loss).map(({dataset, cells, className}): Entry => ({
+    at: Number(dataset.time), source: `${loss.dataset.node ?? ''} disk`,
+    text: `${cells[1].textContent ?? ''}: ${cells[2].textContent ?? ''}`,
+    kind: className === 'taken' ? 'event' : 'line',
+  }));
+}
+
 export function readEntries(): Entry[] {
   const events = all<HTMLTableRowElement>('.events tr').map((row): Entry => ({
     at: Number(row.dataset.at), source: 'Sever', text: row.cells[1].textContent ?? '',
@@ -39,7 +48,8 @@ export function readEntries(): Entry[] {
     at: Number(operation.dataset.end), source: 'Sever',
     text: operation.firstChild?.textContent ?? '', kind: 'evidence',
   }));
-  return [...events, ...all('.log').flatMap(readLog), ...evidence]
+  return [...events, ...all('.log').flatMap(readLog), ...all('.loss').flatMap(readLoss),
+    ...evidence]
     .sort((a, b) => a.at === b.at ? 0 : a.at - b.at);
 }
 

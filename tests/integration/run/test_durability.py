@@ -1,6 +1,7 @@
 """Checks that power losses expose each mistake of durability_stores.py, and blame no twin.
 
 `test_durability.py DIRECTORY` tries ten seeds of random faults instead, for make bench-power."""
+import json
 import os
 import re
 import subprocess
@@ -142,6 +143,48 @@ timeline:
         Path('out/journal.json').read_text()
     assert "sync('new')" in Path('out/n1/log').read_text()
     assert re.findall('class: "(.*?)"', Path('out/replay.yaml').read_text()) == ['new > .', 'n*']
+
+
+def test_a_failure_names_the_undone_rename():
+    faults = AWAIT_RESTARTS + '''duration: 500ms
+timeline: [{at: 0s, power-off: {node: n1, during: write, skip: 8}, for: 10ms}]
+'''
+    done = run(write_experiment('durability_of_rename', faults), 'out', 'mistake')
+    assert done.returncode == FAIL and '    lost: rename new to set\n' in done.stdout, done.stdout
+    assert re.search(r'(?s)<details class="loss"[^>]* open>.*<b>lost</b></td><td>rename new to set',
+                     Path('out/report.html').read_text())
+
+
+def test_a_torn_write_is_recorded_with_its_offset():
+    faults = AWAIT_RESTARTS + '''duration: 500ms
+timeline:
+  - {at: 0s, run: {node: n1, command: [sh, -c, "yes a | head -c 20480 >db; sync db;
+      yes b | dd of=db bs=8k seek=1 count=1 iflag=fullblock conv=notrunc"]}}
+  - {at: 200ms, power-off: {node: n1, torn: true, seed: 1, during: sync, skip: 40}, for: 10ms}
+'''
+    run(write_experiment('response_before_sync', faults), 'out', 'twin')
+    loss, = map(json.loads, Path('out/power-losses.jsonl').read_text().splitlines())
+    torn, = (operation for operation in loss['operations'] if operation['fate'] == 'torn')
+    assert (torn['path'], torn['offset'], torn['length']) == ('db', 8192, 8192)
+    assert torn['lost_sectors'] == Path('out/n1/data/db').read_bytes()[8192:16384].count(b'a') / 256
+    assert loss['operations'][-1]['fate'] == 'interrupted'
+    assert torn['time_ns'] < loss['time_ns'] < loss['before_ns'] < loss['after_ns']
+
+
+def test_most_seeds_and_their_replays_keep_the_files_of_the_first_start():
+    faults = 'duration: 1s\nnemesis: {faults: [power-off], interval: 100ms, quiet: 300ms}\n'
+    path = Path(write_experiment('response_before_sync', faults))
+    wrapper = """sh, -c, 'test -e id || seq 9999 >id; sync .; exec "$@"', sh, """
+    path.write_text(path.read_text().replace('command: [', 'command: [' + wrapper))
+
+    def keeps_id(file, out, *options):
+        run(file, out, 'twin', '--variations=0', *options)
+        assert Path(out, 'power-losses.jsonl').exists()
+        return Path(out, 'n1/data/id').read_text().split() == list(map(str, range(1, 10000)))
+
+    assert keeps_id(path, 'synced', '--seed=1')
+    assert keeps_id('synced/replay.yaml', 'replayed', '--seed=3')
+    assert not keeps_id(path, 'unsynced', '--seed=3')
 
 
 def test_the_page_shows_an_aimed_fault_after_its_wait():

@@ -75,6 +75,20 @@ static void the_earliest_violation_after_a_loss_decides(void **state)
     json_decref(verdict);
 }
 
+static void a_loss_during_the_recovery_does_not_hide_a_worse_one(void **state)
+{
+    (void)state;
+    json_t *all = json_deep_copy(losses);
+    json_t *later =
+        json_pack("{s:s, s:I, s:b, s:[{s:s}]}", "node", "n1", "time_ns", (json_int_t)3000000000,
+                  "had_served", false, "operations", "fate", "lost");
+    json_array_append_new(all, later);
+    assert_ptr_equal(power_losses_find_suspect(all, "n1", INT64_MAX), json_array_get(all, 2));
+    json_object_set_new(later, "had_served", json_true());
+    assert_ptr_equal(power_losses_find_suspect(all, "n1", INT64_MAX), later);
+    json_decref(all);
+}
+
 static void the_brief_form_begins_with_the_most_suspicious_operations(void **state)
 {
     (void)state;
@@ -83,11 +97,11 @@ static void the_brief_form_begins_with_the_most_suspicious_operations(void **sta
     assert_true(power_loss_append_brief(json_array_get(losses, 2), &text));
     assert_string_equal(
         text_get(&text),
-        "  The last power loss of n1 before the failure, at 2.000 s, did this:\n"
+        "  The suspected power loss, on n1 at 2.000 s, did this:\n"
         "    torn: overwrite 8 bytes at offset 4 of db (2 of 3 changed sectors lost)\n"
         "    lost: rename a to b\\x1b\n"
-        "    lost: write 8 bytes at offset 0 of db in 2 writes\n"
         "    lost: write 8 bytes at offset 2 of db\n"
+        "    lost: write 8 bytes at offset 0 of db in 2 writes\n"
         "    The report lists 1 more.\n");
     text_clear(&text);
     power_loss_append_all(json_array_get(losses, 2), &text);
@@ -101,6 +115,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(the_last_loss_of_the_node_is_found),
         cmocka_unit_test(the_earliest_violation_after_a_loss_decides),
+        cmocka_unit_test(a_loss_during_the_recovery_does_not_hide_a_worse_one),
         cmocka_unit_test(the_brief_form_begins_with_the_most_suspicious_operations),
     };
     return cmocka_run_group_tests_name("power losses", tests, set_up, tear_down);
