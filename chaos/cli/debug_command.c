@@ -4,6 +4,7 @@
 
 #include "chaos/cli/commands.h"
 #include "chaos/debug/debug.h"
+#include "chaos/debug/export.h"
 #include "chaos/terminal/signals.h"
 #include "chaos/terminal/terminal.h"
 
@@ -18,6 +19,8 @@ static const struct option_row rows[] = {
      AT(keeps_running)},
     {"--capture", "FILE", "write the packets of the whole run, or of --node, as pcapng",
      option_read_nonempty, AT(capture)},
+    {"--export", "DIR", "save a node's files from just before and just after a power loss",
+     option_read_nonempty, AT(export_to)},
     {"--out", "DIR", "keep $SEVER_OUT and the core file here (default: sever-results/debug)",
      option_read_nonempty, AT(out)},
     {"--json", NULL, "start no shell, and describe the moment and the files as JSON",
@@ -41,6 +44,10 @@ static const struct command_line line = {
 static int check_options(const struct debug_options *options, struct error *error)
 {
     bool needs_session = options->command.count || options->keeps_running;
+    if (options->export_to && (needs_session || options->capture || options->out || options->json))
+        return error_set_at(error, -EINVAL, "--export",
+                            "an export takes only --node, --at and --quiet: omit the other "
+                            "options and the command");
     if (options->capture && (needs_session || options->has_at))
         return error_set_at(error, -EINVAL, "--capture",
                             "a capture covers the whole run without stopping it: omit --at, "
@@ -67,7 +74,7 @@ int cli_debug(int argc, char **argv)
     if ((code = check_options(&options, &error)) < 0 || (code = signals_open(&error)) < 0)
         return command_stop(&line, code, &error);
     signals_catch(true);
-    code = debug_run(&options, code, &error);
+    code = (options.export_to ? export_run : debug_run)(&options, code, &error);
     signals_catch(false);
     signals_close();
     signals_die();

@@ -5,6 +5,7 @@
 
 #include "chaos/cli/commands.h"
 #include "chaos/debug/agent.h"
+#include "chaos/debug/export.h"
 #include "chaos/driver/driver.h"
 #include "chaos/driver/external/answer.h"
 #include "chaos/report/report.h"
@@ -96,6 +97,8 @@ int main(int argc, char **argv)
         return run_guest_main();
     if (strcmp(argv[1], AGENT_COMMAND) == 0)
         return agent_main();
+    if (strcmp(argv[1], EXPORT_COMMAND) == 0 && argc == 4)
+        return export_files_main(argv[2], argv[3]);
     driver_take_login();
     if (strcmp(argv[1], "--version") == 0) {
         printf("sever %s\n", version_with_commit);

@@ -24,7 +24,7 @@
 #include "chaos/experiment/template.h"
 
 struct debug_options { /* The strings are borrowed, and all but the first may be NULL. */
-    const char *directory, *node, *capture, *out;
+    const char *directory, *node, *capture, *export_to, *out;
     struct experiment_words command;
     uint64_t at_ns; /* as in the event log */
     bool has_at, keeps_running, json, quiet;

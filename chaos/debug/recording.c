@@ -74,7 +74,10 @@ static int make_directory(struct recording *recording, const struct debug_option
     if (captures_inside || is_within(options->out ?: DIRECTORY_FRESH, options->directory))
         return error_set(error, -EINVAL,
                          "the recorded run must stay unchanged: give %s a path outside %s",
-                         captures_inside ? "--capture" : "--out", options->directory);
+                         captures_inside      ? "--capture"
+                         : options->export_to ? "--export"
+                                              : "--out",
+                         options->directory);
     recording->keeps_directory = options->out && access(options->out, F_OK) == 0;
     context->directory_fd =
         directory_make(options->out, "debug", &context->directory, &context->absolute, error);

@@ -54,7 +54,20 @@ static int copy_entry(const FTSENT *entry, const char *to)
     return code;
 }
 
-int tree_copy(const char *from, const char *to, const char *skipped)
+/* Returns whether `to` exists. Only a directory can then get the contents of another one. */
+static bool keep_existing(FTS *walk, FTSENT *entry, const char *to)
+{
+    struct stat status;
+    if (lstat(to, &status) < 0)
+        return false;
+    if (!S_ISDIR(status.st_mode))
+        fts_set(walk, entry, FTS_SKIP);
+    else if (entry->fts_level == FTS_ROOTLEVEL)
+        chmod(to, (entry->fts_statp->st_mode & ACCESSPERMS) | S_IRWXU);
+    return true;
+}
+
+static int copy_tree(const char *from, const char *to, const char *skipped, bool merges)
 {
     FTS *walk =
         fts_open((char *[]){(char *)(uintptr_t)from, NULL}, FTS_PHYSICAL | FTS_NOCHDIR, NULL);
@@ -68,6 +81,8 @@ int tree_copy(const char *from, const char *to, const char *skipped)
             fts_set(walk, entry, FTS_SKIP);
         text_clear(&path);
         text_append(&path, "%s%s", to, entry->fts_path + strlen(from));
+        if (merges && keep_existing(walk, entry, text_get(&path)))
+            continue;
         bytes += (uint64_t)entry->fts_statp->st_size;
         code = ++entries > ENTRIES_MAX || bytes > BYTES_MAX ? -EFBIG
                                                             : copy_entry(entry, text_get(&path));
@@ -76,4 +91,14 @@ int tree_copy(const char *from, const char *to, const char *skipped)
         fts_close(walk);
     text_free(&path);
     return code;
+}
+
+int tree_copy(const char *from, const char *to, const char *skipped)
+{
+    return copy_tree(from, to, skipped, false);
+}
+
+int tree_merge(const char *from, const char *to)
+{
+    return copy_tree(from, to, "", true);
 }

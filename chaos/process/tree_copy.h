@@ -7,5 +7,7 @@
  * contents of the directory `skipped`. Returns 0 or -errno, which is -EFBIG for too large a
  * tree. */
 int tree_copy(const char *from, const char *to, const char *skipped);
+/* Works like tree_copy, but `to` may exist, and keeps the files that it has. */
+int tree_merge(const char *from, const char *to);
 
 #endif

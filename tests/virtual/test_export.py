@@ -1,0 +1,103 @@
+"""Tests `sever debug --export` on real guests."""
+import json
+import subprocess
+import sys
+from pathlib import Path
+
+from fixture import PATH, SEVER, TIMEOUT_S, GuestTest, write
+
+sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "lib"))
+import oci  # noqa: E402
+
+# This program overwrites its only block in place. Its second thread keeps the directory locked once
+# the disk has stopped.
+STORE = r"""
+#include <fcntl.h>
+#include <pthread.h>
+#include <stdio.h>
+#include <string.h>
+#include <unistd.h>
+char block[8192];
+void *churn(void *unused)
+{
+    for (;; usleep(1000))
+        close(creat("scratch", 0600)), unlink("scratch");
+}
+int main(int count, char **words)
+{
+    int fd = open("db", O_RDWR | O_CREAT, 0600);
+    pread(fd, block, sizeof(block), 4096);
+    if (memcmp(block, block + 1, sizeof(block) - 1))
+        return fputs("fatal: the block is damaged\n", stderr), 7;
+    if (count > 1)
+        return 0;
+    pthread_create(&(pthread_t){0}, NULL, churn, NULL);
+    for (;; usleep(50000)) {
+        memset(block, block[0] + 1, sizeof(block));
+        pwrite(fd, block, sizeof(block), 4096);
+        fsync(fd);
+    }
+}
+"""
+UNKNOWN = 3
+
+
+def contents(directory):
+    return {str(path.relative_to(directory)): path.read_bytes()
+            for path in directory.rglob("*") if path.is_file()}
+
+
+class Export(GuestTest):
+    def export(self, name, *words, status=0):
+        done = subprocess.run([SEVER, "debug", self.out, "--export", name, *words], cwd=self.top,
+                              env={"PATH": PATH, "SEVER_IMAGE_CACHE": self.top / "cache"},
+                              stdin=subprocess.DEVNULL, capture_output=True, text=True,
+                              timeout=2 * TIMEOUT_S)
+        self.assertEqual(done.returncode, status, done.stderr)
+        return " ".join(done.stderr.split())
+
+    def test_the_files_after_the_guilty_loss_fail_without_sever(self):
+        write(self.project / "store.c", STORE)
+        subprocess.run(["cc", "-w", "-o", "store", "store.c"], cwd=self.project, check=True)
+        torn = {"node": "n1", "torn": True, "seed": 1, "during": "sync", "class": "db"}
+        self.experiment({"at": "200ms", "power-off": "n1", "for": "100ms"},
+                        {"at": "500ms", "power-off": torn, "for": "100ms"},
+                        cluster={"network": "lab", "nodes": 1, "also": {"store": ["./store"]}})
+        self.assertIn("torn: overwrite 8192 bytes at offset 4096 of db", self.sever(status=1))
+        recorded = contents(self.out)
+
+        self.export("guilty")
+        self.export("first", "--node", "n1", "--at", "300ms")
+        for name, status in ("guilty/before", 0), ("guilty/after", 7), ("first/after", 0):
+            done = subprocess.run([self.project / "store", "check"], cwd=self.top / name)
+            self.assertEqual(done.returncode, status, name)
+        self.assertEqual((self.top / "guilty/after/db").read_bytes(), recorded["n1/data/db"])
+        self.assertRegex((self.top / "guilty/README.txt").read_text(),
+                         r"(?s)n1 lost power at 0\.5.*'no node crashes' then failed.*raftkv --id"
+                         r".*torn +overwrite 8192 bytes.*interrupted +sync db")
+        self.assertEqual(contents(self.out), recorded)
+
+        self.assertIn("choose a new or empty directory", self.export("guilty", status=2))
+        self.assertRegex(self.export("none", "--at", "100ms", status=2),
+                         r"no such power loss.*n1 at 0\.2\d*s, n1 at 0\.5")
+        self.assertFalse((self.top / "none").exists())
+
+    def test_an_image_gives_its_changed_files_under_their_paths(self):
+        oci.write(self.project / "layout", "app", oci.small())
+        script = ("test -e /data/log || { echo a >/data/log; sync; echo a >/etc/own; sync; "
+                  "(sleep 1; echo b >>/data/log) & }; exec httpd -f")
+        image = {"name": "oci:layout:app", "volumes": [{"path": "/data"}]}
+        write(self.project / "test.yaml", json.dumps({
+            "name": "test", "duration": "5s", "workload": {"command": ["sleep", "3"]},
+            "cluster": {"nodes": 1, "image": image, "ports": {"client": 80},
+                        "command": ["sh", "-ec", script]},
+            "timeline": [{"at": "2s", "power-off": "n1", "for": "100ms"}],
+            "expect": ["no node crashes"]}))
+        self.sever(status=UNKNOWN, env={"SEVER_IMAGE_CACHE": self.top / "cache"})
+        self.assertIn("no failure of this run follows", self.export("files", status=2))
+        self.export("files", "--node", "n1")
+        for name, log in ("before", b"a\nb\n"), ("after", b"a\n"):
+            files = contents(self.top / "files" / name)
+            self.assertEqual((files["data/log"], files["etc/own"]), (log, b"a\n"))
+        self.assertRegex((self.top / "files/README.txt").read_text(),
+                         "lost +write 2 bytes at offset 2 of data/log")
