@@ -29,6 +29,8 @@ class Project:
         home = os.environ["HOME"] if user == "root" else os.path.expanduser(f"~{user}")
         self.options = {"cwd": self.path, "user": user, "group": user, "extra_groups": [],
                         "env": {**os.environ, "HOME": home, "OF_THE_HOST": "1"}, "text": True}
+        if user != "root":
+            self.options["env"]["SEVER_IMAGE_TOOL"] = "skopeo"  # The machine may also have Podman.
 
     def run(self, *command, status=0):
         result = subprocess.run(command, capture_output=True, timeout=TIMEOUT_S, **self.options)
