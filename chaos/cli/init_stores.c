@@ -5,11 +5,12 @@
 #include <string.h>
 #include <strings.h>
 
+#include "chaos/cli/dockerfile.h"
 #include "chaos/cluster/node_settings.h"
 #include "chaos/experiment/document.h"
 #include "chaos/experiment/image.h"
 #include "chaos/experiment/type.h"
-#include "chaos/experiment/write.h"
+#include "proxy/base/text_file.h"
 
 #define HOST_CHARACTERS "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789_.-"
 
@@ -52,16 +53,42 @@ static const char *find_enabled(struct node_settings node, const struct document
     return found;
 }
 
-/* The image of a store also runs its clients, backups and scripts. */
-static bool runs_server(struct node_settings node, const struct document_node *programs)
+static const char *default_port_of(const struct document_node *system)
 {
-    const struct experiment_launch *launch = &node.cluster->launches[node.node];
+    const struct document_node *port = document_get(system, "port");
+    return port->count ? port->items[port->count - 1]->text : port->text;
+}
+
+/* The image of a store also runs its clients, backups and scripts. A script of the user's most
+ * likely starts the server if the service has the server's port. */
+static bool runs_server(struct node_settings node, const struct document_node *system)
+{
+    const struct experiment_cluster *cluster = node.cluster;
+    const struct experiment_launch *launch = &cluster->launches[node.node];
+    const struct document_node *programs = list_of(system, "programs");
     bool runs = !launch->image->has_entrypoint &&
                 (!launch->command.count || launch->command.items[0][0] == '-');
     for (size_t i = 0; i < programs->count; i++)
         runs |= node_settings_run(&node, programs->items[i]->text);
-    /* A script of the user's that listens on a port most likely starts the server. */
-    return runs || launch->settings.ports;
+    for (size_t i = 0; i < cluster->port_count; i++)
+        runs |= experiment_node_has_port(cluster, node.node, i) &&
+                cluster->ports[i].port == strtoul(default_port_of(system), NULL, 10);
+    return runs;
+}
+
+/* Returns the name of the image on which a built one is based, or NULL. The caller frees it. */
+static char *find_base(const char *directory, const struct experiment_build *build)
+{
+    struct text path = {0}, text = {0};
+    const char *file = build->dockerfile ?: "Dockerfile";
+    if (file[0] != '/')
+        text_append(&path, "%s/%s/", build->context[0] == '/' ? "" : directory, build->context);
+    text_append(&path, "%s", file);
+    text_file_read(text_get(&path), EXPERIMENT_TEXT_MAX, &text, &(struct error){0});
+    char *base = dockerfile_find_base(text_get(&text), build->target);
+    text_free(&text);
+    text_free(&path);
+    return base;
 }
 
 static const struct system_bundle *recognize(struct init_stores *stores, size_t node,
@@ -70,17 +97,20 @@ static const struct system_bundle *recognize(struct init_stores *stores, size_t 
 {
     const struct experiment_cluster *cluster = &stores->experiment->cluster;
     const struct experiment_image *image = experiment_image_of(cluster, node);
+    const struct system_bundle *found = NULL;
     struct text note = {0};
-    for (size_t i = 0; image && image->name && i < system_bundle_count; i++) {
+    char *base = image && image->build.context ? find_base(stores->directory, &image->build) : NULL;
+    for (size_t i = 0; image && i < system_bundle_count; i++) {
         *map = system_file_open(&system_bundles[i], document);
-        if (!system_file_has_image(*map, image->name))
+        if (!system_file_has_image(*map, image->name ?: "") &&
+            !system_file_has_image(*map, base ?: ""))
             continue;
         const char *setting = find_enabled(settings_of(stores, node), list_of(*map, "unless"));
-        if (!setting && runs_server(settings_of(stores, node), list_of(*map, "programs"))) {
-            text_free(&note);
-            return &system_bundles[i];
-        }
         text_clear(&note);
+        if (!setting && runs_server(settings_of(stores, node), *map)) {
+            found = &system_bundles[i];
+            break;
+        }
         text_append(&note, "%s has the image of %s, but ", cluster->nodes[node], name_of(*map));
         if (setting)
             text_append(&note, "Sever has no client for a server with %s.\n", setting);
@@ -89,7 +119,8 @@ static const struct system_bundle *recognize(struct init_stores *stores, size_t 
     }
     text_append(&stores->notes, "%s", text_get(&note));
     text_free(&note);
-    return NULL;
+    free(base);
+    return found;
 }
 
 /* ---- replicas -------------------------------------------------------------------------------- */
@@ -200,6 +231,9 @@ static void append_assumptions(const struct init_stores *stores, const struct in
     else
         text_append(out, "# - The store must keep every acknowledged write, even through a power "
                          "loss.\n");
+    text_append(out,
+                "# - It need not survive a further crash while it is still starting. To test that "
+                "too,\n#   remove 'starting' from 'spare'.\n");
     if (node_set_count(store->nodes) > 1)
         text_append(out, "# - These services are replicas of one store, because their settings "
                          "refer to each other.\n");
@@ -260,14 +294,19 @@ void init_stores_append_experiment(const struct init_stores *stores, size_t inde
     text_append(out, "}\n");
     if (is_replicated && driver)
         text_append(out, "  leader: \"%s\"\n", driver->leader_line);
+    if (driver)
+        text_append(out, "workload: {kind: %s, clients: %zu, rate: 20, timeout: 3s}\n",
+                    driver->workloads[EXPERIMENT_SET] ? "set" : "register",
+                    1 + node_set_count(store->nodes));
     if (is_replicated && !driver)
         text_append(out, "audit: {replicated: true}\n");
-    text_append(out,
-                "nemesis:\n"
-                "  faults: [%skill, power-off]\n"
-                "  interval: 1s   # Use about the time that the store needs to recover.\n"
-                "  spare: without_clients   # chaos.yaml injects faults into the other services.\n",
-                is_replicated ? "partition, pause, " : "");
+    text_append(
+        out,
+        "nemesis:\n"
+        "  faults: [%skill, power-off]\n"
+        "  interval: 1s   # Use about the time that the store needs to recover.\n"
+        "  spare: [without_clients, starting]   # chaos.yaml disturbs the other services.\n",
+        is_replicated ? "partition, pause, " : "");
     if (store->is_cache)
         text_append(out, "expect:\n  - serves again\n  # - no acknowledged write lost\n");
     document_free(&document);

@@ -8,6 +8,8 @@
 
 #include "chaos/driver/driver.h"
 #include "chaos/experiment/image.h"
+#include "chaos/image/image.h"
+#include "proxy/base/json_text.h"
 #include "proxy/base/text_file.h"
 
 #define BLANKS " \t\r\n"
@@ -54,11 +56,30 @@ static char *find_in_pairs(const struct experiment_pair *pairs, size_t count, co
     return NULL;
 }
 
+/* The image is known only once it has been fetched. */
+static char *find_in_image(const struct experiment_image *image, const char *name)
+{
+    json_t *configuration =
+        image && *image->digest ? image_load_configuration(image->digest) : NULL;
+    const json_t *variables = json_object_get(configuration, "Env");
+    size_t length = strlen(name);
+    char *value = NULL;
+    for (size_t i = 0; !value && i < json_array_size(variables); i++) {
+        const char *entry = json_text(json_array_get(variables, i));
+        if (strncmp(entry, name, length) == 0 && entry[length] == '=' && entry[length + 1])
+            value = memory_copy_text(entry + length + 1);
+    }
+    json_decref(configuration);
+    return value;
+}
+
 static char *find_in_environment(const struct node_settings *node, const char *name)
 {
+    const struct experiment_cluster *cluster = node->cluster;
     const struct experiment_settings *own = &launch_of(node)->settings;
     return find_in_pairs(own->environment, own->environment_count, name)
-               ?: find_in_pairs(node->cluster->environment, node->cluster->environment_count, name);
+               ?: find_in_pairs(cluster->environment, cluster->environment_count, name)
+               ?: find_in_image(launch_of(node)->image, name);
 }
 
 static char *read_mounted_file(const struct node_settings *node, const char *path)
@@ -222,21 +243,36 @@ char *node_settings_find(const struct node_settings *node, const char *setting)
     return value ?: find_in_files(node, setting + strspn(setting, "-"));
 }
 
-static bool mentions_program(const struct experiment_words *words, const char *program)
+/* Returns whether a shell would run the word after this one as a program. */
+static bool precedes_program(const char *word, const char *program)
 {
+    const char *name = basename(word);
+    return !*word || strchr(";&|", word[strlen(word) - 1]) || strcmp(word, "exec") == 0 ||
+           strcmp(name, program) == 0 || strstr(name, "entrypoint") ||
+           (word[0] == '-' && word[1] != '-' && word[strlen(word) - 1] == 'c');
+}
+
+/* The name of a server is often that of a user or a host too, as in `psql -U postgres`. */
+static bool starts_program(const struct experiment_words *words, const char *program)
+{
+    struct text all = {0};
+    bool found = false;
     for (size_t i = 0; i < words->count; i++)
-        for (const char *text = words->items[i], *at = text; (at = strstr(at, program)); at++)
-            if ((at == text || strchr(BLANKS "/;&\"'", at[-1])) &&
-                strchr(BLANKS ";\"'", at[strlen(program)]))
-                return true;
-    return false;
+        text_append(&all, "%s ", words->items[i]);
+    for (char *lines = all.data, *line, *rest; (line = strsep(&lines, "\n"));) {
+        const char *before = "";
+        for (char *word; (word = strtok_r(line, " \t\"'", &rest)); line = NULL, before = word)
+            found |= strcmp(basename(word), program) == 0 && precedes_program(before, program);
+    }
+    text_free(&all);
+    return found;
 }
 
 bool node_settings_run(const struct node_settings *node, const char *program)
 {
     const struct experiment_launch *launch = launch_of(node);
-    return mentions_program(&launch->command, program) ||
-           (launch->image && mentions_program(&launch->image->entrypoint, program));
+    return starts_program(&launch->command, program) ||
+           (launch->image && starts_program(&launch->image->entrypoint, program));
 }
 
 /* ---- logins ---------------------------------------------------------------------------------- */

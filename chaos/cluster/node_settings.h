@@ -13,7 +13,7 @@ struct node_settings {
 /* Returns the value of $VARIABLE or --option, or NULL. An option without a value gives "". The
  * caller frees the result. */
 char *node_settings_find(const struct node_settings *node, const char *setting);
-/* Returns whether a word of the node's entry point or command is this program. */
+/* Returns whether the node's entry point or command starts this program. */
 bool node_settings_run(const struct node_settings *node, const char *program);
 /* Gives the drivers the first login of the system whose settings all exist on one of its nodes. */
 void node_settings_log_in(const struct experiment *experiment, const char *directory);

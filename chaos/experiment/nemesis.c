@@ -270,6 +270,8 @@ static int read_spared(const struct reader *reader, const struct document_node *
     }
     if (!reader_is_node(reader, name) && strcmp(name, "without_clients") == 0)
         nemesis->spared |= cluster->clientless;
+    else if (!reader_is_node(reader, name) && strcmp(name, "starting") == 0)
+        nemesis->spares_starting = true;
     else if (!reader_is_node(reader, name) && !reader_is_group(reader, name))
         return reader_refuse(reader, node, "unknown node '%s': write majority or one of %s", name,
                              reader_node_list(reader, list));

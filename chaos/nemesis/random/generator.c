@@ -174,6 +174,9 @@ const struct experiment_step *generator_add(struct generator *generator,
     if (step_stops_nodes(step.action) && step_can_lose_data(&step) &&
         stuck_forbids_restart(generator, victims))
         return NULL;
+    if (generator->options->spares_starting && step_stops_nodes(step.action) &&
+        victims & ~nemesis->state.alive)
+        return NULL;
     moment_aim(generator, &step, victims);
     uint64_t *length_ns = step_sends_request(step.action) ? &step.within_ns : &step.for_ns;
     uint64_t end_ns = generator->now_ns + *length_ns;

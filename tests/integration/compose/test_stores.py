@@ -29,7 +29,7 @@ def test_each_store_gets_a_valid_experiment_without_its_password():
         app={"image": "shop", "ports": [{"target": 80}]},
         db={"image": "postgres:16", "environment": {"POSTGRES_PASSWORD": "${PASSWORD}",
                                                     "PGPORT": "5433"}},
-        backup={"image": "postgres:16", "command": ["sh", "-c", "pg_dump shop; sleep 1d"]},
+        backup={"image": "postgres:16", "command": ["sh", "-c", "pg_dump -U postgres; sleep 1d"]},
         cache={"image": "docker.io/valkey/valkey:8"},
         shard={"image": "redis", "command": ["--cluster-enabled", "yes"]})
     assert {name: system_of(text) for name, text in files.items()} == {
@@ -40,6 +40,16 @@ def test_each_store_gets_a_valid_experiment_without_its_password():
     assert all("power-off" in text and "canary" not in text for text in files.values())
     assert yaml.safe_load(files["cache"])["expect"] == ["serves again"]
     assert "3 valid" in sever(PASS, "validate", ".")
+
+
+def test_a_store_may_be_built_or_started_by_a_script():
+    Path("Dockerfile").write_text("FROM postgres:16\nCOPY schema.sql /docker-entrypoint-initdb.d\n")
+    _, files = init(
+        built={"build": {"context": os.getcwd()}},
+        inline={"image": "redis", "command": ["sh", "-ec", "prepare && exec redis-server"]},
+        script={"image": "redis", "entrypoint": ["/start.sh"], "ports": [{"target": 6379}]},
+        sentinel={"image": "redis", "command": ["redis-sentinel"], "ports": [{"target": 26379}]})
+    assert sorted(files) == ["built", "inline", "script"]
 
 
 def test_equal_images_are_replicas_only_if_their_settings_say_so():
