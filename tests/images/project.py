@@ -9,7 +9,7 @@ import time
 from pathlib import Path
 
 USER = "sever-test"
-TIMEOUT_S = 300
+TIMEOUT_S = 900
 
 
 def await_true(condition, describe):

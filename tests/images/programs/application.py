@@ -13,7 +13,8 @@ class Postgres:
     def __init__(self):
         self.library = ctypes.CDLL("libpq.so.5")
         self.library.PQconnectdb.restype = self.library.PQexec.restype = ctypes.c_void_p
-        options = b"connect_timeout=2 tcp_user_timeout=2000 keepalives_idle=1"
+        options = b"connect_timeout=2 tcp_user_timeout=2000 "
+        options += b"keepalives_idle=1 keepalives_interval=1"
         self.connection = ctypes.c_void_p(self.library.PQconnectdb(options))
 
     def use(self):
