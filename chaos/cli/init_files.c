@@ -25,7 +25,6 @@ EMBED(galera_cnf, "galera/galera.cnf");
 EMBED(patroni_failover, "patroni/failover.yaml");
 EMBED(patroni_yml, "patroni/patroni.yml");
 EMBED(rabbitmq_partition, "rabbitmq/partition.yaml");
-EMBED(rabbitmq_client, "rabbitmq/client.py");
 EMBED(rabbitmq_conf, "rabbitmq/rabbitmq.conf");
 EMBED(driver_py, "clients/driver.py");
 EMBED_FILE(schema_json, "chaos/experiment/experiment.schema.json");
@@ -52,13 +51,11 @@ const struct init_system init_systems[] = {
      "forces a PostgreSQL failover, with or without synchronous mode",
      {{"failover.yaml", patroni_failover, false}, {"patroni.yml", patroni_yml, false}}},
     {"galera",
-     "isolates a node; the client is a set of shell commands",
+     "isolates a node, with or without a quorum",
      {{"node-isolated.yaml", galera_isolated, false}, {"galera.cnf", galera_cnf, false}}},
     {"rabbitmq",
      "isolates a node of a quorum queue or a mirrored queue",
-     {{"partition.yaml", rabbitmq_partition, false},
-      {"client.py", rabbitmq_client, true},
-      {"rabbitmq.conf", rabbitmq_conf, false}}},
+     {{"partition.yaml", rabbitmq_partition, false}, {"rabbitmq.conf", rabbitmq_conf, false}}},
     {"zookeeper",
      "shows stale reads without sync; the client is a program",
      {{"stale-read.yaml", zookeeper_read, false},

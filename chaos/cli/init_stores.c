@@ -250,10 +250,11 @@ static void append_port(struct node_settings node, const struct document_node *p
 {
     for (size_t i = 0; port && i + 1 < port->count; i++) {
         char *value = node_settings_find(&node, port->items[i]->text), *end = NULL;
-        unsigned long number =
-            value && isdigit((unsigned char)*value) ? strtoul(value, &end, 10) : 0;
+        const char *colon = value ? strrchr(value, ':') : NULL; /* as in HOST:PORT */
+        const char *digits = colon ? colon + 1 : value ?: "";
+        unsigned long number = isdigit((unsigned char)*digits) ? strtoul(digits, &end, 10) : 0;
         bool is_port = number && number <= UINT16_MAX && !*end;
-        if (is_port && strcmp(value, port->items[port->count - 1]->text) != 0)
+        if (is_port && strcmp(digits, port->items[port->count - 1]->text) != 0)
             text_append(out, ", port: %lu", number);
         free(value);
         if (is_port)

@@ -230,11 +230,21 @@ static char *find_in_files(const struct node_settings *node, const char *name)
     return value;
 }
 
+static char *find_url(const struct experiment_words *words, const char *scheme)
+{
+    for (size_t i = 0; i < words->count; i++)
+        if (strncmp(words->items[i], scheme, strlen(scheme)) == 0)
+            return expand(words->items[i]);
+    return NULL;
+}
+
 char *node_settings_find(const struct node_settings *node, const char *setting)
 {
     const struct experiment_launch *launch = launch_of(node);
     if (setting[0] == '$')
         return find_variable(node, setting + 1);
+    if (strstr(setting, "://"))
+        return find_url(&launch->command, setting);
     char *value = find_in_words(node, &launch->command, setting);
     if (!value && launch->image)
         value = find_in_words(node, &launch->image->entrypoint, setting);

@@ -10,8 +10,8 @@ struct node_settings {
     const char *directory; /* the experiment's */
 };
 
-/* Returns the value of $VARIABLE or --option, or NULL. An option without a value gives "". The
- * caller frees the result. */
+/* Returns the value of $VARIABLE or --option, the argument that begins with SCHEME://, or NULL. An
+ * option without a value gives "". The caller frees the result. */
 char *node_settings_find(const struct node_settings *node, const char *setting);
 /* Returns whether the node's entry point or command starts this program. */
 bool node_settings_run(const struct node_settings *node, const char *program);

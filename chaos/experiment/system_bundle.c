@@ -7,16 +7,25 @@
 #include "proxy/base/embed.h"
 
 #define EMBED(name) EMBED_FILE(system_text_##name, "chaos/systems/" #name ".yaml")
+EMBED(clickhouse);
 EMBED(etcd);
+EMBED(galera);
+EMBED(mariadb);
+EMBED(minio);
+EMBED(mongodb);
+EMBED(mysql);
 EMBED(postgres);
+EMBED(rabbitmq);
 EMBED(redis);
 EMBED(valkey);
 
 /* If several files fit a service, `sever init` takes the first. */
 const struct system_bundle system_bundles[] = {
-    {"etcd", system_text_etcd},
-    {"postgres", system_text_postgres},
-    {"redis", system_text_redis},
+    {"clickhouse", system_text_clickhouse}, {"etcd", system_text_etcd},
+    {"mariadb", system_text_mariadb},       {"galera", system_text_galera},
+    {"minio", system_text_minio},           {"mongodb", system_text_mongodb},
+    {"mysql", system_text_mysql},           {"postgres", system_text_postgres},
+    {"rabbitmq", system_text_rabbitmq},     {"redis", system_text_redis},
     {"valkey", system_text_valkey},
 };
 const size_t system_bundle_count = sizeof(system_bundles) / sizeof(system_bundles[0]);

@@ -11,29 +11,28 @@
 # message is delivered again. Delivery is at least once, so the experiment does not expect "messages
 # arrive once".
 #
-# Add --set queue=mirrored to test the older mirrored queues. Each side then continues with its own
-# replica, which is a split brain. n1 delivers messages that n2 and n3 also deliver, and
-# acknowledges messages that they never see. After the partition heals, RabbitMQ keeps one side's
-# replica (autoheal) and discards the other. About two hundred of a thousand acknowledged messages
-# are lost.
+# Add --set queue=classic to test a classic queue, which the policy below mirrors in RabbitMQ 3.
+# Each side then continues with its own replica, which is a split brain. n1 delivers messages that
+# n2 and n3 also deliver, and acknowledges messages that they never see. After the partition heals,
+# RabbitMQ keeps one side's replica (autoheal) and discards the other, with its messages.
 #
 # With both queue types, autoheal restarts nodes, which are then unavailable for a few seconds.
 # Occasionally, a restarted node of RabbitMQ 3.10 hangs in Erlang's global name server, and
 # "recovers" then fails.
 #
-# This example needs the Debian packages rabbitmq-server and python3-pika.
+# This example needs the Debian package rabbitmq-server.
 name: rabbitmq, partition
 seed: 1
 duration: 60s
-vars: {queue: quorum}
-requires: [/usr/bin/python3 -c 'import pika']
+vars: {queue: quorum, verdict: pass}
+matrix:
+  - {}
+  - {queue: classic, verdict: fail no acknowledged write lost}
+expected: ["{var.verdict}"]
+requires: [test -x /usr/lib/rabbitmq/bin/rabbitmq-server]
 cluster:
   network: lab
-  system: client
-  client:
-    command: [./client.py, "{address}"]
-    environment: {QUEUE: "{var.queue}"}
-    answers: [ready, setup]
+  system: {from: rabbitmq, client: {environment: {QUEUE_TYPE: "{var.queue}"}}}
   nodes: 3
   files: [rabbitmq.conf]
   init: [sh, -c, "umask 077; echo secret > {dir}/.erlang.cookie"]   # shared by all nodes
@@ -44,9 +43,8 @@ cluster:
     RABBITMQ_CONFIG_FILE: "{dir}/rabbitmq.conf"
     RABBITMQ_MNESIA_BASE: "{dir}"
     RABBITMQ_LOG_BASE: "{dir}"
-  once: [/usr/lib/rabbitmq/bin/rabbitmqctl, set_policy, all, "^mirrored$", '{"ha-mode": "all"}']
+  once: [/usr/lib/rabbitmq/bin/rabbitmqctl, set_policy, mirror, "^sever$", '{"ha-mode": "all"}']
   start: one by one               # so that n2 and n3 find a cluster to join
-  ports: {client: 5672}
   ready: {within: 600s}           # on a busy machine each node takes minutes
 workload:
   kind: queue

@@ -67,6 +67,20 @@ def test_equal_images_are_replicas_only_if_their_settings_say_so():
     assert "3 valid" in sever(PASS, "validate", ".")
 
 
+def test_clusters_are_recognized_by_an_option_or_by_the_url_of_their_drives():
+    galera = {"image": "mariadb:11", "command": ["--wsrep_cluster_address=gcomm://g1,g2"]}
+    minio = {"image": "minio/minio",
+             "command": ["server", "--address", ":9100", "http://m{1...2}/data{1...2}"]}
+    _, files = init(g1=galera, g2=galera, alone={"image": "mariadb"}, m1=minio, m2=minio,
+                    files={"image": "minio/minio", "command": ["server", "/data"]})
+    assert {name: system_of(text) for name, text in files.items()} == {
+        "g1": {"from": "galera", "nodes": ["g1", "g2"]},
+        "alone": {"from": "mariadb", "nodes": ["alone"]},
+        "m1": {"from": "minio", "nodes": ["m1", "m2"], "port": 9100},
+        "files": {"from": "minio", "nodes": ["files"]}}
+    assert "5 valid" in sever(PASS, "validate", ".")
+
+
 def test_nothing_is_written_if_one_file_exists():
     Path("chaos-db.yaml").write_text("mine")
     Path("compose.yaml").write_text(json.dumps({"services": {"db": {"image": "postgres"}}}))

@@ -73,6 +73,38 @@ static void an_option_may_be_in_a_command_a_script_a_variable_or_a_file(void **s
                  "/a/");
 }
 
+static void the_bundled_systems_know_the_logins_of_their_images(void **state)
+{
+    (void)state;
+    const char *random_root = "environment: {MYSQL_RANDOM_ROOT_PASSWORD: 1, MYSQL_USER: u, "
+                              "MYSQL_PASSWORD: p, MYSQL_DATABASE: d}";
+    assert_login("mysql", random_root, "u/p/d");
+    assert_login("mariadb", random_root, "u/p/d");
+    assert_login("galera", "environment: {MARIADB_ROOT_PASSWORD: r, MARIADB_USER: u}", "root/r/");
+    assert_login("mongodb", "command: mongod", "//");
+    assert_login("rabbitmq", "environment: {RABBITMQ_DEFAULT_VHOST: v}", "guest/guest/v");
+    assert_login("minio", "environment: {MINIO_ROOT_USER_FILE: absent}", "minioadmin/minioadmin/");
+    assert_login("clickhouse", "environment: {CLICKHOUSE_PASSWORD: p}", "default/p/");
+}
+
+static void a_scheme_finds_only_an_argument_of_the_command(void **state)
+{
+    (void)state;
+    const char *text = "nemesis: random\ncluster:\n  nodes: [a, b]\n  image: x\n  system: minio\n"
+                       "  command: [server, /data]\n  environment: {CONSOLE: 'http://localhost'}\n"
+                       "  overrides: {a: {command: [server, 'http://m{1...4}/data']}}\n";
+    struct experiment experiment;
+    struct error error = {0};
+    if (experiment_parse(text, strlen(text), "t.yaml", &experiment, &error) < 0)
+        fail_msg("%s: %s", error.place, error.message);
+    char *url = node_settings_find(&(struct node_settings){&experiment.cluster, 0, "/"}, "http://");
+    assert_string_equal(url, "http://m{1...4}/data");
+    assert_null(
+        node_settings_find(&(struct node_settings){&experiment.cluster, 1, "/"}, "http://"));
+    free(url);
+    experiment_free(&experiment);
+}
+
 static void the_environment_of_sever_takes_precedence(void **state)
 {
     (void)state;
@@ -91,6 +123,8 @@ int main(void)
         cmocka_unit_test(the_first_complete_login_of_the_systems_own_nodes_is_used),
         cmocka_unit_test(a_variable_may_be_in_a_mounted_file),
         cmocka_unit_test(an_option_may_be_in_a_command_a_script_a_variable_or_a_file),
+        cmocka_unit_test(the_bundled_systems_know_the_logins_of_their_images),
+        cmocka_unit_test(a_scheme_finds_only_an_argument_of_the_command),
         cmocka_unit_test(the_environment_of_sever_takes_precedence),
     };
     return cmocka_run_group_tests_name("node settings", tests, NULL, NULL);

@@ -1,0 +1,24 @@
+# Every node accepts writes, so there are no roles.
+name: MariaDB Galera
+from: mariadb
+client:
+  ready: |
+    eval "$FUNCTIONS"
+    state=$(sql "show status like 'wsrep_local_state_comment'" --skip-column-names) || exit
+    case $state in *Synced) ;; *) fail "the node is not synced: $state" ;; esac
+  add: eval "$FUNCTIONS"; sql "insert into $table values ({value})"
+  final: |
+    eval "$FUNCTIONS"
+    sql "set wsrep_sync_wait = 1; select n from $table" --skip-column-names
+  role: ~
+# A write blocks for 5 s (evs.suspect_timeout) when a node fails.
+workload: {timeout: 10s}
+advice: >-
+  Galera usually loses commits because pc.ignore_quorum or pc.ignore_sb allowed a split brain,
+  because a restarted node bootstrapped a new cluster with --wsrep-new-cluster, or because all nodes
+  lost power with an innodb_flush_log_at_trx_commit other than 1.
+detect:
+  images: [mariadb, mariadb-galera]
+  unless: ~
+  joins: [--wsrep-cluster-address, --wsrep-cluster-name, $MARIADB_GALERA_CLUSTER_ADDRESS,
+          $MARIADB_GALERA_CLUSTER_NAME]

@@ -1,0 +1,23 @@
+name: MariaDB
+from: mysql
+port: [--port, $MARIADB_PORT_NUMBER, $MYSQL_TCP_PORT, 3306]
+login:
+  - {user: $MARIADB_ROOT_USER, password: $MARIADB_ROOT_PASSWORD}
+  - {user: root, password: $MARIADB_ROOT_PASSWORD}
+  - {user: root, password: $MYSQL_ROOT_PASSWORD}
+  - {user: $MARIADB_USER, password: $MARIADB_PASSWORD, database: $MARIADB_DATABASE}
+  - {user: $MYSQL_USER, password: $MYSQL_PASSWORD, database: $MYSQL_DATABASE}
+  - {user: root}
+client:
+  environment:
+    SOURCES: show all slaves status
+    PROGRAM: mariadb                # Before version 10.4, it is called mysql.
+advice: >-
+  With a binary log, MariaDB loses commits in a power loss unless sync_binlog is 1, and the default
+  is 0. Other usual causes are an innodb_flush_log_at_trx_commit of 0 or 2, and a replica that took
+  over before it had received the commits.
+detect:
+  images: [mariadb]
+  programs: [mariadbd, mysqld]
+  unless: [--wsrep-cluster-address]
+  joins: [$MARIADB_MASTER_HOST]

@@ -1,0 +1,19 @@
+<!-- The configuration of one node. Sever fills in {dir}. Old versions need the element yandex. -->
+<yandex>
+  <logger><console>1</console><level>information</level></logger>
+  <listen_host>0.0.0.0</listen_host>
+  <http_port>8123</http_port>
+  <path>{dir}/main/</path>
+  <mark_cache_size>16777216</mark_cache_size>
+  <timezone>UTC</timezone>
+  <profiles><default/></profiles>
+  <quotas><default/></quotas>
+  <users>
+    <default>
+      <password/>
+      <networks><ip>127.0.0.1</ip></networks>
+      <profile>default</profile>
+      <quota>default</quota>
+    </default>
+  </users>
+</yandex>
