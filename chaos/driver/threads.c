@@ -478,8 +478,7 @@ static struct threads *create(const struct driver_setup *setup)
         client->target = locate(setup, client->node);
         workload_client_init(&client->client, i % clients, setup->seed, workload->parameters.keys);
         client->client.cannot_read =
-            system_type_of(setup->system)->answers_by_program &&
-            !programs_client(setup->programs)->answers[EXPERIMENT_REQUEST_READ];
+            setup->programs && !programs_client(setup->programs)->answers[EXPERIMENT_REQUEST_READ];
         if (workload_type_of(workload->parameters.kind)->transactions)
             client->client.txns = client->history.txns =
                 memory_allocate_zeroed(1, sizeof(*client->history.txns));
