@@ -1,5 +1,5 @@
-# The client is a long-lived program, because MongoDB's shell takes seconds to start. Its writes wait
-# for a majority of a replica set, or for the journal of a standalone server.
+# The client is a long-lived program, because MongoDB's shell takes seconds to start. Its writes
+# wait for a majority of a replica set, or for the journal of a standalone server.
 name: MongoDB
 port: [--port, $MONGODB_PORT_NUMBER, 27017]
 login:
@@ -42,7 +42,11 @@ client:
     MONGO: |
       function variable(key) { return this[key]; }
       function respond(line) { print(line); }
-      function open(uri) { return new Mongo(uri); }
+      function open(uri) {
+        var connection = new Mongo(uri);
+        connection.setReadPref("primaryPreferred"); // This shell ignores the one in the URI.
+        return connection;
+      }
     PROGRAM: |
       function run(server, command) {
         var database = server.connection.getDB(variable("SEVER_DATABASE") || "sever");
@@ -101,9 +105,12 @@ client:
         var body = message.body, server = null, answer = {};
         if (body.type == "role") sleep(200); // Otherwise these queries cost more than the workload.
         try {
-          if (body.type != "init") answer = perform(body, server = inspect(variable("SERVER")));
+          // The first connection is slow, so init tries to open it.
+          server = inspect(variable("SERVER"));
+          if (body.type != "init") answer = perform(body, server);
         } catch (error) {
-          answer = {type: "error", code: server ? 0 : 11, text: String(error.message)};
+          if (body.type != "init")
+            answer = {type: "error", code: server ? 0 : 11, text: String(error.message)};
         }
         answer.type = answer.type || body.type + "_ok";
         answer.in_reply_to = body.msg_id;

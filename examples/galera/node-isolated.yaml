@@ -25,7 +25,7 @@ vars: {ignore_quorum: "false", verdict: pass}
 matrix:
   - {}
   - {ignore_quorum: "true", verdict: fail no acknowledged write lost}
-expected: ["{var.verdict}"]
+expected: "{var.verdict}"
 requires: [command -v mariadb, command -v rsync, test -e /usr/lib/galera/libgalera_smm.so]
 cluster:
   network: lab
@@ -42,7 +42,7 @@ cluster:
   start: one by one
   peers: "{address}"
   ready: {within: 180s}
-audit: {replicated: true}
+audit: {replicated: true, within: 30s}
 workload:
   kind: set
   clients: 6

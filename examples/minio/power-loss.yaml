@@ -20,7 +20,11 @@ cluster:
   system: minio
   nodes: 1
   command: [minio, server, "{dir}/data"]
-  environment: {MINIO_FS_OSYNC: "{var.osync}", MINIO_BROWSER: "off", MINIO_UPDATE: "off", HOME: "{dir}"}
+  environment:
+    MINIO_FS_OSYNC: "{var.osync}"
+    MINIO_BROWSER: "off"
+    MINIO_UPDATE: "off"
+    HOME: "{dir}"
   ready: {within: 3m}
 workload: {kind: set, clients: 3, rate: 10, timeout: 10s}
 timeline:                         # a single power loss may come at a harmless moment

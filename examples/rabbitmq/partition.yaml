@@ -28,7 +28,7 @@ vars: {queue: quorum, verdict: pass}
 matrix:
   - {}
   - {queue: classic, verdict: fail no acknowledged write lost}
-expected: ["{var.verdict}"]
+expected: "{var.verdict}"
 requires: [test -x /usr/lib/rabbitmq/bin/rabbitmq-server]
 cluster:
   network: lab
