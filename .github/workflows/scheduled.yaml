@@ -14,6 +14,7 @@ jobs:
           - {runner: ubuntu-24.04-arm, targets: ci ALL=1}
           - {runner: ubuntu-24.04, targets: test-virtual}
           - {runner: ubuntu-24.04, targets: test-images}
+          - {runner: ubuntu-24.04, targets: test-systems}
           - {runner: ubuntu-24.04, targets: virtual truth}
           - {runner: ubuntu-24.04, targets: virtual test-dist}
           - {runner: ubuntu-24.04-arm, targets: test-dist}

@@ -1,0 +1,4 @@
+.PHONY: test-systems
+test-systems: all ## run the examples of the bundled system files on the real servers (as root)
+	@.ci/deps systems
+	@tests/systems/run.sh $(BUILD)
