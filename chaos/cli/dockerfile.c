@@ -9,27 +9,38 @@
 #define BLANKS " \t\r"
 
 struct stage {
-    const char *name, *base; /* The base is NULL once a stage has replaced the command. */
+    const char *name, *base, *entrypoint, *command;
 };
 
 static struct stage read_from(char **rest, const struct stage *earlier, size_t count)
 {
-    const char *base;
+    struct stage stage = {0};
     do
-        base = strtok_r(NULL, BLANKS, rest);
-    while (base && base[0] == '-');
-    const char *name = strtok_r(NULL, BLANKS, rest) ? strtok_r(NULL, BLANKS, rest) : NULL;
+        stage.base = strtok_r(NULL, BLANKS, rest);
+    while (stage.base && stage.base[0] == '-');
+    const char *base = stage.base;
     for (size_t i = 0; base && i < count; i++)
-        if (strcasecmp(earlier[i].name, base) == 0)
-            return (struct stage){name ?: "", earlier[i].base};
-    return (struct stage){name ?: "", base};
+        stage = strcasecmp(earlier[i].name, base) == 0 ? earlier[i] : stage;
+    const char *name = strtok_r(NULL, BLANKS, rest) ? strtok_r(NULL, BLANKS, rest) : NULL;
+    stage.name = name ?: "";
+    return stage;
 }
 
-char *dockerfile_find_base(const char *text, const char *target)
+static void join_continued_lines(char *text)
+{
+    for (char *at = text; (at = strchr(at, '\\')); at++) {
+        char *end = at + 1 + strspn(at + 1, BLANKS);
+        if (*end == '\n')
+            *at = *end = ' ';
+    }
+}
+
+struct dockerfile_stage dockerfile_find_stage(const char *text, const char *target)
 {
     char *copy = memory_copy_text(text), *lines = copy, *rest;
     struct stage *stages = NULL;
     size_t count = 0;
+    join_continued_lines(copy);
     for (char *line; (line = strsep(&lines, "\n"));) {
         const char *word = strtok_r(line, BLANKS, &rest) ?: "";
         if (strcasecmp(word, "FROM") == 0) {
@@ -37,12 +48,19 @@ char *dockerfile_find_base(const char *text, const char *target)
                 break;
             struct stage stage = read_from(&rest, stages, count);
             ARRAY_APPEND(stages, count, stage);
-        } else if (count && (!strcasecmp(word, "CMD") || !strcasecmp(word, "ENTRYPOINT"))) {
-            stages[count - 1].base = NULL;
+        } else if (count && strcasecmp(word, "CMD") == 0) {
+            stages[count - 1].command = strtok_r(NULL, "", &rest);
+        } else if (count && strcasecmp(word, "ENTRYPOINT") == 0) {
+            stages[count - 1].entrypoint = strtok_r(NULL, "", &rest);
         }
     }
-    char *base = count && stages[count - 1].base ? memory_copy_text(stages[count - 1].base) : NULL;
+    struct stage last = count ? stages[count - 1] : (struct stage){0};
+    struct text command = {0};
+    if (last.entrypoint || last.command)
+        text_append(&command, "%s%s%s", last.entrypoint ?: "", last.entrypoint ? "\n" : "",
+                    last.command ?: "");
+    struct dockerfile_stage found = {last.base ? memory_copy_text(last.base) : NULL, command.data};
     free(stages);
     free(copy);
-    return base;
+    return found;
 }

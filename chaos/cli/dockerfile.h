@@ -2,9 +2,13 @@
 #ifndef SEVER_CHAOS_CLI_DOCKERFILE_H
 #define SEVER_CHAOS_CLI_DOCKERFILE_H
 
-/* Returns the image on which the stage `target`, or else the last stage, is based. Returns NULL if
- * there is none, or if the stage has a command of its own, which may be another program. Variables
- * are not substituted. The caller frees the result. */
-char *dockerfile_find_base(const char *text, const char *target);
+struct dockerfile_stage {
+    char *base;    /* the image on which the stage is based, or NULL */
+    char *command; /* its own ENTRYPOINT and CMD as they are written, or NULL */
+};
+
+/* Describes the stage `target`, or else the last one. Variables are not substituted. The caller
+ * frees both members. */
+struct dockerfile_stage dockerfile_find_stage(const char *text, const char *target);
 
 #endif

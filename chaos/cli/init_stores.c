@@ -61,23 +61,26 @@ static const char *default_port_of(const struct document_node *system)
 
 /* The image of a store also runs its clients, backups and scripts. A script of the user's most
  * likely starts the server if the service has the server's port. */
-static bool runs_server(struct node_settings node, const struct document_node *system)
+static bool runs_server(struct node_settings node, const struct document_node *system, char *built)
 {
     const struct experiment_cluster *cluster = node.cluster;
     const struct experiment_launch *launch = &cluster->launches[node.node];
     const struct document_node *programs = list_of(system, "programs");
+    const struct experiment_words command =
+        built && !launch->command.count ? (struct experiment_words){&built, 1} : launch->command;
     bool runs = !launch->image->has_entrypoint &&
-                (!launch->command.count || launch->command.items[0][0] == '-');
+                (!command.count || command.items[0][strspn(command.items[0], "[\" ")] == '-');
     for (size_t i = 0; i < programs->count; i++)
-        runs |= node_settings_run(&node, programs->items[i]->text);
+        runs |= node_settings_starts(&command, programs->items[i]->text) ||
+                node_settings_starts(&launch->image->entrypoint, programs->items[i]->text);
     for (size_t i = 0; i < cluster->port_count; i++)
         runs |= experiment_node_has_port(cluster, node.node, i) &&
                 cluster->ports[i].port == strtoul(default_port_of(system), NULL, 10);
     return runs;
 }
 
-/* Returns the name of the image on which a built one is based, or NULL. The caller frees it. */
-static char *find_base(const char *directory, const struct experiment_build *build)
+static struct dockerfile_stage read_dockerfile(const char *directory,
+                                               const struct experiment_build *build)
 {
     struct text path = {0}, text = {0};
     const char *file = build->dockerfile ?: "Dockerfile";
@@ -85,10 +88,10 @@ static char *find_base(const char *directory, const struct experiment_build *bui
         text_append(&path, "%s/%s/", build->context[0] == '/' ? "" : directory, build->context);
     text_append(&path, "%s", file);
     text_file_read(text_get(&path), EXPERIMENT_TEXT_MAX, &text, &(struct error){0});
-    char *base = dockerfile_find_base(text_get(&text), build->target);
+    struct dockerfile_stage stage = dockerfile_find_stage(text_get(&text), build->target);
     text_free(&text);
     text_free(&path);
-    return base;
+    return stage;
 }
 
 static const struct system_bundle *recognize(struct init_stores *stores, size_t node,
@@ -99,15 +102,17 @@ static const struct system_bundle *recognize(struct init_stores *stores, size_t 
     const struct experiment_image *image = experiment_image_of(cluster, node);
     const struct system_bundle *found = NULL;
     struct text note = {0};
-    char *base = image && image->build.context ? find_base(stores->directory, &image->build) : NULL;
+    struct dockerfile_stage stage = image && image->build.context
+                                        ? read_dockerfile(stores->directory, &image->build)
+                                        : (struct dockerfile_stage){0};
     for (size_t i = 0; image && i < system_bundle_count; i++) {
         *map = system_file_open(&system_bundles[i], document);
         if (!system_file_has_image(*map, image->name ?: "") &&
-            !system_file_has_image(*map, base ?: ""))
+            !system_file_has_image(*map, stage.base ?: ""))
             continue;
         const char *setting = find_enabled(settings_of(stores, node), list_of(*map, "unless"));
         text_clear(&note);
-        if (!setting && runs_server(settings_of(stores, node), *map)) {
+        if (!setting && runs_server(settings_of(stores, node), *map, stage.command)) {
             found = &system_bundles[i];
             break;
         }
@@ -119,7 +124,8 @@ static const struct system_bundle *recognize(struct init_stores *stores, size_t 
     }
     text_append(&stores->notes, "%s", text_get(&note));
     text_free(&note);
-    free(base);
+    free(stage.base);
+    free(stage.command);
     return found;
 }
 
@@ -139,6 +145,23 @@ static bool names_node(const struct experiment_cluster *cluster, const char *val
     return found;
 }
 
+/* Looks for a script or an address that names both nodes. A node need not name itself. */
+static bool are_named_together(const struct init_stores *stores, size_t first, size_t second)
+{
+    const struct experiment_cluster *cluster = &stores->experiment->cluster;
+    bool found = false;
+    for (size_t i = 0; !found && i < experiment_launch_count(cluster); i++) {
+        struct node_settings settings = settings_of(stores, i);
+        struct experiment_words texts = node_settings_list_texts(&settings);
+        for (size_t k = 0; k < texts.count; k++)
+            found |= (i == first || names_node(cluster, texts.items[k], first)) &&
+                     (i == second || names_node(cluster, texts.items[k], second));
+        experiment_free_words(&texts);
+    }
+    return found;
+}
+
+/* Equal addresses show one cluster. Separate ones often have equal names, such as rs0. */
 static bool joins(const struct init_stores *stores, const struct document_node *list, size_t node,
                   size_t other)
 {
@@ -149,7 +172,8 @@ static bool joins(const struct init_stores *stores, const struct document_node *
         char *theirs = node_settings_find(&second, list->items[i]->text);
         found = (own && names_node(first.cluster, own, other)) ||
                 (theirs && names_node(first.cluster, theirs, node)) ||
-                (own && theirs && *own && strcmp(own, theirs) == 0);
+                (own && theirs && *own && strcmp(own, theirs) == 0 &&
+                 (strpbrk(own, ":/") || are_named_together(stores, node, other)));
         free(own);
         free(theirs);
     }

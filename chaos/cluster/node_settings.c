@@ -161,6 +161,8 @@ static char *find_in_words(const struct node_settings *node, const struct experi
     char *value = NULL;
     for (size_t i = 0; i < words->count && !value; i++) {
         const char *rest = skip_name(words->items[i], option);
+        if (!rest && i > 0 && strcmp(words->items[i - 1], "-c") == 0) /* as PostgreSQL takes it */
+            rest = skip_name(words->items[i], option + strspn(option, "-"));
         const char *next = i + 1 < words->count ? words->items[i + 1] : "";
         if (rest && *rest == '=')
             value = expand(rest + 1);
@@ -209,10 +211,28 @@ static char *find_in_directory(const char *directory, const char *name)
     return value;
 }
 
+/* Returns the text of the mounted configuration file that the command names, or NULL. */
+static char *read_named_file(const struct node_settings *node)
+{
+    const struct experiment_words *words = &launch_of(node)->command;
+    char *text = NULL;
+    for (size_t i = 0; i < words->count; i++)
+        for (const char *at = words->items[i]; !text && (at = strchr(at, '/'));) {
+            char *path = memory_must(strndup(at, strcspn(at, BLANKS ";\"'")));
+            text = is_configuration(path) ? read_mounted_file(node, path) : NULL;
+            at += strlen(path);
+            free(path);
+        }
+    return text;
+}
+
+/* Several services may mount one directory, from which each takes its own file. */
 static char *find_in_files(const struct node_settings *node, const char *name)
 {
     const struct experiment_launch *launch = launch_of(node);
-    char *value = NULL;
+    char *value = NULL, *named = read_named_file(node);
+    if (named)
+        return find_in_lines(named, name);
     for (size_t i = 0; !value && launch->image && i < launch->image->volume_count; i++) {
         const struct experiment_volume *volume = &launch->image->volumes[i];
         char *path = volume->copy ? join(node->directory, volume->copy, "") : NULL;
@@ -263,7 +283,7 @@ static bool precedes_program(const char *word, const char *program)
 }
 
 /* The name of a server is often that of a user or a host too, as in `psql -U postgres`. */
-static bool starts_program(const struct experiment_words *words, const char *program)
+bool node_settings_starts(const struct experiment_words *words, const char *program)
 {
     struct text all = {0};
     bool found = false;
@@ -271,18 +291,63 @@ static bool starts_program(const struct experiment_words *words, const char *pro
         text_append(&all, "%s ", words->items[i]);
     for (char *lines = all.data, *line, *rest; (line = strsep(&lines, "\n"));) {
         const char *before = "";
-        for (char *word; (word = strtok_r(line, " \t\"'", &rest)); line = NULL, before = word)
+        for (char *word; (word = strtok_r(line, " \t\"'[],", &rest)); line = NULL, before = word)
             found |= strcmp(basename(word), program) == 0 && precedes_program(before, program);
     }
     text_free(&all);
     return found;
 }
 
-bool node_settings_run(const struct node_settings *node, const char *program)
+/* ---- all texts ------------------------------------------------------------------------------- */
+
+static void append_words(const struct experiment_words *words, struct experiment_words *texts)
+{
+    for (size_t i = 0; i < words->count; i++)
+        experiment_add_unique_word(texts, words->items[i]);
+}
+
+static void append_file(const char *path, struct experiment_words *texts)
+{
+    char *text = read_file(path);
+    if (text)
+        experiment_add_unique_word(texts, text);
+    free(text);
+}
+
+static void append_mounted(const char *path, struct experiment_words *texts)
+{
+    enum { FILES_MAX = 32 };
+    struct dirent **entries = NULL;
+    append_file(path, texts);
+    for (int i = scandir(path, &entries, NULL, alphasort); i-- > 0; free(entries[i])) {
+        char *file = join(path, entries[i]->d_name, "");
+        if (i < FILES_MAX)
+            append_file(file, texts);
+        free(file);
+    }
+    free(entries);
+}
+
+struct experiment_words node_settings_list_texts(const struct node_settings *node)
 {
     const struct experiment_launch *launch = launch_of(node);
-    return starts_program(&launch->command, program) ||
-           (launch->image && starts_program(&launch->image->entrypoint, program));
+    struct experiment_words texts = {0};
+    append_words(&launch->command, &texts);
+    append_words(&launch->settings.health.command, &texts);
+    for (size_t i = 0; i < launch->settings.environment_count; i++)
+        experiment_add_unique_word(&texts, launch->settings.environment[i].value);
+    if (launch->image)
+        append_words(&launch->image->entrypoint, &texts);
+    for (size_t i = 0; launch->image && i < launch->image->volume_count; i++) {
+        const struct experiment_volume *volume = &launch->image->volumes[i];
+        char *path = volume->copy ? join(node->directory, volume->copy, "") : NULL;
+        if (path)
+            append_mounted(path, &texts);
+        else if (volume->content)
+            experiment_add_unique_word(&texts, volume->content);
+        free(path);
+    }
+    return texts;
 }
 
 /* ---- logins ---------------------------------------------------------------------------------- */
@@ -297,7 +362,7 @@ static bool try_login(const struct node_settings *node, const struct system_logi
             continue;
         values[i] =
             system_file_is_setting(part) ? node_settings_find(node, part) : memory_copy_text(part);
-        is_complete &= values[i] && *values[i];
+        is_complete &= (values[i] && *values[i]) != (i == LOGIN_UNLESS);
     }
     if (is_complete)
         driver_set_login(values[LOGIN_USER], values[LOGIN_PASSWORD], values[LOGIN_DATABASE]);

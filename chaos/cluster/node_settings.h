@@ -13,8 +13,11 @@ struct node_settings {
 /* Returns the value of $VARIABLE or --option, the argument that begins with SCHEME://, or NULL. An
  * option without a value gives "". The caller frees the result. */
 char *node_settings_find(const struct node_settings *node, const char *setting);
-/* Returns whether the node's entry point or command starts this program. */
-bool node_settings_run(const struct node_settings *node, const char *program);
+/* Returns the node's arguments, the values of its variables, and the texts of the files that it
+ * mounts, also directly below a mounted directory. The caller frees them. */
+struct experiment_words node_settings_list_texts(const struct node_settings *node);
+/* Returns whether a command, which may be a shell script, starts this program. */
+bool node_settings_starts(const struct experiment_words *command, const char *program);
 /* Gives the drivers the first login of the system whose settings all exist on one of its nodes. */
 void node_settings_log_in(const struct experiment *experiment, const char *directory);
 

@@ -15,6 +15,8 @@ const char *cluster_find_secret(const char *name)
 {
     if (strcmp(name, "SEVER_USER") == 0)
         return driver_user();
+    if (strcmp(name, "SEVER_DATABASE") == 0)
+        return driver_database();
     return strcmp(name, "SEVER_PASSWORD") == 0 ? driver_password() : getenv(name);
 }
 

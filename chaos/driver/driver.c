@@ -9,7 +9,7 @@
 #include "proxy/base/plain.h"
 #include "proxy/base/secret.h"
 
-static char *user, *password;                        /* from Sever's environment */
+static char *user, *password, *database;             /* from Sever's environment */
 static char *own_user, *own_password, *own_database; /* from the nodes' settings */
 
 static void take_secret(const char *name, char **taken)
@@ -24,6 +24,7 @@ void driver_take_login(void)
 {
     take_secret("SEVER_USER", &user);
     take_secret("SEVER_PASSWORD", &password);
+    take_secret("SEVER_DATABASE", &database);
 }
 
 static void replace(char **kept, const char *value)
@@ -32,16 +33,17 @@ static void replace(char **kept, const char *value)
     *kept = value && !user ? memory_copy_text(value) : NULL;
 }
 
-void driver_set_login(const char *found_user, const char *found_password, const char *database)
+void driver_set_login(const char *found_user, const char *found_password,
+                      const char *found_database)
 {
     replace(&own_user, found_user);
     replace(&own_password, found_password);
-    replace(&own_database, database);
+    replace(&own_database, found_database);
 }
 
 const char *driver_database(void)
 {
-    return own_database;
+    return database ?: own_database;
 }
 
 const char *driver_user(void)

@@ -25,7 +25,7 @@ static int read_driver(const struct reader *reader, const struct document_node *
 static int read_login(const struct reader *reader, const struct document_node *map,
                       struct system_login *login)
 {
-    static const char *const keys[LOGIN_PARTS] = {"user", "password", "database"};
+    static const char *const keys[LOGIN_PARTS] = {"user", "password", "database", "if", "unless"};
     int result = reader_check_map(reader, map, "a login", keys, LOGIN_PARTS, 0);
     for (size_t i = 0; !result && i < LOGIN_PARTS; i++) {
         const struct document_node *node = document_get(map, keys[i]);

@@ -21,7 +21,14 @@ struct document_node;
 struct experiment;
 struct reader;
 
-enum system_login_part { LOGIN_USER, LOGIN_PASSWORD, LOGIN_DATABASE, LOGIN_PARTS };
+enum system_login_part {
+    LOGIN_USER,
+    LOGIN_PASSWORD,
+    LOGIN_DATABASE,
+    LOGIN_IF,
+    LOGIN_UNLESS,
+    LOGIN_PARTS
+};
 
 struct system_login { /* Each part is NULL, a literal value, or the name of a setting. */
     char *parts[LOGIN_PARTS];

@@ -40,8 +40,8 @@ json_t *request_encode_run(const struct run_context *context)
 {
     const struct run_options *options = &context->options;
     const struct experiment_overrides *overrides = &options->overrides;
-    json_t *login =
-        json_pack("{s:s*, s:s*}", "SEVER_USER", driver_user(), "SEVER_PASSWORD", driver_password());
+    json_t *login = json_pack("{s:s*, s:s*, s:s*}", "SEVER_USER", driver_user(), "SEVER_PASSWORD",
+                              driver_password(), "SEVER_DATABASE", driver_database());
     cluster_encode_secrets(&context->experiment, "", login);
     return json_pack(
         "{s:s*, s:s*, s:s%, s:o, s:o, s:o, s:I, s:I, s:I, s:i, s:i}", "stack",

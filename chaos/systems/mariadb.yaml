@@ -3,8 +3,8 @@ from: mysql
 port: [--port, $MARIADB_PORT_NUMBER, $MYSQL_TCP_PORT, 3306]
 login:
   - {user: $MARIADB_ROOT_USER, password: $MARIADB_ROOT_PASSWORD}
-  - {user: root, password: $MARIADB_ROOT_PASSWORD}
-  - {user: root, password: $MYSQL_ROOT_PASSWORD}
+  - {user: root, password: $MARIADB_ROOT_PASSWORD, unless: $MARIADB_RANDOM_ROOT_PASSWORD}
+  - {user: root, password: $MYSQL_ROOT_PASSWORD, unless: $MYSQL_RANDOM_ROOT_PASSWORD}
   - {user: $MARIADB_USER, password: $MARIADB_PASSWORD, database: $MARIADB_DATABASE}
   - {user: $MYSQL_USER, password: $MYSQL_PASSWORD, database: $MYSQL_DATABASE}
   - {user: root}

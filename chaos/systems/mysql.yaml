@@ -5,7 +5,7 @@ port: [--port, $MYSQL_PORT_NUMBER, $MYSQL_TCP_PORT, 3306]
 login:
   # Only the administrator may ask whether a server is a replica.
   - {user: $MYSQL_ROOT_USER, password: $MYSQL_ROOT_PASSWORD}
-  - {user: root, password: $MYSQL_ROOT_PASSWORD}
+  - {user: root, password: $MYSQL_ROOT_PASSWORD, unless: $MYSQL_RANDOM_ROOT_PASSWORD}
   - {user: $MYSQL_USER, password: $MYSQL_PASSWORD, database: $MYSQL_DATABASE}
   - {user: root}
 client:

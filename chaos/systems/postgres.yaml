@@ -1,11 +1,12 @@
 name: PostgreSQL
 driver: postgres
-port: [--port, $PGPORT, $POSTGRESQL_PORT_NUMBER, 5432]
+port: [--port, -p, $PGPORT, $POSTGRESQL_PORT_NUMBER, 5432]
 login:
   # In Bitnami's image, only the user postgres may create tables in every database.
-  - {user: postgres, password: $POSTGRESQL_POSTGRES_PASSWORD}
-  - {user: $POSTGRESQL_USERNAME, password: $POSTGRESQL_PASSWORD, database: $POSTGRESQL_DATABASE}
-  - {user: postgres, password: $POSTGRESQL_PASSWORD}
+  - {user: postgres, password: $POSTGRESQL_POSTGRES_PASSWORD, if: $BITNAMI_APP_NAME}
+  - {user: $POSTGRESQL_USERNAME, password: $POSTGRESQL_PASSWORD, database: $POSTGRESQL_DATABASE,
+     if: $BITNAMI_APP_NAME}
+  - {user: postgres, password: $POSTGRESQL_PASSWORD, if: $BITNAMI_APP_NAME}
   - {user: $POSTGRES_USER, password: $POSTGRES_PASSWORD}
   - {user: postgres, password: $POSTGRES_PASSWORD}
   - {user: $POSTGRES_USER}

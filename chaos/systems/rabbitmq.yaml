@@ -12,9 +12,10 @@ login:
   - {user: $RABBITMQ_DEFAULT_USER, password: guest}
   - {user: --default_user, password: --default_pass, database: --default_vhost}
   - {user: --default_user, password: --default_pass}
-  - {user: $RABBITMQ_USERNAME, password: $RABBITMQ_PASSWORD, database: $RABBITMQ_VHOST}
-  - {user: $RABBITMQ_USERNAME, password: $RABBITMQ_PASSWORD}
-  - {user: user, password: $RABBITMQ_PASSWORD}
+  - {user: $RABBITMQ_USERNAME, password: $RABBITMQ_PASSWORD, database: $RABBITMQ_VHOST,
+     if: $BITNAMI_APP_NAME}
+  - {user: $RABBITMQ_USERNAME, password: $RABBITMQ_PASSWORD, if: $BITNAMI_APP_NAME}
+  - {user: user, password: $RABBITMQ_PASSWORD, if: $BITNAMI_APP_NAME}
   - {user: guest, password: guest, database: $RABBITMQ_DEFAULT_VHOST}
   - {user: guest, password: guest}
 client:

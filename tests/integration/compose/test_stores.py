@@ -44,12 +44,16 @@ def test_each_store_gets_a_valid_experiment_without_its_password():
 
 def test_a_store_may_be_built_or_started_by_a_script():
     Path("Dockerfile").write_text("FROM postgres:16\nCOPY schema.sql /docker-entrypoint-initdb.d\n")
+    Path("cache").write_text('FROM redis\nCMD ["redis-server", "/etc/redis.conf"]\n')
+    Path("backup").write_text('FROM postgres\nCMD ["pg_dump", "-U", "postgres"]\n')
     _, files = init(
         built={"build": {"context": os.getcwd()}},
+        **{name: {"build": {"context": os.getcwd(), "dockerfile": name}}
+           for name in ("cache", "backup")},
         inline={"image": "redis", "command": ["sh", "-ec", "prepare && exec redis-server"]},
         script={"image": "redis", "entrypoint": ["/start.sh"], "ports": [{"target": 6379}]},
         sentinel={"image": "redis", "command": ["redis-sentinel"], "ports": [{"target": 26379}]})
-    assert sorted(files) == ["built", "inline", "script"]
+    assert sorted(files) == ["built", "cache", "inline", "script"]
 
 
 def test_equal_images_are_replicas_only_if_their_settings_say_so():
@@ -79,6 +83,18 @@ def test_clusters_are_recognized_by_an_option_or_by_the_url_of_their_drives():
         "m1": {"from": "minio", "nodes": ["m1", "m2"], "port": 9100},
         "files": {"from": "minio", "nodes": ["files"]}}
     assert "5 valid" in sever(PASS, "validate", ".")
+
+
+def test_equal_names_of_replica_sets_join_only_services_that_are_named_together():
+    member = {"image": "mongo", "command": ["--replSet", "rs0"]}
+    _, files = init(
+        users=member, orders1=member, orders2=member,
+        app={"image": "shop", "environment": {"USERS": "mongodb://users/",
+                                              "ORDERS": "mongodb://orders1:27017,orders2/"}},
+        db={"image": "postgres", "command": ["-c", "fsync=on", "-c", "port=5433"]})
+    assert {name: system_of(text)["nodes"] for name, text in files.items()} == {
+        "users": ["users"], "orders1": ["orders1", "orders2"], "db": ["db"]}
+    assert system_of(files["db"])["port"] == 5433
 
 
 def test_nothing_is_written_if_one_file_exists():

@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "chaos/cli/dockerfile.h"
+#include "proxy/base/text.h"
 
 static void the_base_is_that_of_the_stage_that_is_built(void **state)
 {
@@ -13,15 +14,21 @@ static void the_base_is_that_of_the_stage_that_is_built(void **state)
         {"FROM postgres AS tools\nFROM debian\n", NULL, "debian"},
         {"FROM postgres AS db\nFROM debian AS app\nCMD x\n", "db", "postgres"},
         {"FROM postgres AS db\nFROM debian\nFROM DB\n", NULL, "postgres"},
-        {"FROM postgres\nCMD [\"backup\"]\n", NULL, "none"},
-        {"FROM postgres AS db\nENTRYPOINT x\nFROM db", NULL, "none"},
+        {"FROM postgres\nCMD [\"backup\"]\n", NULL, "postgres [\"backup\"]"},
+        {"FROM postgres AS db\nENTRYPOINT x\nFROM db\nCMD y", NULL, "postgres x\ny"},
+        {"FROM postgres\nHEALTHCHECK --interval=5s \\ \r\n  CMD pg_isready", NULL, "postgres"},
         {"CMD x\nFROM", NULL, "none"},
         {"", "db", "none"},
     };
     for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
-        char *base = dockerfile_find_base(cases[i][0], cases[i][1]);
-        assert_string_equal(base ?: "none", cases[i][2]);
-        free(base);
+        struct dockerfile_stage stage = dockerfile_find_stage(cases[i][0], cases[i][1]);
+        struct text found = {0};
+        text_append(&found, "%s%s%s", stage.base ?: "none", stage.command ? " " : "",
+                    stage.command ?: "");
+        assert_string_equal(text_get(&found), cases[i][2]);
+        text_free(&found);
+        free(stage.base);
+        free(stage.command);
     }
 }
 

@@ -39,9 +39,13 @@ static void the_first_complete_login_of_the_systems_own_nodes_is_used(void **sta
     assert_login("postgres", "environment: {POSTGRES_USER: shop}", "shop//");
     assert_login("postgres",
                  "environment: {POSTGRESQL_USERNAME: u, POSTGRESQL_PASSWORD: p, "
-                 "POSTGRESQL_DATABASE: d}",
+                 "POSTGRESQL_DATABASE: d, BITNAMI_APP_NAME: x}",
                  "u/p/d");
-    assert_login("postgres", "command: postgres", "//");
+    assert_login("postgres", "environment: {POSTGRESQL_PASSWORD: unused}", "//");
+    assert_login("mysql",
+                 "environment: {MYSQL_ROOT_PASSWORD: unused, MYSQL_RANDOM_ROOT_PASSWORD: 1, "
+                 "MYSQL_USER: u, MYSQL_PASSWORD: p, MYSQL_DATABASE: d}",
+                 "u/p/d");
 }
 
 static void a_variable_may_be_in_a_mounted_file(void **state)
@@ -66,6 +70,10 @@ static void an_option_may_be_in_a_command_a_script_a_variable_or_a_file(void **s
                  "command: [sh, -c, 'redis-server --requirepass \"${KEY:?}\"'], "
                  "environment: {KEY: a}",
                  "/a/");
+    assert_login("redis",
+                 "command: redis-server /b.conf, image: {name: x, volumes: [{path: /a.conf, "
+                 "content: requirepass a}, {path: /b.conf, content: requirepass b}]}",
+                 "/b/");
     assert_login("redis", "environment: {REDIS_ARGS: --save 1 1 --requirepass a}", "/a/");
     assert_login("redis",
                  "image: {name: x, volumes: [{path: /etc/r.conf, content: "
@@ -113,8 +121,9 @@ static void the_environment_of_sever_takes_precedence(void **state)
     driver_take_login();
     assert_login("postgres", keys, "shop/given/");
     setenv("SEVER_USER", "me", 1);
+    setenv("SEVER_DATABASE", "mine", 1);
     driver_take_login();
-    assert_login("postgres", keys, "me//");
+    assert_login("postgres", keys, "me//mine");
 }
 
 int main(void)
