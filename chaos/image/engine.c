@@ -146,11 +146,27 @@ static const char *unless_empty(const char *text)
     return *text ? text : NULL;
 }
 
+/* Only BuildKit reads our ignore file, and Compose builds with it too. Docker 19 and 20 include it
+ * but must be asked. Later versions use it if its plugin is installed, and fail if they are asked
+ * without that. */
+static bool has_optional_buildkit(struct image_job *job)
+{
+    struct text version = {0};
+    struct image_tool ask = {"connecting to its engine",
+                             IMAGE_WORDS("docker", "version", "--format", "{{.Client.Version}}"),
+                             .output = &version, .is_quick = true};
+    image_tool_run(&job->progress, ask, NULL);
+    long major = strtol(text_get(&version), NULL, 10);
+    text_free(&version);
+    return major == 19 || major == 20;
+}
+
 static int run_build(struct image_job *job, const struct build *build, struct error *error)
 {
     const struct image_source *source = job->source;
     bool is_remote = strstr(source->context, "://") || strncmp(source->context, "git@", 4) == 0;
     bool is_podman = strcmp(build->engine, "podman") == 0;
+    const char *builder = !is_podman && has_optional_buildkit(job) ? "DOCKER_BUILDKIT" : NULL;
     struct words words = {0};
     struct text file = {0};
     if (build->ignore.dockerfile.text[0])
@@ -174,7 +190,7 @@ static int run_build(struct image_job *job, const struct build *build, struct er
     ARRAY_APPEND(words.items, words.count, NULL);
     /* Docker's default attestation has the time of the build, which would change the digest. */
     struct image_tool tool = {"building", words.items, source->directory,
-                              .enables = "BUILDX_NO_DEFAULT_ATTESTATIONS",
+                              .enables = {"BUILDX_NO_DEFAULT_ATTESTATIONS", builder},
                               .may_print_secrets = true};
     int code = image_tool_run(&job->progress, tool, error);
     free(words.items);

@@ -32,8 +32,9 @@ static _Noreturn void execute(const char *path, const struct image_tool *tool, i
 {
     prctl(PR_SET_PDEATHSIG, SIGTERM);
     umask(022);
-    if (tool->enables)
-        setenv(tool->enables, "1", 0);
+    for (size_t i = 0; i < sizeof(tool->enables) / sizeof(tool->enables[0]); i++)
+        if (tool->enables[i])
+            setenv(tool->enables[i], "1", 0);
     if (dup2(open("/dev/null", O_RDONLY | O_CLOEXEC), 0) >= 0 && dup2(output, 1) >= 0 &&
         dup2(log, 2) >= 0 && (!tool->directory || chdir(tool->directory) == 0))
         execv(path, (char *const *)(uintptr_t)tool->words);

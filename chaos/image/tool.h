@@ -20,8 +20,9 @@ struct image_tool {
     struct text *output;
     json_t **json;
     const char *output_path;
-    const char *enables; /* This variable is set to 1, unless it is NULL or the user has set it. */
-    bool is_quick;       /* The program counts as hung after half a minute. */
+    /* These variables are set to 1, unless the user has set them. Each may be NULL. */
+    const char *enables[2];
+    bool is_quick; /* The program counts as hung after half a minute. */
     /* After a failure, its messages go to standard error, and are not quoted in the error. */
     bool may_print_secrets;
 };

@@ -87,7 +87,7 @@ class ImageCacheTest(GuestTest):
         write(self.project / "data/a/file", "original\n")
         env = self.write_experiment("cd /data; test -d b || rename a b; echo * $(cat b/file)",
                                     "power-off", volumes=[{"path": "/data", "copy": "data"}])
-        self.sever(status=UNKNOWN, env=env)
+        self.sever(status=UNKNOWN, env=env, **NOBODY)
         self.assertEqual(self.result("n1/log").count("b original\n"), 2)
         self.assertEqual(os.listdir(self.project / "data"), ["a"])
 

@@ -3,7 +3,7 @@
 
 The file `local` is the engine's image as a flat archive, and `remote` is what a pull or a build
 yields. A file `VERB.fails`, `VERB.hangs` or `VERB.garbles` makes that command misbehave. With a
-file `containerd`, a build reports an ID that the engine does not know, as some versions of buildx do.
+file `containerd`, a build reports an ID that the engine does not know, as buildx sometimes does.
 """
 import hashlib
 import os
@@ -33,14 +33,15 @@ def identify():
 
 
 def record_inputs():
-    """Saves the ignore file and the Dockerfile of a build, if it got them from Sever."""
+    """Saves the files and variables that a build has got from Sever."""
     options = dict(zip(words, words[1:]))
     if '--ignorefile' in options:
         write('ignored', read(options['--ignorefile']))
     elif options.get('--file', '').startswith('/'):
         write('ignored', read(options['--file'] + '.dockerignore'))
         write('steps', read(options['--file']))
-    write('attestations', os.environ.get('BUILDX_NO_DEFAULT_ATTESTATIONS', '').encode())
+    for name in 'BUILDX_NO_DEFAULT_ATTESTATIONS', 'DOCKER_BUILDKIT':
+        write(name, os.environ.get(name, '').encode())
 
 
 hangs = os.path.exists(f'{verb}.hangs')  # A test may remove the file once it sees the call.

@@ -185,7 +185,18 @@ def test_a_build_is_found_by_its_tag_if_the_engine_does_not_know_the_reported_id
     assert printed(run()) == ['1']
     words = calls('build')[0].split()
     assert calls('image')[-1] == 'image inspect -- ' + words[words.index('--tag') + 1]
-    assert Path('engine/attestations').read_text() == '1'
+    assert Path('engine/BUILDX_NO_DEFAULT_ATTESTATIONS').read_text() == '1'
+
+
+def test_only_an_old_docker_is_asked_for_buildkit():
+    install_engine()
+    put_version('remote', '1')
+    experiment({'build': '.'})
+    for version, chosen, seen in ('20.10.24', {}, '1'), ('26.1.3', {}, ''), (
+            '20.10.24', {'DOCKER_BUILDKIT': '0'}, '0'):
+        Path('engine/version.garbles').write_text(version)
+        run(**chosen)
+        assert Path('engine/DOCKER_BUILDKIT').read_text() == seen
 
 
 @pytest.mark.parametrize('engine', ['docker', 'podman'])

@@ -223,6 +223,16 @@ def test_the_directories_of_volumes_can_be_renamed():
     assert sorted(map(str, Path('data').rglob('*'))) == ['data/a', 'data/a/inner', 'data/a/inner/f']
 
 
+@also_as_nobody
+def test_a_directory_of_a_shared_volume_can_be_renamed():
+    os.makedirs('shared/old')
+    image = {'name': build_with_rename(oci.Layer()), 'volumes': [{'path': '/s', 'copy': 'shared'}]}
+    run({'nodes': ['a', 'b'], 'image': image},
+        [on('b', 'rename /s/old /s/new'),
+         {'at': 'end', 'check': {'node': 'a', 'command': 'ls /s'}}])
+    assert log('a/check-1.log') == ['new'] and os.listdir('shared') == ['old']
+
+
 @only_as_nobody
 def test_a_directory_that_is_too_large_to_copy_is_named():
     Path('data/large').mkdir(parents=True)
