@@ -189,9 +189,9 @@ $(BUILD)/lib/%.a:
 
 # A program with AddressSanitizer starts faster if the loader need not relocate its many tables.
 FIXED_ADDRESS := $(if $(filter asan,$(CONFIG)),-no-pie)
-# Sever uses only libarchive's reader of tar headers. The shared library would also load libxml2, ICU
-# and libstdc++ into every sever process, and Debian's needs a newer glibc than `make dist` allows.
-# LIBARCHIVE=-larchive links it anyway.
+# Sever uses only libarchive's reader of tar headers. The shared library would also load libxml2,
+# ICU and libstdc++ into every sever process, and Debian's needs a newer glibc than `make dist`
+# allows. LIBARCHIVE=-larchive links it anyway.
 ifndef LIBARCHIVE
 LIBARCHIVE := $(or $(wildcard $(shell $(CC) -print-file-name=libarchive.a 2>/dev/null)),-larchive)
 endif

@@ -446,9 +446,9 @@ static const char *find_overlay_name(const char *name)
     return NULL;
 }
 
-/* Extended attributes exist only for overlayfs, which needs just two of them to be stored. A renamed
- * directory keeps its redirect in `target`. After ENOSYS, the kernel stops asking for attributes
- * before each write. */
+/* Extended attributes exist only for overlayfs, which needs just two of them to be stored. A
+ * renamed directory keeps its redirect in `target`. After ENOSYS, the kernel stops asking for
+ * attributes before each write. */
 static void on_getxattr(fuse_req_t request, fuse_ino_t number, const char *name, size_t size)
 {
     const struct disk_file *file = file_of(request, number);

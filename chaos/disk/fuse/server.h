@@ -28,7 +28,7 @@ const char *aim_count_sync(const struct disk *disk, const struct fuse_in_header 
 /* Returns whether a request must wait for the fault. */
 bool aim_holds(const struct fuse_in_header *header, const char *sync_class);
 
-/* Notes a file in server_usage if it is data that no volume holds. Call it after setting synced_ns. */
+/* Notes a file in server_usage if it is data outside the volumes. Set synced_ns first. */
 void stray_note_sync(const struct disk *disk, const struct disk_file *file);
 
 /* Creates a disk from the working directory. Prints the reason and returns NULL if it cannot. */

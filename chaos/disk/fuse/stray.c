@@ -1,5 +1,5 @@
-/* Notices when a node in an image syncs data outside its volumes. Such a file survives a power loss,
- * but not the replacement of its container. */
+/* Notices when a node in an image syncs data outside its volumes. Such a file survives a power
+ * loss, but not the replacement of its container. */
 #include "chaos/disk/fuse/server.h"
 
 #include <fnmatch.h>
