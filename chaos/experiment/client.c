@@ -432,6 +432,13 @@ static bool lacks_key(const struct reader *reader, unsigned request_kind)
            strcmp(first, "key") == 0 && !request_uses(reader, request_kind, "key");
 }
 
+/* A cas and a removal are sent only for a value that the client has seen. */
+static bool needs_known_value(const struct request_type *type)
+{
+    return type->output == REQUEST_PRINTS_NOTHING && !type->locks &&
+           (type->compares || type->may_miss);
+}
+
 /* Checks that the client supports every operation in the mix. Without an explicit mix, a register
  * workload uses only the supported operations. */
 static int check_mix(const struct reader *reader, const struct document_node *workload)
@@ -461,8 +468,7 @@ static int check_mix(const struct reader *reader, const struct document_node *wo
                 here->keys, mix[i].name);
         here->weights[i] = can ? here->weights[i] : 0;
         sum += here->weights[i];
-        if (here->weights[i] &&
-            (request_kind == EXPERIMENT_REQUEST_CAS || request_kind == EXPERIMENT_REQUEST_REMOVE))
+        if (here->weights[i] && needs_known_value(request_type_of(request_kind)))
             conditional = &mix[i];
     }
     if (conditional && sum == here->weights[conditional - mix] &&

@@ -10,7 +10,7 @@
 #include "chaos/experiment/cluster.h"
 #include "proxy/base/text.h"
 
-/* Returns a new text, such as "page # of wal.c:212 is torn". It is empty if the message is. */
+/* Returns a new text, such as "page # of # is torn". It is empty if the message is. */
 struct text signature_of(const char *message, const struct experiment_cluster *cluster);
 
 #endif

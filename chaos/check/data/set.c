@@ -247,8 +247,10 @@ static void date_final_read(struct checker *checker, const struct check_set *set
     if (!set->lost_write || set->unexpected || !checker->expectation->at_most)
         return;
     const struct history_operation *known = &history->operations[set->lost_write - 1];
-    if (known->function == HISTORY_ADD)
-        known = find_last_sighting(history, known->value) ?: known;
+    const struct history_operation *read =
+        known->function == HISTORY_ADD ? find_last_sighting(history, known->value) : NULL;
+    if (read)
+        known = read;
     violation_set_loss(checker, known->node, known->invoke_ns, known->return_ns);
 }
 

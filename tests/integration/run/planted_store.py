@@ -1,6 +1,6 @@
 """An HTTP store for a set of numbers. Each of its engines has another bug in its recovery.
 
-planted_store.py ENGINE NAME      The engine `sound` has none, and `chatty` damages its responses."""
+planted_store.py ENGINE NAME    The engine `sound` has none, and `chatty` damages its responses."""
 import os
 import socket
 import sys
