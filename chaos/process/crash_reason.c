@@ -13,6 +13,7 @@
 enum { LINES_AFTER_EXCEPTION = 8, FINAL_LINES = 10, MATCHED_BYTES = 1000, QUOTED_BYTES = 240 };
 enum line_kind {
     LINE_PANIC,
+    LINE_DIAGNOSTIC,
     LINE_EXCEPTION,
     LINE_CAUSE,
     LINE_FRAME,
@@ -29,7 +30,10 @@ static const char *const sources[LINE_ORDINARY] = {
                    "|Assertion .*failed|Check failed: |^TRAP: |==> .* is not true" /* assertions */
                    "|^F[0-9]{4} [0-9]{2}:|\t(FATAL|fatal)\t| PANIC:  " /* glog, zap, PostgreSQL */
                    "|^terminate called |^\\*\\*\\* .* \\*\\*\\*: terminated|crashed by signal"
-                   "|(ERROR|WARNING): [A-Za-z]+Sanitizer|:[0-9]+: runtime error: ",
+                   "|Assertion failure|\\[FATAL\\]| got signal [0-9]+ ?;" /* MySQL and MariaDB */
+                   "|ERROR: [A-Za-z]+Sanitizer",
+    /* A program usually goes on after these. */
+    [LINE_DIAGNOSTIC] = "WARNING: [A-Za-z]+Sanitizer|:[0-9]+: runtime error: ",
     [LINE_EXCEPTION] = "^Exception in thread \""
                        "|^( +\\| )?" /* Python indents the members of a group like this. */
                        "[A-Za-z0-9_.$]*(Error|Exception)( \\[[A-Z_]+\\])?(: |$)",
@@ -102,13 +106,15 @@ static struct findings scan(struct log_pattern *patterns, const char *log, const
 {
     struct findings found = {0};
     struct exception *exception = &found.exception;
-    const char *frame = NULL;
+    const char *frame = NULL, *diagnostic = NULL;
     for (const char *line = log; line < end; line = next_line(line, end)) {
         enum line_kind kind = classify(patterns, line, line_length(line, end));
         bool is_trace = kind == LINE_TRACE || kind == LINE_FRAME;
         found.last = is_trace ? NULL : line;
         if (kind == LINE_PANIC)
             found.panic = found.panic ?: line;
+        else if (kind == LINE_DIAGNOSTIC)
+            diagnostic = line;
         else if (kind == LINE_CAUSE && exception->line && !exception->later_lines)
             exception->cause = line;
         else if (kind == LINE_EXCEPTION || kind == LINE_CAUSE || (frame && kind == LINE_NAME))
@@ -118,6 +124,8 @@ static struct findings scan(struct log_pattern *patterns, const char *log, const
         if (kind != LINE_TRACE)
             frame = kind == LINE_FRAME ? line : NULL;
     }
+    if (!found.panic && (!exception->line || (diagnostic && diagnostic > exception->line)))
+        found.panic = diagnostic;
     return found;
 }
 

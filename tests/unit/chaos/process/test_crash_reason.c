@@ -71,6 +71,13 @@ static void the_message_leaves_out_the_lines_that_merely_came_last(void **state)
     check_message("the id file is empty\nshutting down\nexit status 1\n", true,
                   "the id file is empty");
     check_message("up\nshutting down: no quorum\n", true, "shutting down: no quorum");
+    check_message(
+        "InnoDB: Assertion failure in file a.cc\nmysqld got signal 6 ;\nSee the manual.\n", true,
+        "InnoDB: Assertion failure in file a.cc");
+    check_message("mysqld got signal 11 ;\nSee the manual.\n", true, "mysqld got signal 11 ;");
+    check_message("a.c:1: runtime error: overflow\npanic: no page\n", true, "panic: no page");
+    check_message("a.c:1: runtime error: overflow\nValueError: id\n", true, "ValueError: id");
+    check_message("a.c:1: runtime error: overflow\n", true, "a.c:1: runtime error: overflow");
     check_message("Bye\n", true, "Bye");
     check_message("up\ncompacting\n", false, "");
     check_message("  File \"m.py\", line 2, in f\n    assert n, n\nAssertionError: 0\n", true,
