@@ -44,7 +44,7 @@ client:
       function respond(line) { print(line); }
       function open(uri) {
         var connection = new Mongo(uri);
-        connection.setReadPref("primaryPreferred"); // This shell ignores the one in the URI.
+        connection.setSlaveOk(); // This shell ignores the read preference in the URI.
         return connection;
       }
     PROGRAM: |
