@@ -343,10 +343,19 @@ static int examine_with_any_checkpoints(struct debugger *self)
 
 /* ---- the command ----------------------------------------------------------------------------- */
 
+static const char *find_default_node(const struct debugger *self)
+{
+    const struct experiment_cluster *cluster = &self->recording.context.experiment.cluster;
+    for (size_t i = 0; self->failure.node && i < cluster->node_count; i++)
+        if (strcmp(cluster->nodes[i], self->failure.node) == 0)
+            return cluster->nodes[i];
+    return self->failure.crashed_node ?: cluster->nodes[0];
+}
+
 static int choose_node(struct debugger *self)
 {
     const struct experiment_cluster *cluster = &self->recording.context.experiment.cluster;
-    const char *name = self->options->node ?: self->failure.crashed_node ?: cluster->nodes[0];
+    const char *name = self->options->node ?: find_default_node(self);
     if (self->options->node && self->options->capture &&
         !cluster_type_of(cluster->network)->creates_namespaces)
         return error_set_at(self->error, -EINVAL, "--node",

@@ -8,12 +8,13 @@
 
 struct moment_failure { /* The strings are borrowed. */
     uint64_t origin_ns; /* The event log calls this time 0. */
-    /* This is the earliest violation that has a time. The name is NULL if there is none. */
-    const char *expectation;
+    /* This is the violation at which the report opens. The name is NULL if it has no time. */
+    const char *expectation, *node;
     uint64_t violation_ns;
     /* Sever noticed the first crash at this time. The node is NULL if there is none. */
     const char *crashed_node;
     uint64_t crash_ns;
+    uint64_t earlier_exit_ns; /* It noticed that node's previous exit then, unless this is 0. */
 };
 
 struct moment_crash {

@@ -4,6 +4,7 @@
 #include <sys/wait.h>
 
 #include "chaos/debug/moment.h"
+#include "chaos/experiment/expect/type.h"
 #include "chaos/virtual/layout.h"
 #include "proxy/base/monotonic.h"
 #include "tests/lib/test.h"
@@ -39,24 +40,51 @@ static uint32_t choose(struct moment_crash first, struct moment_crash second)
     return best.number;
 }
 
+static struct result_expectation make_failure(int64_t time_ns)
+{
+    return (struct result_expectation){
+        .verdict = CHECK_FAIL, .has_violation = true, .violation.time_ns = time_ns};
+}
+
 static void the_earliest_violation_that_has_a_time_is_found(void **state)
 {
     (void)state;
-    struct result_expectation items[] = {{.violation.time_ns = 0},
-                                         {.violation.time_ns = 700},
-                                         {.violation.time_ns = 300},
-                                         {.violation.time_ns = 500}};
+    struct result_expectation items[] = {make_failure(0), make_failure(700), make_failure(300),
+                                         make_failure(500)};
     struct run_result result = {.expectations = items, .expectation_count = 1};
     json_t *journal = json_pack("{s:i}", "history_origin_ns", 1000);
     assert_null(moment_find_failure(&result, journal).expectation);
 
     text_append(&items[2].text, "linearizable");
+    text_append(&items[2].violation.node, "n3");
     result.expectation_count = 4;
     struct moment_failure failure = moment_find_failure(&result, journal);
     assert_string_equal(failure.expectation, "linearizable");
+    assert_string_equal(failure.node, "n3");
     assert_int_equal(failure.violation_ns, 1300);
     assert_null(failure.crashed_node);
     text_free(&items[2].text);
+    text_free(&items[2].violation.node);
+    json_decref(journal);
+}
+
+static void a_restart_loop_is_examined_at_its_first_exit(void **state)
+{
+    (void)state;
+    struct result_expectation item = make_failure(5 * NS_PER_S);
+    item.subject = SUBJECT_CRASH;
+    text_append(&item.violation.node, "n1");
+    json_t *journal = json_loads("{\"exits\": ["
+                                 "{\"node\": \"n1\", \"time_ns\": 3000000000, \"excused\": true},"
+                                 "{\"node\": \"n1\", \"time_ns\": 5000000000, \"excused\": true},"
+                                 "{\"node\": \"n1\", \"time_ns\": 9000000000}]}",
+                                 0, NULL);
+    struct moment_failure failure = moment_find_failure(
+        &(struct run_result){.expectations = &item, .expectation_count = 1}, journal);
+    assert_false(is_chosen(&failure, "n1", make_exit(1, 0, 3, ERROR_STATUS)));
+    assert_true(is_chosen(&failure, "n1", make_exit(2, 4, 5, ERROR_STATUS)));
+    assert_false(is_chosen(&failure, "n1", make_exit(3, 8, 9, ERROR_STATUS)));
+    text_free(&item.violation.node);
     json_decref(journal);
 }
 
@@ -120,6 +148,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(the_earliest_violation_that_has_a_time_is_found),
+        cmocka_unit_test(a_restart_loop_is_examined_at_its_first_exit),
         cmocka_unit_test(the_first_exit_that_is_not_excused_is_the_crash),
         cmocka_unit_test(only_an_exit_shortly_before_the_crash_explains_it),
         cmocka_unit_test(the_host_name_or_else_the_directory_identifies_the_node),
