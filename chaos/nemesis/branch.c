@@ -89,6 +89,16 @@ static void replace_queue(struct nemesis *nemesis, const struct experiment_recor
     }
 }
 
+static uint64_t find_duration_ns(const struct nemesis *nemesis,
+                                 const struct experiment_recording *recording, size_t place)
+{
+    uint64_t duration_ns = nemesis->setup.experiment->duration_ns;
+    if (recording->duration_ns >= duration_ns)
+        return duration_ns;
+    return nemesis->records[nemesis->played].step->at_ns + recording->duration_ns -
+           recording->steps[place].at_ns;
+}
+
 bool branch_take(struct nemesis *nemesis)
 {
     struct nemesis_branch *branch = &nemesis->setup.branch;
@@ -101,11 +111,12 @@ bool branch_take(struct nemesis *nemesis)
     struct experiment_recording recording = branch->load(branch->context);
     if (!find_place(nemesis, &recording, &place))
         return false;
+    uint64_t duration_ns = find_duration_ns(nemesis, &recording, place);
     replace_queue(nemesis, &recording, place);
     memcpy(nemesis->recorded_names, nemesis->setup.experiment->cluster.nodes,
            nemesis->state.count * RULESET_NAME_MAX);
     free(nemesis->generator);
     nemesis->generator = NULL;
-    branch->on_taken(branch->context);
+    branch->on_taken(branch->context, duration_ns);
     return true;
 }

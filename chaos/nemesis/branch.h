@@ -4,12 +4,13 @@
  * nemesis therefore plays the original experiment until the first omitted fault is due. Only then
  * does it load the recorded steps, which replace the rest of its timeline and its random faults.
  * The omitted ones stay in the queue until they are due, so two branches also share their history
- * until they differ. */
+ * until they differ. If the recording is shorter than the experiment, the branch ends with it. */
 #ifndef SEVER_CHAOS_NEMESIS_BRANCH_H
 #define SEVER_CHAOS_NEMESIS_BRANCH_H
 
 #include <stdbool.h>
 #include <stddef.h>
+#include <stdint.h>
 
 struct experiment_recording;
 struct nemesis;
@@ -19,8 +20,9 @@ struct nemesis_branch {
     void *context;
     /* Returns the recorded steps, which the nemesis changes and borrows. */
     struct experiment_recording (*load)(void *context);
-    /* Removes the random nemesis from the experiment, because the rest of the run is a replay. */
-    void (*on_taken)(void *context);
+    /* Removes the random nemesis from the experiment, because the rest of the run is a replay, and
+     * sets the experiment's duration. */
+    void (*on_taken)(void *context, uint64_t duration_ns);
 };
 
 /* Returns the value for `fault`. */

@@ -13,9 +13,11 @@
  * the repetitions of the result show that it is not reliable after all.
  *
  * Real programs in virtual time are deterministic, but any edit disturbs their whole run. Faults
- * are therefore first removed by branches, which keep the history up to the removed fault. A
- * regression test has to survive a rebuild, so the rest is as with real processes: N is measured
- * on variations, and a candidate must fail in variations too.
+ * are therefore first removed by branches, which keep the history up to the removed fault. The
+ * first branch drops everything after the violation, which makes all later runs short, and the last
+ * fault before the violation is then tried alone. A regression test has to survive a rebuild, so
+ * the rest is as with real processes: N is measured on variations, and a candidate must fail in
+ * variations too.
  *
  * A control run is a candidate without its faults. If the failure needs a fault, no candidate is
  * accepted before its control has run without failing, so an interrupted result is valid too. A
@@ -142,7 +144,7 @@ bool minimizer_check_original(struct minimizer *minimizer)
 {
     struct shrinker *shrinker = &minimizer->shrinker;
     size_t faults = shrinker_count_faults(shrinker, &shrinker->best);
-    if (!shrinker->needs_fault)
+    if (!shrinker->needs_fault || minimizer->is_controlled)
         return true;
     struct minimizer_tally tally = run_control(minimizer, MINIMIZER_BEST, shrinker->best.seed);
     shrinker->pins_commands |= tally.failures > 0;
@@ -217,25 +219,71 @@ static bool omit_groups(struct minimizer *minimizer, size_t size, size_t *count)
     return *count < before;
 }
 
-/* The faults after the cause cannot matter, so a bisection finds the last one that does. Ever
- * smaller groups of those before it are then left out, beginning with the latest. */
-bool minimizer_omit(struct minimizer *minimizer)
+/* The faults after the cause cannot matter, so a bisection finds the last one that does. That is
+ * usually the last one before the failure. */
+static size_t omit_after_cause(struct minimizer *minimizer, bool ends_at_failure)
 {
     const struct experiment *best = &minimizer->shrinker.best;
     size_t last = 0, end = best->step_count;
-    if (!fails_as_branch(minimizer, MINIMIZER_BEST))
-        return false;
-    minimizer->reproduced = true;
-    minimizer->branch = best->steps;
     while (end && !suspects_is_fault(&best->steps[end - 1]))
         end--;
-    while (last + 1 < end) {
-        size_t middle = (last + end) / 2;
+    for (size_t middle = ends_at_failure ? end - 1 : end / 2; last + 1 < end;
+         middle = (last + end) / 2) {
         if (try_omitting(minimizer, middle, EXPERIMENT_STEPS_MAX))
             end = middle;
         else
             last = middle;
     }
+    return last;
+}
+
+/* Accepts a change if it fails with one of these seeds. */
+static bool try_seeds(struct minimizer *minimizer, struct shrinker_change change, uint64_t seed,
+                      size_t count)
+{
+    if (!shrinker_propose(&minimizer->shrinker, change))
+        return false;
+    struct minimizer_tally tally = repeat(minimizer, 0, seed, count, 1);
+    return tally.failures &&
+           accept_candidate(minimizer, 0, minimizer->attempts[tally.runs - 1].seed);
+}
+
+/* The time of a violation can be an estimate. If the failure needs more, nothing is cut. */
+static void drop_late_steps(struct minimizer *minimizer)
+{
+    struct shrinker *shrinker = &minimizer->shrinker;
+    if (try_omitting(minimizer, shrinker->late_step, EXPERIMENT_STEPS_MAX))
+        minimizer->cut_version = shrinker->version_count - 1;
+    else
+        shrinker->end_ns = 0;
+}
+
+/* A fault that needs a lucky moment misses it in most branches, although it needs no other fault.
+ * Short runs with that fault alone give it several chances for the price of one or two branches. */
+bool minimizer_cut(struct minimizer *minimizer, const struct suspect_clues *clues)
+{
+    struct shrinker *shrinker = &minimizer->shrinker;
+    shrinker_plan_cut(shrinker, clues);
+    shrinker_rank(shrinker, clues);
+    if (shrinker->late_step)
+        drop_late_steps(minimizer);
+    if (!shrinker->end_ns || shrinker->best.step_count < 2 || !shrinker->likely_count ||
+        !try_seeds(minimizer, (struct shrinker_change){SHRINKER_SINGLE, 1, 0, true},
+                   shrinker->best.seed, 2 * SLOW_TURNS))
+        return false;
+    minimizer->branch = NULL;
+    return true;
+}
+
+/* Ever smaller groups of the faults before the cause are left out, beginning with the latest. */
+bool minimizer_omit(struct minimizer *minimizer)
+{
+    struct shrinker *shrinker = &minimizer->shrinker;
+    if (!minimizer->cut_version && !fails_as_branch(minimizer, MINIMIZER_BEST))
+        return false;
+    minimizer->reproduced = true;
+    minimizer->branch = shrinker->best.steps;
+    size_t last = omit_after_cause(minimizer, minimizer->cut_version || shrinker->end_ns);
     for (size_t size = last; size > 1 && last > 1;
          size = size >= 2 * GROUP_MIN ? (size + 1) / 2 : 1)
         omit_groups(minimizer, size, &last);
@@ -276,17 +324,6 @@ static bool try_suspects(struct minimizer *minimizer, unsigned kind, size_t from
         return false;
     minimizer->baseline = tally;
     return true;
-}
-
-/* Accepts a change if it fails with one of these seeds. */
-static bool try_seeds(struct minimizer *minimizer, struct shrinker_change change, uint64_t seed,
-                      size_t count)
-{
-    if (!shrinker_propose(&minimizer->shrinker, change))
-        return false;
-    struct minimizer_tally tally = repeat(minimizer, 0, seed, count, 1);
-    return tally.failures &&
-           accept_candidate(minimizer, 0, minimizer->attempts[tally.runs - 1].seed);
 }
 
 /* Tries the likeliest suspect, then the likeliest two, four and so on, each with a few seeds. */
@@ -377,8 +414,8 @@ static void measure_in_virtual_time(struct minimizer *minimizer)
     if (tally.failures && (!minimizer->reproduced || minimizer->branch))
         accept_variation(minimizer, minimizer->failing_seed);
     if (2 * tally.failures < tally.runs &&
-        shrinker->best.step_count < shrinker->versions->step_count) {
-        shrinker->best = *shrinker->versions;
+        shrinker->best.step_count < shrinker->versions[minimizer->cut_version].step_count) {
+        shrinker->best = shrinker->versions[minimizer->cut_version];
         minimizer->original = measure_rate(minimizer);
         if (minimizer->original.failures > 1 &&
             minimizer->original.failures * tally.runs >=

@@ -39,6 +39,7 @@ struct minimizer {
 
     struct minimizer_tally original; /* how often the original failed, if that was measured */
     struct minimizer_tally baseline; /* the same for the starting point of minimizer_reduce */
+    size_t cut_version;      /* This version is the original without what follows its failure. */
     size_t baseline_version; /* In virtual time, the baseline was measured on this version. */
     const struct experiment_step *branch; /* The version with these steps has failed as a branch. */
     uint64_t variations;                  /* the number of variations that were planned so far */
@@ -58,6 +59,9 @@ struct experiment minimizer_experiment(const struct minimizer *minimizer, size_t
  * Returns false if the batch needs no more. */
 bool minimizer_take(struct minimizer *minimizer, size_t number, bool failed);
 
+/* In virtual time, drops everything after the violation, and then tries the likeliest fault alone.
+ * Returns whether that one suffices. Call this before the other functions. */
+bool minimizer_cut(struct minimizer *minimizer, const struct suspect_clues *clues);
 /* Returns false if the failure needs a fault, but the original also fails without its faults. */
 bool minimizer_check_original(struct minimizer *minimizer);
 /* Runs the original a few times, until it fails. */

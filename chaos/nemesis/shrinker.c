@@ -25,6 +25,7 @@
 #define SINGLE_START_NS (2 * NS_PER_S) /* Some writes come before a fault that is tried alone. */
 #define IDLE_END_NS (10 * NS_PER_S)    /* A failure gets this long to show after the last fault. */
 #define REAL_RESTART_NS NS_PER_S
+#define RECOVERY_NS (2 * NS_PER_S) /* A run that is cut after its failure goes on this long. */
 enum { RATE_MIN_PER_S = 10 };
 
 /* ---- the original ---------------------------------------------------------------------------- */
@@ -152,10 +153,44 @@ struct shrinker shrinker_create(const struct experiment *experiment, const struc
     return shrinker;
 }
 
+/* The first fault always stays, because a run without faults is a control run. */
+static size_t find_late_step(const struct experiment *original, const struct suspect_clues *clues)
+{
+    for (size_t i = 0, fault = 0; i < original->step_count && fault < clues->fact_count; i++)
+        if (suspects_is_fault(&original->steps[i]) && clues->facts[fault++].is_late && fault > 1)
+            return i;
+    return 0;
+}
+
+/* A violation of a deadline is dated by its beginning, so the deadline has to pass too. A branch
+ * learns of its end when its first omitted fault is due, and cannot end before that. */
+void shrinker_plan_cut(struct shrinker *shrinker, const struct suspect_clues *clues)
+{
+    const struct experiment *original = shrinker->versions;
+    uint64_t failure_ns = clues->failure_ns;
+    uint64_t end_ns = failure_ns > original->startup_ns ? failure_ns : original->startup_ns;
+    shrinker->late_step = find_late_step(original, clues);
+    for (size_t i = 0; i < original->step_count; i++) {
+        const struct experiment_step *step = &original->steps[i];
+        bool is_kept = !shrinker->late_step || is_pinned(shrinker, step) ||
+                       suspects_find_owner(original, i) < shrinker->late_step;
+        if (is_kept && !step->is_final && step->at_ns + step->for_ns > end_ns)
+            end_ns = step->at_ns + step->for_ns;
+    }
+    end_ns += original->expectations->within_ns + RECOVERY_NS;
+    if (shrinker->late_step && end_ns <= original->steps[shrinker->late_step].at_ns)
+        end_ns = original->steps[shrinker->late_step].at_ns + 1;
+    end_ns = (end_ns + TIME_UNIT_NS - 1) / TIME_UNIT_NS * TIME_UNIT_NS;
+    if (failure_ns && !shrinker->keeps_load)
+        shrinker->end_ns = end_ns < original->duration_ns ? end_ns : original->duration_ns;
+}
+
 void shrinker_rank(struct shrinker *shrinker, const struct suspect_clues *clues)
 {
-    shrinker->suspects =
-        suspects_rank(&shrinker->best, clues, !shrinker->pins_commands, &shrinker->suspect_count);
+    free(shrinker->suspects);
+    shrinker->likely_count = 0;
+    shrinker->suspects = suspects_rank(shrinker->versions, clues, !shrinker->pins_commands,
+                                       &shrinker->suspect_count);
     shrinker->failure_ns = clues->failure_ns;
     for (size_t i = 0; i < shrinker->suspect_count; i++)
         shrinker->likely_count += !shrinker->suspects[i].is_unlikely;
@@ -252,7 +287,10 @@ static struct experiment keep_suspects(const struct shrinker *shrinker,
     }
     if (change->kind == SHRINKER_SINGLE && after.step_count == 1) {
         uint64_t latest_ns = after.startup_ns + SINGLE_START_NS;
-        after.steps->at_ns = after.steps->at_ns < latest_ns ? after.steps->at_ns : latest_ns;
+        uint64_t earlier_ns = after.steps->at_ns > latest_ns ? after.steps->at_ns - latest_ns : 0;
+        if (after.steps->at_ns + after.steps->for_ns < shrinker->end_ns)
+            after.duration_ns = shrinker->end_ns - earlier_ns;
+        after.steps->at_ns -= earlier_ns;
         cut_idle_end(shrinker, &after, 0);
     } else if (shrinker->failure_ns && !shrinker->needs_fault) {
         cut_idle_end(shrinker, &after, shrinker->failure_ns / NS_PER_S * NS_PER_S);
@@ -307,7 +345,8 @@ struct experiment shrinker_apply(const struct shrinker *shrinker,
     unsigned clients_min =
         (unsigned)node_set_count(workload_nodes(workload, after.cluster.node_count)) +
         workload->readers;
-    after.duration_ns = move_time(change, after.duration_ns);
+    bool is_cut = change->kind == SHRINKER_OMIT && shrinker->end_ns;
+    after.duration_ns = is_cut ? shrinker->end_ns : move_time(change, after.duration_ns);
     after.startup_ns = move_time(change, after.startup_ns);
     if (change->kind == SHRINKER_RATE && workload->rate_per_s / change->size >= RATE_MIN_PER_S)
         workload->rate_per_s /= (unsigned)change->size;
@@ -323,7 +362,7 @@ struct experiment shrinker_apply(const struct shrinker *shrinker,
         struct experiment_step *step = &after.steps[after.step_count];
         bool selected = i >= change->from && i - change->from < change->size;
         *step = *before;
-        step->at_ns = move_time(change, before->at_ns);
+        step->at_ns = before->is_final ? after.duration_ns : move_time(change, before->at_ns);
         step->for_ns = moved_length_ns(change, before);
         if (selected && (change->kind == SHRINKER_ALL_ROLES || change->kind == SHRINKER_ROLES))
             use_roles(shrinker, step);

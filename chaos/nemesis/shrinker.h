@@ -50,6 +50,8 @@ struct shrinker {
     struct suspect *suspects;
     size_t suspect_count, likely_count;
     uint64_t failure_ns; /* It is 0 if the time of the failure is unknown. */
+    size_t late_step;    /* This is the original's first fault after the failure, or 0. */
+    uint64_t end_ns;     /* Unless this is 0, SHRINKER_OMIT also ends the run here. */
 };
 
 /* The experiment must outlive the shrinker. The roles are those of the failing run, in time order
@@ -62,7 +64,9 @@ void shrinker_free(struct shrinker *shrinker);
 
 /* Begins a sweep over all candidates for the best experiment so far. */
 void shrinker_begin_sweep(struct shrinker *shrinker);
-/* Fills in the suspects. Call it once, before any candidate is accepted. */
+/* Sets late_step and end_ns from the clues, unless they lack the time of the failure. */
+void shrinker_plan_cut(struct shrinker *shrinker, const struct suspect_clues *clues);
+/* Fills in the suspects, which are steps of the original. */
 void shrinker_rank(struct shrinker *shrinker, const struct suspect_clues *clues);
 /* Replaces the sweep with this one change. Returns false if the result would not be valid. */
 bool shrinker_propose(struct shrinker *shrinker, struct shrinker_change change);

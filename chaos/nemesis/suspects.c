@@ -72,11 +72,11 @@ struct suspect *suspects_rank(const struct experiment *experiment,
             continue;
         uint64_t end_ns =
             step_lasts(step) && !step->for_ns ? failure_ns : step->at_ns + step->for_ns;
-        ranked[(*count)++] =
-            (struct suspect){.step = i,
-                             .distance_ns = end_ns < failure_ns ? failure_ns - end_ns : 0,
-                             .is_unlikely = facts.had_no_effect || step->at_ns > failure_ns,
-                             .names_nodes = facts.names_nodes};
+        ranked[(*count)++] = (struct suspect){
+            .step = i,
+            .distance_ns = end_ns < failure_ns ? failure_ns - end_ns : 0,
+            .is_unlikely = facts.had_no_effect || facts.is_late || step->at_ns > failure_ns,
+            .names_nodes = facts.names_nodes};
     }
     qsort(ranked, *count, sizeof(*ranked), compare_suspects);
     return ranked;

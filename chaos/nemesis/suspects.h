@@ -7,12 +7,13 @@
 /* This is what the run has recorded about one step for which suspects_is_fault is true. */
 struct suspect_facts {
     bool had_no_effect;
+    bool is_late;     /* It took effect after the violation, even if it was due before. */
     bool names_nodes; /* The user chose its nodes by name, so their roles probably do not matter. */
 };
 
 /* These only decide the order of the attempts. A wrong clue costs runs, and all may be zero. */
 struct suspect_clues {
-    uint64_t failure_ns;         /* The counterexample was complete at this time of the timeline. */
+    uint64_t failure_ns;         /* The violation is dated at this time of the timeline. */
     struct suspect_facts *facts; /* They are in the order of the timeline. */
     size_t fact_count;
 };

@@ -4,6 +4,7 @@
 
 #include "chaos/experiment/write.h"
 #include "chaos/run/guest/virtual_record.h"
+#include "proxy/base/array.h"
 
 static int write_timeline(const struct failed_run *run, const struct candidate *candidate,
                           struct text *out, struct error *error)
@@ -26,16 +27,24 @@ static int write_timeline(const struct failed_run *run, const struct candidate *
                             out, error);
 }
 
-/* The kept steps are a subsequence of all steps. The caller frees the array of the result. */
+/* The kept steps are a subsequence of all steps, and the recording ends where they do. The caller
+ * frees the array of the result. */
 static struct experiment_recording mark_omissions(const struct experiment *whole,
                                                   const struct experiment *kept)
 {
-    struct experiment_recording recording = experiment_record(whole);
-    recording.steps = memory_copy(whole->steps, whole->step_count, sizeof(*whole->steps));
+    struct experiment_recording recording = {kept->duration_ns, whole->startup_ns, NULL, 0};
+    bool is_cut = kept->duration_ns < whole->duration_ns;
     for (size_t i = 0, next = 0; i < whole->step_count; i++) {
-        recording.steps[i].is_omitted =
-            next == kept->step_count || !step_equal(&whole->steps[i], &kept->steps[next]);
-        next += !recording.steps[i].is_omitted;
+        struct experiment_step step = whole->steps[i];
+        if (step.is_final)
+            step.at_ns = kept->duration_ns;
+        else if (is_cut && step.at_ns >= kept->duration_ns)
+            continue;
+        step.is_omitted = next == kept->step_count || !step_equal(&step, &kept->steps[next]);
+        next += !step.is_omitted;
+        if (is_cut && step.at_ns + step.for_ns > kept->duration_ns)
+            step.for_ns = kept->duration_ns - step.at_ns;
+        ARRAY_APPEND(recording.steps, recording.step_count, step);
     }
     return recording;
 }

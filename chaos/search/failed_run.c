@@ -15,8 +15,12 @@
 #include "chaos/verdict/input.h"
 #include "chaos/verdict/result.h"
 #include "proxy/base/array.h"
+#include "proxy/base/monotonic.h"
 #include "proxy/base/safe_path.h"
 #include "proxy/base/text_file.h"
+
+/* An outage is dated by its first request, which may have begun shortly before the fault. */
+#define DATING_ERROR_NS (100 * NS_PER_MS)
 
 /* The directory must be the user's own, because replay.yaml has commands that will be run. */
 static int read_journal(const char *path, struct failed_run *run, json_t **journal,
@@ -133,16 +137,32 @@ static void keep_failed_check(const json_t *timeline, struct experiment *experim
     experiment->step_count = kept;
 }
 
-static void read_facts(const json_t *timeline, struct suspect_clues *clues)
+/* The times of a replay leave out the waits of its steps, such as for a sync. The violation's time
+ * on its timeline is therefore measured from the last fault before it. */
+static void read_clues(const json_t *timeline, struct failed_run *run)
 {
-    for (size_t i = 0; i < json_array_size(timeline); i++) {
+    const struct experiment *experiment = &run->experiment;
+    struct suspect_clues *clues = &run->clues;
+    int64_t violation_ns = run->violation.time_ns;
+    for (size_t i = 0, next = 0; i < json_array_size(timeline); i++) {
         const json_t *step = json_array_get(timeline, i);
+        if (!json_is_true(json_object_get(step, "is_fault")))
+            continue;
+        const json_t *acted = json_object_get(step, "acted_ns");
+        bool has_times = violation_ns && json_is_integer(acted);
+        int64_t since_ns = violation_ns - json_integer_value(acted);
         struct suspect_facts facts = {
             .had_no_effect =
                 !strcmp(string_of(step, "proof"), nemesis_proof_name(NEMESIS_UNPROVED)),
+            .is_late = has_times && since_ns < -(int64_t)DATING_ERROR_NS,
             .names_nodes = json_is_true(json_object_get(step, "names_nodes"))};
-        if (json_is_true(json_object_get(step, "is_fault")))
-            ARRAY_APPEND(clues->facts, clues->fact_count, facts);
+        ARRAY_APPEND(clues->facts, clues->fact_count, facts);
+        while (next < experiment->step_count && !suspects_is_fault(&experiment->steps[next]))
+            next++;
+        if (has_times && !facts.is_late && next < experiment->step_count)
+            clues->failure_ns =
+                experiment->steps[next].at_ns + (since_ns > 0 ? (uint64_t)since_ns : 0);
+        next++;
     }
 }
 
@@ -206,9 +226,9 @@ int failed_run_read(const char *directory, const char *expectation, struct faile
         code = read_exact_replay(directory, run, error);
     keep_failed_check(json_object_get(journal, "timeline"), &run->experiment);
     read_roles(json_object_get(journal, "roles"), run);
-    read_facts(json_object_get(journal, "timeline"), &run->clues);
     run->has_own_faults = json_is_true(json_object_get(journal, "has_own_faults"));
     failed_run_set_violation(run, failed);
+    read_clues(json_object_get(journal, "timeline"), run);
     run_result_free(&result);
     /* An older replay.yaml does not have the arguments. */
     struct experiment_words *arguments = &run->experiment.arguments;

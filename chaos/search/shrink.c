@@ -334,9 +334,12 @@ static bool take_attempt(void *context, struct child_result *result)
                                             (attempt->candidate == MINIMIZER_BEST ||
                                              shrink->minimizer.is_bisecting ||
                                              failed_run_is_as_thorough(&shrink->run, entry));
-    /* Branches are valid only while the programs still give the recorded history. */
+    /* Branches are valid only while the programs still give the recorded history. The first cut
+     * does not reach the end of that history, so its inputs have to vouch for it. */
     if (attempt->is_branch && attempt->candidate == MINIMIZER_BEST)
         failed &= virtual_record_has_history(&shrink->run.exact, result->run.record);
+    else if (attempt->is_branch && !shrink->minimizer.reproduced)
+        failed = failed && virtual_record_has_inputs(&shrink->run.exact, result->run.record);
     if (!failed && *run_error)
         snprintf(shrink->run_error, sizeof(shrink->run_error), "%s", run_error);
     return minimizer_take(&shrink->minimizer, result->number, failed);
@@ -530,6 +533,7 @@ static json_t *perform(struct shrink *shrink)
     uint64_t time_ns = shrink->setup.time_ns;
     json_t *summary = json_pack("{s:o}", "before", describe(shrink->best));
     allow_time(shrink, time_ns / 2);
+    bool is_single = minimizer->is_slow && minimizer_cut(minimizer, &shrink->run.clues);
     if (!minimizer_check_original(minimizer)) {
         error_set(&shrink->error, -EINVAL,
                   "there is nothing to shrink, because '%s' fails even without faults: %s",
@@ -539,7 +543,7 @@ static json_t *perform(struct shrink *shrink)
     if (!shrink->run.has_violation) /* An older journal lacks it, so a new run has to show it. */
         minimizer_reproduce(minimizer);
     if (minimizer->is_slow) {
-        if (!minimizer_omit(minimizer))
+        if (!is_single && !minimizer_omit(minimizer))
             minimizer_isolate(minimizer, &shrink->run.clues);
         allow_time(shrink, time_ns / 6 * 5);
         minimizer_measure(minimizer);

@@ -81,6 +81,24 @@ expect: [no acknowledged write lost, minority stops within 1s, logs never match 
         self.lose_data_if("! echo BUG")
         self.assertTrue(self.run_file("bug.yaml")["different_failure"])
 
+    def test_a_branch_ends_with_its_recorded_steps(self):
+        write(self.project / "test.yaml", EXPERIMENT.split("nemesis")[0] + """timeline:
+  - {at: 500ms, kill: n1, for: 100ms}
+  - {at: 1s, pause: n1, for: 100ms}
+expect: [no acknowledged write lost]
+virtual:
+  steps:
+    duration: 1500ms
+    omit: [2]
+    timeline: [{at: 500ms, kill: n1, for: 100ms}, {at: 1s, pause: n1, for: 100ms}]
+""")
+        self.run_file("test.yaml")
+        events = map(json.loads, self.result("history.jsonl").splitlines())
+        last_ns = max(event["time_ns"] for event in events if event.get("f") == "add")
+        origin_ns = json.loads(self.result("journal.json"))["history_origin_ns"]
+        self.assertAlmostEqual((last_ns - origin_ns) / 1e9, 1.5, delta=0.15)
+        self.assertNotIn("pause", self.result("timeline.yaml"))
+
     def test_omitting_a_fault_keeps_the_history_before_it(self):
         self.lose_data_if("false")
         self.run_file("test.yaml", "--virtual", "--duration=7s", status=0)

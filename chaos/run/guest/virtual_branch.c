@@ -82,15 +82,16 @@ static struct experiment_recording load(void *context)
     return experiment->virtual.recording;
 }
 
-static void forget_nemesis(void *context)
+static void become_replay(void *context, uint64_t duration_ns)
 {
-    struct experiment_nemesis *nemesis = &((struct experiment *)context)->nemesis;
-    *nemesis = (struct experiment_nemesis){.spared = nemesis->spared};
+    struct experiment *experiment = context;
+    experiment->nemesis = (struct experiment_nemesis){.spared = experiment->nemesis.spared};
+    experiment->duration_ns = duration_ns;
 }
 
 struct nemesis_branch virtual_branch_open(const char *place, struct experiment *experiment)
 {
-    struct nemesis_branch branch = {strtoul(place, NULL, 10), experiment, load, forget_nemesis};
+    struct nemesis_branch branch = {strtoul(place, NULL, 10), experiment, load, become_replay};
     is_unread = branch.fault > 0;
     return branch;
 }

@@ -65,6 +65,18 @@ bool virtual_record_has_history(const struct experiment *experiment, const json_
     return is_same;
 }
 
+bool virtual_record_has_inputs(const struct experiment *experiment, json_t *record)
+{
+    struct text description = {0};
+    json_t *own = virtual_record_read(experiment);
+    json_t *changed = record_compare(own, record, &description);
+    bool is_same = json_array_size(changed) == 0;
+    json_decref(changed);
+    json_decref(own);
+    text_free(&description);
+    return is_same;
+}
+
 void virtual_record_append(const struct virtual_options *options,
                            const struct experiment_recording *steps, json_t *record,
                            struct text *out)

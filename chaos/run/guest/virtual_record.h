@@ -14,6 +14,8 @@ json_t *virtual_record_hash_history(int directory_fd);
 json_t *virtual_record_read(const struct experiment *experiment);
 /* Returns whether that key has the history of this record, which may be NULL. */
 bool virtual_record_has_history(const struct experiment *experiment, const json_t *record);
+/* Returns whether no input of a record is known to differ from that of the file. */
+bool virtual_record_has_inputs(const struct experiment *experiment, json_t *record);
 /* Appends that key to an experiment. The steps and the record may be NULL. */
 void virtual_record_append(const struct virtual_options *options,
                            const struct experiment_recording *steps, json_t *record,

@@ -248,19 +248,25 @@ struct outcome {
     uint64_t faults, duration_ns, runs, isolation_runs;
 };
 
-static struct outcome shrink_lineup(struct lineup lineup)
+static void parse_lineup(const char *expectation, unsigned culprit, struct experiment *experiment)
 {
-    struct experiment original;
     struct text text = {0};
-    struct minimizer *minimizer = &lineup.minimizer;
     text_append(&text,
                 "name: test\nduration: 60s\nexpect: [%s]\nworkload: {kind: register, clients: 3}\n"
                 "cluster: {nodes: 3, command: [raftkv], ports: {client: 1}}\ntimeline:\n",
-                lineup.expectation);
+                expectation);
     for (unsigned i = 0; i < 20; i++)
         text_append(&text, "- {at: %us, %s: n1, for: 1s}\n", 2 * i + 1,
-                    i == lineup.culprit ? "kill" : "isolate");
-    assert_int_equal(experiment_parse(text.data, text.length, "test", &original, NULL), 0);
+                    i == culprit ? "kill" : "isolate");
+    assert_int_equal(experiment_parse(text.data, text.length, "test", experiment, NULL), 0);
+    text_free(&text);
+}
+
+static struct outcome shrink_lineup(struct lineup lineup)
+{
+    struct experiment original;
+    struct minimizer *minimizer = &lineup.minimizer;
+    parse_lineup(lineup.expectation, lineup.culprit, &original);
     *minimizer = (struct minimizer){.shrinker = shrinker_create(&original, NULL, 0, 10 * NS_PER_S),
                                     .context = &lineup,
                                     .run = run_lineup};
@@ -279,7 +285,6 @@ static struct outcome shrink_lineup(struct lineup lineup)
         minimizer->runs,  minimizer->isolation_runs};
     minimizer_free(minimizer);
     experiment_free(&original);
-    text_free(&text);
     return outcome;
 }
 
@@ -324,6 +329,88 @@ static void only_a_violation_of_safety_may_need_no_fault(void **state)
     struct outcome outcome = shrink_lineup(lineup);
     assert_true(outcome.is_culprit);
     assert_compare(outcome.duration_ns, >=, lineup.fails_below_ns);
+}
+
+/* The ninth of twenty faults causes a violation, which is dated at `dated_fault`. */
+struct dated_lineup {
+    struct minimizer minimizer;
+    unsigned dated_fault;
+    bool is_fragile; /* A branch fails only if it has all the faults before the culprit. */
+    size_t first_steps;
+    uint64_t first_duration_ns, total_ns; /* The first two describe the first branch. */
+};
+enum { CULPRIT = 8 };
+
+static bool run_dated_lineup(void *context)
+{
+    struct dated_lineup *lineup = context;
+    bool wants_more = true;
+    for (size_t i = 0; wants_more && i < lineup->minimizer.count; i++) {
+        struct experiment tried = minimizer_experiment(&lineup->minimizer, i);
+        bool is_branch = lineup->minimizer.attempts[i].is_branch, failed = false;
+        for (size_t k = 0; k < tried.step_count; k++)
+            failed |= tried.steps[k].action == EXPERIMENT_KILL &&
+                      tried.steps[k].at_ns + 6 * NS_PER_S < tried.duration_ns &&
+                      (!lineup->is_fragile || (is_branch ? k == CULPRIT : tried.seed % 3 == 0));
+        if (is_branch && !lineup->first_steps) {
+            lineup->first_steps = tried.step_count;
+            lineup->first_duration_ns = tried.duration_ns;
+        }
+        lineup->total_ns += tried.duration_ns;
+        wants_more = minimizer_take(&lineup->minimizer, i, failed);
+        free(tried.steps);
+    }
+    return true;
+}
+
+/* Checks that only the culprit is left. */
+static void omit_from_dated_lineup(struct dated_lineup *lineup)
+{
+    struct experiment original;
+    struct suspect_facts facts[20] = {0};
+    struct suspect_clues clues = {(2 * lineup->dated_fault + 1) * NS_PER_S, facts, 20};
+    struct minimizer *minimizer = &lineup->minimizer;
+    for (unsigned i = 0; i < 20; i++)
+        facts[i].is_late = i > lineup->dated_fault;
+    parse_lineup("recovers within 5s", CULPRIT, &original);
+    *minimizer = (struct minimizer){.shrinker = shrinker_create(&original, NULL, 0, 10 * NS_PER_S),
+                                    .is_deterministic = true,
+                                    .is_slow = true,
+                                    .context = lineup,
+                                    .run = run_dated_lineup};
+    if (!minimizer_cut(minimizer, &clues))
+        assert_true(minimizer_check_original(minimizer) && minimizer_omit(minimizer));
+    assert_true(minimizer->is_controlled);
+    assert_int_equal(minimizer->shrinker.best.step_count, 1);
+    assert_int_equal(minimizer->shrinker.best.steps->action, EXPERIMENT_KILL);
+    minimizer_free(minimizer);
+    experiment_free(&original);
+}
+
+static void everything_after_the_violation_and_its_deadline_is_dropped_first(void **state)
+{
+    (void)state;
+    struct dated_lineup lineup = {.dated_fault = CULPRIT};
+    omit_from_dated_lineup(&lineup);
+    assert_int_equal(lineup.first_steps, CULPRIT + 1);
+    assert_int_equal(lineup.first_duration_ns, (18 + 5 + 2) * NS_PER_S);
+    assert_compare(lineup.total_ns, <=, 3 * lineup.first_duration_ns);
+}
+
+static void a_violation_that_is_dated_too_early_costs_only_runs(void **state)
+{
+    (void)state;
+    struct dated_lineup lineup = {.dated_fault = 2};
+    omit_from_dated_lineup(&lineup);
+    assert_int_equal(lineup.first_steps, 3);
+}
+
+static void a_fault_that_needs_a_lucky_moment_is_tried_alone(void **state)
+{
+    (void)state;
+    struct dated_lineup lineup = {.dated_fault = CULPRIT, .is_fragile = true};
+    omit_from_dated_lineup(&lineup);
+    assert_compare(lineup.total_ns, <=, 4 * lineup.first_duration_ns);
 }
 
 /* The recorded tear rarely causes the failure, whereas that of an even seed always does. */
@@ -404,6 +491,9 @@ int main(void)
         cmocka_unit_test(one_of_twenty_faults_takes_at_most_ten_runs),
         cmocka_unit_test(clues_save_runs_but_may_be_wrong),
         cmocka_unit_test(only_a_violation_of_safety_may_need_no_fault),
+        cmocka_unit_test(everything_after_the_violation_and_its_deadline_is_dropped_first),
+        cmocka_unit_test(a_violation_that_is_dated_too_early_costs_only_runs),
+        cmocka_unit_test(a_fault_that_needs_a_lucky_moment_is_tried_alone),
         cmocka_unit_test(a_torn_write_is_reseeded_to_fail_more_often),
         cmocka_unit_test(a_cancelled_attempt_does_not_inherit_the_failure_of_the_next),
     };
