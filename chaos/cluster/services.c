@@ -63,13 +63,10 @@ void services_prepare(struct real_cluster *cluster)
 
 /* ---- finishing ------------------------------------------------------------------------------- */
 
-/* `sever wrap` without a load gives no verdict, and shows the exit instead. */
 bool services_has_done_its_work(const struct real_cluster *cluster, size_t node)
 {
     const struct process *process = local_node_process(&cluster->nodes[node], 0);
-    return cluster->nodes[node].service.may_finish && !process->running && process->status == 0 &&
-           !process->daemonized &&
-           (cluster->experiment->duration_ns || !cluster->experiment->workload.is_absent);
+    return cluster->nodes[node].service.may_finish && !process->running && process->status == 0;
 }
 
 bool services_absorb_exit(struct real_cluster *cluster, size_t node)

@@ -152,7 +152,9 @@ int stack_apply(const struct reader *reader, const char *text, struct document *
     const struct document_node *compose = own ? document_get(own, "compose") : NULL;
     if (!compose)
         return 0;
-    int result = format_read(reader, root) ?: read_compose(reader, compose) ?: check_other_keys(reader, own);
+    int result = format_read(reader, root);
+    if (!result)
+        result = read_compose(reader, compose) ?: check_other_keys(reader, own);
     if (result || !text)
         return result;
     json_t *all = memory_must(json_loads(text, 0, NULL)), *keys = json_object_get(all, "cluster");

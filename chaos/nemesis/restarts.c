@@ -34,8 +34,8 @@ static uint64_t uptime_ns(const struct nemesis *nemesis, const struct nemesis_no
     return exit_ns > since_ns ? exit_ns - since_ns : 0;
 }
 
-/* A service without a restart policy needs its dependencies in order to start. If a fault has got in
- * the way, the operator would start it again, and only an exit without one is a crash. */
+/* A service without a restart policy needs its dependencies in order to start. If a fault has got
+ * in the way, the operator would start it again, so only an exit without one is a crash. */
 static bool was_start_disturbed(const struct nemesis *nemesis, const struct cluster_exit *exit)
 {
     const struct nemesis_node *node = &nemesis->nodes[exit->node];

@@ -487,12 +487,22 @@ static uint64_t to_ns(struct timeval time)
     return (uint64_t)time.tv_sec * NS_PER_S + (uint64_t)time.tv_usec * 1000;
 }
 
+/* Computation takes no time in a guest, so the page faults give a deterministic estimate. Runtimes
+ * spend about this long for each fault while they start. */
+static uint64_t find_cpu_ns(const struct rusage *usage)
+{
+    enum { FAULT_NS = 20000 };
+    uint64_t measured_ns = to_ns(usage->ru_utime) + to_ns(usage->ru_stime);
+    uint64_t estimated_ns = (uint64_t)usage->ru_minflt * FAULT_NS;
+    return measured_ns > estimated_ns ? measured_ns : estimated_ns;
+}
+
 bool process_poll(struct process *process)
 {
     int status;
     struct rusage usage;
     if (process->running && wait4(process->reaper, &status, WNOHANG, &usage) == process->reaper) {
-        process->cpu_ns = to_ns(usage.ru_utime) + to_ns(usage.ru_stime);
+        process->cpu_ns = find_cpu_ns(&usage);
         take_status(process, status);
     }
     return process->running;

@@ -29,6 +29,21 @@ services:
     healthcheck: {test: nc web 7000 | grep hello}
 volumes: {shared: {}}
 """
+# The page breaks for good with the only connection. The health check touches much memory.
+FRAGILE = """
+services:
+  db:
+    image: oci:layout:small
+    command: nc -ll -p 7000 -e cat
+    healthcheck: {test: "echo ran; dd if=/dev/zero of=/dev/null bs=64M count=1"}
+  app:
+    image: oci:layout:small
+    command: >-
+      sh -c 'echo HTTP/1.0 200 >/page; nc -ll -p 80 -e cat /page &
+      nc db 7000 -e cat; echo HTTP/1.0 500 >/page; wait'
+    ports: ["8080:80"]
+    depends_on: {db: {condition: service_healthy}}
+"""
 
 
 class Compose(GuestTest):
@@ -46,3 +61,15 @@ class Compose(GuestTest):
         self.assertIn("File exists", self.result("web/log"))
         write(self.project / "compose.yaml", STACK % "/run")
         self.sever(env=env)
+
+    def test_a_published_port_is_probed_and_an_expensive_check_rests(self):
+        oci.write(self.project / "layout", "small", oci.small())
+        write(self.project / "compose.yaml", FRAGILE)
+        write(self.project / "test.yaml", json.dumps({
+            "name": "test", "duration": "8s", "cluster": {"compose": "compose.yaml"},
+            "timeline": [{"at": "1s", "kill": "db", "for": "100ms"}],
+            "audit": {"within": "1s"}, "expect": ["serves again"]}))
+        env = {"PATH": f"{COMPOSE}:{PATH}", "SEVER_IMAGE_CACHE": self.top / "cache"}
+        self.assertRegex(self.sever(status=1, env=env), r"HTTP\s+500\s+instead\s+of\s+200")
+        self.assertTrue(self.verdict()["repeatable"])
+        self.assertLess(self.result("db/health.log").count("ran"), 10)

@@ -173,6 +173,7 @@ void cluster_terminate(struct real_cluster *cluster)
 {
     for (size_t i = 0; i < cluster->node_count; i++) {
         cluster->nodes[i].local->restart_ns = 0;
+        cluster->nodes[i].service.may_finish = false; /* Its exit has to be reported now. */
         process_terminate(&cluster->nodes[i].local->process);
         for (size_t k = 0; k < cluster->nodes[i].local->sidecar_count; k++)
             process_terminate(&cluster->nodes[i].local->sidecars[k].process);

@@ -80,10 +80,13 @@ def test_an_application_that_answers_worse_fails_except_in_an_older_format():
     assert "nothing checked app," in run(PASS, format=7)
 
 
-def test_published_ports_feed_no_expectation_that_the_user_has_written():
+def test_published_ports_feed_only_the_default_expectation_about_recovery():
     write_stack({"db": database(), "app": fragile(200)})
-    output = run(FAIL, duration="4s", expect=["serves again", "recovers within 2s"])
+    keys = {"duration": "4s", "expect": ["serves again", "recovers within 2s"]}
+    output = run(FAIL, **keys)
     assert "FAIL serves again" in output and "PASS recovers within 2s" in output
+    output = run(FAIL, format=8, replay={"default_recovery": True}, **keys)
+    assert "FAIL recovers within 2s" in output
 
 
 def test_published_ports_are_probed_beside_a_workload():
