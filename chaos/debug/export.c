@@ -135,7 +135,9 @@ static void describe_directories(const struct exporter *self, struct text *out)
         plain_append_line(out,
                           "The node ran the image %s. Both directories have only the files that "
                           "it had\ncreated or changed, under their paths in the container. Mount a "
-                          "copy of the server's data\ndirectory into a container of that image.",
+                          "copy of the server's data\ndirectory into a container of that image. "
+                          "Add any data that the image or a mount had\n"
+                          "provided and that the node had not removed.",
                           experiment_image_of(cluster, self->node)->name);
     else
         text_append(out, "Start the server in a copy of either directory, because it may change "
