@@ -42,7 +42,7 @@ struct disk_request {
         /* Works like DISK_HURRY, but the waiting syncs have no effect, unless they are part of a
          * write with O_SYNC or O_DSYNC. */
         DISK_ABANDON,
-        /* The processes are about to be killed by a power loss, which does interrupt such writes. */
+        /* A power loss is about to kill the processes, and it does interrupt such writes. */
         DISK_EXPECT_POWER_LOSS,
         DISK_INHERIT, /* Takes over `syncs` from the server before a power loss. */
     } command;

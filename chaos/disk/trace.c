@@ -1,7 +1,7 @@
 /* Theory of operation. Each entry knows which of its parts the medium still lacks: the sectors of
  * a write, the directories of a name change, or a size. The model reports whatever becomes durable,
  * by a sync or for any other reason. A part that does so during the power loss counts as kept, and
- * one that is still missing afterwards as lost. The trace thus repeats none of the model's rules. */
+ * one that is still missing afterwards as lost. The trace thus repeats no rule of the model. */
 #include "chaos/disk/trace.h"
 
 #include <stdio.h>

@@ -25,7 +25,7 @@
  * state its range. These are the writes whose fsync has not come yet.
  *
  * On a local file system, that sync is part of the system call, and no signal separates the two.
- * FUSE drops the request of a killed thread, so the server syncs when the file is closed instead. */
+ * FUSE drops the request of a killed thread, so the server syncs when the file is closed. */
 static struct synchronous_write {
     pid_t thread;
     fuse_ino_t number;
@@ -60,19 +60,19 @@ int64_t server_nanoseconds(struct timespec moment)
 struct stat server_status(const struct disk_file *file)
 {
     size_t links = file->links + (file->links && S_ISDIR(file->mode)) + file->subdirectory_count;
-    return (struct stat){.st_ino = file->number,
-                         .st_mode = file->mode,
-                         .st_nlink = (nlink_t)links,
-                         .st_uid = file->uid,
-                         .st_gid = file->gid,
-                         .st_rdev = file->device,
-                         .st_size =
-                             (off_t)(S_ISLNK(file->mode) ? strlen(file->target) : file->size),
-                         .st_blksize = DISK_PAGE,
-                         .st_blocks = (blkcnt_t)(file->reserved_size + 511) / 512,
-                         .st_atim = to_timespec(file->accessed_ns),
-                         .st_mtim = to_timespec(file->modified_ns),
-                         .st_ctim = to_timespec(file->changed_ns)};
+    return (struct stat){
+        .st_ino = file->number,
+        .st_mode = file->mode,
+        .st_nlink = (nlink_t)links,
+        .st_uid = file->uid,
+        .st_gid = file->gid,
+        .st_rdev = file->device,
+        .st_size = (off_t)(S_ISLNK(file->mode) && file->target ? strlen(file->target) : file->size),
+        .st_blksize = DISK_PAGE,
+        .st_blocks = (blkcnt_t)(file->reserved_size + 511) / 512,
+        .st_atim = to_timespec(file->accessed_ns),
+        .st_mtim = to_timespec(file->modified_ns),
+        .st_ctim = to_timespec(file->changed_ns)};
 }
 
 static void mark_modified(struct disk_file *file)
