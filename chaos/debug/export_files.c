@@ -7,6 +7,7 @@
 #include <glob.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/inotify.h>
 #include <sys/mount.h>
 #include <unistd.h>
 
@@ -14,19 +15,25 @@
 #include "chaos/debug/export.h"
 #include "chaos/disk/control.h"
 #include "chaos/process/tree_copy.h"
+#include "proxy/base/kernel.h"
+#include "proxy/base/monotonic.h"
+#include "proxy/base/wait.h"
 
-enum { POLL_US = 1000, POLLS_MAX = 60000 };
+#define WRITE_BACK_NS (60 * NS_PER_S)
 
 static int unmount_disk(const char *directory)
 {
+    char events[4096];
+    uint64_t deadline_ns = monotonic_now_ns() + WRITE_BACK_NS;
     if (umount2(directory, MNT_FORCE | MNT_DETACH) < 0 || chdir(directory) < 0)
         return -errno;
-    for (int i = 0; access(DISK_STORE, F_OK) == 0; i++) {
-        if (i == POLLS_MAX)
-            return -ETIMEDOUT;
-        usleep(POLL_US);
-    }
-    return 0;
+    int watch = inotify_init1(IN_CLOEXEC);
+    int code = watch < 0 || inotify_add_watch(watch, ".", IN_DELETE) < 0 ? -errno : 0;
+    while (code == 0 && access(DISK_STORE, F_OK) == 0)
+        if ((code = wait_input(watch, -1, deadline_ns)) == 0)
+            code = read(watch, events, sizeof(events)) < 0 ? -errno : 0;
+    kernel_close(&watch);
+    return code;
 }
 
 /* Each layer has its files under their paths in the image. The volumes come first, because the

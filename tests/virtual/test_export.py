@@ -1,5 +1,6 @@
 """Tests `sever debug --export` on real guests."""
 import json
+import os
 import subprocess
 import sys
 from pathlib import Path
@@ -40,6 +41,7 @@ int main(int count, char **words)
 }
 """
 UNKNOWN = 3
+NOBODY = {"user": 65534, "group": 65534, "extra_groups": []} if os.geteuid() == 0 else {}
 
 
 def contents(directory):
@@ -52,7 +54,7 @@ class Export(GuestTest):
         done = subprocess.run([SEVER, "debug", self.out, "--export", name, *words], cwd=self.top,
                               env={"PATH": PATH, "SEVER_IMAGE_CACHE": self.top / "cache"},
                               stdin=subprocess.DEVNULL, capture_output=True, text=True,
-                              timeout=2 * TIMEOUT_S)
+                              timeout=2 * TIMEOUT_S, **NOBODY)
         self.assertEqual(done.returncode, status, done.stderr)
         return " ".join(done.stderr.split())
 
@@ -63,7 +65,8 @@ class Export(GuestTest):
         self.experiment({"at": "200ms", "power-off": "n1", "for": "100ms"},
                         {"at": "500ms", "power-off": torn, "for": "100ms"},
                         cluster={"network": "lab", "nodes": 1, "also": {"store": ["./store"]}})
-        self.assertIn("torn: overwrite 8192 bytes at offset 4096 of db", self.sever(status=1))
+        self.assertIn("torn: overwrite 8192 bytes at offset 4096 of db",
+                      self.sever(status=1, **NOBODY))
         recorded = contents(self.out)
 
         self.export("guilty")
@@ -93,7 +96,7 @@ class Export(GuestTest):
                         "command": ["sh", "-ec", script]},
             "timeline": [{"at": "2s", "power-off": "n1", "for": "100ms"}],
             "expect": ["no node crashes"]}))
-        self.sever(status=UNKNOWN, env={"SEVER_IMAGE_CACHE": self.top / "cache"})
+        self.sever(status=UNKNOWN, env={"SEVER_IMAGE_CACHE": self.top / "cache"}, **NOBODY)
         self.assertIn("no failure of this run follows", self.export("files", status=2))
         self.export("files", "--node", "n1")
         for name, log in ("before", b"a\nb\n"), ("after", b"a\n"):
