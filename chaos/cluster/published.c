@@ -17,6 +17,7 @@
 #define LEAST_TIMEOUT_NS (2 * NS_PER_S)
 enum { PAUSE_MS = 10, SLOWDOWN_MAX = 4 };
 enum { CLIENT_ERROR = 400, TOO_MANY_REQUESTS = 429, SERVER_ERROR = 500 };
+enum { BAD_GATEWAY = 502, GATEWAY_TIMEOUT = 504 };
 
 /* The probe itself may exceed a rate limit. */
 bool published_is_as_good(int now, int before)
@@ -101,9 +102,13 @@ static void examine(struct real_cluster *cluster, struct candidate *candidate)
         return;
     int status = code == 0 ? candidate->request.status : 0;
     bool serves = status && status < SERVER_ERROR;
-    candidate->is_decided |= (serves && status == candidate->status) ||
-                             (!status && !candidate->status && code != -ECONNREFUSED) ||
-                             (candidate->warm_ns && monotonic_now_ns() >= candidate->warm_ns);
+    /* The backend of a proxy may need as long as any node. */
+    bool awaits_backend = status >= BAD_GATEWAY && status <= GATEWAY_TIMEOUT;
+    uint64_t patience_ns = awaits_backend ? cluster->experiment->cluster.ready_within_ns / 2 : 0;
+    candidate->is_decided |=
+        (serves && status == candidate->status) ||
+        (!status && !candidate->status && code != -ECONNREFUSED) ||
+        (candidate->warm_ns && monotonic_now_ns() >= candidate->warm_ns + patience_ns);
     candidate->due_ns = serves && !candidate->status ? 0 : monotonic_now_ns() + RETRY_NS;
     candidate->status = status ?: candidate->status;
     candidate->latency_ns = status ? candidate->request.latency_ns : candidate->latency_ns;
@@ -161,6 +166,14 @@ void published_warn_of_errors(const struct real_cluster *cluster, struct text *w
 {
     for (size_t node = 0; node < cluster->node_count; node++) {
         const struct published_ports *ports = &cluster->nodes[node].published;
+        int best = SERVER_ERROR;
+        for (size_t i = 0; i < ports->count; i++)
+            best = ports->items[i].status < best ? ports->items[i].status : best;
+        if (best >= CLIENT_ERROR && best < SERVER_ERROR)
+            text_append(warnings,
+                        "%s answered GET / with HTTP %d before the faults, which it can probably "
+                        "do without its stores: add a probe for a page that needs them\n",
+                        cluster_node_name(cluster, node), best);
         for (size_t i = 0; i < ports->count; i++)
             if (ports->items[i].status >= SERVER_ERROR)
                 text_append(warnings,

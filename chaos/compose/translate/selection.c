@@ -102,7 +102,33 @@ static bool mentions_host(json_t *value, const char *host)
     for (size_t i = 0; i < json_array_size(value); i++)
         found |= mentions_host(json_array_get(value, i), host);
     json_object_foreach(value, key, item) found |=
-        mentions_host(item, host) || (strstr(key, "HOST") && strcmp(json_text(item), host) == 0);
+        mentions_host(item, host) ||
+        (length && strstr(key, "HOST") && strcmp(json_text(item), host) == 0);
+    return found;
+}
+
+static bool connects_to(json_t *client, const char *host)
+{
+    return mentions_host(json_object_get(client, "environment"), host) ||
+           mentions_host(json_object_get(client, "entrypoint"), host) ||
+           mentions_host(json_object_get(client, "command"), host);
+}
+
+static bool connects_to_any_name(json_t *client, const struct service *service)
+{
+    const char *key;
+    json_t *network, *alias;
+    size_t i;
+    bool found = connects_to(client, service->name) ||
+                 connects_to(client, json_text_at(service->keys, "container_name")) ||
+                 connects_to(client, json_text_at(service->keys, "hostname"));
+    json_object_foreach(json_object_get(service->keys, "networks"), key, network)
+    {
+        json_array_foreach(json_object_get(network, "aliases"), i, alias)
+        {
+            found |= connects_to(client, json_text(alias));
+        }
+    }
     return found;
 }
 
@@ -115,8 +141,7 @@ static bool is_needed(const struct service *service)
     {
         if (other != service->keys &&
             (json_object_get(json_object_get(other, "depends_on"), service->name) ||
-             mentions_host(json_object_get(other, "environment"), service->name) ||
-             mentions_host(json_object_get(other, "command"), service->name)))
+             connects_to_any_name(other, service)))
             return true;
     }
     return compose_is_store(service->keys) || compose_find_build(service);

@@ -366,6 +366,8 @@ static void only_side_services_are_chosen_to_be_left_out(void **state)
         {"'image': 'j'", "'depends_on': {'s': {'condition': 'service_started'}}", false},
         {"'image': 'j'", "'environment': {'URL': 'http://s/x'}", false},
         {"'image': 'j'", "'environment': {'PROXY_HOST': 's'}", false},
+        {"'image': 'j', 'container_name': 'c'", "'entrypoint': ['x', 'http://c/']", false},
+        {"'image': 'j'", "'environment': {'PROXY_HOST': ''}", true},
         {"'image': 'j'", "'command': ['--to=s:80']", false},
         {"'image': 'j'", "'privileged': true", false}, /* Nothing would be left. */
     };
