@@ -12,16 +12,24 @@ struct stage {
     const char *name, *base, *entrypoint, *command;
 };
 
+/* Returns NULL at the end of the line. */
+static const char *take_word(char **rest)
+{
+    if (*rest)
+        *rest += strspn(*rest, BLANKS);
+    return *rest && **rest ? strsep(rest, BLANKS) : NULL;
+}
+
 static struct stage read_from(char **rest, const struct stage *earlier, size_t count)
 {
     struct stage stage = {0};
     do
-        stage.base = strtok_r(NULL, BLANKS, rest);
+        stage.base = take_word(rest);
     while (stage.base && stage.base[0] == '-');
     const char *base = stage.base;
     for (size_t i = 0; base && i < count; i++)
         stage = strcasecmp(earlier[i].name, base) == 0 ? earlier[i] : stage;
-    const char *name = strtok_r(NULL, BLANKS, rest) ? strtok_r(NULL, BLANKS, rest) : NULL;
+    const char *name = take_word(rest) ? take_word(rest) : NULL;
     stage.name = name ?: "";
     return stage;
 }
@@ -37,21 +45,21 @@ static void join_continued_lines(char *text)
 
 struct dockerfile_stage dockerfile_find_stage(const char *text, const char *target)
 {
-    char *copy = memory_copy_text(text), *lines = copy, *rest;
+    char *copy = memory_copy_text(text), *lines = copy;
     struct stage *stages = NULL;
     size_t count = 0;
     join_continued_lines(copy);
-    for (char *line; (line = strsep(&lines, "\n"));) {
-        const char *word = strtok_r(line, BLANKS, &rest) ?: "";
+    for (char *rest; (rest = strsep(&lines, "\n"));) {
+        const char *word = take_word(&rest) ?: "";
         if (strcasecmp(word, "FROM") == 0) {
             if (count && target && strcasecmp(stages[count - 1].name, target) == 0)
                 break;
             struct stage stage = read_from(&rest, stages, count);
             ARRAY_APPEND(stages, count, stage);
         } else if (count && strcasecmp(word, "CMD") == 0) {
-            stages[count - 1].command = strtok_r(NULL, "", &rest);
+            stages[count - 1].command = rest;
         } else if (count && strcasecmp(word, "ENTRYPOINT") == 0) {
-            stages[count - 1].entrypoint = strtok_r(NULL, "", &rest);
+            stages[count - 1].entrypoint = rest;
         }
     }
     struct stage last = count ? stages[count - 1] : (struct stage){0};

@@ -289,9 +289,9 @@ bool node_settings_starts(const struct experiment_words *words, const char *prog
     bool found = false;
     for (size_t i = 0; i < words->count; i++)
         text_append(&all, "%s ", words->items[i]);
-    for (char *lines = all.data, *line, *rest; (line = strsep(&lines, "\n"));) {
+    for (char *lines = all.data, *line; (line = strsep(&lines, "\n"));) {
         const char *before = "";
-        for (char *word; (word = strtok_r(line, " \t\"'[],", &rest)); line = NULL, before = word)
+        for (const char *word; (word = strsep(&line, " \t\"'[],")); before = *word ? word : before)
             found |= strcmp(basename(word), program) == 0 && precedes_program(before, program);
     }
     text_free(&all);

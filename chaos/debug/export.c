@@ -8,6 +8,7 @@
 
 #include "chaos/debug/recording.h"
 #include "chaos/experiment/image.h"
+#include "chaos/image/results.h"
 #include "chaos/report/json_fields.h"
 #include "chaos/report/power_losses.h"
 #include "chaos/terminal/terminal.h"
@@ -106,8 +107,9 @@ static bool has_image(const struct exporter *self)
 static int copy_files(struct exporter *self, const char *name, const char *moment)
 {
     const struct run_context *context = &self->recording.context;
+    char layered[] = "layered", plain[] = "plain";
     char *words[] = {(char[]){GUEST_BIN "/sever"}, (char[]){EXPORT_COMMAND}, (char[]){"{dir}"},
-                     has_image(self) ? (char[]){"layered"} : (char[]){"plain"}};
+                     has_image(self) ? layered : plain};
     struct text out = {0};
     text_append(&out, "%s/%s", context->directory, name);
     mkdirat(context->directory_fd, name, 0755); /* It stays even if the node has no files. */
@@ -174,9 +176,10 @@ static int write_description(const struct exporter *self)
                 "durable one was safe\nalready, a kept one has survived without a sync, and a torn "
                 "one has survived in part.\n\n");
     power_loss_append_all(self->loss, &text);
-    int code = report_write_file(
-        &(struct report){.directory = context->directory, .directory_fd = context->directory_fd},
-        "README.txt", &text, self->error);
+    struct report place = {.directory = context->directory, .directory_fd = context->directory_fd};
+    int code =
+        report_write_file(&place, "README.txt", &text, self->error)
+            ?: report_write_file(&place, IMAGE_RESULTS_MARKER, &(struct text){0}, self->error);
     text_free(&text);
     return code;
 }

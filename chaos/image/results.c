@@ -36,11 +36,14 @@ static bool has_finished_results(const char *path)
     char head[1024] = "";
     struct text file = {0};
     struct stat status;
+    text_append(&file, "%s/" IMAGE_RESULTS_MARKER, path);
+    bool is_marked = access(file.data, F_OK) == 0;
+    text_clear(&file);
     text_append(&file, "%s/junit.xml", path);
     if (stat(file.data, &status) == 0 && S_ISREG(status.st_mode))
         kernel_file_read(file.data, head, sizeof(head));
     text_free(&file);
-    return strstr(head, "classname=\"sever.") || strstr(head, "classname=\"sever\"") ||
+    return is_marked || strstr(head, "classname=\"sever.") || strstr(head, "classname=\"sever\"") ||
            strstr(head, "classname=\"sweep\"");
 }
 

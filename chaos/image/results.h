@@ -8,6 +8,9 @@
 
 #include <stddef.h>
 
+/* A command that gives no verdict marks its directory with this empty file. */
+#define IMAGE_RESULTS_MARKER ".sever-output"
+
 struct image_results {
     char **paths; /* These are sorted, and relative to the directory that was searched. */
     size_t count;

@@ -177,10 +177,14 @@ void failed_run_set_violation(struct failed_run *run, const struct result_expect
 
 bool failed_run_has_same_cause(const struct failed_run *run, const struct result_expectation *entry)
 {
-    return entry && entry->has_violation &&
-           (!run->has_violation ||
-            (strcmp(text_get(&entry->violation.kind), text_get(&run->violation.kind)) == 0 &&
-             entry->violation.status == run->violation.status));
+    if (!entry || !entry->has_violation || !run->has_violation)
+        return entry && entry->has_violation;
+    const struct result_violation *own = &run->violation, *other = &entry->violation;
+    /* Different assertions end with the same status. An older run has no signature. */
+    bool is_other_crash = own->status && own->signature.length && other->signature.length &&
+                          strcmp(text_get(&own->signature), text_get(&other->signature)) != 0;
+    return strcmp(text_get(&other->kind), text_get(&own->kind)) == 0 &&
+           other->status == own->status && !is_other_crash;
 }
 
 /* In a smaller sample, the operations that any system loses to a fault would be a larger share. The

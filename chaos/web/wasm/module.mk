@@ -14,7 +14,7 @@ WASM_SOURCES := $(filter-out $(patsubst %,chaos/experiment/%.c,document stack sy
     $(wildcard $(WASM_DIRECTORIES:=/*.c))) \
     $(patsubst %,proxy/base/%.c,address reply_limit clock_words crc32c date error log log_pattern memory option plain random text units version) \
     $(patsubst %,chaos/history/%.c,history kv operation reads txn) \
-    $(patsubst %,chaos/verdict/%.c,input judge probes suspect) \
+    $(patsubst %,chaos/verdict/%.c,input judge probes signature suspect) \
     chaos/web/wasm/exports.c chaos/web/wasm/sort.c
 WASM_OBJECTS := $(WASM_SOURCES:%.c=$(WASM)/%.o)
 WASM_FLAGS := --target=wasm32-wasi -msign-ext -flto

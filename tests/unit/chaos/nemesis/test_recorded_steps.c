@@ -97,8 +97,9 @@ static struct experiment_recording load(void *context)
     return fake->recording;
 }
 
-static void note_branch(void *context)
+static void note_branch(void *context, uint64_t duration_ns)
 {
+    (void)duration_ns;
     ((struct fake *)context)->has_branched = true;
 }
 
