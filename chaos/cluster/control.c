@@ -130,6 +130,9 @@ static bool poll_exit(void *context, struct cluster_exit *exit)
     exit->was_killed = !exit->node_survives &&
                        (exit->status == 128 + SIGKILL ||
                         (!is_adopted && WIFSIGNALED(status) && WTERMSIG(status) == SIGKILL));
+    exit->has_segfaulted =
+        !exit->node_survives &&
+        (exit->status == 128 + SIGSEGV || (WIFSIGNALED(status) && WTERMSIG(status) == SIGSEGV));
     return true;
 }
 

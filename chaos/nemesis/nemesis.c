@@ -270,17 +270,18 @@ static struct nemesis_exit note_exit(struct nemesis *nemesis, const struct clust
     size_t node = exit->node;
     assert(node < nemesis->state.count);
     bool disk_failed = nemesis_disk_has_failed(nemesis, node);
+    bool gave_up_on_disk = disk_failed && !exit->has_segfaulted;
     enum nemesis_restart restart = nemesis_apply_policy(nemesis, exit);
     struct nemesis_exit found = {exit->at_ns, node, .restarts = restart == RESTART_PLANNED,
                                  .status = exit->status};
     if (restart == RESTART_NONE)
-        found.excused = disk_failed || is_excused(nemesis, exit);
+        found.excused = gave_up_on_disk || is_excused(nemesis, exit);
     if (found.restarts) {
         const struct restart_policy *policy =
             experiment_restart_of(&nemesis->setup.experiment->cluster, node);
         /* A node without a policy is restarted only if a fault has disturbed its start. */
         found.excused =
-            disk_failed || !policy->delay_ns || restart_policy_expects(policy, exit->status);
+            gave_up_on_disk || !policy->delay_ns || restart_policy_expects(policy, exit->status);
         nemesis->nodes[node].had_disk_error = false;
     }
     snprintf(found.what, sizeof(found.what), "%.40s%.*s%s", prefixes[restart],

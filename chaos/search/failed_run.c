@@ -181,7 +181,8 @@ bool failed_run_has_same_cause(const struct failed_run *run, const struct result
         return entry && entry->has_violation;
     const struct result_violation *own = &run->violation, *other = &entry->violation;
     /* Different assertions end with the same status. An older run has no signature. */
-    bool is_other_crash = own->status && own->signature.length && other->signature.length &&
+    bool is_other_crash = strcmp(text_get(&own->kind), "crash") == 0 && own->signature.length &&
+                          other->signature.length &&
                           strcmp(text_get(&own->signature), text_get(&other->signature)) != 0;
     return strcmp(text_get(&other->kind), text_get(&own->kind)) == 0 &&
            other->status == own->status && !is_other_crash;

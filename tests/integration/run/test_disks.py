@@ -216,6 +216,18 @@ def test_severctl_does_every_step():
         assert '6 bytes of waiting' in run('severctl', 'power-off', 'a')
 
 
+def test_a_disk_error_excuses_an_abort_but_no_segmentation_fault():
+    for name, status, otherwise in ('ABRT', 0, 3), ('SEGV', 1, None):
+        script = f'ulimit -c 0; while echo x >>file; do sleep 0.02; done; kill -{name} $$'
+        Path('e.yaml').write_text(json.dumps({
+            'name': name, 'duration': '2s', 'expect': ['no node crashes'],
+            'cluster': {'network': 'lab', 'nodes': 1, 'command': ['sh', '-c', script],
+                        'health': 'true'},
+            'timeline': [{'at': '100ms', 'disk': 'n1 write-error', 'for': '1s'}]}))
+        output = run('sever', 'run', 'e.yaml', '--out', name, status=status, otherwise=otherwise)
+        assert 'after a disk fault' in output, output
+
+
 def test_nothing_is_left_whoever_is_killed():
     os.environ['SEVER_CLOCK'] = 'library'  # The filter for sync then stands alone.
     for victim in 'sever', 'severd', 'sever-disk':

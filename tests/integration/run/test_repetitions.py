@@ -96,7 +96,7 @@ def test_shrinking_leaves_the_files_of_the_failed_run():
     write(KILL, check('wc -l <{dir}/n1/data/starts | tee -a {experiment_dir}/report | grep -qx 1'),
           duration='500ms')
     run(FAIL)
-    assert sever(PASS, 'shrink', 'out', '--json', '--time', '10s')['reproduced']
+    assert sever(PASS, 'shrink', 'out', '--json')['reproduced']
     assert Path('report').read_text() == '2\n'
     assert not list(Path('out').glob('try-*'))
 
