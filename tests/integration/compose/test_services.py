@@ -109,7 +109,8 @@ def test_late_and_restricted_pages_are_probed_and_other_protocols_are_left_alone
                  "binary": service(binary, 9000, health="true"),
                  "tls": service(binary.replace("9000", "443"), 443, health="true")})
     output = run(PASS)
-    assert "(probe GET /)" in output and output.count("warning") == 1
+    assert "(probe GET /)" in output
+    assert "any status" not in output and "nothing checked" not in output
     assert "late answered GET / with HTTP 401 before the faults" in output
     history = map(json.loads, Path("out/history.jsonl").read_text().splitlines())
     assert {event["node"] for event in history if event.get("key") == "GET /"} == {"late"}

@@ -71,7 +71,8 @@ static void a_log_line_is_quoted_and_unknown(void **state)
 {
     (void)state;
     struct check_log_search search = {.lines = 1, .matches = 1};
-    struct check_timeline timeline = {.log_search = &search, .has_thread_stalls = true};
+    struct check_timeline timeline = {
+        .nodes = names, .log_search = &search, .has_thread_stalls = true};
     struct check_result result;
     text_append(&search.first, "n1/log:1: upstream timed out");
     check_expectation(&(struct experiment_expectation){.kind = EXPECT_LOGS}, &(struct history){0},

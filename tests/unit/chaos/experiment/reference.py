@@ -309,6 +309,7 @@ class Reference(unittest.TestCase):
         tried = set()
         for text in (text for text in texts if re.search('^cluster:', text, re.M)):
             document = yaml.safe_load(text)
+            print(end='.', flush=True)  # A child that stays silent for long counts as stuck.
             for path, found in maps_in(document):
                 original = dict(found)
                 found[UNKNOWN] = 1
