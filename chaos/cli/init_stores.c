@@ -70,9 +70,13 @@ static bool runs_server(struct node_settings node, const struct document_node *s
         built && !launch->command.count ? (struct experiment_words){&built, 1} : launch->command;
     bool runs = !launch->image->has_entrypoint &&
                 (!command.count || command.items[0][strspn(command.items[0], "[\" ")] == '-');
+    char *script = node_settings_read_script(&node);
     for (size_t i = 0; i < programs->count; i++)
         runs |= node_settings_starts(&command, programs->items[i]->text) ||
+                node_settings_starts(&(struct experiment_words){&script, script != NULL},
+                                     programs->items[i]->text) ||
                 node_settings_starts(&launch->image->entrypoint, programs->items[i]->text);
+    free(script);
     for (size_t i = 0; i < cluster->port_count; i++)
         runs |= experiment_node_has_port(cluster, node.node, i) &&
                 cluster->ports[i].port == strtoul(default_port_of(system), NULL, 10);

@@ -174,7 +174,7 @@ static char *find_in_words(const struct node_settings *node, const struct experi
     return value;
 }
 
-static int is_configuration(const char *path)
+static bool is_configuration(const char *path)
 {
     static const char *const suffixes[] = {".conf", ".cnf", ".cfg", ".ini"};
     for (size_t i = 0; i < sizeof(suffixes) / sizeof(suffixes[0]); i++)
@@ -211,26 +211,34 @@ static char *find_in_directory(const char *directory, const char *name)
     return value;
 }
 
-/* Returns the text of the mounted configuration file that the command names, or NULL. */
-static char *read_named_file(const struct node_settings *node)
+/* Returns the text of the first mounted file that the words name, or NULL. */
+static char *read_named_file(const struct node_settings *node, const struct experiment_words *words,
+                             bool wants_configuration)
 {
-    const struct experiment_words *words = &launch_of(node)->command;
     char *text = NULL;
     for (size_t i = 0; i < words->count; i++)
         for (const char *at = words->items[i]; !text && (at = strchr(at, '/'));) {
             char *path = memory_must(strndup(at, strcspn(at, BLANKS ";\"'")));
-            text = is_configuration(path) ? read_mounted_file(node, path) : NULL;
+            if (is_configuration(path) == wants_configuration)
+                text = read_mounted_file(node, path);
             at += strlen(path);
             free(path);
         }
     return text;
 }
 
+char *node_settings_read_script(const struct node_settings *node)
+{
+    const struct experiment_launch *launch = launch_of(node);
+    char *script = launch->image ? read_named_file(node, &launch->image->entrypoint, false) : NULL;
+    return script ?: read_named_file(node, &launch->command, false);
+}
+
 /* Several services may mount one directory, from which each takes its own file. */
 static char *find_in_files(const struct node_settings *node, const char *name)
 {
     const struct experiment_launch *launch = launch_of(node);
-    char *value = NULL, *named = read_named_file(node);
+    char *value = NULL, *named = read_named_file(node, &launch->command, true);
     if (named)
         return find_in_lines(named, name);
     for (size_t i = 0; !value && launch->image && i < launch->image->volume_count; i++) {

@@ -16,6 +16,9 @@ char *node_settings_find(const struct node_settings *node, const char *setting);
 /* Returns the node's arguments, the values of its variables, and the texts of the files that it
  * mounts, also directly below a mounted directory. The caller frees them. */
 struct experiment_words node_settings_list_texts(const struct node_settings *node);
+/* Returns the text of a mounted script that the entry point or the command names, or NULL. The
+ * caller frees it. */
+char *node_settings_read_script(const struct node_settings *node);
 /* Returns whether a command, which may be a shell script, starts this program. */
 bool node_settings_starts(const struct experiment_words *command, const char *program);
 /* Gives the drivers the first login of the system whose settings all exist on one of its nodes. */

@@ -123,5 +123,5 @@ advice: >-
 detect:
   images: [mongo, mongodb, mongodb-community-server]
   programs: [mongod]
-  unless: [--shardsvr, --configsvr]
+  unless: [--shardsvr, --configsvr, --configdb]
   joins: [--replSet, --replSetName, $MONGODB_INITIAL_PRIMARY_HOST]

@@ -44,6 +44,7 @@ def test_each_store_gets_a_valid_experiment_without_its_password():
 
 def test_a_store_may_be_built_or_started_by_a_script():
     Path("Dockerfile").write_text("FROM postgres:16\nCOPY schema.sql /docker-entrypoint-initdb.d\n")
+    Path("run.sh").write_text("prepare\n/usr/local/bin/docker-entrypoint.sh redis-server\n")
     Path("cache").write_text('FROM redis\nCMD ["redis-server", "/etc/redis.conf"]\n')
     Path("backup").write_text('FROM postgres\nCMD ["pg_dump", "-U", "postgres"]\n')
     _, files = init(
@@ -51,9 +52,13 @@ def test_a_store_may_be_built_or_started_by_a_script():
         **{name: {"build": {"context": os.getcwd(), "dockerfile": name}}
            for name in ("cache", "backup")},
         inline={"image": "redis", "command": ["sh", "-ec", "prepare && exec redis-server"]},
+        mounted={"image": "redis", "entrypoint": ["sh", "/run.sh"], "volumes": [
+            {"type": "bind", "source": f"{os.getcwd()}/run.sh", "target": "/run.sh"}]},
+        router={"image": "mongo", "command": ["mongos", "--configdb", "rs/a"],
+                "ports": [{"target": 27017}]},
         script={"image": "redis", "entrypoint": ["/start.sh"], "ports": [{"target": 6379}]},
         sentinel={"image": "redis", "command": ["redis-sentinel"], "ports": [{"target": 26379}]})
-    assert sorted(files) == ["built", "cache", "inline", "script"]
+    assert sorted(files) == ["built", "cache", "inline", "mounted", "script"]
 
 
 def test_equal_images_are_replicas_only_if_their_settings_say_so():
