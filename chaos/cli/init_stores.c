@@ -250,12 +250,13 @@ static bool has_twin(const struct init_stores *stores, const struct init_store *
 static void append_assumptions(const struct init_stores *stores, const struct init_store *store,
                                const struct document_node *map, struct text *out)
 {
+    const struct document_node *durable = list_of(map, "durable");
     text_append(out, "#\n# It assumes the following. Edit the file if any of it is wrong.\n");
-    if (store->is_cache)
+    if (store->is_cache && durable->count)
         text_append(out,
                     "# - The store is a cache that may lose writes, because it is not started with "
                     "%s.\n#   It only has to start and serve again.\n",
-                    list_of(map, "durable")->items[0]->text);
+                    durable->items[0]->text);
     else
         text_append(out, "# - The store must keep every acknowledged write, even through a power "
                          "loss.\n");

@@ -207,9 +207,10 @@ const struct document_node *system_file_open(const struct system_bundle *bundle,
                                              struct document *document)
 {
     struct error error = {0};
+    const struct reader reader = {.error = &error, .experiment = &(struct experiment){0}};
     struct document_node *map;
     int result = import(document, bundle->text, bundle->name, NULL, &map, &error)
-                     ?: resolve(&(struct reader){.error = &error}, NULL, document, &map);
+                     ?: resolve(&reader, NULL, document, &map);
     assert(result == 0);
     (void)result;
     return map;

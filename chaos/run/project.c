@@ -247,7 +247,7 @@ static int check_draws(const struct run_options *options, const struct text *tex
             code = experiment_parse_with(text_get(text), text->length, options->file, &overrides,
                                          NULL, &other, error);
             if (code == 0 &&
-                strcmp(other.system_file.path ?: "", experiment->system_file.path ?: ""))
+                strcmp(other.system_file.path ?: "", experiment->system_file.path ?: "") != 0)
                 code = error_set_at(error, -EINVAL, options->file,
                                     "all seeds must have the same system file: move the variable "
                                     "'%s' to 'matrix'",

@@ -253,7 +253,7 @@ cluster:
   network: lab
   nodes: [a, b]
   disk: {}
-  private: [/run, /tmp, /dev/shm, /mnt]
+  private: [/run, /tmp, /dev/shm, /media]
   init:
     - sh
     - -ec
@@ -267,7 +267,7 @@ expect: [no node crashes]
 CHANGES = '''
 ip address add 10.77.0.100/24 dev eth0; ip address add 10.3.0.1/32 dev lo; ip link set eth0 mtu 1400
 ip route del 10.2.0.0/24; ip route add blackhole 10.4.0.0/24; ip link add added type veth
-echo later > /run/app/file; rm /run/app/link; touch /run/new /tmp/new /dev/shm/new /mnt/kept
+echo later > /run/app/file; rm /run/app/link; touch /run/new /tmp/new /dev/shm/new /media/kept
 ipcmk -M 64 -S 1 -Q'''
 STATE = '''
 ip -o address | sort; ip -o link; ip route; ip -6 route | sort; ipcs
@@ -309,7 +309,7 @@ def check_reboot():
         assert 'reset' in receive('GET')
     after = shell('a', STATE)
     assert after == before, before + after
-    shell('a', 'test -e /mnt/kept -a -e machines.yaml')
+    shell('a', 'test -e /media/kept -a -e machines.yaml')
 
 
 def test_a_node_without_power_is_silent_and_reboots():
