@@ -1,4 +1,4 @@
-# MySQL: a power loss loses acknowledged commits only if the server is told not to sync them.
+# MySQL: a power loss loses acknowledged commits only if the server is configured not to sync them.
 #
 # By default, a commit returns when InnoDB's redo log and the binary log have been synced. The
 # popular settings `innodb_flush_log_at_trx_commit=0` and `sync_binlog=0` leave that for later.
