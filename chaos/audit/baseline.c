@@ -49,7 +49,8 @@ node_set audit_find_readable(const struct audit_setup *setup, node_set nodes)
 }
 
 /* The load may show more nodes than were found before it, or that a role has moved. */
-static void add_service(struct audit *audit, size_t index, node_set *nodes, struct rate *rates)
+static void add_service(struct audit *audit, size_t index, node_set *nodes,
+                        struct check_usual *rates)
 {
     struct audit_service *service = &audit->services[index];
     const char *probe = index < AUDIT_PROBES
@@ -63,8 +64,8 @@ static void add_service(struct audit *audit, size_t index, node_set *nodes, stru
               &service->duty);
     *nodes = service->duty.serving;
     for (size_t node = 0; node < audit->timeline.node_count; node++) {
-        rates[node] = service->duty.rates[node];
-        rates[node].failed += rates[node].answered ? 0 : service->duty.refusals[node];
+        rates[node] = (struct check_usual){service->duty.rates[node], service->duty.blocked[node]};
+        rates[node].sent.failed += rates[node].sent.answered ? 0 : service->duty.refusals[node];
     }
 }
 

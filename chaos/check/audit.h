@@ -19,13 +19,19 @@ enum check_service {
 
 enum { CHECK_AUDIT_TEXT_MAX = 448 };
 
+/* The requests of one kind to one node. */
+struct check_usual {
+    struct rate sent;
+    uint64_t blocked; /* These could not be sent, because the client was still waiting. */
+};
+
 /* What the cluster did before the first fault. Whatever was not observed is zero. */
 struct check_baseline {
     uint64_t start_ns[EXPERIMENT_NODES_MAX]; /* how long each node took to become ready */
     node_set reads, writes;                  /* the nodes that served them */
     node_set probes[EXPERIMENT_PROBES_MAX];
-    struct rate read_rates[EXPERIMENT_NODES_MAX], write_rates[EXPERIMENT_NODES_MAX];
-    struct rate probe_rates[EXPERIMENT_PROBES_MAX][EXPERIMENT_NODES_MAX];
+    struct check_usual read_rates[EXPERIMENT_NODES_MAX], write_rates[EXPERIMENT_NODES_MAX];
+    struct check_usual probe_rates[EXPERIMENT_PROBES_MAX][EXPERIMENT_NODES_MAX];
     bool has_leader, has_single_leader;
     bool reads_own_write;
     uint64_t end_ns; /* when the first fault began, or UINT64_MAX */

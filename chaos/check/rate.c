@@ -47,6 +47,15 @@ enum rate_comparison rate_compare(struct rate baseline, struct rate sample, uint
                                                                               : RATE_LOWER;
 }
 
+enum rate_comparison rate_compare_pace(struct rate baseline, struct rate sample)
+{
+    const struct rate usual = baseline.answered ? baseline : (struct rate){1, 0};
+    const struct rate half = {usual.answered, usual.answered + 2 * usual.failed};
+    if (rate_surprise(half, sample) < RATE_EVIDENCE_MIN / 2)
+        return RATE_SAME;
+    return baseline.answered ? rate_compare(baseline, sample, 0) : RATE_UNCLEAR;
+}
+
 double rate_weigh(struct rate baseline, struct rate sample, bool is_answered)
 {
     double usual = usual_failure_rate(baseline);

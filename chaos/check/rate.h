@@ -28,6 +28,9 @@ enum rate_comparison {
 /* An empty baseline counts as one in which nothing has failed. If the sample is the worst stretch
  * of a longer series, `choices` is the length of that series, and otherwise it is 0. */
 enum rate_comparison rate_compare(struct rate baseline, struct rate sample, uint64_t choices);
+/* Here, `failed` also counts the requests that a slow server kept from being sent. The machine's
+ * speed varies too, so only a drop to less than half of the baseline's rate counts. */
+enum rate_comparison rate_compare_pace(struct rate baseline, struct rate sample);
 /* Returns the evidence that the sample's rate is lower, if the baseline's rate were exact. */
 double rate_surprise(struct rate baseline, struct rate sample);
 /* Returns by how much one more request speaks for the baseline's rate and against the lower rate of

@@ -4,7 +4,7 @@
 
 static bool asks_the_same(const struct check_shortfall *a, const struct check_shortfall *b)
 {
-    return strcmp(a->probe, b->probe) == 0 && a->writes == b->writes &&
+    return strcmp(a->probe, b->probe) == 0 && a->writes == b->writes && a->is_slow == b->is_slow &&
            a->is_violation == b->is_violation && a->candidates == b->candidates &&
            (a->candidates || a->node == b->node);
 }
@@ -26,4 +26,15 @@ void check_shortfalls_add(struct check_shortfalls *all, const struct check_short
         all->items[all->count++] = *shortfall;
     else
         all->has_more = true;
+}
+
+void check_shortfalls_merge(struct check_shortfalls *all, const struct check_shortfalls *more)
+{
+    if (!all->count) {
+        *all = *more;
+        return;
+    }
+    for (size_t i = 0; i < more->count; i++)
+        check_shortfalls_add(all, &more->items[i]);
+    all->has_more |= more->has_more;
 }

@@ -18,6 +18,9 @@ struct check_shortfall {
     size_t node;
     struct rate sample;
     uint64_t choices; /* as for rate_compare */
+    bool is_slow;     /* The sample includes the requests that were not sent. */
+    /* Instead, this node has exited with status 0. It may be a job that has done its work. */
+    bool has_finished;
 };
 
 enum { CHECK_SHORTFALLS_MAX = 8, CHECK_SHORTFALL_TEXT_MAX = 320 };
@@ -32,5 +35,7 @@ struct check_shortfalls {
 
 /* Keeps only the worse one of two that ask the same question. */
 void check_shortfalls_add(struct check_shortfalls *all, const struct check_shortfall *shortfall);
+/* Adds those of `more`, and takes their description unless `all` has one. */
+void check_shortfalls_merge(struct check_shortfalls *all, const struct check_shortfalls *more);
 
 #endif

@@ -185,6 +185,12 @@ bool services_may_restart(struct real_cluster *cluster, size_t node)
 
 /* ---- the verdict ----------------------------------------------------------------------------- */
 
+uint64_t services_find_late_finish(const struct real_cluster *cluster, size_t node)
+{
+    const struct service_state *service = &cluster->nodes[node].service;
+    return service->has_outlasted_startup ? service->finished_ns : 0;
+}
+
 void services_warn(const struct real_cluster *cluster, uint64_t start_ns, struct text *warnings)
 {
     const struct experiment_words *without = &cluster->experiment->stack.without;
@@ -196,8 +202,7 @@ void services_warn(const struct real_cluster *cluster, uint64_t start_ns, struct
         if (finished_ns)
             text_append(warnings, "%s finished with status 0 %s\n", cluster_node_name(cluster, i),
                         start_ns && finished_ns > start_ns
-                            ? "after the startup, and counts as a job: if it must keep running, "
-                              "give it a health check"
+                            ? "after the startup: if it is a job, list it in 'jobs'"
                             : "during the startup, and counts as a job");
     }
 }

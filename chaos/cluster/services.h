@@ -2,7 +2,8 @@
  *
  * Compose has no key for a one-shot service. A service without ports and without a health check may
  * therefore finish with status 0. Like a node on standby, it then has no processes but counts as
- * running, so steps and replays do not depend on when it finishes.
+ * running, so steps and replays do not depend on when it finishes. If it finishes after a fault, a
+ * control run shows whether the fault has ended it (chaos/check/shortfall.h).
  *
  * A service also waits for the declared ports of its dependencies, because Sever starts it much
  * sooner than Docker would. Files often declare a port that never opens, such as that of a
@@ -43,6 +44,8 @@ bool services_may_start(struct real_cluster *cluster, size_t node);
 /* Returns false while a dependency of a service without a restart policy is not ready. */
 bool services_may_restart(struct real_cluster *cluster, size_t node);
 
+/* Returns when a service that outlasted the startup has last finished, or 0. */
+uint64_t services_find_late_finish(const struct real_cluster *cluster, size_t node);
 /* Names the services that were left out, and those that have finished. The load began at
  * `start_ns`, which is 0 if there was none. */
 void services_warn(const struct real_cluster *cluster, uint64_t start_ns, struct text *warnings);

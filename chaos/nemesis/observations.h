@@ -18,6 +18,8 @@ struct observations {
     size_t record_count;
     const struct nemesis_exit *exits;
     size_t exit_count;
+    /* A Compose service that outlasted the startup has finished with status 0 at this time. */
+    uint64_t finished_ns[EXPERIMENT_NODES_MAX];
     const struct periods *periods; /* This is NULL if the run did not complete. */
     struct report_role_change *roles;
     size_t role_count;
@@ -42,7 +44,7 @@ struct observations {
     uint64_t intact_log_bytes[EXPERIMENT_NODES_MAX];
 
     /* This says why the power losses may not have reached the data. An expectation about data then
- * passes with a warning, or is unknown if `data_is_elsewhere`. */
+     * passes with a warning, or is unknown if `data_is_elsewhere`. */
     struct text power_doubt;
     bool data_is_elsewhere;
 };

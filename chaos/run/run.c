@@ -42,6 +42,7 @@
 #include "chaos/terminal/signals.h"
 #include "chaos/terminal/terminal.h"
 #include "chaos/verdict/input.h"
+#include "chaos/verdict/judge.h"
 #include "chaos/virtual/stalls.h"
 #include "proxy/base/monotonic.h"
 
@@ -644,11 +645,17 @@ static int rehearse(void *argument, struct error *error)
     return code;
 }
 
-static void warn_of_services(struct run *run)
+static void report_services(struct run *run)
 {
+    struct observations *observed = &run->context->report.observed;
     struct text *warnings = &run->context->report.verdicts.warnings;
     if (!run->cluster)
         return;
+    for (size_t i = 0; i < run->context->experiment.cluster.node_count; i++) {
+        observed->finished_ns[i] = services_find_late_finish(run->cluster, i);
+        if (judge_finished_after_fault(observed, i))
+            experiment_imply(&run->context->experiment, EXPECT_NO_CRASH);
+    }
     services_warn(run->cluster, run->load.start_ns, warnings);
     if (run->load.start_ns)
         services_warn_of_unchecked(run->cluster, warnings);
@@ -669,7 +676,7 @@ static void perform(struct run *run)
     if (code == 0)
         code = run_lacks_load(run) ? play_without_load(run, &error) : play(run, &error);
     end_stalls(run);
-    warn_of_services(run);
+    report_services(run);
     host_disk_look(&run->host_disk, &run->context->report, NULL);
     if (code < 0)
         report_set_run_error(&run->context->report, &error);

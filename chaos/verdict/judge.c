@@ -2,6 +2,7 @@
 
 #include <assert.h>
 #include <errno.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -225,6 +226,29 @@ static void date_outage(const struct judge *judge, struct check_result *result)
     verdict_input_free(&input);
 }
 
+/* A control run ends a little earlier or later, so it cannot confirm an exit at the very end. */
+static void doubt_finished_services(const struct judge *judge, struct check_result *result)
+{
+    const struct observations *observed = judge->observed;
+    struct check_shortfalls *all = &result->shortfalls;
+    for (size_t node = 0; node < judge->experiment->cluster.node_count; node++) {
+        uint64_t at_ns = observed->finished_ns[node];
+        if (!judge_finished_after_fault(observed, node))
+            continue;
+        check_shortfalls_add(
+            all, &(struct check_shortfall){.is_violation = at_ns + NS_PER_S < observed->end_ns,
+                                           .node = node,
+                                           .has_finished = true});
+        if (at_ns < all->at_ns) /* A job would tend to finish before a service that a fault ends. */
+            continue;
+        all->at_ns = at_ns;
+        all->node = node;
+        result->violation = (struct check_violation){.kind = "crash"};
+        snprintf(all->summary, sizeof(all->summary), "%s exited with status 0 after a fault",
+                 judge->experiment->cluster.nodes[node]);
+    }
+}
+
 void judge_qualify(const struct judge *judge, const struct experiment_expectation *expectation,
                    struct check_result *result)
 {
@@ -270,15 +294,18 @@ void judge_qualify(const struct judge *judge, const struct experiment_expectatio
         waive_coverage(observed->audit, result);
     if (result->verdict != CHECK_PASS)
         result->shortfalls.count = 0;
+    else if (type->subject == SUBJECT_CRASH)
+        doubt_finished_services(judge, result);
     if (result->shortfalls.count)
         date_outage(judge, result);
     if (result->shortfalls.count)
-        check_result_set(result,
-                         fault_policy_of(experiment)->seed_draws_faults ? CAUSE_DRAWN_FAULTS
-                                                                        : CAUSE_EXPERIMENT,
-                         "not tested: %s, and too little is known about the time before the "
-                         "faults; begin them later",
-                         result->shortfalls.summary);
+        check_result_set(
+            result,
+            fault_policy_of(experiment)->seed_draws_faults ? CAUSE_DRAWN_FAULTS : CAUSE_EXPERIMENT,
+            "not tested: %s, and %s", result->shortfalls.summary,
+            type->subject == SUBJECT_CRASH
+                ? "may be a job; list it in 'jobs', or give it a health check"
+                : "too little is known about the time before the faults; begin them later");
 }
 
 static void evaluate(const struct judge *judge, size_t index, struct check_timeline timeline,

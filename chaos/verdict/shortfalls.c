@@ -1,5 +1,9 @@
 #include "chaos/verdict/shortfalls.h"
 
+#include <string.h>
+
+#include "proxy/base/json_text.h"
+
 /* Fewer requests of the control run cannot clear a node. */
 enum { REQUESTS_MIN = 3 };
 
@@ -7,6 +11,13 @@ static json_t *encode_rate(struct rate rate)
 {
     return json_pack("{s:I, s:I}", "answered", (json_int_t)rate.answered, "failed",
                      (json_int_t)rate.failed);
+}
+
+static json_t *encode_usual(struct check_usual usual)
+{
+    json_t *rate = encode_rate(usual.sent);
+    json_object_set_new(rate, "blocked", json_integer((json_int_t)usual.blocked));
+    return rate;
 }
 
 static struct rate decode_rate(const json_t *rate)
@@ -21,9 +32,9 @@ json_t *shortfalls_encode_rates(const struct experiment *experiment,
     json_t *probes = json_object();
     for (size_t i = 0; i < experiment->probe_count; i++)
         json_object_set_new(probes, experiment->probes[i].workload.probe,
-                            encode_rate(baseline->probe_rates[i][node]));
-    return json_pack("{s:o, s:o, s:o}", "reads", encode_rate(baseline->read_rates[node]), "writes",
-                     encode_rate(baseline->write_rates[node]), "probes", probes);
+                            encode_usual(baseline->probe_rates[i][node]));
+    return json_pack("{s:o, s:o, s:o}", "reads", encode_usual(baseline->read_rates[node]), "writes",
+                     encode_usual(baseline->write_rates[node]), "probes", probes);
 }
 
 json_t *shortfalls_encode(const struct experiment *experiment, const struct check_result *result)
@@ -35,16 +46,18 @@ json_t *shortfalls_encode(const struct experiment *experiment, const struct chec
         for (size_t node = 0; node < experiment->cluster.node_count; node++)
             if (item->candidates ? node_set_has(item->candidates, node) : node == item->node)
                 json_array_append_new(nodes, json_string(experiment->cluster.nodes[node]));
-        json_array_append_new(
-            items, json_pack("{s:s, s:s*, s:b, s:I, s:o, s:o}", "kind",
-                             item->probe[0] ? "probes"
-                             : item->writes ? "writes"
-                                            : "reads",
-                             "probe", item->probe[0] ? item->probe : NULL, "is_violation",
-                             item->is_violation, "choices", (json_int_t)item->choices, "nodes",
-                             nodes, item->candidates ? "servers" : "sample",
-                             item->candidates ? json_integer((json_int_t)item->servers)
-                                              : encode_rate(item->sample)));
+        json_array_append_new(items,
+                              json_pack("{s:s, s:s*, s:b, s:b, s:I, s:o, s:o}", "kind",
+                                        item->has_finished ? "finished"
+                                        : item->probe[0]   ? "probes"
+                                        : item->writes     ? "writes"
+                                                           : "reads",
+                                        "probe", item->probe[0] ? item->probe : NULL,
+                                        "is_violation", item->is_violation, "is_slow",
+                                        item->is_slow, "choices", (json_int_t)item->choices,
+                                        "nodes", nodes, item->candidates ? "servers" : "sample",
+                                        item->candidates ? json_integer((json_int_t)item->servers)
+                                                         : encode_rate(item->sample)));
     }
     return json_pack("{s:o, s:b, s:o}", "items", items, "has_more", all->has_more, "summary",
                      json_string(all->summary) ?: json_string("some nodes served too little"));
@@ -56,7 +69,11 @@ static struct rate find_rate(const json_t *shortfall, const json_t *node)
     const json_t *rate =
         json_object_get(json_object_get(node, "requests"),
                         json_string_value(json_object_get(shortfall, "kind")) ?: "");
-    return decode_rate(probe ? json_object_get(rate, probe) : rate);
+    rate = probe ? json_object_get(rate, probe) : rate;
+    struct rate found = decode_rate(rate);
+    if (json_is_true(json_object_get(shortfall, "is_slow")))
+        found.failed += (uint64_t)json_integer_value(json_object_get(rate, "blocked"));
+    return found;
 }
 
 static enum check_verdict count_servers(const json_t *shortfall, const json_t *nodes)
@@ -89,12 +106,57 @@ static enum check_verdict compare_rates(const json_t *shortfall, json_t *nodes)
         others.answered += rate.answered;
         others.failed += rate.answered ? rate.failed : 0;
     }
-    enum rate_comparison comparison = rate_compare(
-        usual.answered ? usual : others, decode_rate(json_object_get(shortfall, "sample")),
-        (uint64_t)json_integer_value(json_object_get(shortfall, "choices")));
+    struct rate sample = decode_rate(json_object_get(shortfall, "sample"));
+    uint64_t choices = (uint64_t)json_integer_value(json_object_get(shortfall, "choices"));
+    usual = usual.answered ? usual : others;
+    enum rate_comparison comparison = json_is_true(json_object_get(shortfall, "is_slow"))
+                                          ? rate_compare_pace(usual, sample)
+                                          : rate_compare(usual, sample, choices);
     return comparison == RATE_SAME    ? CHECK_PASS
            : comparison == RATE_LOWER ? CHECK_FAIL
                                       : CHECK_UNKNOWN;
+}
+
+static bool has_finished(const json_t *shortfall)
+{
+    return strcmp(json_text_at(shortfall, "kind"), "finished") == 0;
+}
+
+static enum check_verdict compare_exit(const json_t *shortfall, const json_t *nodes)
+{
+    const char *name = json_string_value(json_array_get(json_object_get(shortfall, "nodes"), 0));
+    const json_t *node = json_object_get(nodes, name ?: "");
+    return !node                                             ? CHECK_UNKNOWN
+           : json_is_true(json_object_get(node, "finished")) ? CHECK_PASS
+                                                             : CHECK_FAIL;
+}
+
+static void describe_exit(enum check_verdict verdict, const char *node, struct text *out)
+{
+    if (verdict == CHECK_PASS)
+        text_append(out, "no node exited, except as it does in a control run");
+    else if (verdict == CHECK_FAIL)
+        text_append(out, "%s exited with status 0 after a fault, but keeps running without faults",
+                    node);
+    else
+        text_append(
+            out,
+            "not tested: %s exited with status 0 near the end of the run, and may be a job; "
+            "list it in 'jobs', or give it a health check",
+            node);
+}
+
+static void describe_service(enum check_verdict verdict, const char *summary, struct text *out)
+{
+    if (verdict == CHECK_PASS)
+        text_append(out, "the cluster served in time as it does in a control run");
+    else if (verdict == CHECK_FAIL)
+        text_append(out, "%s; a control run without faults served better", summary);
+    else
+        text_append(out,
+                    "not tested: %s; a control run did not show whether that is normal, so make "
+                    "the 'duration' longer, or send more requests",
+                    summary);
 }
 
 void shortfalls_decide(struct result_expectation *item, const json_t *baseline)
@@ -103,26 +165,25 @@ void shortfalls_decide(struct result_expectation *item, const json_t *baseline)
     const char *summary = json_string_value(json_object_get(item->shortfalls, "summary")) ?: "";
     enum check_verdict verdict =
         json_is_true(json_object_get(item->shortfalls, "has_more")) ? CHECK_UNKNOWN : CHECK_PASS;
+    const char *finished = NULL;
     size_t i;
     json_array_foreach(json_object_get(item->shortfalls, "items"), i, shortfall)
     {
-        enum check_verdict own = json_object_get(shortfall, "servers")
+        enum check_verdict own = has_finished(shortfall) ? compare_exit(shortfall, nodes)
+                                 : json_object_get(shortfall, "servers")
                                      ? count_servers(shortfall, nodes)
                                      : compare_rates(shortfall, nodes);
         if (own == CHECK_FAIL && !json_is_true(json_object_get(shortfall, "is_violation")))
             own = CHECK_UNKNOWN;
+        if (has_finished(shortfall) && (!finished || check_worse(verdict, own) != verdict))
+            finished = json_string_value(json_array_get(json_object_get(shortfall, "nodes"), 0));
         verdict = check_worse(verdict, own);
     }
     text_clear(&item->summary);
-    if (verdict == CHECK_PASS)
-        text_append(&item->summary, "the cluster served in time as it does in a control run");
-    else if (verdict == CHECK_FAIL)
-        text_append(&item->summary, "%s; a control run without faults served better", summary);
+    if (finished)
+        describe_exit(verdict, finished, &item->summary);
     else
-        text_append(&item->summary,
-                    "not tested: %s; a control run did not show whether that is normal, so make "
-                    "the 'duration' longer, or send more requests",
-                    summary);
+        describe_service(verdict, summary, &item->summary);
     item->verdict = verdict;
     item->has_violation = verdict == CHECK_FAIL;
     item->violation.is_covered = item->has_violation;

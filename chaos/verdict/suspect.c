@@ -56,6 +56,11 @@ static uint64_t first_fault_ns(const struct observations *observed)
     return first_ns;
 }
 
+bool judge_finished_after_fault(const struct observations *observed, size_t node)
+{
+    return observed->finished_ns[node] >= first_fault_ns(observed);
+}
+
 /* ---- clients --------------------------------------------------------------------------------- */
 
 static bool is_external(const struct judge *judge)

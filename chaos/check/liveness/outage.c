@@ -261,9 +261,9 @@ static void look_at_end(const struct inquiry *inquiry, struct outage *outage,
     weigh_sample(tally_from(inquiry, candidate.from_ns, false), candidate, outage, unclear);
 }
 
-/* A server may answer all requests, but so slowly that most of those that are due are never sent.
- * The machine's speed varies too, so this takes a lasting drop to less than half of the rate. */
-static void find_slowness(const struct inquiry *inquiry, struct outage *outage)
+/* A server may answer all requests, but so slowly that most of those that are due are never sent. */
+static void find_slowness(const struct inquiry *inquiry, struct outage *outage,
+                          struct outage *unclear)
 {
     const struct server *server = inquiry->server;
     struct streak streak = {0};
@@ -271,24 +271,25 @@ static void find_slowness(const struct inquiry *inquiry, struct outage *outage)
     for (size_t i = 0; i < server->count; i++)
         if (extend_streak(&streak, server->requests[i]))
             trouble_ns = server->requests[i]->due_ns;
-    uint64_t from_ns = trouble_ns + inquiry->within_ns, half = server->baseline.answered / 2;
-    uint64_t due = server->baseline.answered + server->baseline.failed + server->blocked;
-    const struct rate usual = {server->baseline.answered, due - server->baseline.answered};
+    uint64_t from_ns = trouble_ns + inquiry->within_ns;
+    const struct rate usual = {server->baseline.answered,
+                               server->baseline.failed + server->blocked};
     from_ns = from_ns > outage->first_ns ? from_ns : outage->first_ns;
     struct rate all = tally_from(inquiry, from_ns, true),
                 sent = tally_from(inquiry, from_ns, false);
+    enum rate_comparison comparison = rate_compare_pace(usual, all);
+    struct outage slow = *outage, *kept = comparison == RATE_LOWER ? outage : unclear;
     /* Failures of requests that were sent have their own test, which also yields a better text. */
-    bool is_slow = (outage->kind < OUTAGE_SLOW || sent.failed == 0) &&
-                   rate_compare(usual, all, 0) == RATE_LOWER &&
-                   rate_surprise((struct rate){half, due - half}, all) >= RATE_EVIDENCE_MIN / 2;
-    if (!is_slow || !half || all.failed == sent.failed || end_ns < from_ns + STREAK_NS ||
+    if (comparison == RATE_SAME || (kept->kind >= OUTAGE_SLOW && sent.failed) ||
+        all.failed == sent.failed || end_ns < from_ns + STREAK_NS ||
         progress_stalls_explain(inquiry->checker, trouble_ns, end_ns))
         return;
-    set_lasting(outage, OUTAGE_SLOW, from_ns, end_ns);
-    outage->is_lasting = inquiry->quiet->is_final;
-    outage->sample = all;
-    outage->baseline = usual;
-    outage->ends_well = false;
+    set_lasting(&slow, OUTAGE_SLOW, from_ns, end_ns);
+    slow.is_lasting = inquiry->quiet->is_final;
+    slow.sample = all;
+    slow.baseline = usual;
+    slow.ends_well = false;
+    *kept = slow;
 }
 
 struct outage outage_find(const struct checker *checker, const struct quiet_time *quiet,
@@ -312,7 +313,7 @@ struct outage outage_find(const struct checker *checker, const struct quiet_time
             look_at_end(&inquiry, &outage, unclear);
     }
     if (server->kind != ACCOUNT_ANY && !outage.is_lasting)
-        find_slowness(&inquiry, &outage);
+        find_slowness(&inquiry, &outage, unclear);
     free(sums);
     return outage;
 }

@@ -155,7 +155,12 @@ static struct finding examine(const struct recovery *recovery, const struct quie
 static void note_unclear(struct recovery *recovery, const struct quiet_time *quiet,
                          const struct outage *outage, struct check_shortfall shortfall)
 {
-    if (outage->kind == OUTAGE_NONE ||
+    const struct checker *checker = recovery->checker;
+    /* If a default deadline is missed, only the end counts. The audit decides whether requests still
+     * fail then, but it does not measure their pace. */
+    bool awaits_audit = checker->expectation->has_default_deadline && checker->timeline->audit &&
+                        !(outage->kind == OUTAGE_SLOW && outage->is_lasting);
+    if (outage->kind == OUTAGE_NONE || awaits_audit ||
         (!quiet->is_final && outage_cause(outage) != CAUSE_VIOLATION))
         return;
     shortfall.node = outage->node;
@@ -164,6 +169,7 @@ static void note_unclear(struct recovery *recovery, const struct quiet_time *qui
     shortfall.is_violation =
         outage_cause(outage) == CAUSE_VIOLATION &&
         (shortfall.candidates || !progress_find_faults(recovery->account.timeline).lasting);
+    shortfall.is_slow = outage->kind == OUTAGE_SLOW && !shortfall.candidates;
     shortfall.choices = outage->choices;
     shortfall.sample = outage->sample;
     check_shortfalls_add(&recovery->shortfalls, &shortfall);
@@ -502,13 +508,11 @@ void checker_recovers(struct checker *checker)
     else if (result->verdict == CHECK_PASS && recoveries > 0)
         check_result_append(result, "; they also recovered after %zu earlier heal%s",
                             CHECK_PLURAL(recoveries));
-    /* If a default deadline is missed, only the end counts, about which the audit decides. */
-    if (result->verdict == CHECK_PASS && recovery->shortfalls.count &&
-        !(checker->expectation->has_default_deadline && checker->timeline->audit))
+    if (result->verdict == CHECK_PASS && recovery->shortfalls.count)
         describe_shortfalls(recovery);
     if (result->verdict == CHECK_PASS && checker->expectation->has_default_deadline &&
-        checker->timeline->audit && checker->timeline->audit->shortfalls.count)
-        result->shortfalls = checker->timeline->audit->shortfalls;
+        checker->timeline->audit)
+        check_shortfalls_merge(&result->shortfalls, &checker->timeline->audit->shortfalls);
     account_free(&recovery->account);
     free(recovery);
 }

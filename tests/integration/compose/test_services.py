@@ -131,6 +131,18 @@ def test_a_service_may_finish_or_keep_running_whatever_its_name():
         assert words in output
 
 
+def test_a_control_run_tells_a_slow_job_from_a_worker_that_a_fault_ends():
+    after = {"db": "healthy"}
+    job = service("until [ -e /tmp/go ]; do sleep 0.1; done")
+    timeline = [*KILL, {"at": "800ms", "run": {"node": "job", "command": "touch /tmp/go"}}]
+    keys = {"timeline": timeline, "duration": "2500ms", "expect": ["serves again"]}
+    write_stack({"db": database(), "job": job})
+    assert "no node exited, except as it does in a control run" in run(PASS, **keys)
+    write_stack({"db": database(), "job": job,
+                 "worker": service("nc db 7000 -e cat; true", after=after)})
+    assert "worker exited with status 0 after a fault, but keeps running" in run(FAIL, **keys)
+
+
 def test_no_fault_affects_a_finished_service():
     write_stack({"db": database(), "once": service("echo done")})
     run(PASS, duration="2s", nemesis={"faults": ["kill"], "interval": "100ms", "quiet": "1s"},

@@ -194,6 +194,27 @@ static void a_node_that_lets_few_requests_through_has_not_recovered(void **state
     history_free(&run.history);
 }
 
+static void slowness_without_a_baseline_asks_for_a_control_run(void **state)
+{
+    (void)state;
+    struct experiment_expectation by_default = recovers;
+    struct service_run run;
+    by_default.has_default_deadline = true;
+    service_begin(&run, 1, END_MS);
+    expect(&run, &recovers, CHECK_PASS, "all 3");
+    assert_int_equal(run.result.shortfalls.count, 0);
+    for (size_t i = run.history.count; i-- > HEAL / 100 * 6;)
+        if (i % 3 == 0 && i / 6 % 8)
+            service_withhold(&run, i, HISTORY_MISSED_BLOCKED);
+    for (int i = 0; i < 2; i++) {
+        expect(&run, i ? &by_default : &recovers, CHECK_PASS, "all 3");
+        assert_true(run.result.shortfalls.count && run.result.shortfalls.items[0].is_slow);
+        assert_true(run.result.shortfalls.items[0].is_violation);
+        assert_non_null(strstr(run.result.shortfalls.summary, "that were due"));
+    }
+    history_free(&run.history);
+}
+
 static void two_lasting_leaders_have_not_recovered(void **state)
 {
     (void)state;
@@ -240,6 +261,7 @@ int main(void)
         cmocka_unit_test(roles_stand_in_for_a_missing_baseline),
         cmocka_unit_test(a_former_leader_may_redirect_its_requests),
         cmocka_unit_test(a_node_that_lets_few_requests_through_has_not_recovered),
+        cmocka_unit_test(slowness_without_a_baseline_asks_for_a_control_run),
         cmocka_unit_test(two_lasting_leaders_have_not_recovered),
         cmocka_unit_test(a_delay_that_lasts_the_whole_run_belongs_to_the_baseline),
     };

@@ -6,7 +6,8 @@
 static char names[2][RULESET_NAME_MAX] = {"n1", "n2"};
 
 /* The rates are those of the writes on both nodes in the control run. */
-static enum check_verdict decide(struct check_shortfall shortfall, struct rate n1, struct rate n2)
+static enum check_verdict decide_by(struct check_shortfall shortfall, struct check_usual n1,
+                                    struct check_usual n2)
 {
     const struct experiment experiment = {.cluster = {.nodes = names, .node_count = 2}};
     const struct check_baseline rates = {.write_rates = {n1, n2}};
@@ -23,6 +24,11 @@ static enum check_verdict decide(struct check_shortfall shortfall, struct rate n
     json_decref(item.shortfalls);
     text_free(&item.summary);
     return item.verdict;
+}
+
+static enum check_verdict decide(struct check_shortfall shortfall, struct rate n1, struct rate n2)
+{
+    return decide_by(shortfall, (struct check_usual){n1, 0}, (struct check_usual){n2, 0});
 }
 
 static const struct rate healthy = {100, 0}, refusing = {0, 100}, unasked = {0, 0};
@@ -49,11 +55,22 @@ static void a_low_rate_fails_only_if_the_control_run_has_a_better_one(void **sta
     assert_int_equal(decide(low, unasked, unasked), CHECK_UNKNOWN);
 }
 
+static void slowness_fails_only_if_the_control_run_was_twice_as_fast(void **state)
+{
+    (void)state;
+    const struct check_shortfall slow = {.is_violation = true, .sample = {10, 90}, .is_slow = true};
+    const struct check_usual none = {unasked, 0};
+    assert_int_equal(decide_by(slow, (struct check_usual){healthy, 0}, none), CHECK_FAIL);
+    assert_int_equal(decide_by(slow, (struct check_usual){healthy, 600}, none), CHECK_PASS);
+    assert_int_equal(decide_by(slow, none, none), CHECK_UNKNOWN);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(as_many_nodes_must_serve_as_in_the_control_run),
         cmocka_unit_test(a_low_rate_fails_only_if_the_control_run_has_a_better_one),
+        cmocka_unit_test(slowness_fails_only_if_the_control_run_was_twice_as_fast),
     };
     return cmocka_run_group_tests_name("shortfalls", tests, NULL, NULL);
 }
