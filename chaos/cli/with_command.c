@@ -7,6 +7,7 @@
 #include <unistd.h>
 
 #include "chaos/cli/commands.h"
+#include "chaos/sweep/point.h"
 #include "chaos/sweep/sweep.h"
 #include "chaos/with/network.h"
 #include "chaos/with/with.h"
@@ -38,6 +39,11 @@ static int read_nemesis(const struct option_value *value)
 {
     struct with_options *options = value->target;
     return with_plan_set_nemesis(&options->plan, value->text, value->error);
+}
+
+static int read_sweep_faults(const struct option_value *value)
+{
+    return sweep_faults_parse(value->text, value->field, value->error);
 }
 
 static int note_fault(const struct option_value *value)
@@ -78,8 +84,16 @@ static const struct option_row rows[] = {
 
 #define SWEEP_AT(member) AT(sweep.member), .given = offsetof(struct with_options, needs_sweep)
 static const struct option_row sweep_rows[] = {
-    {"--sweep", NULL, "run the command once for each of its requests and each of four faults",
+    {"--sweep", NULL, "run the command once for each of its requests and each fault",
      option_read_flag, AT(is_sweep)},
+    {"--server", "COMMAND",
+     "start this application, and sweep the requests that it sends while the command after -- runs",
+     option_read_nonempty, SWEEP_AT(server)},
+    {"--faults", "LIST",
+     "sweep with these faults: request-lost, reply-lost, half-reply and silence (the default), "
+     "no-reply, close, late-request, late-reply, refused and unanswered; or all; or all without "
+     "some, as in all,-silence",
+     read_sweep_faults, SWEEP_AT(faults)},
     {"--setup", "COMMAND", "reset the state with this shell command before each run of a sweep",
      option_read_nonempty, SWEEP_AT(setup)},
     {"--check", "COMMAND",
@@ -150,6 +164,7 @@ static int complete_plan(struct with_options *options, const struct option_words
         return -EINVAL;
     if (plan->service_count == 0 && (options->fault_count == 0 || plan->is_random))
         return error_set(error, -EINVAL, "name at least one service, as in --port 6379");
+    plan->silences_fallbacks = options->is_sweep;
     if (!options->has_seed)
         plan->seed = random_key_fold(monotonic_now_ns(), (uint64_t)getpid()) % SEEDS;
     for (size_t i = 0; code == 0 && i < options->fault_count; i++)
@@ -193,6 +208,8 @@ int cli_with(int argc, char **argv)
             "  sever with --port 6379 --delay 200ms --cut 3s@2s -- npm test\n"
             "  sever with --port db=5432 --port cache=6379 --loss db,5%,10s@1s -- pytest\n"
             "  sever with --port 5432 --sweep --check ./no-duplicates.sh -- node checkout.js\n"
+            "  sever with --port 5432 --sweep --server 'node app.js' -- curl -f "
+            "localhost:3000/buy\n"
             "\n"
             "The command gets SEVER_URL and SEVER_TOKEN, so it can change faults with severctl.\n"
             "exit status: the command's, but 2 if it passed and a fault had no effect\n"

@@ -36,6 +36,9 @@ bool proc_tree_is_stopped(const struct proc_tree *tree, size_t index);
 typedef bool (*proc_socket_fn)(void *context, uint32_t inode);
 void proc_each_socket(pid_t pid, proc_socket_fn fn, void *context);
 
+/* Returns whether a descendant of the process listens on a TCP port, in any network namespace. */
+bool proc_tree_listens(pid_t root);
+
 /* Signals every child of this process, including adopted orphans, and returns their number. */
 size_t proc_signal_children(int number);
 /* Kills and reaps every child of this process, including adopted orphans, until none is left or the

@@ -1,4 +1,4 @@
-/* Sets a point's fault in severd, and reads back the requests and whether the fault fired. */
+/* Sets a point's fault in severd, ends it, and reads back the requests and whether it fired. */
 #ifndef SEVER_CHAOS_SWEEP_INJECT_H
 #define SEVER_CHAOS_SWEEP_INJECT_H
 
@@ -7,15 +7,35 @@
 
 struct sweep_injection {
     const struct with_plan *plan;
-    struct sweep_point point; /* Its request is NULL in a control run. */
+    const struct sweep_listing *listed; /* The point's request is one of these. */
+    struct sweep_point point;           /* Its request is NULL in a control run. */
     enum sweep_aim aim;
-    bool wants_previews;
-    bool has_fired; /* sweep_inject_collect sets this and the listing. */
-    struct sweep_listing listing;
+    bool wants_previews, has_lab, has_server;
+    uint64_t patience_ns; /* A late fault waits this long for the client to give up. */
+
+    bool has_fired, is_removed;
+    struct {
+        uint64_t since_ns, until_ns; /* These are 0 until the fault holds something. */
+        uint64_t connection, sent;   /* The client had sent this much when it began to wait. */
+    } hold;
+    struct sweep_listing listing, latest;
 };
+
+/* Returns whether the fault acts on packets, so that severd never lists the request that it hit. */
+bool sweep_inject_hides_request(const struct sweep_injection *injection, enum sweep_fault fault);
 
 /* These are the functions of a struct with_observer, whose context is a struct sweep_injection. */
 int sweep_inject_prepare(void *context, struct with_daemon *daemon, struct error *error);
+int sweep_inject_watch(void *context, struct with_daemon *daemon, bool has_ended,
+                       struct error *error);
 int sweep_inject_collect(void *context, struct with_daemon *daemon, struct error *error);
+
+/* These two take the place of the last one if the lab outlives the run. The first lists the requests
+ * and ends the fault, but lets a late reply wait for the next request for up to `hold_ns`. The second
+ * removes all that is left. */
+int sweep_inject_end(struct sweep_injection *injection, struct with_daemon *daemon,
+                     uint64_t hold_ns, struct error *error);
+int sweep_inject_clear(struct sweep_injection *injection, struct with_daemon *daemon,
+                       struct error *error);
 
 #endif

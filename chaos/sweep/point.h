@@ -7,19 +7,43 @@
 
 enum { SWEEP_REQUESTS_MAX = 4096, SWEEP_PREVIEW_BYTES = 40 };
 
-enum sweep_fault { SWEEP_REQUEST_LOST, SWEEP_REPLY_LOST, SWEEP_HALF_REPLY, SWEEP_SILENCE };
-enum { SWEEP_FAULTS = SWEEP_SILENCE + 1 };
+enum sweep_fault {
+    SWEEP_REQUEST_LOST,
+    SWEEP_REPLY_LOST,
+    SWEEP_HALF_REPLY,
+    SWEEP_SILENCE,
+    SWEEP_NO_REPLY, /* This and the following are not among the defaults. */
+    SWEEP_CLOSE,
+    SWEEP_LATE_REQUEST,
+    SWEEP_LATE_REPLY,
+    SWEEP_REFUSED, /* These two hit the attempt to connect that precedes a request. */
+    SWEEP_UNANSWERED,
+};
+enum { SWEEP_FAULTS = SWEEP_UNANSWERED + 1 };
+/* A set of faults has one bit for each. */
+#define SWEEP_DEFAULT_FAULTS ((1U << SWEEP_NO_REPLY) - 1)
+#define SWEEP_ALL_FAULTS ((1U << SWEEP_FAULTS) - 1)
 
-enum sweep_aim { SWEEP_BY_OFFSET, SWEEP_BY_NUMBER, SWEEP_ANY_CONNECTION };
-enum { SWEEP_AIMS = SWEEP_ANY_CONNECTION + 1 };
+enum sweep_aim {
+    SWEEP_BY_OFFSET,
+    SWEEP_BY_NUMBER,
+    SWEEP_ANY_CONNECTION,
+    /* These count the requests of all connections together, the first only the similar ones. */
+    SWEEP_BY_CONTENT,
+    SWEEP_BY_TURN,
+};
+enum { SWEEP_CONNECTION_AIMS = SWEEP_ANY_CONNECTION + 1 };
 
 struct sweep_request {
-    size_t service;              /* an index into the plan's services */
-    uint64_t connection, number; /* Both count from 1. Request 0 is the server's greeting. */
-    uint64_t offset;             /* The client has sent this many bytes before it. */
+    size_t service; /* an index into the plan's services */
+    /* Both count from 1, and request 0 is the server's greeting. Under --server, a pool chooses the
+     * connection, so that is 0, and the requests to each service are numbered together. */
+    uint64_t connection, number;
+    uint64_t offset; /* The client has sent this many bytes before it. */
     uint64_t bytes, reply_bytes;
     /* This is 0 if it varies between runs. It is never shown, as it could reveal a password. */
     uint64_t fingerprint;
+    bool is_first; /* It is the first one of its connection. */
     char preview[SWEEP_PREVIEW_BYTES + 1];
 };
 
@@ -37,6 +61,12 @@ struct sweep_point {
 
 const char *sweep_fault_name(enum sweep_fault fault);
 bool sweep_fault_is_on_reply(enum sweep_fault fault);
+bool sweep_fault_is_on_connect(enum sweep_fault fault);
+bool sweep_fault_is_late(enum sweep_fault fault);
+/* These read and write the value of --faults. */
+int sweep_faults_parse(const char *text, unsigned *faults, struct error *error);
+void sweep_faults_append(unsigned faults, struct text *out);
+
 /* Returns false if there is nothing to lose, as for the reply to a request that has none. */
 bool sweep_point_exists(struct sweep_point point);
 /* Returns the request of a run that began where the fault was aimed and received it, or NULL. */
@@ -56,6 +86,18 @@ enum sweep_hit {
 enum sweep_hit sweep_point_identify(struct sweep_point point, enum sweep_aim aim,
                                     const struct sweep_listing *listing,
                                     const struct sweep_listing *seen, bool *stands_in);
+/* Does the same for a run under --server, or for one in which the fault has kept its request from
+ * being listed. The request before it then has to show that the fault was in the right place. */
+enum sweep_hit sweep_point_identify_by_place(struct sweep_point point, enum sweep_aim aim,
+                                             const struct sweep_listing *listing,
+                                             const struct sweep_listing *seen, bool is_unlisted);
+/* Returns the request that got the fault, or NULL if that is unknown. */
+const struct sweep_request *sweep_point_find_victim(struct sweep_point point, enum sweep_aim aim,
+                                                    const struct sweep_listing *listing,
+                                                    const struct sweep_listing *seen);
+/* Returns how many requests with its fingerprint the listing has, up to and including this one. */
+uint64_t sweep_listing_count_similar(const struct sweep_listing *listing,
+                                     const struct sweep_request *request);
 /* Compares their fingerprints, or their sizes if the first has no fingerprint. */
 bool sweep_requests_look_alike(const struct sweep_request *one, const struct sweep_request *other);
 /* Returns whether the request's service has another connection. */
@@ -63,13 +105,17 @@ bool sweep_listing_has_pool(const struct sweep_listing *listing,
                             const struct sweep_request *request);
 /* Clears each fingerprint that the earlier listing lacks, such as those of encrypted requests. */
 void sweep_listing_compare(struct sweep_listing *listing, const struct sweep_listing *earlier);
-/* Returns all points, with the first of each group of similar requests before any second one. The
- * caller frees the array, which points into the listing. */
-struct sweep_point *sweep_listing_order(const struct sweep_listing *listing, size_t *count);
+/* Sorts the requests by service and connection, and marks the first of each connection. */
+void sweep_listing_sort(struct sweep_listing *listing);
+/* Returns the points of these faults, with the first of each group of similar requests before any
+ * second one. The caller frees the array, which points into the listing. */
+struct sweep_point *sweep_listing_order(const struct sweep_listing *listing, unsigned faults,
+                                        size_t *count);
 
-/* These write and read the value of --only. It is complete without a listing, which may vary. */
+/* These write and read one point of --only. It is complete without a listing, which may vary. The
+ * point of a server has only the number of its request. */
 void sweep_point_append(const struct with_plan *plan, struct sweep_point point, struct text *out);
-int sweep_point_parse(const struct with_plan *plan, const char *text, struct sweep_request *request,
-                      enum sweep_fault *fault, struct error *error);
+int sweep_point_parse(const struct with_plan *plan, bool has_server, const char *text,
+                      struct sweep_request *request, enum sweep_fault *fault, struct error *error);
 
 #endif

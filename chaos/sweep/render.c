@@ -33,9 +33,14 @@ void sweep_render_point(const struct sweep_result *result, struct sweep_point po
                         struct text *out)
 {
     const struct sweep_request *request = point.request;
-    text_append(out, "%s at %s, connection %" PRIu64 ", request %" PRIu64 ", offset %" PRIu64,
-                sweep_fault_name(point.fault), result->plan->services[request->service].name,
-                request->connection, request->number, request->offset);
+    text_append(out, "%s at %s", sweep_fault_name(point.fault),
+                result->plan->services[request->service].name);
+    if (request->connection)
+        text_append(out, ", connection %" PRIu64, request->connection);
+    if (!sweep_fault_is_on_connect(point.fault))
+        text_append(out, ", request %" PRIu64, request->number);
+    if (!sweep_fault_is_on_connect(point.fault) && request->connection)
+        text_append(out, ", offset %" PRIu64, request->offset);
 }
 
 /* ---- the command line that repeats a point --------------------------------------------------- */
@@ -71,7 +76,12 @@ static void append_repeat(const struct sweep_result *result, size_t index, struc
         append_service(&plan->services[i], out);
     append_option("--network", networks[plan->network], out);
     text_append(out, " --sweep --only ");
+    for (size_t i = 0; i < cell_at(result, index)->earlier_count; i++) {
+        sweep_point_append(plan, cell_at(result, index)->earlier[i], out);
+        text_append(out, "+");
+    }
     sweep_point_append(plan, point_at(result, index), out);
+    append_option("--server", options->server, out);
     append_option("--setup", options->setup, out);
     append_option("--check", options->check, out);
     if (options->timeout_ns)
@@ -91,59 +101,107 @@ static void append_upper_case(const char *word, struct text *out)
         text_append(out, "%c", toupper((unsigned char)*word));
 }
 
-static bool share_row(const struct sweep_result *result, size_t first, size_t second)
+static const char *describe_outcome(enum sweep_outcome outcome)
+{
+    return outcome == SWEEP_ERROR ? "error" : sweep_outcome_name(outcome);
+}
+
+/* Returns the faults that some request has got. */
+static unsigned find_faults(const struct sweep_result *result, size_t first, size_t end)
+{
+    unsigned faults = 0;
+    for (size_t i = first * SWEEP_FAULTS; i < end * SWEEP_FAULTS; i++)
+        faults |= (unsigned)(cell_at(result, i)->outcome != SWEEP_NO_POINT) << i % SWEEP_FAULTS;
+    return faults;
+}
+
+static bool share_row(const struct sweep_result *result, unsigned faults, size_t first,
+                      size_t second)
 {
     const struct sweep_request *one = &result->listing.requests[first],
                                *other = &result->listing.requests[second];
-    for (size_t fault = 0; fault < SWEEP_FAULTS; fault++)
-        if (result->cells[first][fault].outcome != result->cells[second][fault].outcome ||
-            result->cells[first][fault].is_inexact != result->cells[second][fault].is_inexact)
+    for (size_t fault = 0; fault < SWEEP_FAULTS; fault++) {
+        const struct sweep_cell *a = &result->cells[first][fault],
+                                *b = &result->cells[second][fault];
+        if (faults >> fault & 1 &&
+            (a->outcome != b->outcome || a->is_inexact != b->is_inexact || a->error != b->error))
             return false;
+    }
     return one->service == other->service && one->connection == other->connection &&
            strcmp(one->preview, other->preview) == 0;
 }
 
-static void add_row(const struct sweep_result *result, size_t first, size_t last,
+static void add_cell(const struct sweep_cell *cell, struct table *table)
+{
+    struct text text = {0};
+    if (sweep_is_finding(cell->outcome))
+        append_upper_case(describe_outcome(cell->outcome), &text);
+    else
+        text_append(&text, "%s", describe_outcome(cell->outcome));
+    if (cell->error)
+        text_append(&text, " %zu", cell->error);
+    table_add(table, TABLE_PLAIN, "%s%s", text_get(&text), cell->is_inexact ? "*" : "");
+    text_free(&text);
+}
+
+static void add_row(const struct sweep_result *result, unsigned faults, size_t first, size_t last,
                     struct table *table)
 {
     const struct sweep_request *request = &result->listing.requests[first];
     table_add(table, TABLE_PLAIN, "%s", result->plan->services[request->service].name);
-    table_add(table, TABLE_PLAIN, "%" PRIu64, request->connection);
+    if (request->connection)
+        table_add(table, TABLE_PLAIN, "%" PRIu64, request->connection);
     if (first == last)
         table_add(table, TABLE_PLAIN, "%" PRIu64, request->number);
     else
         table_add(table, TABLE_PLAIN, "%" PRIu64 "-%" PRIu64, request->number,
                   result->listing.requests[last].number);
-    table_add(table, TABLE_PLAIN, "%" PRIu64, request->offset);
-    for (size_t fault = 0; fault < SWEEP_FAULTS; fault++) {
-        const struct sweep_cell *cell = &result->cells[first][fault];
-        const char *name = sweep_outcome_name(cell->outcome);
-        struct text upper = {0};
-        append_upper_case(name, &upper);
-        table_add(table, TABLE_PLAIN, "%s%s",
-                  sweep_is_finding(cell->outcome) ? text_get(&upper) : name,
-                  cell->is_inexact ? "*" : "");
-        text_free(&upper);
-    }
+    if (request->connection)
+        table_add(table, TABLE_PLAIN, "%" PRIu64, request->offset);
+    for (size_t fault = 0; fault < SWEEP_FAULTS; fault++)
+        if (faults >> fault & 1)
+            add_cell(&result->cells[first][fault], table);
     if (result->options->shows_requests)
         table_add(table, TABLE_PLAIN, "%s", request->preview);
 }
 
-static void append_table(const struct sweep_result *result, struct text *out)
+static void append_table(const struct sweep_result *result, unsigned faults, struct text *out)
 {
-    const char *const headings[] = {
-        "SERVICE",    ">CONNECTION",  ">REQUEST",
-        ">OFFSET",    "REQUEST LOST", "REPLY LOST",
-        "HALF REPLY", "SILENCE",      result->options->shows_requests ? "FIRST BYTES" : NULL,
-        NULL};
+    static const char *const names[SWEEP_FAULTS] = {
+        "REQUEST LOST", "REPLY LOST",   "HALF REPLY", "SILENCE", "NO REPLY",
+        "CLOSE",        "LATE REQUEST", "LATE REPLY", "REFUSED", "UNANSWERED"};
+    const char *headings[SWEEP_FAULTS + 6] = {"SERVICE"}, **next = headings + 1;
     struct table table;
+    if (!faults)
+        return;
+    if (!result->options->server)
+        *next++ = ">CONNECTION";
+    *next++ = ">REQUEST";
+    if (!result->options->server)
+        *next++ = ">OFFSET";
+    for (size_t fault = 0; fault < SWEEP_FAULTS; fault++)
+        if (faults >> fault & 1)
+            *next++ = names[fault];
+    *next = result->options->shows_requests ? "FIRST BYTES" : NULL;
     table_begin(&table, headings);
-    for (size_t first = 0, next = 1; first < result->listing.count; next++)
-        if (next == result->listing.count || !share_row(result, first, next)) {
-            add_row(result, first, next - 1, &table);
-            first = next;
-        }
+    for (size_t first = 0, end = 1; first < result->listing.count; end++) {
+        if (end < result->listing.count && share_row(result, faults, first, end))
+            continue;
+        if (find_faults(result, first, end) & faults)
+            add_row(result, faults, first, end - 1, &table);
+        first = end;
+    }
     table_end(&table, false, out);
+}
+
+/* All faults would not fit beside each other. */
+static void append_tables(const struct sweep_result *result, struct text *out)
+{
+    unsigned faults = find_faults(result, 0, result->listing.count);
+    unsigned first = faults & ((1U << SWEEP_CLOSE) - 1);
+    append_table(result, first, out);
+    text_append(out, "%s", first && faults != first ? "\n" : "");
+    append_table(result, faults & ~first, out);
     size_t moved = 0;
     for (size_t i = 0; i < result->listing.count * SWEEP_FAULTS; i++)
         if (result->cells[i / SWEEP_FAULTS][i % SWEEP_FAULTS].outcome == SWEEP_NOT_REACHED &&
@@ -160,10 +218,28 @@ static void append_table(const struct sweep_result *result, struct text *out)
     text_append(out, "\n");
 }
 
+static void append_errors(const struct sweep_result *result, struct text *out)
+{
+    for (size_t i = 0; i < result->error_count; i++) {
+        const struct sweep_error *error = &result->errors[i];
+        size_t count = 0;
+        for (size_t k = 0; k < cell_count(result); k++)
+            count += cell_at(result, k)->error == i + 1;
+        if (!count)
+            continue;
+        plain_append_line(out, "error %zu: %s", i + 1, text_get(&error->text));
+        text_append(out, "  at %zu point%s (see %zu-command.log", count, count == 1 ? "" : "s",
+                    error->run);
+        if (result->options->server)
+            text_append(out, " and %zu-server.log", error->run);
+        text_append(out, ")\n\n");
+    }
+}
+
 static bool fail_alike(const struct sweep_cell *one, const struct sweep_cell *other)
 {
     return other->run && one->outcome == other->outcome &&
-           strcmp(one->reason, other->reason) == 0 && strcmp(one->tail, other->tail) == 0;
+           strcmp(one->signature, other->signature) == 0;
 }
 
 /* Appends the failures that equal this one, unless an earlier one does too. */
@@ -180,7 +256,9 @@ static void append_failures(const struct sweep_result *result, size_t first, str
             continue;
         text_append(out, "  ");
         sweep_render_point(result, point_at(result, i), out);
-        text_append(out, " (see %zu-command.log)\n    ", cell_at(result, i)->run);
+        text_append(out, "%s (see %s)\n    ",
+                    cell_at(result, i)->earlier_count ? ", after earlier faults" : "",
+                    cell_at(result, i)->log);
         append_repeat(result, i, out);
         text_append(out, "\n");
     }
@@ -195,7 +273,8 @@ void sweep_render_text(const struct sweep_result *result, struct text *out)
         plain_append_line(out, "The logs are in %s", result->directory);
         return;
     }
-    append_table(result, out);
+    append_tables(result, out);
+    append_errors(result, out);
     for (size_t i = 0; i < cell_count(result); i++)
         if (cell_at(result, i)->run)
             append_failures(result, i, out);
@@ -210,7 +289,14 @@ void sweep_render_text(const struct sweep_result *result, struct text *out)
     plain_append(out, text_get(&gaps), gaps.length, PLAIN_LINES);
     if (!result->options->check)
         text_append(out, "Without --check, a sweep cannot see a lost or duplicate write.\n");
-    plain_append_line(out, "The logs, sweep.json and junit.xml are in %s", result->directory);
+    if (totals.of[SWEEP_ERROR])
+        text_append(out, "Errors count as survived. Read them, and add --must-succeed if there "
+                         "should be none.\n");
+    if (!result->options->faults && !result->options->only)
+        text_append(out, "With --faults all, the sweep also tries late replies, failed attempts to "
+                         "connect and more.\n");
+    if (!result->write_error.code)
+        plain_append_line(out, "The logs, sweep.json and junit.xml are in %s", result->directory);
     text_free(&gaps);
 }
 
@@ -238,12 +324,14 @@ static json_t *encode_point(const struct sweep_result *result, size_t index)
                   "outcome", sweep_outcome_name(cell->outcome), "inexact", cell->is_inexact);
     if (result->options->shows_requests)
         json_object_set_new(object, "preview", encode_text(request->preview));
+    if (cell->error)
+        json_object_set_new(object, "log",
+                            json_sprintf("%zu-command.log", result->errors[cell->error - 1].run));
     if (cell->run) {
         struct text repeat = {0};
         append_repeat(result, index, &repeat);
-        json_object_update_new(object, json_pack("{s:s, s:o, s:s}", "reason", cell->reason, "log",
-                                                 json_sprintf("%zu-command.log", cell->run),
-                                                 "repeat", text_get(&repeat)));
+        json_object_update_new(object, json_pack("{s:s, s:s, s:s}", "reason", cell->reason, "log",
+                                                 cell->log, "repeat", text_get(&repeat)));
         text_free(&repeat);
     }
     return object;
@@ -314,7 +402,7 @@ void sweep_render_junit(const struct sweep_result *result, struct text *out)
             append_case(text_get(&name), "failure", cell->reason, text_get(&repeat), out);
         else if (cell->outcome != SWEEP_NO_POINT)
             append_case(text_get(&name), sweep_is_survival(cell->outcome) ? NULL : "skipped",
-                        sweep_outcome_name(cell->outcome), text_get(&repeat), out);
+                        describe_outcome(cell->outcome), text_get(&repeat), out);
         text_free(&name);
         text_free(&repeat);
     }

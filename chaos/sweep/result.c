@@ -12,15 +12,15 @@ enum { STATUS_TIMED_OUT = 124, STATUS_BY_SIGNAL = 128 };
 
 const char *sweep_phase_name(enum sweep_phase phase)
 {
-    static const char *const names[SWEEP_PHASES] = {"setup", "command", "check"};
+    static const char *const names[SWEEP_PHASES] = {"setup", "command", "check", "server"};
     return names[phase];
 }
 
 const char *sweep_outcome_name(enum sweep_outcome outcome)
 {
     static const char *const names[SWEEP_OUTCOMES] = {
-        "-",           "left out", "not reached", "unconfirmed",  "ok",
-        "clean error", "hang",     "crash",       "check failed", "failed"};
+        "-",    "left out", "not reached",  "unconfirmed", "ok",    "clean error",
+        "hang", "crash",    "check failed", "no recovery", "failed"};
     return names[outcome];
 }
 
@@ -31,7 +31,7 @@ bool sweep_is_finding(enum sweep_outcome outcome)
 
 bool sweep_is_survival(enum sweep_outcome outcome)
 {
-    return outcome == SWEEP_OK || outcome == SWEEP_CLEAN_ERROR;
+    return outcome == SWEEP_OK || outcome == SWEEP_ERROR;
 }
 
 /* ---- one run --------------------------------------------------------------------------------- */
@@ -70,7 +70,7 @@ enum sweep_outcome sweep_judge_run(const struct with_exit endings[SWEEP_PHASES],
         return SWEEP_FAILED;
     if (!sweep_has_succeeded(&endings[SWEEP_CHECK]))
         return SWEEP_CHECK_FAILED;
-    return command->status ? SWEEP_CLEAN_ERROR : SWEEP_OK;
+    return command->status ? SWEEP_ERROR : SWEEP_OK;
 }
 
 void sweep_append_ending(const struct sweep_result *result, enum sweep_phase phase,
@@ -125,8 +125,10 @@ static void append_coverage_gaps(const struct sweep_result *result, struct text 
             has_missed |= sweep_has_missed(result, (struct sweep_point){request, fault});
     }
     if (has_missed)
-        text_append(gaps, "Some points were not reached. Use a smaller pool, or make the command "
-                          "send the same requests in each run.\n");
+        text_append(gaps,
+                    "Some points were not reached. Use a smaller pool, or make the %s "
+                    "send the same requests in each run.\n",
+                    result->options->server ? "server" : "command");
     for (size_t i = 0; !result->options->only && i < result->plan->service_count; i++)
         if (!is_used[i] && strcmp(result->plan->services[i].name, WITH_OTHER) != 0)
             text_append(
@@ -145,8 +147,8 @@ static void append_coverage_gaps(const struct sweep_result *result, struct text 
 enum verdict_outcome sweep_judge(const struct sweep_result *result, struct text *gaps)
 {
     struct sweep_totals totals = sweep_count(result);
+    char line[ERROR_PLACE_MAX + ERROR_MESSAGE_MAX];
     if (result->error.code) {
-        char line[ERROR_PLACE_MAX + ERROR_MESSAGE_MAX];
         struct error error = error_without_details(&result->error);
         text_append(gaps, "There is no complete result: %s.\n",
                     error_text(&error, line, sizeof(line)));
@@ -155,20 +157,40 @@ enum verdict_outcome sweep_judge(const struct sweep_result *result, struct text 
     } else {
         append_coverage_gaps(result, gaps);
         if (totals.of[SWEEP_LEFT_OUT] == totals.points)
-            text_append(gaps, "No point was tried. Give a longer --time.\n");
+            text_append(gaps, "No point was tried. Give %s.\n",
+                        result->options->time_ns ? "a longer --time" : "other --faults");
     }
     if (totals.of[SWEEP_UNCONFIRMED])
         text_append(gaps,
                     "Some failures did not repeat. Their logs may show a race or a flaky check.\n");
-    return totals.findings ? VERDICT_FAIL : gaps->length ? VERDICT_UNKNOWN : VERDICT_PASS;
+    if (result->write_error.code)
+        text_append(gaps, "The result could not be saved: %s.\n",
+                    error_text(&result->write_error, line, sizeof(line)));
+    return totals.findings            ? VERDICT_FAIL
+           : result->write_error.code ? VERDICT_CANNOT_RUN
+           : gaps->length             ? VERDICT_UNKNOWN
+                                      : VERDICT_PASS;
+}
+
+void sweep_cell_free(struct sweep_cell *cell)
+{
+    free(cell->reason);
+    free(cell->tail);
+    free(cell->signature);
+    free(cell->log);
+    free(cell->earlier);
+    *cell = (struct sweep_cell){0};
 }
 
 void sweep_result_free(struct sweep_result *result)
 {
     for (size_t i = 0; i < result->listing.count; i++)
-        for (size_t fault = 0; fault < SWEEP_FAULTS; fault++) {
-            free(result->cells[i][fault].reason);
-            free(result->cells[i][fault].tail);
-        }
+        for (size_t fault = 0; fault < SWEEP_FAULTS; fault++)
+            sweep_cell_free(&result->cells[i][fault]);
+    for (size_t i = 0; i < result->error_count; i++) {
+        text_free(&result->errors[i].signature);
+        text_free(&result->errors[i].text);
+    }
+    free(result->errors);
     free(result->directory);
 }

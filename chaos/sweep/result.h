@@ -6,8 +6,8 @@
 #include "chaos/sweep/sweep.h"
 #include "chaos/with/with.h"
 
-enum sweep_phase { SWEEP_SETUP, SWEEP_COMMAND, SWEEP_CHECK };
-enum { SWEEP_PHASES = SWEEP_CHECK + 1 };
+enum sweep_phase { SWEEP_SETUP, SWEEP_COMMAND, SWEEP_CHECK, SWEEP_SERVER };
+enum { SWEEP_PHASES = SWEEP_SERVER + 1 };
 
 enum sweep_outcome {
     SWEEP_NO_POINT,
@@ -15,11 +15,12 @@ enum sweep_outcome {
     SWEEP_NOT_REACHED,
     SWEEP_UNCONFIRMED,
     SWEEP_OK,
-    SWEEP_CLEAN_ERROR,
-    SWEEP_HANG, /* This and the following are findings. */
+    SWEEP_ERROR, /* The command has failed in an orderly way. */
+    SWEEP_HANG,  /* This and the following are findings. */
     SWEEP_CRASH,
     SWEEP_CHECK_FAILED,
-    SWEEP_FAILED, /* It is a clean error under --must-succeed. */
+    SWEEP_NO_RECOVERY,
+    SWEEP_FAILED, /* It is an error under --must-succeed. */
 };
 enum { SWEEP_OUTCOMES = SWEEP_FAILED + 1 };
 
@@ -29,6 +30,18 @@ struct sweep_cell {
     size_t run;      /* the number of the first run that failed, or 0 */
     char *reason;    /* how that run failed */
     char *tail;      /* its last output, which goes only to the terminal */
+    char *signature; /* the reason and that output, without what varies between runs */
+    char *log;       /* the file that shows the failure */
+    size_t error;    /* the place of its error among the result's, counted from 1, or 0 */
+    /* A server has needed these faults before, in order to fail. */
+    struct sweep_point *earlier;
+    size_t earlier_count;
+};
+
+/* These runs have ended with the same status and the same error. */
+struct sweep_error {
+    struct text signature, text;
+    size_t run; /* The logs of this one are kept. */
 };
 
 struct sweep_result {
@@ -37,14 +50,21 @@ struct sweep_result {
     char *const *words;
     char *directory;
     uint64_t timeouts_ns[SWEEP_PHASES], duration_ns;
+    uint64_t usual_ns; /* The setup, the command and the check take this long without faults. */
     size_t runs;
-    struct error error; /* It is set if the sweep ended early. */
+    struct error error;       /* It is set if the sweep ended early. */
+    struct error write_error; /* It is set if the files of the result could not be written. */
+    bool has_lab;
+    struct sweep_error *errors;
+    size_t error_count;
     struct sweep_listing listing;
     struct sweep_cell cells[SWEEP_REQUESTS_MAX][SWEEP_FAULTS];
     bool has_stand_in[SWEEP_FAULTS][SWEEP_REQUESTS_MAX]; /* See sweep_point_identify. */
 };
 
 const char *sweep_phase_name(enum sweep_phase phase);
+/* Returns the name for JSON. The text calls an error just that, because Sever cannot know whether it
+ * is a clean one. */
 const char *sweep_outcome_name(enum sweep_outcome outcome);
 bool sweep_is_finding(enum sweep_outcome outcome);
 bool sweep_is_survival(enum sweep_outcome outcome);
@@ -66,6 +86,7 @@ struct sweep_totals {
 struct sweep_totals sweep_count(const struct sweep_result *result);
 /* Returns the verdict, and appends the sentences that say what would prevent a pass. */
 enum verdict_outcome sweep_judge(const struct sweep_result *result, struct text *gaps);
+void sweep_cell_free(struct sweep_cell *cell);
 void sweep_result_free(struct sweep_result *result);
 
 #endif

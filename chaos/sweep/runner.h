@@ -3,17 +3,8 @@
 #ifndef SEVER_CHAOS_SWEEP_RUNNER_H
 #define SEVER_CHAOS_SWEEP_RUNNER_H
 
-#include "chaos/sweep/inject.h"
+#include "chaos/sweep/lab.h"
 #include "chaos/sweep/result.h"
-#include "chaos/with/with.h"
-
-/* The process that runs the command shares this with its parent. */
-struct sweep_shared {
-    struct sweep_injection injection;
-    struct with_exit ending;
-    struct error error;
-    int code;
-};
 
 struct sweep_runner {
     const struct sweep_result *result; /* It provides the plan, the options and the deadlines. */
@@ -22,18 +13,45 @@ struct sweep_runner {
     char *directory;                                        /* its absolute path */
     void (*on_wait)(void *context, enum sweep_phase phase); /* It is called many times a second. */
     void *context;
-    struct sweep_shared *shared;
-    struct with_exit endings[SWEEP_PHASES]; /* These describe the latest run. */
+    struct sweep_lab lab;
+
+    /* Only server.c changes these. */
+    struct with_daemon daemon; /* It has only a client, and only while the server runs. */
+    int server_log;
+    bool has_had_fault;     /* A fault has fired since the server was started. */
+    const char *log_prefix; /* The runs after a fault must not replace the logs of that run. */
+
+    /* These describe the latest run. */
+    struct with_exit endings[SWEEP_PHASES];
+    enum sweep_outcome outcome;
+    struct text reason; /* It is a clause such as "the check exited with status 1". */
+    struct text tail;   /* It begins with ": ", and quotes the output. */
+    struct text log;    /* This file shows the failure. */
 };
 
 int sweep_runner_open(struct sweep_runner *runner, struct error *error);
 void sweep_runner_close(struct sweep_runner *runner);
-/* Returns 0, -EINTR after a signal, or another -errno if the setup or Sever itself failed. */
-int sweep_runner_run(struct sweep_runner *runner, struct sweep_point point, enum sweep_aim aim,
-                     struct error *error);
-/* Keeps the latest logs of the command and the check as NUMBER-command.log and NUMBER-check.log. */
+/* Does a run in a lab of its own, with the fault that the shared injection describes. Returns 0,
+ * -EINTR after a signal, or another -errno if the setup or Sever itself failed. */
+int sweep_runner_run(struct sweep_runner *runner, struct error *error);
+/* Keeps the logs of the latest run, as NUMBER-command.log and so on. */
 void sweep_runner_keep_logs(const struct sweep_runner *runner, size_t number);
-/* Appends ": " and the last line of the latest log, if it has one. */
+
+/* server.c builds its runs from these. */
+
+/* Replaces the log of a phase, and returns its descriptor or -errno. */
+int sweep_runner_open_log(const struct sweep_runner *runner, enum sweep_phase phase,
+                          struct error *error);
+/* Runs the setup, the command or the check outside a lab, if there is one, and sets its ending. */
+int sweep_runner_perform(struct sweep_runner *runner, enum sweep_phase phase, struct error *error);
+/* Returns -ECANCELED with the reason if the setup has failed. */
+int sweep_runner_require_setup(const struct sweep_runner *runner, struct error *error);
+/* Sets the outcome, and describes it by the ending and the log of this phase. */
+void sweep_runner_conclude(struct sweep_runner *runner, enum sweep_outcome outcome,
+                           enum sweep_phase phase);
+/* Does that for what the command and the check have shown. */
+void sweep_runner_judge(struct sweep_runner *runner);
+/* Appends ": " and the last exception of a log, or else its last line, if it has one. */
 void sweep_runner_append_tail(const struct sweep_runner *runner, enum sweep_phase phase,
                               struct text *out);
 

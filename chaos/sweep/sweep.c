@@ -1,16 +1,18 @@
 #include "chaos/sweep/sweep.h"
 
-#include <assert.h>
 #include <errno.h>
+#include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "chaos/report/report.h"
 #include "chaos/run/directory.h"
 #include "chaos/sweep/render.h"
-#include "chaos/sweep/runner.h"
+#include "chaos/sweep/server.h"
+#include "chaos/sweep/trial.h"
 #include "chaos/terminal/signals.h"
 #include "chaos/terminal/terminal.h"
+#include "proxy/base/array.h"
 #include "proxy/base/monotonic.h"
 #include "proxy/base/units.h"
 
@@ -18,22 +20,7 @@
 #define BASE_TIMEOUT_NS (10 * NS_PER_S)
 #define FIRST_PROGRESS_NS (2 * NS_PER_S)
 #define PROGRESS_NS (5 * NS_PER_S)
-enum { TIMEOUT_FACTOR = 3, ATTEMPTS = 2 * SWEEP_AIMS, POOL_ROUNDS = 5, CONTROLS_IF_FLAKY = 20 };
-
-struct sweep {
-    struct sweep_result result;
-    struct sweep_runner runner;
-    struct sweep_point *points;
-    size_t point_count, done;
-    uint64_t start_ns, progress_ns;
-};
-
-static struct sweep_cell *cell_of(struct sweep *sweep, struct sweep_point point)
-{
-    size_t row = (size_t)(point.request - sweep->result.listing.requests);
-    assert(row < sweep->result.listing.count);
-    return &sweep->result.cells[row][point.fault];
-}
+enum { TIMEOUT_FACTOR = 3, POOL_ROUNDS = 5, CONTROLS_IF_FLAKY = 20 };
 
 static uint64_t whole_seconds(uint64_t time_ns)
 {
@@ -51,134 +38,15 @@ static void print_progress(void *context, enum sweep_phase phase)
     if (sweep->point_count)
         terminal_print_line(stderr, "sever: after %.0f s, %zu of %zu points are done.", seconds,
                             sweep->done, sweep->point_count);
+    else if (phase == SWEEP_SERVER)
+        terminal_print_line(stderr, "sever: after %.0f s, the server does not listen yet.",
+                            seconds);
     else
         terminal_print_line(stderr, "sever: after %.0f s, the %s is running without faults.",
                             seconds, sweep_phase_name(phase));
 }
 
-/* ---- runs ------------------------------------------------------------------------------------ */
-
-static enum sweep_phase failed_phase(enum sweep_outcome outcome)
-{
-    return outcome == SWEEP_CHECK_FAILED ? SWEEP_CHECK : SWEEP_COMMAND;
-}
-
-/* Fails if the run had no fault, or its fault did not fire, and it still went wrong. */
-static int run_once(struct sweep *sweep, struct sweep_point point, enum sweep_aim aim,
-                    struct error *error)
-{
-    struct sweep_runner *runner = &sweep->runner;
-    struct text reason = {0}, tail = {0};
-    sweep->result.runs++;
-    int code = sweep_runner_run(runner, point, aim, error);
-    enum sweep_outcome outcome = sweep_judge_run(runner->endings, true);
-    if (code < 0 || runner->shared->injection.has_fired || outcome == SWEEP_OK)
-        return code;
-    enum sweep_phase phase = failed_phase(outcome);
-    sweep_append_ending(&sweep->result, phase, &runner->endings[phase], &reason);
-    sweep_runner_append_tail(runner, phase, &tail);
-    error_set(error, -ECANCELED, "run %zu had no fault, but %s. %s (see %s.log)",
-              sweep->result.runs, text_get(&reason),
-              sweep->result.runs == 1 ? "It must succeed without faults"
-                                      : "Make sure that --setup resets all state, that the "
-                                        "services are still up, and that the test is not flaky",
-              sweep_phase_name(phase));
-    error_append_details(error, "%s", text_get(&tail));
-    text_free(&reason);
-    text_free(&tail);
-    return -ECANCELED;
-}
-
-static int run_control(struct sweep *sweep, struct error *error)
-{
-    return run_once(sweep, (struct sweep_point){0}, SWEEP_BY_OFFSET, error);
-}
-
-static void note_failure(struct sweep *sweep, struct sweep_cell *cell, enum sweep_outcome outcome)
-{
-    const struct sweep_runner *runner = &sweep->runner;
-    enum sweep_phase phase = failed_phase(outcome);
-    struct text reason = {0}, tail = {0};
-    sweep_append_ending(&sweep->result, phase, &runner->endings[phase], &reason);
-    if (phase == SWEEP_CHECK)
-        sweep_runner_append_tail(runner, phase, &tail);
-    sweep_runner_keep_logs(runner, sweep->result.runs);
-    *cell = (struct sweep_cell){.outcome = SWEEP_UNCONFIRMED,
-                                .run = sweep->result.runs,
-                                .reason = reason.data,
-                                .tail = tail.data ?: memory_copy_text("")};
-}
-
-/* Runs a point until the command fails, or survives a fault that hit the right request. Sets the
- * outcome in *found, and leaves the last aim in *aim. --only uses all attempts, because the failure
- * that it repeats may depend on a race. */
-static int attempt(struct sweep *sweep, struct sweep_point point, enum sweep_aim *aim,
-                   struct sweep_cell *found, struct error *error)
-{
-    const struct sweep_options *options = sweep->result.options;
-    const struct sweep_injection *injection = &sweep->runner.shared->injection;
-    bool was_hit = false;
-    *found = (struct sweep_cell){.outcome = SWEEP_NOT_REACHED};
-    for (int i = 0; i < ATTEMPTS; i++, *aim = (*aim + 1) % SWEEP_AIMS) {
-        int code = run_once(sweep, point, *aim, error);
-        if (code < 0)
-            return code;
-        if (!injection->has_fired)
-            continue;
-        enum sweep_outcome outcome = sweep_judge_run(sweep->runner.endings, options->must_succeed);
-        if (sweep_is_finding(outcome)) {
-            found->outcome = outcome;
-            break;
-        }
-        if (*aim == SWEEP_ANY_CONNECTION) /* It is not known which request has survived. */
-            continue;
-        enum sweep_hit hit =
-            sweep_point_identify(point, *aim, &sweep->result.listing, &injection->listing,
-                                 sweep->result.has_stand_in[point.fault]);
-        was_hit |= hit == SWEEP_EXACT;
-        if (hit != SWEEP_MISSED)
-            *found = (struct sweep_cell){.outcome = outcome, .is_inexact = !was_hit};
-        if (was_hit && !options->only)
-            break;
-    }
-    return 0;
-}
-
-static int try_point(struct sweep *sweep, struct sweep_point point, struct error *error)
-{
-    struct sweep_cell *cell = cell_of(sweep, point), first, second;
-    enum sweep_aim aim = SWEEP_BY_OFFSET;
-    struct text name = {0};
-    int code = attempt(sweep, point, &aim, &first, error);
-    if (code == 0)
-        *cell = first;
-    if (code < 0 || !sweep_is_finding(first.outcome))
-        return code;
-    note_failure(sweep, cell, first.outcome);
-    if (!sweep->result.options->only) {
-        if ((code = run_control(sweep, error)) < 0 ||
-            (code = attempt(sweep, point, &aim, &second, error)) < 0 ||
-            !sweep_is_finding(second.outcome))
-            return code;
-    }
-    cell->outcome = first.outcome;
-    sweep_render_point(&sweep->result, point, &name);
-    terminal_print_line(stderr, "sever: %s: %s.", text_get(&name), cell->reason);
-    text_free(&name);
-    return 0;
-}
-
 /* ---- the plan -------------------------------------------------------------------------------- */
-
-static int compare_requests(const void *left, const void *right)
-{
-    const struct sweep_request *one = left, *other = right;
-    if (one->service != other->service)
-        return one->service < other->service ? -1 : 1;
-    if (one->connection != other->connection)
-        return one->connection < other->connection ? -1 : 1;
-    return (one->number > other->number) - (one->number < other->number);
-}
 
 static uint64_t count_bytes(const struct sweep_listing *listing)
 {
@@ -188,34 +56,60 @@ static uint64_t count_bytes(const struct sweep_listing *listing)
     return bytes;
 }
 
-static int list_requests(struct sweep *sweep, struct error *error)
+static void find_network(struct sweep *sweep)
 {
-    struct sweep_listing *listing = &sweep->result.listing,
-                         *seen = &sweep->runner.shared->injection.listing;
     const struct error *why_no_lab = &sweep->runner.endings[SWEEP_COMMAND].why_no_lab;
-    int code = run_control(sweep, error);
+    struct sweep_result *result = &sweep->result;
+    result->has_lab = result->options->server
+                          ? sweep->runner.lab.shared->has_lab
+                          : !why_no_lab->code && result->plan->network != WITH_ROUTES;
     if (why_no_lab->code)
         terminal_print_line(stderr, "sever: using routes, because there is no lab: %s",
                             why_no_lab->message);
+}
+
+static int refuse_no_request(const struct sweep_result *result, struct error *error)
+{
+    const char *server = result->options->server;
+    return error_set(
+        error, -ENODATA, "%s: %s",
+        server ? "the server sent no request to its services while the command ran"
+               : "the command sent no request to its services",
+        !result->has_lab
+            ? "on routes, it must connect to the port in {port.NAME} or $SEVER_PORT_NAME"
+        : server
+            ? "check --port, that the server uses TCP and not a Unix socket, and that no other "
+              "server already has its port (see server.log)"
+            : "check --port, that the service is up, and that the command uses TCP and not a "
+              "Unix socket");
+}
+
+/* A server also sends requests of its own accord, so the shorter of its two listings is the better. */
+static int list_requests(struct sweep *sweep, struct error *error)
+{
+    struct sweep_injection *injection = &sweep->runner.lab.shared->injection;
+    struct sweep_listing *listing = &sweep->result.listing, *seen = &injection->listing;
+    bool has_server = sweep->result.options->server != NULL;
+    int code = sweep_run_control(sweep, error);
+    find_network(sweep);
     *listing = *seen;
-    if (code < 0 || (code = run_control(sweep, error)) < 0)
+    if (code < 0 || (code = sweep_run_control(sweep, error)) < 0)
         return code;
+    bool keeps_first = has_server && listing->count && listing->count < seen->count;
     if (count_bytes(listing) != count_bytes(seen) && listing->count != seen->count)
         terminal_print_line(stderr,
                             "sever: the number of requests was %zu in the first run, and %zu in "
-                            "the second, which is swept. Unless the client has a "
+                            "the second. The %s is swept. Unless the client has a "
                             "pool, check that --setup resets all state.",
-                            listing->count, seen->count);
+                            listing->count, seen->count, keeps_first ? "first" : "second");
     if (seen->count == 0)
-        return error_set(
-            error, -ENODATA, "the command sent no request to its services: %s",
-            why_no_lab->code || sweep->result.plan->network == WITH_ROUTES
-                ? "on routes, it must connect to the port in {port.NAME} or $SEVER_PORT_NAME"
-                : "check --port, that the service is up, and that the command uses TCP and not a "
-                  "Unix socket");
-    sweep_listing_compare(seen, listing);
-    *listing = *seen;
-    qsort(listing->requests, listing->count, sizeof(listing->requests[0]), compare_requests);
+        return refuse_no_request(&sweep->result, error);
+    sweep_listing_compare(keeps_first ? listing : seen, keeps_first ? seen : listing);
+    if (!keeps_first)
+        *listing = *seen;
+    for (size_t i = 0; has_server && i < listing->count; i++)
+        listing->requests[i].connection = listing->requests[i].offset = 0;
+    sweep_listing_sort(listing);
     return 0;
 }
 
@@ -234,15 +128,23 @@ static const char *format_estimate(uint64_t time_ns, char buffer[UNITS_TEXT_MAX]
 static void print_estimate(const struct sweep *sweep)
 {
     const struct sweep_result *result = &sweep->result;
-    uint64_t run_ns = (monotonic_now_ns() - sweep->start_ns) / result->runs;
+    uint64_t run_ns = result->options->server
+                          ? 2 * result->usual_ns
+                          : (monotonic_now_ns() - sweep->start_ns) / result->runs;
     uint64_t timeout_ns = result->timeouts_ns[SWEEP_COMMAND],
              least_ns = run_ns * (sweep->point_count + 1);
-    uint64_t most_ns = least_ns + result->listing.count * (2 * timeout_ns + run_ns);
+    uint64_t most_ns = least_ns;
     char times[2][UNITS_TEXT_MAX];
+    for (size_t i = 0; i < sweep->point_count; i++) {
+        enum sweep_fault fault = sweep->points[i].fault;
+        if (fault == SWEEP_SILENCE || fault == SWEEP_NO_REPLY || fault == SWEEP_UNANSWERED)
+            most_ns += 2 * timeout_ns + run_ns;
+        most_ns += sweep_fault_is_late(fault) ? timeout_ns : 0;
+    }
     if (!result->options->only)
         terminal_print_line(stderr,
                             "sever: %zu request%s %zu points. They will take about %s, or %s if "
-                            "every silent connection causes a hang.",
+                            "the client never gives up waiting.",
                             result->listing.count, result->listing.count == 1 ? " gives" : "s give",
                             sweep->point_count, format_estimate(least_ns, times[0]),
                             format_estimate(most_ns, times[1]));
@@ -253,29 +155,110 @@ static void print_estimate(const struct sweep *sweep)
                         units_format_duration(timeout_ns, times[0]));
 }
 
-/* `only` has no request unless --only was given. */
-static int choose_points(struct sweep *sweep, struct sweep_point only, struct error *error)
+/* The requests of the points that --only names, before they are known from a listing. */
+struct only {
+    struct sweep_request *requests;
+    enum sweep_fault *faults;
+    size_t count;
+};
+
+static int read_only(const struct sweep_result *result, struct only *only, struct error *error)
+{
+    char *copy = memory_copy_text(result->options->only), *rest = copy;
+    bool has_server = result->options->server != NULL;
+    int code = 0;
+    while (code == 0 && rest) {
+        struct sweep_request request;
+        enum sweep_fault fault = SWEEP_REQUEST_LOST;
+        size_t count = only->count;
+        code = sweep_point_parse(result->plan, has_server, strsep(&rest, has_server ? "+" : ""),
+                                 &request, &fault, error);
+        ARRAY_APPEND(only->requests, count, request);
+        ARRAY_APPEND(only->faults, only->count, fault);
+    }
+    free(copy);
+    return code;
+}
+
+static int find_listed(const struct sweep_result *result, const struct only *only, size_t index,
+                       struct sweep_point *point, struct error *error)
+{
+    const struct sweep_request *wanted = &only->requests[index];
+    for (size_t i = 0; i < result->listing.count; i++) {
+        *point = (struct sweep_point){&result->listing.requests[i], only->faults[index]};
+        if (point->request->service == wanted->service &&
+            point->request->number == wanted->number && sweep_point_exists(*point))
+            return 0;
+    }
+    return error_set_at(error, -EINVAL, "--only",
+                        "the server no longer sends a request %" PRIu64 " to %s that can get the "
+                        "fault %s: sweep it again without this option",
+                        wanted->number, result->plan->services[wanted->service].name,
+                        sweep_fault_name(only->faults[index]));
+}
+
+/* The last point of a server is the one to try, and the others come before it. */
+static int choose_only(struct sweep *sweep, const struct only *only, struct error *error)
+{
+    struct sweep_listing *listing = &sweep->result.listing;
+    struct sweep_point *points = memory_allocate_zeroed(only->count, sizeof(*points));
+    int code = 0;
+    listing->is_truncated = listing->lacks_service = false;
+    if (!sweep->result.options->server) {
+        listing->requests[0] = only->requests[0];
+        listing->count = 1;
+        points[0] = (struct sweep_point){listing->requests, only->faults[0]};
+    }
+    for (size_t i = 0; code == 0 && sweep->result.options->server && i < only->count; i++)
+        code = find_listed(&sweep->result, only, i, &points[i], error);
+    if (code < 0) {
+        free(points);
+        return code;
+    }
+    ARRAY_APPEND(sweep->points, sweep->point_count, points[only->count - 1]);
+    *sweep_cell_of(sweep, sweep->points[0]) =
+        (struct sweep_cell){.earlier = points, .earlier_count = only->count - 1};
+    return 0;
+}
+
+/* A route cannot refuse or ignore one attempt to connect, because its kernel accepts them all. */
+static void drop_impossible_points(struct sweep *sweep)
+{
+    size_t count = 0;
+    for (size_t i = 0; i < sweep->point_count; i++)
+        if (sweep->result.has_lab || !sweep_fault_is_on_connect(sweep->points[i].fault))
+            sweep->points[count++] = sweep->points[i];
+    if (count < sweep->point_count)
+        terminal_print_line(
+            stderr,
+            "sever: the faults refused and unanswered are left out, because they need a lab.");
+    sweep->point_count = count;
+}
+
+static int choose_points(struct sweep *sweep, const struct only *only, struct error *error)
 {
     struct sweep_result *result = &sweep->result;
     for (size_t i = 0; i < SWEEP_PHASES; i++)
         result->timeouts_ns[i] = result->options->timeout_ns ?: FIRST_TIMEOUT_NS;
     int code = list_requests(sweep, error);
-    if (code < 0)
+    if (code < 0 || (only->count && (code = choose_only(sweep, only, error)) < 0))
         return code;
-    for (size_t i = 0; !result->options->timeout_ns && i < SWEEP_PHASES; i++)
-        result->timeouts_ns[i] =
-            whole_seconds(BASE_TIMEOUT_NS + TIMEOUT_FACTOR * sweep->runner.endings[i].duration_ns);
-    if (only.request) {
-        result->listing.requests[0] = *only.request;
-        result->listing.count = sweep->point_count = 1;
-        result->listing.is_truncated = result->listing.lacks_service = false;
-        only.request = result->listing.requests;
-        sweep->points = memory_copy(&only, 1, sizeof(only));
-    } else {
-        sweep->points = sweep_listing_order(&result->listing, &sweep->point_count);
+    for (size_t i = 0; i < SWEEP_SERVER; i++) {
+        uint64_t usual_ns = sweep->runner.endings[i].duration_ns;
+        result->usual_ns += usual_ns;
+        result->timeouts_ns[i] = result->options->timeout_ns
+                                     ?: whole_seconds(BASE_TIMEOUT_NS + TIMEOUT_FACTOR * usual_ns);
     }
+    if (!only->count)
+        sweep->points = sweep_listing_order(
+            &result->listing, result->options->faults ?: SWEEP_DEFAULT_FAULTS, &sweep->point_count);
+    if (!sweep->point_count)
+        return error_set_at(
+            error, -ENODATA, "--faults",
+            "no request can get these faults, because none has a reply: choose others");
     for (size_t i = 0; i < sweep->point_count; i++)
-        cell_of(sweep, sweep->points[i])->outcome = SWEEP_LEFT_OUT;
+        sweep_cell_of(sweep, sweep->points[i])->outcome = SWEEP_LEFT_OUT;
+    drop_impossible_points(sweep);
     print_estimate(sweep);
     return 0;
 }
@@ -292,14 +275,9 @@ static bool has_time(const struct sweep *sweep)
 static int repeat_lone_finding(struct sweep *sweep, struct error *error)
 {
     const struct sweep_point *point = sweep->points;
-    enum sweep_aim aim = SWEEP_BY_OFFSET;
-    struct sweep_cell third;
-    while (!sweep_is_finding(cell_of(sweep, *point)->outcome))
+    while (!sweep_is_finding(sweep_cell_of(sweep, *point)->outcome))
         point++;
-    int code = attempt(sweep, *point, &aim, &third, error);
-    if (code == 0 && sweep_is_survival(third.outcome))
-        cell_of(sweep, *point)->outcome = SWEEP_UNCONFIRMED;
-    return code;
+    return sweep_repeat_finding(sweep, *point, error);
 }
 
 /* It is a matter of chance which request a pool sends at a point. */
@@ -310,7 +288,7 @@ static int retry_pools(struct sweep *sweep, struct error *error)
         struct sweep_point point = sweep->points[i % sweep->done];
         if (sweep_has_missed(&sweep->result, point) && !sweep_count(&sweep->result).findings &&
             sweep_listing_has_pool(&sweep->result.listing, point.request))
-            code = try_point(sweep, point, error);
+            code = sweep_try_point(sweep, point, error);
     }
     return code;
 }
@@ -319,17 +297,17 @@ static int try_points(struct sweep *sweep, struct error *error)
 {
     int code = 0;
     for (; code == 0 && sweep->done < sweep->point_count && has_time(sweep); sweep->done++)
-        code = try_point(sweep, sweep->points[sweep->done], error);
+        code = sweep_try_point(sweep, sweep->points[sweep->done], error);
     if (code == 0)
         code = retry_pools(sweep, error);
     if (code == 0 && sweep->done > 1 && sweep_count(&sweep->result).findings == 1)
         code = repeat_lone_finding(sweep, error);
     if (code == 0 && sweep->done)
-        code = run_control(sweep, error);
+        code = sweep_run_control(sweep, error);
     struct sweep_totals totals = sweep_count(&sweep->result);
     bool may_be_flaky = totals.findings && totals.of[SWEEP_UNCONFIRMED];
     for (int i = 0; code == 0 && may_be_flaky && i < CONTROLS_IF_FLAKY && has_time(sweep); i++)
-        code = run_control(sweep, error);
+        code = sweep_run_control(sweep, error);
     return code;
 }
 
@@ -337,26 +315,25 @@ static int perform(struct sweep *sweep, struct error *error)
 {
     struct sweep_result *result = &sweep->result;
     struct sweep_runner *runner = &sweep->runner;
-    struct sweep_request request = {0};
-    struct sweep_point only = {.request = result->options->only ? &request : NULL};
+    struct only only = {0};
     for (size_t i = 0; i < result->plan->service_count; i++)
         if (result->plan->services[i].is_udp)
             return error_set_at(
                 error, -EINVAL, "--sweep",
                 "a sweep breaks TCP connections, but '%s' uses UDP: remove its --port",
                 result->plan->services[i].name);
-    if (only.request &&
-        sweep_point_parse(result->plan, result->options->only, &request, &only.fault, error) < 0)
-        return -EINVAL;
-    runner->directory_fd = directory_make(result->options->out, "sweep", &result->directory,
-                                          &runner->directory, error);
-    int code = runner->directory_fd < 0 ? runner->directory_fd : sweep_runner_open(runner, error);
+    int code = result->options->only ? read_only(result, &only, error) : 0;
     if (code == 0)
-        code = choose_points(sweep, only, error);
+        code = runner->directory_fd = directory_make(result->options->out, "sweep",
+                                                     &result->directory, &runner->directory, error);
+    if (code >= 0)
+        code = sweep_runner_open(runner, error) ?: choose_points(sweep, &only, error);
+    free(only.requests);
+    free(only.faults);
     return code < 0 ? code : try_points(sweep, error);
 }
 
-static bool write_file(const struct sweep *sweep, const char *name,
+static void write_file(struct sweep *sweep, const char *name,
                        void (*render)(const struct sweep_result *, struct text *))
 {
     const struct report place = {.directory_fd = sweep->runner.directory_fd,
@@ -365,19 +342,25 @@ static bool write_file(const struct sweep *sweep, const char *name,
     struct error error = {0};
     render(&sweep->result, &content);
     int code = report_write_file(&place, name, &content, &error);
-    if (code < 0)
-        terminal_print_error(&error);
+    if (code < 0 && !sweep->result.write_error.code) {
+        sweep->result.write_error = error;
+        sweep->result.write_error.code = code;
+    }
     text_free(&content);
-    return code == 0;
 }
 
-static enum verdict_outcome publish(const struct sweep *sweep)
+/* If only one file can be written, it must not claim a pass either. */
+static enum verdict_outcome publish(struct sweep *sweep)
 {
     const struct sweep_result *result = &sweep->result;
     struct text text = {0};
+    if (result->runs) {
+        write_file(sweep, "sweep.json", sweep_render_json);
+        write_file(sweep, "junit.xml", sweep_render_junit);
+    }
+    if (result->write_error.code)
+        write_file(sweep, "sweep.json", sweep_render_json);
     enum verdict_outcome verdict = sweep_judge(result, &text);
-    bool is_written = result->runs && write_file(sweep, "sweep.json", sweep_render_json) &&
-                      write_file(sweep, "junit.xml", sweep_render_junit);
     text_clear(&text);
     if (result->options->json)
         sweep_render_json(result, &text);
@@ -385,8 +368,7 @@ static enum verdict_outcome publish(const struct sweep *sweep)
         sweep_render_text(result, &text);
     fputs(text_get(&text), stdout);
     text_free(&text);
-    return terminal_end_output(is_written || verdict == VERDICT_FAIL ? verdict
-                                                                     : VERDICT_CANNOT_RUN);
+    return terminal_end_output(verdict);
 }
 
 enum verdict_outcome sweep_run(const struct with_plan *plan, const struct sweep_options *options,
@@ -401,12 +383,17 @@ enum verdict_outcome sweep_run(const struct with_plan *plan, const struct sweep_
     sweep->runner = (struct sweep_runner){.result = result,
                                           .inherited = with_command_list_descriptors(),
                                           .directory_fd = -1,
+                                          .lab.output = -1,
+                                          .server_log = -1,
+                                          .log_prefix = "",
                                           .on_wait = print_progress,
                                           .context = sweep};
     sweep->start_ns = monotonic_now_ns();
     sweep->progress_ns = sweep->start_ns + FIRST_PROGRESS_NS;
     signals_catch(true);
     int code = perform(sweep, &error);
+    if (options->server)
+        sweep_server_stop(&sweep->runner);
     if (code < 0) {
         terminal_print_error(&error);
         result->error = error;
@@ -417,6 +404,7 @@ enum verdict_outcome sweep_run(const struct with_plan *plan, const struct sweep_
     sweep_runner_close(&sweep->runner);
     sweep_result_free(result);
     free(sweep->points);
+    free(sweep->history);
     free(sweep);
     signals_catch(false);
     signals_die();

@@ -16,7 +16,12 @@
  * Traffic varies between runs. Pipelining changes the numbers of requests, values of varying length
  * change their offsets, and a pool changes their connections. Each run therefore lists its requests
  * again. If the fault missed its request, the next attempt aims in another way (enum sweep_aim).
- * A pool's requests that were still missed get further attempts after the last point. */
+ * A pool's requests that were still missed get further attempts after the last point.
+ *
+ * With --server, the lab and the application in it outlive the runs, and the command runs outside
+ * (server.h). Each run then ends with runs without faults, until the application has recovered. It
+ * is restarted only after a finding, so a leak can add up over many points. A finding is therefore
+ * confirmed first on its own, and then with all faults since the last start. */
 #ifndef SEVER_CHAOS_SWEEP_SWEEP_H
 #define SEVER_CHAOS_SWEEP_SWEEP_H
 
@@ -25,7 +30,8 @@
 
 /* An option that was not given is NULL or 0. */
 struct sweep_options {
-    const char *setup, *check, *only, *out;
+    const char *server, *setup, *check, *only, *out;
+    unsigned faults; /* See point.h. */
     uint64_t timeout_ns, time_ns;
     bool must_succeed, shows_requests, json;
 };

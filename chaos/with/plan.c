@@ -6,6 +6,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <strings.h>
 
 #include "chaos/experiment/nemesis.h"
 #include "ctl/lib/fault_words.h"
@@ -83,6 +84,14 @@ static int read_service(char *text, struct with_service *service, struct error *
     return code == 0 && text ? read_upstream(text, service, error) : code;
 }
 
+/* Services on different machines can be told apart by their addresses. */
+static bool conflict(const struct with_service *one, const struct with_service *other)
+{
+    return one->port && one->port == other->port && one->is_udp == other->is_udp &&
+           (one->port != one->upstream_port || other->port != other->upstream_port ||
+            strcasecmp(one->host, other->host) == 0);
+}
+
 int with_plan_add_service(struct with_plan *plan, const char *text, struct error *error)
 {
     struct with_service service;
@@ -92,11 +101,13 @@ int with_plan_add_service(struct with_plan *plan, const char *text, struct error
     int code = read_service(copy, &service, error);
     free(copy);
     for (size_t i = 0; code == 0 && i < plan->service_count; i++)
-        if (service.port && plan->services[i].port == service.port &&
-            plan->services[i].is_udp == service.is_udp)
+        if (conflict(&service, &plan->services[i]))
             code = error_set(error, -EINVAL, "port %u was given twice", service.port);
     if (code == 0 && find_service(plan, service.name))
-        code = error_set(error, -EINVAL, "the name '%s' was given twice", service.name);
+        code = error_set(error, -EINVAL,
+                         "the name '%s' was given twice: give each service its own, as in "
+                         "pay=443:pay.example:443",
+                         service.name);
     if (code == 0)
         plan->services[plan->service_count++] = service;
     return code;

@@ -9,6 +9,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "chaos/process/proc.h"
 #include "chaos/terminal/terminal.h"
 #include "chaos/with/command.h"
 #include "chaos/with/faults.h"
@@ -17,6 +18,7 @@
 #include "proxy/base/kernel.h"
 #include "proxy/base/monotonic.h"
 
+#define WATCH_NS (10 * NS_PER_MS)
 #define EXIT_TIMEOUT_NS (5 * NS_PER_S)
 enum { KEY_MAX = RULESET_NAME_MAX + 16 };
 
@@ -90,7 +92,7 @@ static int start_command(struct session *session, char *const *words, struct err
 {
     char **arguments = NULL;
     size_t count = 0;
-    for (size_t i = 0; i < session->plan->service_count; i++)
+    for (size_t i = session->plan->service_count; i-- > 0;) /* The first one gets a shared port. */
         export_port(&session->plan->services[i], session->path.ports[i]);
     for (; *words; words++)
         ARRAY_APPEND(arguments, count, with_expand(session->plan, session->path.ports, *words));
@@ -142,12 +144,33 @@ static int perform(struct session *session, char *const *words, struct error *er
     return code < 0 ? code : supervise(session, next_ns, error);
 }
 
-static int await_exit(struct session *session, uint64_t timeout_ns, struct with_exit *ending,
-                      struct error *error)
+/* Returns 0, or -errno if the observer has failed. */
+static int watch(struct session *session, const struct with_observer *observer, uint64_t end_ns,
+                 struct error *error)
+{
+    int code = 1;
+    bool awaits_port = observer->listens != NULL;
+    while (code >= 0 && monotonic_now_ns() < end_ns) {
+        uint64_t until_ns = code || awaits_port ? monotonic_now_ns() + WATCH_NS : end_ns;
+        if (with_command_wait(&session->command, until_ns))
+            break;
+        if (awaits_port && proc_tree_listens(session->command.guard)) {
+            with_gateway_flush(session->path.gateway);
+            *observer->listens = true;
+            awaits_port = false;
+        }
+        code = code ? observer->during(observer->context, &session->daemon, false, error) : 0;
+    }
+    return code < 0 ? code : 0;
+}
+
+static int await_exit(struct session *session, const struct with_observer *observer,
+                      struct with_exit *ending, struct error *error)
 {
     uint64_t start_ns = monotonic_now_ns();
-    int code = with_gateway_start(session->path.gateway, error);
-    ending->timed_out = code == 0 && !with_command_wait(&session->command, start_ns + timeout_ns);
+    int code = with_gateway_start(session->path.gateway, error)
+                   ?: watch(session, observer, start_ns + observer->timeout_ns, error);
+    ending->timed_out = code == 0 && !session->command.has_ended;
     ending->duration_ns = monotonic_now_ns() - start_ns;
     do
         with_command_signal(&session->command, SIGKILL);
@@ -155,7 +178,11 @@ static int await_exit(struct session *session, uint64_t timeout_ns, struct with_
     ending->status = session->command.status;
     ending->why_no_lab = session->path.why_no_lab;
     with_gateway_flush(session->path.gateway);
-    return code < 0 ? code : with_daemon_check(&session->daemon, error);
+    if (code == 0)
+        code = with_daemon_check(&session->daemon, error);
+    if (code == 0)
+        code = observer->during(observer->context, &session->daemon, true, error);
+    return code < 0 ? code : 0;
 }
 
 int with_observe(const struct with_plan *plan, char *const *words,
@@ -171,9 +198,9 @@ int with_observe(const struct with_plan *plan, char *const *words,
     if (code == 0)
         code = start_command(&session, words, error);
     if (code == 0)
-        code = await_exit(&session, observer->timeout_ns, ending, error);
+        code = await_exit(&session, observer, ending, error);
     with_gateway_destroy(session.path.gateway); /* This delivers the last request to severd. */
-    if (code == 0)
+    if (code == 0 && observer->after)
         code = observer->after(observer->context, &session.daemon, error);
     with_daemon_stop(&session.daemon);
     return code;

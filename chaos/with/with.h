@@ -2,6 +2,8 @@
 #ifndef SEVER_CHAOS_WITH_WITH_H
 #define SEVER_CHAOS_WITH_WITH_H
 
+#include <stdatomic.h>
+
 #include "chaos/with/command.h"
 #include "chaos/with/daemon.h"
 #include "chaos/with/plan.h"
@@ -13,10 +15,14 @@ int with_run(const struct with_plan *plan, char *const *words);
 /* An observer sets its own faults before the command starts, and reads severd afterwards. */
 struct with_observer {
     int (*before)(void *context, struct with_daemon *daemon, struct error *error);
-    int (*after)(void *context, struct with_daemon *daemon, struct error *error);
+    /* This is called every few milliseconds while it returns 1, and once more at the command's end.
+     * Otherwise it returns 0 or -errno. */
+    int (*during)(void *context, struct with_daemon *daemon, bool has_ended, struct error *error);
+    int (*after)(void *context, struct with_daemon *daemon, struct error *error); /* or NULL */
     void *context;
     struct with_descriptors inherited;
-    uint64_t timeout_ns; /* The command is killed after this time. */
+    uint64_t timeout_ns;  /* The command is killed after this time. */
+    atomic_bool *listens; /* Unless this is NULL, it is set once the command's TCP port is open. */
 };
 
 struct with_exit {

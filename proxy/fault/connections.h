@@ -42,6 +42,8 @@ struct fault_packet {
     uint8_t side;          /* This is 0 in one direction of the connection, and 1 in the other. */
     uint32_t data_end;     /* the sequence number that follows the segment's SYN or data */
     uint32_t acknowledged; /* the segment's acknowledgement number */
+    const unsigned char *data; /* This much of a segment's data is at hand. */
+    uint32_t data_bytes;
 };
 
 enum fault_role { FAULT_ROLE_UNKNOWN, FAULT_ROLE_CLIENT, FAULT_ROLE_SERVER };
@@ -57,7 +59,7 @@ struct fault_connection {
     _Atomic uint64_t key; /* 0 if the entry is free */
     _Atomic uint64_t begun_ns;
     _Atomic uint64_t seen_ns;   /* 0 after a FIN or RST */
-    _Atomic uint64_t active_ns; /* It starts as 0, and only stage/idle_timeout.c uses it. */
+    _Atomic uint64_t active_ns; /* It starts as 0, and belongs to the fault's stage. */
     _Atomic uint32_t handshake;
     _Atomic uint32_t number;
     _Atomic uint64_t reached_ns;    /* when it reached the fault's point, or UINT64_MAX */

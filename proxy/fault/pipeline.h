@@ -231,7 +231,8 @@ struct fault_stage {
     struct fault_reach reach;
     struct {
         enum fault_point_phase phase;
-        uint64_t units; /* a stream's older units that are still to come, or the datagrams seen */
+        bool has_request; /* The client has sent something since the stage was added. */
+        uint64_t units;   /* a stream's older units that are still to come, or the datagrams seen */
     } point;
     uint64_t met_ns;      /* the time at which the stage was added or stopped being idle */
     uint64_t from_ns;     /* Units that arrive earlier pass unchanged (after_ns). */
@@ -387,7 +388,7 @@ uint32_t fault_loss_either_ppb(uint32_t a_ppb, uint32_t b_ppb);
 uint32_t fault_pipeline_loss_ppb(const struct fault_pipeline *pipeline, uint64_t now_ns,
                                  uint16_t *slot, uint64_t *change_ns);
 
-/* Applies the idle timeouts of a stream whose connection last carried traffic at active_ns. Returns
+/* Applies the idle timeouts and silent resets of a stream whose connection last carried traffic at active_ns. Returns
  * whether one of them has forgotten the connection, so that the caller must let nothing pass. One
  * that resets calls sink.end instead. *next_ns is lowered to the time of the next check. */
 bool fault_pipeline_check_idle(struct fault_pipeline *pipeline, uint64_t active_ns, uint64_t now_ns,

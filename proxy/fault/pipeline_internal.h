@@ -50,4 +50,9 @@ bool pipeline_selects_packet(const struct fault_pipeline *pipeline, const struct
                              struct fault_connection *connection,
                              const struct fault_packet *packet);
 
+/* Returns whether the stage is a silent reset that has cut its stream. Lowers *next_ns to the time
+ * at which it will (stage/reset_peer.c). */
+bool pipeline_is_silenced(struct fault_pipeline *pipeline, struct fault_stage *stage,
+                          uint64_t now_ns, uint64_t *next_ns);
+
 #endif

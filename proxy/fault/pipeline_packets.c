@@ -54,15 +54,19 @@ enum stage_verdict pipeline_push_per_connection(const struct fault_pipeline *pip
     uint64_t fault = fault_identity(stage->fault_slot, stage->generation);
     struct fault_connection *connection =
         fault_connections_track(pipeline->flow.connections, fault, &packet, unit->at_ns);
-    if (!connection && type->tracks_all && !packet.refuses)
+    bool counts_from_now = ruleset_fault_counts_from_now(stage->spec);
+    if (!connection && (type->tracks_all || counts_from_now) && !packet.refuses)
         connection = fault_connections_add_older(pipeline->flow.connections, fault, &packet,
                                                  stage->tracked_ns);
     bool has_point = connection && ruleset_fault_has_point(stage->spec);
-    if (has_point)
+    if (has_point && !counts_from_now)
         pipeline_count_segment(pipeline, stage, connection, &packet, unit->at_ns);
     if (!pipeline_matches(pipeline, stage, unit) || is_spared(pipeline, stage, &packet, connection))
         return STAGE_PASS;
-    if (has_point && !pipeline_selects_packet(pipeline, stage, connection, &packet))
+    if (has_point && counts_from_now) /* The requests of spared connections must not count. */
+        pipeline_count_segment(pipeline, stage, connection, &packet, unit->at_ns);
+    if (has_point ? !pipeline_selects_packet(pipeline, stage, connection, &packet)
+                  : counts_from_now)
         return STAGE_PASS;
     uint64_t begun_ns = connection
                             ? atomic_load_explicit(&connection->begun_ns, memory_order_relaxed)

@@ -85,7 +85,10 @@ static bool same_target(const struct ruleset_fault *a, const struct ruleset_faul
     return a->type == b->type && a->both_ways == b->both_ways && a->direction == b->direction &&
            strcmp(a->link.from, b->link.from) == 0 && strcmp(a->link.to, b->link.to) == 0 &&
            strcmp(a->route, b->route) == 0 && a->open_now == b->open_now &&
-           a->point.request == b->point.request && a->point.at_byte == b->point.at_byte;
+           a->point.request == b->point.request && a->point.at_byte == b->point.at_byte &&
+           a->point.fingerprint == b->point.fingerprint &&
+           ruleset_fault_counts_from_now(a) == ruleset_fault_counts_from_now(b) &&
+           ruleset_fault_is_silent(a) == ruleset_fault_is_silent(b);
 }
 
 /* Returns the name's slot, or SLOTS_NONE. */

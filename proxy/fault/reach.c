@@ -62,7 +62,8 @@ bool fault_reach_spares(const struct fault_reach *reach, const struct ruleset_fa
 {
     return reach->toxicity_draw >= RANDOM_PPB_ONE - spec->spared_ppb ||
            (spec->open_now && reach->is_later) ||
-           (ruleset_fault_has_point(spec) && reach->number == FAULT_REACH_UNCOUNTED) ||
+           (ruleset_fault_has_point(spec) && !ruleset_fault_counts_from_now(spec) &&
+            reach->number == FAULT_REACH_UNCOUNTED) ||
            (spec->connection > 0 && reach->number != spec->connection - 1) ||
            (spec->first_connections > 0 && reach->number >= spec->first_connections);
 }

@@ -6,6 +6,7 @@
 #define SEVER_FAULT_REQUESTS_H
 
 #include <stdatomic.h>
+#include <stddef.h>
 #include <stdint.h>
 
 enum { FAULT_REQUESTS_MAX = 16384, FAULT_PREVIEW_MAX = 64 };
@@ -23,6 +24,10 @@ struct fault_requests {
     _Atomic uint64_t count; /* It includes the requests for which there was no room. */
     struct fault_request entries[FAULT_REQUESTS_MAX];
 };
+
+/* Hashes the beginning of a request. It skips digits, so that requests which differ only in a
+ * number look alike. */
+uint32_t fault_request_fingerprint(const unsigned char *data, size_t length);
 
 /* Returns a number that no other fault has had, and that is never 0. */
 static inline uint64_t fault_identity(uint16_t slot, uint32_t generation)

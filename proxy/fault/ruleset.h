@@ -187,6 +187,10 @@ struct ruleset_point {
     uint32_t request; /* a request, or on UDP the only datagram that is affected */
     uint32_t at_byte; /* a byte that the client sends */
     bool once;        /* Only the first connection that reaches the point is affected. */
+    /* The requests of all connections, open or new, are counted together from when the fault is
+     * set. With a fingerprint (requests.h), only those that have it count. */
+    bool from_now;
+    uint32_t fingerprint;
 };
 
 /* Probabilities are parts per billion (_ppb), at most RULESET_PROBABILITY_MAX. A correlation is how
@@ -298,6 +302,7 @@ struct ruleset_fault {
             /* The connection is reset this long after the fault first applies. */
             uint64_t timeout_ns;
             bool wait_for_data; /* The timeout starts with the first data or the stream's end. */
+            bool silent;        /* Until the reset, the connection acknowledges nothing. */
         } reset_peer;
         struct {
             uint64_t bytes; /* A connection is closed after this many bytes in one direction. */
@@ -483,7 +488,17 @@ bool ruleset_fault_acts_on(enum ruleset_fault_type type, enum ruleset_protocol p
 bool fault_acts_on_packets(enum ruleset_fault_type type);
 static inline bool ruleset_fault_has_point(const struct ruleset_fault *fault)
 {
-    return fault->point.request || fault->point.at_byte;
+    return fault->point.request || fault->point.at_byte || fault->point.once;
+}
+/* Without a request or a byte, `once` stands for the next request on any connection. */
+static inline bool ruleset_fault_counts_from_now(const struct ruleset_fault *fault)
+{
+    const struct ruleset_point *point = &fault->point;
+    return point->from_now || (point->once && !point->request && !point->at_byte);
+}
+static inline bool ruleset_fault_is_silent(const struct ruleset_fault *fault)
+{
+    return fault->type == RULESET_RESET_PEER && fault->reset_peer.silent;
 }
 /* Returns whether two faults are restricted to the same connections, times and units. */
 bool ruleset_same_reach(const struct ruleset_fault *a, const struct ruleset_fault *b);

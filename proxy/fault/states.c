@@ -28,6 +28,7 @@ void fault_states_take(struct fault_states *states, const struct fault_plan *pla
         atomic_store_explicit(&state->since_version, fault_plan_version(plan),
                               memory_order_relaxed);
         atomic_store_explicit(&state->connections, 0, memory_order_relaxed);
+        atomic_store_explicit(&state->requests, 0, memory_order_relaxed);
         atomic_store_explicit(&state->owner, 0, memory_order_relaxed);
     }
     take_requests(states, plan);

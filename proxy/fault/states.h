@@ -33,6 +33,7 @@ struct fault_state {
     _Atomic uint64_t since_version;    /* the version of the plan that set it */
     _Atomic uint32_t connections;      /* the number of new connections that it has seen */
     _Atomic uint32_t owner;            /* the connection, counted from 1, that `once` chose, or 0 */
+    _Atomic uint64_t requests;         /* the requests that a fault with from_now has counted */
     struct fault_shared_rate rates[2]; /* upstream, downstream */
 };
 

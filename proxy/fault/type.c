@@ -71,7 +71,9 @@ bool ruleset_fault_needs_packets(const struct ruleset_fault *fault)
 bool ruleset_fault_follows_handover(const struct ruleset_fault *fault)
 {
     const struct fault_type *row = fault_type_of(fault->type);
-    return !row->on_datagrams && !row->on_packets && !ruleset_fault_needs_packets(fault);
+    /* A route's kernel acknowledges a request before severd sees it. */
+    return !row->on_datagrams && !row->on_packets && !ruleset_fault_needs_packets(fault) &&
+           !ruleset_fault_is_silent(fault);
 }
 
 const struct ruleset_parameter *ruleset_parameters(enum ruleset_fault_type type, size_t *count)

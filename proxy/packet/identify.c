@@ -57,6 +57,8 @@ bool identify_packet(const unsigned char *bytes, const struct frame *frame, uint
         read_tcp(header,
                  frame->transport_end > frame->payload ? frame->transport_end - frame->payload : 0,
                  packet);
+    packet->data = packet->has_data ? bytes + frame->payload : NULL;
+    packet->data_bytes = packet->has_data ? frame->transport_end - frame->payload : 0;
     return true;
 }
 

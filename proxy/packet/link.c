@@ -359,7 +359,7 @@ static bool keeps_whole(const struct ruleset_fault *spec)
     const struct fault_type *type = fault_type_of(spec->type);
     return !(type->on_datagrams || type->on_packets) ||
            (type->takes_whole && type->takes_whole(spec) && !spec->match[0] &&
-            !spec->point.request);
+            !spec->point.request && !spec->point.once);
 }
 
 /* Returns whether a fault of the opposite link counts requests or bytes. */

@@ -19,6 +19,10 @@ static void flow_close(struct stream_flow *flow, bool reset)
 {
     struct stream_plane *plane = flow->connection->plane;
     flow->piped = false;
+    if (flow->forgotten) { /* The fault that has cut the flow must not hold back its own reset. */
+        stream_flow_update_cut(flow);
+        stream_end_filter(flow->source);
+    }
     stream_plane_leave_starved(plane, flow);
     stream_flow_release_copies(flow);
     if (reset) {

@@ -3,7 +3,8 @@
  * Theory of operation. Reading data updates a connection's active_ns. Keep-alives carry no data,
  * and the kernel answers them, so a timer also polls how many segments each socket has received.
  * The pipelines decide when the timer runs and when a connection expires. A flow that its pipeline
- * has forgotten is cut, as in a partition, until the fault is removed. */
+ * has forgotten is cut, as in a partition, until the fault is removed. So is one that a
+ * silent reset has reached. */
 #include "proxy/io/socket.h"
 #include "proxy/stream/internal.h"
 
@@ -29,7 +30,7 @@ static void check_flow(struct stream_flow *flow, uint64_t now_ns, uint64_t *next
     if (forgotten == flow->forgotten)
         return;
     if (forgotten)
-        stream_report(connection, "an idle timeout drops what the %s sends",
+        stream_report(connection, "an idle timeout or a silent reset drops what the %s sends",
                       stream_end_name(flow->source));
     flow->forgotten = forgotten;
     stream_flow_update_cut(flow);
@@ -56,7 +57,8 @@ static void idle_on_timer(struct loop_timer *timer)
 static bool needs_check(const struct stream_flow *flow)
 {
     for (size_t i = 0; flow->chained && i < flow->pipeline->stage_count; i++)
-        if (flow->pipeline->stages[i].type == RULESET_IDLE_TIMEOUT)
+        if (flow->pipeline->stages[i].type == RULESET_IDLE_TIMEOUT ||
+            ruleset_fault_is_silent(flow->pipeline->stages[i].spec))
             return true;
     return flow->forgotten;
 }

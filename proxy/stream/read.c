@@ -238,6 +238,8 @@ static bool flow_read_piped(struct stream_flow *flow)
         if (length < count * room || !stream_flow_wants_read(flow))
             break;
     }
+    if (flow->connection->counts_requests) /* A silent reset may have reached its point. */
+        stream_connection_watch_idle(flow->connection);
     return stream_flow_pump(flow);
 }
 

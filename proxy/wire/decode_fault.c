@@ -57,12 +57,13 @@ static void read_target(struct reader *reader, struct ruleset_fault *fault)
 /* Lists the allowed keys: the common ones, followed by the type's parameters. */
 static void list_keys(enum ruleset_fault_type type, const char *keys[KEYS_MAX])
 {
-    static const char *const common[] = {"name",      "type",       "link",
-                                         "route",     "direction",  "set_by",
-                                         "set_at_ns", "toxicity",   "first_connections",
-                                         "after_ns",  "match",      "for_ns",
-                                         "open_now",  "connection", "request",
-                                         "at_byte",   "once"};
+    static const char *const common[] = {"name",       "type",       "link",
+                                         "route",      "direction",  "set_by",
+                                         "set_at_ns",  "toxicity",   "first_connections",
+                                         "after_ns",   "match",      "for_ns",
+                                         "open_now",   "connection", "request",
+                                         "at_byte",    "once",       "from_now",
+                                         "fingerprint"};
     size_t rows, count = sizeof(common) / sizeof(common[0]);
     const struct ruleset_parameter *parameters = ruleset_parameters(type, &rows);
     memcpy(keys, common, sizeof(common));
@@ -187,7 +188,7 @@ static void read_ordinal(struct reader *reader, const char *key, struct ruleset_
 static void read_reach(struct reader *reader, struct ruleset_fault *fault)
 {
     uint32_t toxicity_ppb = RANDOM_PPB_ONE - fault->spared_ppb;
-    uint64_t first = fault->first_connections;
+    uint64_t first = fault->first_connections, fingerprint = fault->point.fingerprint;
     reader_probability(reader, "toxicity", false, &toxicity_ppb);
     reader_unsigned(reader, "first_connections", false, &first);
     if (first > RULESET_CONNECTIONS_MAX)
@@ -199,6 +200,12 @@ static void read_reach(struct reader *reader, struct ruleset_fault *fault)
     read_ordinal(reader, "request", fault);
     read_ordinal(reader, "at_byte", fault);
     reader_bool(reader, "once", &fault->point.once);
+    reader_bool(reader, "from_now", &fault->point.from_now);
+    reader_unsigned(reader, "fingerprint", false, &fingerprint);
+    if (fingerprint > UINT32_MAX)
+        reader_fail(reader, "fingerprint",
+                    "fingerprint must be one that a record fault has listed");
+    fault->point.fingerprint = (uint32_t)fingerprint;
     fault->spared_ppb = RANDOM_PPB_ONE - toxicity_ppb;
     fault->first_connections = (uint32_t)first;
 }

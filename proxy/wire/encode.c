@@ -208,6 +208,10 @@ static void set_reach(json_t *json, const struct ruleset_fault *fault)
         set(json, "at_byte", encode_count(fault->point.at_byte));
     if (fault->point.once)
         set(json, "once", json_true());
+    if (fault->point.from_now)
+        set(json, "from_now", json_true());
+    if (fault->point.fingerprint)
+        set(json, "fingerprint", encode_count(fault->point.fingerprint));
 }
 
 json_t *wire_encode_fault(const struct ruleset_fault *fault)

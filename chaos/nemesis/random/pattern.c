@@ -170,6 +170,7 @@ static void break_connections(struct generator *generator, size_t node, enum nem
                                    .fault.type = RULESET_RESET_PEER};
     step.fault.open_now = !generator->needs_proof && generator_chance(generator, 50);
     step.fault.reset_peer.wait_for_data = kind == NEMESIS_LOST_REPLY;
+    step.fault.reset_peer.silent = kind == NEMESIS_SILENCE;
     if (kind == NEMESIS_SILENCE)
         step.fault.reset_peer.timeout_ns =
             step.for_ns < RULESET_DELAY_NS_MAX ? step.for_ns : RULESET_DELAY_NS_MAX;

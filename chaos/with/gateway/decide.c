@@ -9,6 +9,9 @@
 #include "proxy/base/sock_diag.h"
 
 #define FALLBACK_NS (200 * NS_PER_MS) /* A client tries its next address within this time. */
+/* A client that gets no answer tries the other IP version after about 250 ms (RFC 8305). */
+#define RACE_MIN_NS (90 * NS_PER_MS)
+#define RACE_MAX_NS (450 * NS_PER_MS)
 enum { BATCH_MAX = 256, DNS_PORT = 53 };
 
 /* `fd` selects the namespace. A TCP query has no client, so that it finds only a listener. */
@@ -100,6 +103,18 @@ static bool repeat_rejection(const struct gateway_flow *flow)
     return true;
 }
 
+static bool follows_unanswered_attempt(const struct gateway_flow *flow)
+{
+    const struct gateway_flow *other = LIST_FIRST(&flow->gateway->flows);
+    for (; other && flow->service; other = LIST_NEXT(other, link))
+        if (other->service == flow->service && other->state == FLOW_CROSSING &&
+            other->key.address_size != flow->key.address_size &&
+            other->active_ns + RACE_MIN_NS < flow->active_ns &&
+            other->active_ns + RACE_MAX_NS > flow->active_ns)
+            return true;
+    return false;
+}
+
 /* A local service without a server is refused before the switch, so that no fault counts the
  * attempt. TCP first tries to connect all the same, because the host may translate the port. */
 static int begin_flow(struct gateway_flow *flow)
@@ -107,6 +122,8 @@ static int begin_flow(struct gateway_flow *flow)
     if (flow->target_count == 0 || (flow->service && !flow->service->route.enabled) ||
         repeat_rejection(flow))
         return -ECONNREFUSED;
+    if (flow->gateway->plan->silences_fallbacks && follows_unanswered_attempt(flow))
+        return 0; /* Its SYNs stay held until the client gives up. */
     const struct address *live = flow->service ? find_live_target(flow) : flow->targets;
     int code = gateway_listen(flow->node, flow->key.protocol, &flow->destination);
     if (code < 0)

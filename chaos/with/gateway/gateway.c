@@ -207,8 +207,10 @@ static void *serve(void *context)
     on_sweep(&gateway->sweep_timer);
     while (!gateway->is_stopping) {
         loop_turn(gateway->loop, gateway->is_flushing ? 0 : UINT64_MAX);
-        if (gateway->is_flushing && !gateway_read_queue(gateway->app))
+        if (gateway->is_flushing && !gateway_read_queue(gateway->app)) {
+            gateway_publish(gateway);
             gateway->is_flushing = false;
+        }
     }
     uint64_t end_ns = monotonic_now_ns() + DRAIN_NS;
     while (gateway->traffic_count > 0 && monotonic_now_ns() < end_ns) {

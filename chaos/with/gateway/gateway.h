@@ -46,7 +46,8 @@ pid_t with_gateway_node(const struct with_gateway *gateway);
 
 /* Starts to serve, on threads that have the caller's signal mask. */
 int with_gateway_start(struct with_gateway *gateway, struct error *error);
-/* Returns when the packets that the command has sent so far have left its node. */
+/* Returns when the packets that the command has sent so far have left its node, and the ports
+ * that it has opened are published. */
 void with_gateway_flush(struct with_gateway *gateway);
 /* Returns a copy of the counters, which the caller frees. They omit the control API, and the
  * command's own servers unless they are services. */

@@ -201,6 +201,23 @@ static void match_upstreams(struct gateway_flow *flow, struct gateway_service *f
     go_to_destination(flow);
 }
 
+/* Of the services that share a port, a local one gets it, or else the one that was named first. The
+ * list has that one last. */
+static struct gateway_service *find_by_local_port(const struct gateway_flow *flow, uint16_t port)
+{
+    struct gateway_service *found = NULL;
+    for (struct gateway_service *service = LIST_FIRST(&flow->gateway->services); service && port;
+         service = LIST_NEXT(service, link)) {
+        if (!carries(service, flow) || service->port != port)
+            continue;
+        found = service;
+        if (service->host[0] ? strcmp(service->host, "localhost") == 0
+                             : gateway_is_local(flow->gateway, &service->upstream))
+            break;
+    }
+    return found;
+}
+
 /* With --port 6380:localhost:6379, the upstream's own port stays a way around the faults. */
 void gateway_find_service(struct gateway_flow *flow)
 {
@@ -208,10 +225,9 @@ void gateway_find_service(struct gateway_flow *flow)
     uint16_t port = address_port(&flow->destination);
     struct gateway_service *first = LIST_FIRST(&gateway->services);
     bool is_api = address_equals(&flow->destination, &gateway->api);
-    struct gateway_service *service =
-        gateway_is_local(gateway, &flow->destination) && !is_api ? first : NULL;
-    while (service && !(carries(service, flow) && service->port == port && port))
-        service = LIST_NEXT(service, link);
+    struct gateway_service *service = gateway_is_local(gateway, &flow->destination) && !is_api
+                                          ? find_by_local_port(flow, port)
+                                          : NULL;
     flow->service = service;
     if (!service)
         match_upstreams(flow, address_is_loopback(&flow->destination) ? NULL : first);

@@ -68,6 +68,7 @@ bool fault_pipeline_check_idle(struct fault_pipeline *pipeline, uint64_t active_
     bool forgotten = false;
     for (size_t i = 0; i < pipeline->stage_count; i++) {
         struct fault_stage *stage = &pipeline->stages[i];
+        forgotten |= pipeline_is_silenced(pipeline, stage, now_ns, next_ns);
         if (stage->type != RULESET_IDLE_TIMEOUT || stage->idle || stage->spec->match[0])
             continue;
         if (!stage->own[OUTLIVED] && now_ns >= expiry_ns(stage, stage_acts_since(stage), 0)) {

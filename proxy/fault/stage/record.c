@@ -1,26 +1,32 @@
 /* The record fault changes nothing, but lists the requests of new connections (requests.h). Because
- * it is a fault, it numbers connections and requests as another fault on its target would. */
+ * it is a fault, it numbers connections and requests as another fault on its target would. With
+ * from_now, it also lists those of open connections. */
 #include "proxy/base/random.h"
 #include "proxy/base/relaxed.h"
+#include "proxy/fault/reach.h"
 #include "proxy/fault/stage/parameter_rows.h"
 #include "proxy/fault/stage/stage.h"
 
 enum { PREVIEW };             /* the index of ruleset_fault.own */
 enum { NEXT_REQUEST, ENTRY }; /* indexes of fault_stage.own */
 
-/* The fingerprint skips digits, so that requests which differ only in a number look alike. */
+uint32_t fault_request_fingerprint(const unsigned char *data, size_t length)
+{
+    uint64_t hash = 0;
+    for (size_t i = 0; i < length && i < FAULT_PREVIEW_MAX; i++)
+        if (data[i] < '0' || data[i] > '9')
+            hash = random_key_fold(hash, data[i]);
+    return (uint32_t)hash;
+}
+
 static void describe(struct fault_request *entry, const struct fault_read *read,
                      uint64_t preview_bytes)
 {
-    uint64_t hash = 0;
-    for (size_t i = 0; i < read->length && i < FAULT_PREVIEW_MAX; i++) {
+    for (size_t i = 0; i < read->length && i < preview_bytes; i++) {
         unsigned char byte = read->data[i];
-        if (byte < '0' || byte > '9')
-            hash = random_key_fold(hash, byte);
-        if (i < preview_bytes)
-            entry->preview[i] = (char)(byte >= ' ' && byte <= '~' ? byte : '.');
+        entry->preview[i] = (char)(byte >= ' ' && byte <= '~' ? byte : '.');
     }
-    entry->fingerprint = (uint32_t)hash;
+    entry->fingerprint = fault_request_fingerprint(read->data, read->length);
 }
 
 /* Either direction sees all data, so a fault on both records only upstream. */
@@ -37,8 +43,12 @@ static void observe(struct fault_stage *stage, const struct fault_pipeline *pipe
                     const struct fault_read *read)
 {
     const struct fault_progress *progress = &pipeline->progress;
-    if (is_redundant(stage, pipeline) || !stage->reach.is_later || !pipeline->flow.states->requests)
+    if (is_redundant(stage, pipeline) || !pipeline->flow.states ||
+        !pipeline->flow.states->requests || !(stage->reach.is_later || stage->spec->point.from_now))
         return;
+    if (stage->reach.number == FAULT_REACH_UNCOUNTED) /* It was open, and is used only now. */
+        stage->reach.number =
+            fault_reach_take_number(&pipeline->flow.states->by_slot[stage->fault_slot]);
     struct fault_requests *log = pipeline->flow.states->requests;
     bool is_new = progress->requests >= stage->own[NEXT_REQUEST];
     if (is_new) {

@@ -112,6 +112,17 @@ def use_older_and_newer():
     assert [len(talk(peer)) for peer in pool] == [3, 2, 1, 3]
 
 
+def use_warm_pool(fault, error):
+    pool = [connect() for _ in range(3)]
+    severctl(fault)
+    pool[1].settimeout(0.5)
+    try:
+        pool[1].sendall(b'insert\n')
+        sys.exit(f'the first request got {pool[1].recv(99)}')
+    except error:
+        assert [talk(peer) for peer in (pool[0], pool[2], connect())] == [LINES] * 3
+
+
 def record():
     older = connect()
     severctl('faults add record app<->db --name plain')
@@ -191,6 +202,14 @@ def test_a_byte_splits_pipelined_requests():
 
 def test_only_the_chosen_new_connections_are_affected():
     run('', 'use_older_and_newer()')
+
+
+def test_only_the_next_request_of_a_warm_pool_is_affected():
+    for network in NETWORKS:
+        executed = run(f'--network {network}',
+                       'use_warm_pool("reset db->app once=true", ConnectionResetError)')
+        assert executed == [b'insert\n'] + 3 * LINES
+    assert run('', 'use_warm_pool("loss app<->db 100% once=true", TimeoutError)') == 3 * LINES
 
 
 def test_a_request_that_never_comes_has_no_effect():

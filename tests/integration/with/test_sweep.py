@@ -7,6 +7,7 @@ import contextlib
 import json
 import os
 import pathlib
+import re
 import signal
 import socketserver
 import subprocess
@@ -105,7 +106,7 @@ def test_each_fault_has_its_outcome_and_the_printed_line_repeats_it():
     result = json.loads(pathlib.Path('out/sweep.json').read_text())
     assert outcomes(result) == ['clean error', 'clean error', 'crash', 'hang'], result
     assert 'will take about' in done.stderr and 'points are done' in done.stderr, done
-    assert 'clean error  CRASH       HANG' in done.stdout, done
+    assert re.search('error 1 +error 1 +CRASH +HANG', done.stdout), done
     assert len(ElementTree.parse('out/junit.xml').findall('*/failure')) == 2
     files = ''.join(path.read_text() for path in pathlib.Path('out').iterdir())
     assert 'hunter' not in done.stdout + done.stderr + files
@@ -128,6 +129,44 @@ def test_an_error_is_a_finding_only_on_demand():
     check = '! { [ $SEVER_STATUS = 7 ] && grep -q sorry "$SEVER_OUTPUT"; }'
     assert outcomes(sweep(1, script, '--only', LOST_REPLY, '--must-succeed')) == ['failed']
     assert outcomes(sweep(1, script, '--only', LOST_REPLY, '--check', check)) == ['check failed']
+
+
+def test_equal_errors_are_shown_once_and_keep_one_log():
+    script = 'ask one && ask two || { echo "Error: reset after $RANDOM ms"; exit 7; }'
+    done = run(0, command_line(script, '--faults', 'request-lost,reply-lost', '--out', 'out'))
+    assert done.stdout.count('status 7: Error: reset after') == 1, done
+    assert 'at 4 points (see 3-command.log)' in done.stdout and 'clean' not in done.stdout, done
+    assert [path.name for path in pathlib.Path('out').glob('*-command.log')] == ['3-command.log']
+
+
+def test_each_further_fault_does_what_its_name_says():
+    client = """import socket, sys
+try:
+    s = socket.create_connection(('127.0.0.1', int(sys.argv[1])), 1)
+except OSError as error:
+    sys.exit('connect ' + type(error).__name__)
+s.settimeout(None)
+s.setsockopt(socket.IPPROTO_TCP, socket.TCP_USER_TIMEOUT, 500)
+s.sendall(b'one\\n')
+if not __import__('select').select([s], [], [], 2)[0]:
+    s.sendall(b'two\\n')
+    s.settimeout(2)
+    sys.exit(f'late {s.recv(4)}')
+sys.exit(None if s.recv(4) else 'closed')
+"""
+    pathlib.Path('client.py').write_text(client)
+    words = command_line('', '--network', 'lab', '--faults',
+                         'all,-request-lost,-reply-lost,-half-reply')[:-2]
+    lines = run(0, [*words, sys.executable, 'client.py', '{port.db}']).stdout.splitlines()
+    assert [line.partition('status 1: ')[2] for line in lines if line.startswith('error')] == [
+        'closed', 'connect ConnectionRefusedError', "late b'one\\n'", 'connect TimeoutError',
+        'TimeoutError: timed out', 'TimeoutError: [Errno 110] Connection timed out'], lines
+
+
+def test_a_sweep_that_cannot_save_its_result_does_not_pass():
+    done = run(2, command_line(NOTIFY, '--out', 'out', '--check', 'mkdir -p out/junit.xml/x'))
+    assert 'PASS' not in done.stdout and 'could not be saved' in done.stdout, done
+    assert json.loads(pathlib.Path('out/sweep.json').read_text())['verdict'] == 'cannot run'
 
 
 def test_a_request_that_has_moved_is_found_by_its_number():
@@ -175,6 +214,8 @@ def test_options_that_do_not_fit_are_refused():
     for options, message in (('--check true', 'add --sweep'),
                              ('--sweep --delay 1ms', 'one fault at a time'),
                              ('--sweep --port log/udp', 'uses UDP'),
+                             ('--sweep --faults slow', 'not a fault of a sweep'),
+                             ('--sweep --faults all,-all', 'leaves no fault'),
                              ('--sweep --only db,silence', 'not a point'),
                              (f'--sweep --only x{LOST_REPLY}', 'no --port')):
         assert message in run(2, f'sever with --port db {options} -- true'.split()).stderr

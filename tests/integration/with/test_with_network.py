@@ -201,6 +201,44 @@ def test_all_covers_every_destination_except_the_api():
                'shell("severctl isolate app && severctl heal")')
 
 
+def test_two_hosts_share_a_port():
+    serve(7000)
+    with sever_with('--port pay=7000:203.0.113.1:7000 --port mail=7000:203.0.113.2:7000 '
+                    '--reject pay,100%') as inside:
+        inside('assert failure(dial, 7000, "203.0.113.1") == failure(dial, 7000) == "ECONNREFUSED"',
+               'echo(dial(7000, "203.0.113.2"))')
+
+
+def test_a_silent_connection_fails_its_keep_alives_and_is_then_reset():
+    listener = socket.create_server(('', 7000))
+    for network in 'lab', 'routes':
+        with sever_with('--port db=7000', network=network) as inside:
+            inside('port = int(os.environ["SEVER_PORT_DB"]); idle, busy = dial(port), dial(port)',
+                   'idle.send(b"x"); busy.send(b"x")')
+            peers = [listener.accept()[0] for _ in range(2)]
+            assert [peer.recv(1) for peer in peers] == [b'x'] * 2
+            inside('shell("severctl reset app db 1h silent")', 'busy.send(b"y")',
+                   'keep_alive(idle, 1); assert failure(idle.recv, 1) == "ETIMEDOUT"',
+                   'shell("severctl faults clear"); assert failure(busy.recv, 1) == "ECONNRESET"')
+            assert failure(peers[1].recv, 1) == 'ECONNRESET'
+
+
+def test_a_sweep_leaves_the_fallback_of_an_attempt_unanswered():
+    if '::1' not in shell('ip address show lo'):
+        skip('this machine has no IPv6')
+    client = """import socket
+for host, timeout in ('::1', 0.25), ('127.0.0.1', 1):
+    try:
+        exit(socket.create_connection((host, 7000), timeout).sendall(b'x'))
+    except TimeoutError:
+        pass
+exit('no answer')"""
+    with socket.create_server(('', 7000), family=socket.AF_INET6, dualstack_ipv6=True):
+        assert 'status 1: no answer' in subprocess.check_output(
+            [*'sever with --port 7000 --sweep --faults unanswered --'.split(), sys.executable, '-c',
+             client], text=True)
+
+
 def test_a_rejection_costs_one_request_of_a_client_with_two_addresses():
     if '::1' not in shell('ip address show lo'):
         skip('this machine has no IPv6')

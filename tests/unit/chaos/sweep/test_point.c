@@ -43,7 +43,7 @@ static void different_requests_come_first(void **state)
     for (size_t i = 0; i < 6; i++)
         add(&result.listing, requests[i][0], requests[i][1]);
     sweep_listing_compare(&result.listing, &earlier);
-    struct sweep_point *points = sweep_listing_order(&result.listing, &count);
+    struct sweep_point *points = sweep_listing_order(&result.listing, SWEEP_DEFAULT_FAULTS, &count);
     assert_int_equal(count, 24);
     for (size_t i = 0; i < count; i++)
         assert_int_equal(points[i].request->number, i < 16 ? first[i % 4] : later[i % 2]);

@@ -1,0 +1,283 @@
+#include "chaos/sweep/server.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "chaos/terminal/signals.h"
+#include "proxy/base/kernel.h"
+#include "proxy/base/monotonic.h"
+#include "proxy/base/units.h"
+
+#define START_NS (60 * NS_PER_S)
+#define WARM_UP_NS (10 * NS_PER_S)
+/* A check that asks the server may meet a broken connection that is still in its pool. */
+#define CHECK_RETRY_NS NS_PER_S
+#define PAUSE_MAX_NS (250 * NS_PER_MS)
+#define HOLD_NS (100 * NS_PER_MS)
+enum { POLL_MS = 5, HOLD_FACTOR = 3 };
+
+/* ---- the server's process -------------------------------------------------------------------- */
+
+static int note_daemon(void *context, struct with_daemon *daemon, struct error *error)
+{
+    struct sweep_shared *shared = context;
+    json_t *lab = NULL;
+    snprintf(shared->url, sizeof(shared->url), "%s", daemon->severd.url);
+    snprintf(shared->token, sizeof(shared->token), "%s", getenv("SEVER_TOKEN") ?: "");
+    int code = with_daemon_send(daemon, "GET", "/v1/lab", NULL, &lab, error);
+    shared->has_lab = json_is_true(json_object_get(lab, "up"));
+    json_decref(lab);
+    return code;
+}
+
+static int note_exit(void *context, struct with_daemon *daemon, bool has_ended, struct error *error)
+{
+    (void)daemon;
+    (void)error;
+    ((struct sweep_shared *)context)->has_exited = has_ended;
+    return 0;
+}
+
+static bool has_exited(struct sweep_runner *runner)
+{
+    return !sweep_lab_poll(&runner->lab, runner->server_log, 0) || runner->lab.shared->has_exited;
+}
+
+static int replace_log(struct sweep_runner *runner, struct error *error)
+{
+    if (runner->server_log >= 0)
+        sweep_lab_poll(&runner->lab, runner->server_log, 0);
+    kernel_close(&runner->server_log);
+    int log = sweep_runner_open_log(runner, SWEEP_SERVER, error);
+    runner->server_log = log < 0 ? -1 : log;
+    return log < 0 ? log : 0;
+}
+
+static int stop(struct sweep_runner *runner, struct error *error)
+{
+    wire_client_destroy(runner->daemon.client);
+    runner->daemon.client = NULL;
+    return sweep_lab_stop(&runner->lab, runner->server_log, error);
+}
+
+void sweep_server_stop(struct sweep_runner *runner)
+{
+    if (runner->lab.shared)
+        stop(runner, &(struct error){0});
+}
+
+/* Makes the server's exit the outcome. Fails if it was Sever that has ended it. */
+static int collect_exit(struct sweep_runner *runner, struct error *error)
+{
+    int code = stop(runner, error);
+    runner->endings[SWEEP_SERVER] = runner->lab.shared->ending;
+    sweep_runner_conclude(runner, SWEEP_CRASH, SWEEP_SERVER);
+    return code;
+}
+
+/* ---- runs ------------------------------------------------------------------------------------ */
+
+/* Waits for a tenth of the time that has been spent on the attempts so far. */
+static void pause_since(struct sweep_runner *runner, uint64_t start_ns)
+{
+    uint64_t now_ns = monotonic_now_ns(), pause_ns = (now_ns - start_ns) / 10;
+    uint64_t end_ns = now_ns + (pause_ns < PAUSE_MAX_NS ? pause_ns : PAUSE_MAX_NS);
+    while (monotonic_now_ns() < end_ns && !signals_count())
+        sweep_lab_poll(&runner->lab, runner->server_log, 1);
+}
+
+static int run_check(struct sweep_runner *runner, bool may_retry, struct error *error)
+{
+    for (uint64_t start_ns = monotonic_now_ns();; pause_since(runner, start_ns)) {
+        int code = sweep_runner_perform(runner, SWEEP_CHECK, error);
+        if (code < 0 || !may_retry || sweep_has_succeeded(&runner->endings[SWEEP_CHECK]) ||
+            has_exited(runner) || monotonic_now_ns() >= start_ns + CHECK_RETRY_NS)
+            return code;
+    }
+}
+
+/* Does a run without a fault. *failed gets the phase that has failed, or else SWEEP_SERVER. */
+static int try_once(struct sweep_runner *runner, enum sweep_phase *failed, struct error *error)
+{
+    const struct with_exit *endings = runner->endings;
+    int code = sweep_runner_perform(runner, *failed = SWEEP_SETUP, error);
+    if (code < 0 || !sweep_has_succeeded(&endings[SWEEP_SETUP]))
+        return code;
+    code = sweep_runner_perform(runner, *failed = SWEEP_COMMAND, error);
+    bool has_served = sweep_has_succeeded(&endings[SWEEP_COMMAND]);
+    if (code < 0 || endings[SWEEP_COMMAND].timed_out || (!has_served && !runner->has_had_fault))
+        return code;
+    /* After a fault, the command may have failed because of a wrong answer. */
+    code = run_check(runner, true, error);
+    *failed = !sweep_has_succeeded(&endings[SWEEP_CHECK]) ? SWEEP_CHECK
+              : has_served                                ? SWEEP_SERVER
+                                                          : SWEEP_COMMAND;
+    return code;
+}
+
+/* Repeats runs without a fault until one succeeds, its check fails or the time is over. A run during
+ * which a late reply was still held does not count, because the next one may get that reply. */
+static int await_success(struct sweep_runner *runner, uint64_t timeout_ns, enum sweep_phase *failed,
+                         struct error *error)
+{
+    struct sweep_injection *injection = &runner->lab.shared->injection;
+    for (uint64_t start_ns = monotonic_now_ns();; pause_since(runner, start_ns)) {
+        bool was_held = !injection->is_removed;
+        int code = try_once(runner, failed, error);
+        if (code == 0 && !injection->is_removed && !has_exited(runner))
+            code = sweep_inject_clear(injection, &runner->daemon, error);
+        if (code < 0 || has_exited(runner) || *failed == SWEEP_CHECK ||
+            (!was_held && (*failed == SWEEP_SERVER || monotonic_now_ns() >= start_ns + timeout_ns)))
+            return code;
+    }
+}
+
+/* The command's own error, such as a status 500, rarely says what has happened. */
+static void quote_server(const struct sweep_runner *runner, struct text *out)
+{
+    struct text line = {0};
+    sweep_runner_append_tail(runner, SWEEP_SERVER, &line);
+    if (line.length)
+        text_append(out, "; the server wrote%s", text_get(&line));
+    text_free(&line);
+}
+
+/* Replaces the outcome if the server does not work as before. */
+static int await_recovery(struct sweep_runner *runner, struct error *error)
+{
+    uint64_t timeout_ns = runner->result->timeouts_ns[SWEEP_COMMAND];
+    enum sweep_phase failed;
+    char time[UNITS_TEXT_MAX];
+    runner->log_prefix = "recovery-";
+    int code = await_success(runner, timeout_ns, &failed, error);
+    if (code == 0 && failed != SWEEP_SERVER) {
+        sweep_runner_conclude(
+            runner, failed == SWEEP_CHECK ? SWEEP_CHECK_FAILED : SWEEP_NO_RECOVERY, failed);
+        quote_server(runner, &runner->tail);
+        if (failed == SWEEP_CHECK)
+            text_append(&runner->reason, " in the next run, which had no fault");
+        else if (runner->endings[failed].timed_out)
+            text_append(&runner->reason, ", although the fault had ended");
+        else
+            text_append(&runner->reason, " in every run for %s after the fault had ended",
+                        units_format_duration(timeout_ns, time));
+    }
+    runner->log_prefix = "";
+    return code;
+}
+
+static int run_with_fault(struct sweep_runner *runner, uint64_t hold_ns, struct error *error)
+{
+    struct sweep_injection *injection = &runner->lab.shared->injection;
+    int code = sweep_inject_prepare(injection, &runner->daemon, error)
+                   ?: sweep_runner_perform(runner, SWEEP_COMMAND, error);
+    if (code == 0)
+        code = sweep_inject_end(injection, &runner->daemon, hold_ns, error);
+    if (code == 0)
+        code = run_check(runner, injection->has_fired, error);
+    if (code < 0)
+        return code;
+    sweep_runner_judge(runner);
+    quote_server(runner, &runner->tail);
+    return 0;
+}
+
+int sweep_server_run(struct sweep_runner *runner, struct error *error)
+{
+    struct sweep_injection *injection = &runner->lab.shared->injection;
+    uint64_t hold_ns = HOLD_NS + HOLD_FACTOR * runner->result->usual_ns;
+    injection->has_fired = false;
+    int code = replace_log(runner, error) ?: sweep_runner_perform(runner, SWEEP_SETUP, error);
+    if (code == 0)
+        code = sweep_runner_require_setup(runner, error) ?: run_with_fault(runner, hold_ns, error);
+    runner->has_had_fault |= injection->has_fired;
+    /* A pool may notice a connection that an earlier fault has broken only when it next uses it. */
+    if (code == 0 && !injection->has_fired && runner->outcome == SWEEP_FAILED)
+        runner->outcome = SWEEP_ERROR;
+    if (code == 0 && !has_exited(runner) && !sweep_is_finding(runner->outcome) &&
+        (injection->has_fired || (runner->has_had_fault && runner->outcome != SWEEP_OK)))
+        code = await_recovery(runner, error);
+    if (code == 0 && !has_exited(runner))
+        code = sweep_inject_clear(injection, &runner->daemon, error);
+    if (code != -EINTR && has_exited(runner)) {
+        injection->has_fired = injection->point.request != NULL;
+        return collect_exit(runner, error);
+    }
+    return code;
+}
+
+/* ---- the start ------------------------------------------------------------------------------- */
+
+static int refuse(const struct sweep_runner *runner, const char *advice, struct error *error)
+{
+    error_set(error, -ECANCELED, "%s. %s (see %s)", text_get(&runner->reason), advice,
+              text_get(&runner->log));
+    error_append_details(error, "%s", text_get(&runner->tail));
+    return -ECANCELED;
+}
+
+static int await_port(struct sweep_runner *runner, struct error *error)
+{
+    uint64_t timeout_ns = runner->result->options->timeout_ns;
+    timeout_ns = timeout_ns > START_NS ? timeout_ns : START_NS;
+    uint64_t end_ns = monotonic_now_ns() + timeout_ns;
+    char time[UNITS_TEXT_MAX];
+    while (!runner->lab.shared->listens) {
+        runner->on_wait(runner->context, SWEEP_SERVER);
+        sweep_lab_poll(&runner->lab, runner->server_log, POLL_MS);
+        if (signals_count())
+            return error_set(error, -EINTR, "the sweep was interrupted");
+        if (has_exited(runner))
+            return collect_exit(runner, error)
+                       ?: refuse(runner,
+                                 "It must listen on a TCP port, and keep running in the foreground",
+                                 error);
+        if (monotonic_now_ns() >= end_ns)
+            return error_set(error, -ETIMEDOUT,
+                             "the server did not listen on a TCP port within %s: check it, or give "
+                             "a longer --deadline (see server.log)",
+                             units_format_duration(timeout_ns, time));
+    }
+    setenv("SEVER_TOKEN", runner->lab.shared->token, 1);
+    int code = wire_client_create(runner->lab.shared->url, "sever", &runner->daemon.client, error);
+    wire_token_forget();
+    return code;
+}
+
+static int warm_up(struct sweep_runner *runner, struct error *error)
+{
+    uint64_t timeout_ns = runner->result->options->timeout_ns ?: WARM_UP_NS;
+    enum sweep_phase failed;
+    int code = await_success(runner, timeout_ns, &failed, error);
+    if (code == 0 && has_exited(runner))
+        return collect_exit(runner, error)
+                   ?: refuse(runner, "It must keep running without faults", error);
+    if (code < 0 || failed == SWEEP_SERVER)
+        return code;
+    sweep_runner_conclude(runner, SWEEP_FAILED, failed);
+    quote_server(runner, &runner->tail);
+    return refuse(runner, "It must succeed with a new server and without faults", error);
+}
+
+int sweep_server_start(struct sweep_runner *runner, struct error *error)
+{
+    struct sweep_shared *shared = runner->lab.shared;
+    const struct with_observer observer = {.before = note_daemon,
+                                           .during = note_exit,
+                                           .context = shared,
+                                           .inherited = runner->inherited,
+                                           .timeout_ns = RULESET_SPAN_NS_MAX,
+                                           .listens = &shared->listens};
+    char shell[] = "/bin/sh", option[] = "-c";
+    if (runner->daemon.client)
+        return 0;
+    char *words[] = {shell, option, memory_copy_text(runner->result->options->server), NULL};
+    shared->listens = shared->has_exited = runner->has_had_fault = false;
+    shared->injection.is_removed = true;
+    shared->injection.point.request = NULL;
+    int code = replace_log(runner, error)
+                   ?: sweep_lab_start(&runner->lab, runner->result->plan, words, &observer, error);
+    free(words[2]);
+    return code ?: await_port(runner, error) ?: warm_up(runner, error);
+}

@@ -1,0 +1,284 @@
+#include "chaos/sweep/trial.h"
+
+#include <assert.h>
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "chaos/sweep/render.h"
+#include "chaos/sweep/server.h"
+#include "chaos/terminal/terminal.h"
+#include "chaos/verdict/signature.h"
+#include "proxy/base/array.h"
+
+enum { ATTEMPTS = 2 * SWEEP_CONNECTION_AIMS };
+
+struct sweep_cell *sweep_cell_of(struct sweep *sweep, struct sweep_point point)
+{
+    size_t row = (size_t)(point.request - sweep->result.listing.requests);
+    assert(row < sweep->result.listing.count);
+    return &sweep->result.cells[row][point.fault];
+}
+
+static bool has_server(const struct sweep *sweep)
+{
+    return sweep->result.options->server != NULL;
+}
+
+/* ---- runs ------------------------------------------------------------------------------------ */
+
+/* The next run gets a new server. */
+static void retire_server(struct sweep *sweep)
+{
+    if (has_server(sweep))
+        sweep_server_stop(&sweep->runner);
+    sweep->history_count = 0;
+}
+
+/* Fails if the run had no fault, or its fault did not fire, and it still went wrong. At a point of a
+ * server that has met faults, that is a finding instead, which these may have caused. */
+static int run_once(struct sweep *sweep, struct sweep_point point, enum sweep_aim aim,
+                    struct error *error)
+{
+    struct sweep_runner *runner = &sweep->runner;
+    struct sweep_injection *injection = &runner->lab.shared->injection;
+    int code = has_server(sweep) ? sweep_server_start(runner, error) : 0;
+    sweep->result.runs++;
+    injection->point = point;
+    injection->aim = aim;
+    injection->has_lab = sweep->result.has_lab;
+    injection->patience_ns = sweep->result.timeouts_ns[SWEEP_COMMAND];
+    if (code == 0)
+        code = (has_server(sweep) ? sweep_server_run : sweep_runner_run)(runner, error);
+    if (code < 0)
+        return code;
+    bool is_finding = sweep_is_finding(runner->outcome);
+    injection->has_fired |= point.request && sweep->history_count && is_finding;
+    if (injection->has_fired && has_server(sweep))
+        ARRAY_APPEND(sweep->history, sweep->history_count, point);
+    if (injection->has_fired || runner->outcome == SWEEP_OK ||
+        (sweep->history_count && !is_finding))
+        return 0;
+    error_set(error, -ECANCELED, "run %zu had no fault, but %s. %s (see %s)", sweep->result.runs,
+              text_get(&runner->reason),
+              sweep->result.runs == 1 ? "It must succeed without faults"
+                                      : "Make sure that --setup resets all state, that the "
+                                        "services are still up, and that the test is not flaky",
+              text_get(&runner->log));
+    error_append_details(error, "%s", text_get(&runner->tail));
+    return -ECANCELED;
+}
+
+int sweep_run_control(struct sweep *sweep, struct error *error)
+{
+    return run_once(sweep, (struct sweep_point){0}, SWEEP_BY_OFFSET, error);
+}
+
+static struct text find_signature(const struct sweep_runner *runner)
+{
+    struct text signature = signature_of(text_get(&runner->tail), &(struct experiment_cluster){0});
+    text_append(&signature, "\n%s", text_get(&runner->reason));
+    return signature;
+}
+
+/* Returns the place of the latest run's error among those of the result, counted from 1. */
+static size_t note_error(struct sweep *sweep)
+{
+    struct sweep_result *result = &sweep->result;
+    const struct sweep_runner *runner = &sweep->runner;
+    struct sweep_error error = {.signature = find_signature(runner), .run = result->runs};
+    for (size_t i = 0; i < result->error_count; i++)
+        if (strcmp(text_get(&result->errors[i].signature), text_get(&error.signature)) == 0) {
+            text_free(&error.signature);
+            return i + 1;
+        }
+    text_append(&error.text, "%s%s", text_get(&runner->reason), text_get(&runner->tail));
+    sweep_runner_keep_logs(runner, result->runs);
+    ARRAY_APPEND(result->errors, result->error_count, error);
+    return result->error_count;
+}
+
+/* ---- attempts -------------------------------------------------------------------------------- */
+
+/* Only an aim by content can tell which request of a pool has got a fault that hides it. */
+static enum sweep_aim choose_aim(const struct sweep *sweep, struct sweep_point point, unsigned step)
+{
+    const struct sweep_request *request = point.request;
+    bool has_content = request->fingerprint && request->number;
+    if (has_server(sweep))
+        return has_content && step % 2 == 0 ? SWEEP_BY_CONTENT : SWEEP_BY_TURN;
+    if (has_content && step == 0 &&
+        sweep_inject_hides_request(&sweep->runner.lab.shared->injection, point.fault) &&
+        sweep_listing_has_pool(&sweep->result.listing, request))
+        return SWEEP_BY_CONTENT;
+    return step % SWEEP_CONNECTION_AIMS;
+}
+
+static enum sweep_hit identify(struct sweep *sweep, struct sweep_point point, enum sweep_aim aim)
+{
+    struct sweep_result *result = &sweep->result;
+    const struct sweep_injection *injection = &sweep->runner.lab.shared->injection;
+    bool is_unlisted = sweep_inject_hides_request(injection, point.fault);
+    if (aim == SWEEP_ANY_CONNECTION && !sweep_fault_is_on_connect(point.fault))
+        return SWEEP_MISSED; /* It is not known which request has survived. */
+    if (has_server(sweep) || is_unlisted || sweep_fault_is_on_connect(point.fault))
+        return sweep_point_identify_by_place(point, aim, &result->listing, &injection->listing,
+                                             is_unlisted);
+    return sweep_point_identify(point, aim, &result->listing, &injection->listing,
+                                result->has_stand_in[point.fault]);
+}
+
+/* Runs a point until the command fails, or survives a fault that hit the right request. Sets the
+ * outcome in *found, and leaves the last step of choose_aim in *step. --only uses all attempts,
+ * because the failure that it repeats may depend on a race. */
+static int attempt(struct sweep *sweep, struct sweep_point point, unsigned *step,
+                   struct sweep_cell *found, struct error *error)
+{
+    const struct sweep_runner *runner = &sweep->runner;
+    bool was_hit = false;
+    *found = (struct sweep_cell){.outcome = SWEEP_NOT_REACHED};
+    for (int i = 0; i < ATTEMPTS; i++, *step = (*step + 1) % ATTEMPTS) {
+        enum sweep_aim aim = choose_aim(sweep, point, *step);
+        int code = run_once(sweep, point, aim, error);
+        if (code < 0)
+            return code;
+        if (!runner->lab.shared->injection.has_fired)
+            continue;
+        if (sweep_is_finding(runner->outcome)) {
+            *found = (struct sweep_cell){.outcome = runner->outcome};
+            break;
+        }
+        enum sweep_hit hit = identify(sweep, point, aim);
+        was_hit |= hit == SWEEP_EXACT;
+        if (hit != SWEEP_MISSED)
+            *found = (struct sweep_cell){.outcome = runner->outcome,
+                                         .is_inexact = !was_hit,
+                                         .error = runner->outcome == SWEEP_ERROR ? note_error(sweep)
+                                                                                 : 0};
+        if (was_hit && !sweep->result.options->only)
+            break;
+    }
+    return 0;
+}
+
+/* Tries a point after the faults that it needs before it. A finding at one of those counts too. */
+static int attempt_after(struct sweep *sweep, const struct sweep_cell *cell,
+                         struct sweep_point point, unsigned *step, struct sweep_cell *found,
+                         struct error *error)
+{
+    const struct sweep_runner *runner = &sweep->runner;
+    for (size_t i = 0; i < cell->earlier_count; i++) {
+        for (unsigned own = 0; own < ATTEMPTS; own++) {
+            int code =
+                run_once(sweep, cell->earlier[i], choose_aim(sweep, cell->earlier[i], own), error);
+            if (code < 0)
+                return code;
+            if (runner->lab.shared->injection.has_fired)
+                break;
+        }
+        *found = (struct sweep_cell){.outcome = runner->outcome};
+        if (sweep_is_finding(found->outcome))
+            return 0;
+    }
+    return attempt(sweep, point, step, found, error);
+}
+
+/* Tries a finding again, with a new server if there is one. */
+static int repeat(struct sweep *sweep, const struct sweep_cell *cell, struct sweep_point point,
+                  unsigned step, enum sweep_outcome *outcome, struct error *error)
+{
+    struct sweep_cell found = {0};
+    retire_server(sweep);
+    int code = attempt_after(sweep, cell, point, &step, &found, error);
+    if (sweep_is_finding(found.outcome))
+        retire_server(sweep);
+    *outcome = found.outcome;
+    return code;
+}
+
+/* ---- findings -------------------------------------------------------------------------------- */
+
+static void note_failure(struct sweep *sweep, struct sweep_cell *cell)
+{
+    const struct sweep_runner *runner = &sweep->runner;
+    struct text log = {0};
+    size_t earlier_count = sweep->history_count ? sweep->history_count - 1 : 0;
+    text_append(&log, "%zu-%s", sweep->result.runs,
+                has_server(sweep) ? text_get(&runner->log) : "command.log");
+    sweep_runner_keep_logs(runner, sweep->result.runs);
+    sweep_cell_free(cell);
+    *cell = (struct sweep_cell){.outcome = SWEEP_UNCONFIRMED,
+                                .run = sweep->result.runs,
+                                .reason = memory_copy_text(text_get(&runner->reason)),
+                                .tail = memory_copy_text(text_get(&runner->tail)),
+                                .signature = find_signature(runner).data,
+                                .log = log.data,
+                                .earlier_count = earlier_count};
+    if (earlier_count)
+        cell->earlier = memory_copy(sweep->history, earlier_count, sizeof(*sweep->history));
+}
+
+/* A new server need not fail twice at each point in the way that it already has at others. */
+static bool is_known(const struct sweep *sweep, const struct sweep_cell *cell,
+                     enum sweep_outcome outcome)
+{
+    const struct sweep_result *result = &sweep->result;
+    for (size_t i = 0; has_server(sweep) && !cell->earlier_count && i < result->listing.count; i++)
+        for (size_t fault = 0; fault < SWEEP_FAULTS; fault++) {
+            const struct sweep_cell *other = &result->cells[i][fault];
+            if (other->outcome == outcome && !other->earlier_count &&
+                strcmp(other->signature, cell->signature) == 0)
+                return true;
+        }
+    return false;
+}
+
+/* The start of a new server includes a control run. */
+static int confirm(struct sweep *sweep, struct sweep_cell *cell, struct sweep_point point,
+                   unsigned step, enum sweep_outcome *outcome, struct error *error)
+{
+    int code = has_server(sweep) ? 0 : sweep_run_control(sweep, error);
+    if (code == 0)
+        code = repeat(sweep, &(struct sweep_cell){0}, point, step, outcome, error);
+    if (sweep_is_finding(*outcome))
+        cell->earlier_count = 0;
+    return code == 0 && cell->earlier_count ? repeat(sweep, cell, point, step, outcome, error)
+                                            : code;
+}
+
+int sweep_try_point(struct sweep *sweep, struct sweep_point point, struct error *error)
+{
+    struct sweep_cell *cell = sweep_cell_of(sweep, point), first;
+    enum sweep_outcome second = SWEEP_NOT_REACHED;
+    struct text name = {0};
+    unsigned step = 0;
+    int code = attempt_after(sweep, cell, point, &step, &first, error);
+    if (code < 0)
+        return code;
+    if (!sweep_is_finding(first.outcome)) {
+        sweep_cell_free(cell);
+        *cell = first;
+        return 0;
+    }
+    note_failure(sweep, cell);
+    retire_server(sweep);
+    if (!sweep->result.options->only && !is_known(sweep, cell, first.outcome) &&
+        ((code = confirm(sweep, cell, point, step, &second, error)) < 0 ||
+         !sweep_is_finding(second)))
+        return code;
+    cell->outcome = first.outcome;
+    sweep_render_point(&sweep->result, point, &name);
+    terminal_print_line(stderr, "sever: %s: %s.", text_get(&name), cell->reason);
+    text_free(&name);
+    return 0;
+}
+
+int sweep_repeat_finding(struct sweep *sweep, struct sweep_point point, struct error *error)
+{
+    struct sweep_cell *cell = sweep_cell_of(sweep, point);
+    enum sweep_outcome outcome;
+    int code = repeat(sweep, cell, point, 0, &outcome, error);
+    if (code == 0 && sweep_is_survival(outcome))
+        cell->outcome = SWEEP_UNCONFIRMED;
+    return code;
+}

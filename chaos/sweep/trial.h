@@ -1,0 +1,25 @@
+/* Tries the points of a sweep, and confirms their findings. */
+#ifndef SEVER_CHAOS_SWEEP_TRIAL_H
+#define SEVER_CHAOS_SWEEP_TRIAL_H
+
+#include "chaos/sweep/runner.h"
+
+struct sweep {
+    struct sweep_result result;
+    struct sweep_runner runner;
+    struct sweep_point *points;
+    size_t point_count, done;
+    struct sweep_point *history; /* The server has met these faults since its start. */
+    size_t history_count;
+    uint64_t start_ns, progress_ns;
+};
+
+struct sweep_cell *sweep_cell_of(struct sweep *sweep, struct sweep_point point);
+/* Fails if the run goes wrong. */
+int sweep_run_control(struct sweep *sweep, struct error *error);
+/* Fills the point's cell. */
+int sweep_try_point(struct sweep *sweep, struct sweep_point point, struct error *error);
+/* Tries a finding once more, and makes it unconfirmed if it does not repeat. */
+int sweep_repeat_finding(struct sweep *sweep, struct sweep_point point, struct error *error);
+
+#endif

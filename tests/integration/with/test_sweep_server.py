@@ -1,0 +1,108 @@
+"""Runs `sever with --sweep --server` on the shop of the examples."""
+import contextlib
+import json
+import os
+import pathlib
+import shutil
+import signal
+import socket
+import subprocess
+import sys
+import time
+
+import pytest
+from harness import also_as_nobody
+
+REQUIRES = ['namespaces', 'curl', 'node']
+EXAMPLE = pathlib.Path(__file__).resolve().parents[3] / 'examples/shop'
+NODE, PYTHON = 'node app.js', f'{sys.executable} app.py'
+
+
+@contextlib.contextmanager
+def shop(server, *options):
+    """Starts the bank, and yields the command line of a sweep."""
+    shutil.copytree(EXAMPLE, '.', dirs_exist_ok=True, copy_function=shutil.copyfile)
+    with socket.create_server(('127.0.0.1', 0)) as probe:
+        port = probe.getsockname()[1]
+    with subprocess.Popen([sys.executable, 'bank.py', '0'], stdout=subprocess.PIPE,
+                          text=True) as bank:
+        try:
+            yield ['sever', 'with', '--port', f'bank={bank.stdout.readline().split()[-1]}',
+                   '--sweep', '--server', f'PORT={port} BANK_PORT={{port.bank}} {server}',
+                   '--setup', ': >ledger', '--check', 'sh check.sh', *options,
+                   '--', 'curl', '-fsS', '--noproxy', '*', f'127.0.0.1:{port}/checkout']
+        finally:
+            bank.kill()
+
+
+def run(status, words):
+    done = subprocess.run(words, capture_output=True, text=True, timeout=240)
+    assert done.returncode == status, done
+    return done
+
+
+def find_findings(words):
+    points = json.loads(run(1, words).stdout)['points']
+    return [point for point in points if 'repeat' in point]
+
+
+@pytest.mark.parametrize('server', [NODE, PYTHON], ids=['node', 'python'])
+def test_a_correct_server_survives_all_faults_without_a_restart(server):
+    with shop(f'sh -c "echo >>starts; exec {server}"', '--faults', 'all', '--json') as words:
+        result = json.loads(run(0, words).stdout)
+    assert result['totals']['survived'] == len(result['points']) == 18, result
+    assert pathlib.Path('starts').read_text() == '\n'
+
+
+@pytest.mark.parametrize('server', [NODE, PYTHON], ids=['node', 'python'])
+@pytest.mark.parametrize('defect, fault, outcome', [
+    ('crash', 'request-lost', 'crash'), ('retry', 'late-request', 'check failed'),
+    ('late', 'late-reply', 'check failed'), ('connect', 'unanswered', 'hang')])
+def test_each_defect_is_found(server, defect, fault, outcome):
+    with shop(f'DEFECT={defect} {server}', '--faults', fault, '--deadline', '3s', '--json',
+              '--out', 'out') as words:
+        findings = find_findings(words)
+    assert {point['outcome'] for point in findings} == {outcome}, findings
+    assert all(pathlib.Path('out', point['log']).exists() for point in findings)
+
+
+@also_as_nobody
+def test_the_line_that_repeats_a_leak_has_the_earlier_points():
+    with shop(f'DEFECT=leak {PYTHON}', '--faults', 'reply-lost', '--deadline', '2s',
+              '--json') as words:
+        finding, = find_findings(words)
+        assert finding['outcome'] == 'no recovery', finding
+        earlier = 'bank,reply-lost,request=1+'
+        assert f'--only {earlier}bank,reply-lost,request=2 ' in finding['repeat'], finding
+        assert 'NO RECOVERY' in run(1, ['sh', '-c', finding['repeat']]).stdout
+
+
+def test_a_server_is_swept_on_routes_but_not_its_attempts_to_connect():
+    with shop(f'DEFECT=retry {NODE}', '--network', 'routes', '--faults', 'close,silence,refused',
+              '--json') as words:
+        points = json.loads(run(1, words).stdout)['points']
+    assert [point['outcome'] for point in points] == [
+        'ok', 'ok', 'left out', 'ok', 'check failed'], points
+
+
+def test_a_server_that_does_not_work_is_refused():
+    for server, message in (('echo no such file; exit 3', 'the server exited with status 3'),
+                            (f'{sys.executable} -m http.server --bind 127.0.0.1 0',
+                             'It must succeed with a new server')):
+        with shop(server, '--deadline', '1s') as words:
+            assert message in run(2, words).stderr
+    with shop(NODE, '--only', 'bank,close,request=9') as words:
+        assert 'no longer sends a request 9' in run(2, words).stderr
+
+
+def test_an_interrupt_ends_the_server():
+    with shop(f'DEFECT=connect sh -c "echo \\$\\$ >pid; exec {NODE}"', '--faults', 'unanswered',
+              '--json') as words:
+        sever = subprocess.Popen(words, stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True,
+                                 preexec_fn=lambda: signal.signal(signal.SIGINT, signal.SIG_DFL))
+        assert any('counts as a hang' in line for line in sever.stderr)
+        start = time.monotonic()
+        sever.send_signal(signal.SIGINT)
+        assert json.loads(sever.communicate(timeout=60)[0])['verdict'] == 'unknown'
+    assert sever.returncode == -signal.SIGINT and time.monotonic() - start < 10
+    assert not os.path.exists('/proc/' + pathlib.Path('pid').read_text().strip())
