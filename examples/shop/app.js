@@ -13,13 +13,13 @@ let busy = 0;
 // Waits for the socket's next event of this kind. Fails if the socket closes or the time is over.
 function next(socket, event, timeoutMs) {
   return new Promise((resolve, reject) => {
-    const finish = (error, value) => {
+    const finish = (error) => {
       clearTimeout(timer);
       socket.off(event, onEvent).off('close', onClose);
       if (error) reject(error);
-      else resolve(value);
+      else resolve();
     };
-    const onEvent = (value) => finish(null, value);
+    const onEvent = () => finish();
     const onClose = () => finish(new Error('the connection has ended'));
     const timer = timeoutMs && setTimeout(finish, timeoutMs, new Error('the bank is too slow'));
     socket.on(event, onEvent).on('close', onClose);
@@ -28,13 +28,16 @@ function next(socket, event, timeoutMs) {
 
 function open() {
   const socket = net.connect(BANK_PORT, '127.0.0.1').setEncoding('utf8');
-  let received = '';
+  socket.received = '';
   if (DEFECT !== 'crash') socket.on('error', (error) => console.error(error.message));
-  return socket.on('data', (data) => {
-    const lines = (received + data).split('\n');
-    received = lines.pop();
-    lines.forEach((line) => socket.emit('line', line));
-  });
+  return socket.on('data', (data) => { socket.received += data; });
+}
+
+async function readLine(socket) {
+  while (!socket.received.includes('\n')) await next(socket, 'data', TIMEOUT_MS);
+  const [line] = socket.received.split('\n');
+  socket.received = socket.received.slice(line.length + 1);
+  return line;
 }
 
 async function askOnce(request) {
@@ -45,7 +48,7 @@ async function askOnce(request) {
   try {
     if (socket.connecting) await next(socket, 'connect', DEFECT === 'connect' ? 0 : TIMEOUT_MS);
     socket.write(`${request}\n`);
-    const reply = await next(socket, 'line', TIMEOUT_MS);
+    const reply = await readLine(socket);
     idle.push(socket);
     busy--;
     return reply;
