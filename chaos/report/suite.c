@@ -213,7 +213,12 @@ static const struct run_result *append_reasons(const struct suite_test *test, co
                           test->run_count);
     if (first->is_complete)
         return &first->result;
-    plain_append_line(out, "%sthe suite was interrupted", indent);
+    struct verdict_group known = add_up(test).tested[SUITE_EXPECTED_FAIL];
+    text_append(out, "%sthe suite was interrupted", indent);
+    if (known.count)
+        text_append(out, ", after seed %" PRIu64 " had failed as expected",
+                    test->runs[known.first].result.seed);
+    text_append(out, "\n");
     return NULL;
 }
 

@@ -9,7 +9,7 @@
 
 struct suite_run {
     struct run_result result;
-    bool is_complete; /* The run was started, and was not cancelled. */
+    bool is_complete; /* The run was started, and has either failed or not been cancelled. */
     uint64_t took_ns;
     char *report; /* the path of report.html below the suite's directory; NULL if there is none */
 };

@@ -1,6 +1,6 @@
 /* Each seed of each test is run in a child process, with its own directory below the suite's. After
  * a signal, no more runs are started. The running ones clean up, and the reports are still written,
- * with every incomplete test as "cannot run". */
+ * with every incomplete test as "cannot run" unless one of its runs has failed. */
 #include "chaos/search/suite.h"
 
 #include <dirent.h>
@@ -126,13 +126,15 @@ static bool take_run(void *context, struct child_result *result)
     if (faccessat(runner->suite->directory_fd, text_get(&report), F_OK, 0) == 0)
         run->report = memory_copy_text(text_get(&report));
     text_free(&report);
-    run->is_complete = !result->cancelled;
+    /* A failure stands, but an expected one does not show that the rest of the run was sound. */
+    bool has_failed = verdict_grade(&result->run, &planned->test->expected) == SUITE_FAIL;
+    run->is_complete = !result->cancelled || has_failed;
     run->took_ns = result->took_ns;
     run->result = result->run;
     run->result.seed = planned->seed; /* The result of a crashed run lacks it. */
     result->run = (struct run_result){0};
     runner->done += run->is_complete;
-    runner->failed += verdict_grade(&run->result, &planned->test->expected) == SUITE_FAIL;
+    runner->failed += has_failed;
     if (!options->quiet && !options->json && !run_is_brief(options) && run->is_complete)
         terminal_print_line(
             stderr, "[%zu/%zu] %s, seed %" PRIu64 ": %s%s", runner->done, runner->count,

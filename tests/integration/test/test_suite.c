@@ -234,10 +234,23 @@ static void a_signal_stops_real_runs_and_leaves_a_report(void **state)
         0, "CANNOT RUN\nthe suite was interrupted\nverdict: cannot run\nstatus 143");
 }
 
+static void a_signal_does_not_hide_a_failure(void **state)
+{
+    (void)state;
+    expect_script("experiment a.yaml\n"
+                  "sed -i \"s|^timeline:.*|timeline: [{at: 0s, split: n1 / n2}, "
+                  "{at: 1s, run: touch $PWD/ready}]|\" a.yaml\n"
+                  "sever test a.yaml --seeds 2 --jobs 1 --duration 1h --set expect=linearizable &\n"
+                  "until [ -e ready ]; do kill -0 $!; sleep 0.05; done\n"
+                  "kill -TERM $!; wait $! || echo status $?",
+                  0, "FAIL\nlinearizable: \nverdict: fail\nstatus 143");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_directory_gets_one_table_and_one_set_of_files),
+        cmocka_unit_test(a_signal_does_not_hide_a_failure),
         cmocka_unit_test(only_a_search_refuses_several_jobs_for_adopted_nodes),
         cmocka_unit_test(a_matrix_chooses_between_a_pass_and_a_listed_failure),
         cmocka_unit_test(only_a_real_failure_is_an_expected_one),
