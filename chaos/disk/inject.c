@@ -199,7 +199,7 @@ void disk_effect_format(const struct disk_effect *effect, enum disk_fault_kind k
     else if (!effect->file_count)
         append_count(out, "lost no data after writing ", effect->counters.written_bytes, "byte");
     if (effect->names)
-        append_count(out, "; the power loss undid ", effect->names, "name change");
+        append_count(out, "; the power loss undid the changes to ", effect->names, "name");
     if (effect->kept_names) {
         append_count(out, "; ", effect->kept_names, "unsynced name change");
         text_append(out, " survived");

@@ -1,6 +1,7 @@
 #include "chaos/report/power_losses.h"
 
 #include <inttypes.h>
+#include <stdio.h>
 #include <string.h>
 
 #include "chaos/disk/trace.h"
@@ -176,11 +177,32 @@ static double seconds_of(const json_t *object)
     return (double)time_of(object) / 1e9;
 }
 
+/* Counts the operations from this index on that would give the same line as this one. */
+static size_t count_alike(const json_t *operations, size_t from, const json_t *operation)
+{
+    size_t count = 0;
+    for (size_t i = from; i < json_array_size(operations); i++) {
+        const json_t *other = json_array_get(operations, i);
+        count += strcmp(string_of(other, "fate"), string_of(operation, "fate")) == 0 &&
+                 strcmp(string_of(other, "text"), string_of(operation, "text")) == 0;
+    }
+    return count;
+}
+
+static void append_line(const json_t *operation, size_t count, struct text *out)
+{
+    char times[40] = "";
+    if (count > 1)
+        snprintf(times, sizeof(times), " (%zu times)", count);
+    plain_append_line(out, "    %s: %s%s", string_of(operation, "fate"),
+                      string_of(operation, "text"), times);
+}
+
 /* Of equally suspicious operations, the latest comes first, because it usually refers to others. */
 bool power_loss_append_brief(const json_t *loss, struct text *out)
 {
     const json_t *operations = json_object_get(loss, "operations");
-    size_t count = 0;
+    size_t lines = 0, unlisted = 0;
     if (suspect_loss(loss) >= KEPT)
         return false;
     plain_append_line(out, "  The suspected power loss, on %s at %.3f s, did this:",
@@ -188,13 +210,16 @@ bool power_loss_append_brief(const json_t *loss, struct text *out)
     for (enum suspicion level = 0; level < HARMLESS; level++) {
         for (size_t i = json_array_size(operations); i-- > 0;) {
             const json_t *operation = json_array_get(operations, i);
-            if (suspect(operation) == level && count++ < BRIEF_MAX)
-                plain_append_line(out, "    %s: %s", string_of(operation, "fate"),
-                                  string_of(operation, "text"));
+            if (suspect(operation) != level || count_alike(operations, i + 1, operation))
+                continue;
+            if (lines++ < BRIEF_MAX)
+                append_line(operation, count_alike(operations, 0, operation), out);
+            else
+                unlisted += count_alike(operations, 0, operation);
         }
     }
-    if (count > BRIEF_MAX)
-        text_append(out, "    The report lists %zu more.\n", count - BRIEF_MAX);
+    if (unlisted)
+        text_append(out, "    The report lists %zu more.\n", unlisted);
     return true;
 }
 

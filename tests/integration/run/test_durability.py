@@ -138,7 +138,7 @@ timeline:
 '''
     done = run(write_experiment('atomicity_across_calls', faults), 'out', 'twin')
     assert "the fault came during a sync of the class 'new > .'" in done.stdout, done.stdout
-    assert 'the power loss undid 2 name changes' in done.stdout, done.stdout
+    assert 'the power loss undid the changes to 2 names' in done.stdout, done.stdout
     assert "failed; the fault came during a sync of the class 'n*'" in \
         Path('out/journal.json').read_text()
     assert "sync('new')" in Path('out/n1/log').read_text()

@@ -77,7 +77,7 @@ static void a_power_loss_reports_what_each_file_lost(void **state)
     fill(make(data, "new", DISK_REGULAR), 'b', 7, 0);
     inject(.kind = DISK_POWER_OFF);
     assert_effect(DISK_POWER_OFF, "lost 5000 bytes of data/wal, 7 bytes of data/new and 1 byte of "
-                                  "meta; the power loss undid 1 name change");
+                                  "meta; the power loss undid the changes to 1 name");
     assert_int_equal(log->size, 0);
     assert_null(disk_lookup(data, "new"));
     make_synced("safe", 9);

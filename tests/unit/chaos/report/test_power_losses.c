@@ -110,6 +110,25 @@ static void the_brief_form_begins_with_the_most_suspicious_operations(void **sta
     text_free(&text);
 }
 
+static void identical_operations_share_a_line(void **state)
+{
+    (void)state;
+    struct text text = {0};
+    json_t *loss = json_deep_copy(json_array_get(losses, 2));
+    json_t *operations = json_object_get(loss, "operations");
+    for (int i = 0; i < 3; i++) {
+        json_array_append(operations, json_array_get(operations, 5));
+        json_array_append(operations, json_array_get(operations, 3));
+    }
+    assert_true(power_loss_append_brief(loss, &text));
+    assert_non_null(strstr(text_get(&text), "lost)\n"
+                                            "    lost: rename a to b\\x1b (4 times)\n"
+                                            "    lost: write 8 bytes at offset 2 of db\n"));
+    assert_non_null(strstr(text_get(&text), "The report lists 4 more."));
+    json_decref(loss);
+    text_free(&text);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -117,6 +136,7 @@ int main(void)
         cmocka_unit_test(the_earliest_violation_after_a_loss_decides),
         cmocka_unit_test(a_loss_during_the_recovery_does_not_hide_a_worse_one),
         cmocka_unit_test(the_brief_form_begins_with_the_most_suspicious_operations),
+        cmocka_unit_test(identical_operations_share_a_line),
     };
     return cmocka_run_group_tests_name("power losses", tests, set_up, tear_down);
 }
