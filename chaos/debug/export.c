@@ -2,6 +2,7 @@
 
 #include <errno.h>
 #include <inttypes.h>
+#include <stdio.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -104,6 +105,17 @@ static bool has_image(const struct exporter *self)
     return experiment_image_of(&self->recording.context.experiment.cluster, self->node) != NULL;
 }
 
+static int move_removals(const struct exporter *self, const char *name)
+{
+    int fd = self->recording.context.directory_fd;
+    char from[32], to[32];
+    snprintf(from, sizeof(from), "%s/" EXPORT_REMOVED, name);
+    snprintf(to, sizeof(to), "%s-removed.txt", name);
+    if (renameat(fd, from, fd, to) < 0)
+        return error_set(self->error, -errno, "cannot create %s: %s", to, strerror(errno));
+    return 0;
+}
+
 static int copy_files(struct exporter *self, const char *name, const char *moment)
 {
     const struct run_context *context = &self->recording.context;
@@ -124,7 +136,9 @@ static int copy_files(struct exporter *self, const char *name, const char *momen
         terminal_print_wrapped("", "Replaying the run up to just %s that.", name);
     int code = debug_run(&session, self->abort_fd, self->error);
     text_free(&out);
-    return code > 0 ? error_set(self->error, -EIO, "the files were not exported") : code;
+    if (code > 0)
+        return error_set(self->error, -EIO, "the files were not exported");
+    return code == 0 && has_image(self) ? move_removals(self, name) : code;
 }
 
 static void describe_directories(const struct exporter *self, struct text *out)
@@ -136,10 +150,11 @@ static void describe_directories(const struct exporter *self, struct text *out)
     if (has_image(self))
         plain_append_line(out,
                           "The node ran the image %s. Both directories have only the files that "
-                          "it had\ncreated or changed, under their paths in the container. Mount a "
-                          "copy of the server's data\ndirectory into a container of that image. "
-                          "Add any data that the image or a mount had\n"
-                          "provided and that the node had not removed.",
+                          "it had\ncreated, changed or moved, under their paths in the container. "
+                          "To rebuild the server's\ndata directory, start with what the image or a "
+                          "mount had provided there, delete the paths\nin before-removed.txt or "
+                          "after-removed.txt, and copy the exported files over the rest.\nThen "
+                          "mount the result into a container of that image.",
                           experiment_image_of(cluster, self->node)->name);
     else
         text_append(out, "Start the server in a copy of either directory, because it may change "

@@ -9,6 +9,8 @@
 #include "chaos/debug/debug.h"
 
 #define EXPORT_COMMAND "__guest-export"
+/* For a node with an image, that command lists the removed paths in this file of its copy. */
+#define EXPORT_REMOVED ".sever-removed"
 
 /* Works like debug_run, for options that have `export_to`. */
 int export_run(const struct debug_options *options, int abort_fd, struct error *error);

@@ -18,6 +18,10 @@
 
 /* This subdirectory exists until the server has left all files in its working directory. */
 #define DISK_STORE ".sever-disk"
+/* A layered disk leaves the marks of overlayfs in forms that any file system accepts. A whiteout is
+ * a sticky FIFO, an opaque directory has the set-user-ID bit, and a renamed directory contains this
+ * link, whose target is its redirect. */
+#define DISK_REDIRECT ".sever-redirect"
 
 /* This ioctl, _IO('S', 0x59), syncs the whole file system. It works on any file or directory. */
 enum { DISK_IOCTL_SYNC = 0x5359 };

@@ -86,10 +86,17 @@ class Export(GuestTest):
         self.assertFalse((self.top / "none").exists())
 
     def test_an_image_gives_its_changed_files_under_their_paths(self):
-        oci.write(self.project / "layout", "app", oci.small())
-        script = ("test -e /data/log || { echo a >/data/log; sync; echo a >/etc/own; sync; "
+        seed = oci.Layer()
+        for name in "old/kept", "old/gone", "old/inner/deep", "old/away/far", "new/stale", "same":
+            seed.file(f"/data/{name}", name)
+        oci.write(self.project / "layout", "app", [*oci.small(), seed])
+        write(self.project / "mounted/first/file", "from the host")
+        script = ("test -e /data/log || { cd /data; mv old moved; rm moved/gone /opt/replaced/new; "
+                  "mv moved/away .; rm -r new; mkdir new; mv /mnt/first /mnt/second; "
+                  "echo a >/data/log; sync; echo a >/etc/own; sync; "
                   "(sleep 1; echo b >>/data/log) & }; exec httpd -f")
-        image = {"name": "oci:layout:app", "volumes": [{"path": "/data"}]}
+        image = {"name": "oci:layout:app",
+                 "volumes": [{"path": "/data"}, {"path": "/mnt", "copy": "mounted"}]}
         write(self.project / "test.yaml", json.dumps({
             "name": "test", "duration": "5s", "workload": {"command": ["sleep", "3"]},
             "cluster": {"nodes": 1, "image": image, "ports": {"client": 80},
@@ -102,5 +109,15 @@ class Export(GuestTest):
         for name, log in ("before", b"a\nb\n"), ("after", b"a\n"):
             files = contents(self.top / "files" / name)
             self.assertEqual((files["data/log"], files["etc/own"]), (log, b"a\n"))
+            self.assertEqual({path: files[path] for path in files
+                              if path.startswith(("data/", "mnt/"))},
+                             {"data/log": log, "data/moved/kept": b"old/kept",
+                              "data/moved/inner/deep": b"old/inner/deep",
+                              "data/away/far": b"old/away/far",
+                              "mnt/second/file": b"from the host"})
+            self.assertEqual(list((self.top / "files" / name).rglob(".sever-*")), [])
+            self.assertEqual(sorted((self.top / f"files/{name}-removed.txt").read_text().split()),
+                             ["/data/new", "/data/old", "/mnt/first", "/opt/replaced/new"])
+        self.assertTrue((self.top / "files/.sever-output").exists())
         self.assertRegex((self.top / "files/README.txt").read_text(),
                          "lost +write 2 bytes at offset 2 of data/log")

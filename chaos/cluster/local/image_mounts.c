@@ -284,6 +284,16 @@ static void create_stage(const struct node_image *image, const char *base)
     mount_base(image, base);
 }
 
+/* `sever debug --export` needs both layers after the overlay has gone
+ * (chaos/debug/export_files.c). */
+static void note_layers(const struct volume *volume, int lower, const char *upper)
+{
+    char path[PATH_MAX] = "";
+    if (readlinkat(descriptors, PATH("%d", lower), path, sizeof(path) - 1) > 0 &&
+        symlink(path, PATH("%s.lower", volume->view.data)) == 0)
+        (void)!symlink(upper, PATH("%s.upper", volume->view.data));
+}
+
 static void mount_volume(const struct node_image *image, const struct volume *volume,
                          const char *base)
 {
@@ -302,6 +312,8 @@ static void mount_volume(const struct node_image *image, const struct volume *vo
             lower, volume->layer.data, wanted->path, volume->view.data, &volume->hidden,
             .is_on_disk = volume->place == VOLUME_ON_DISK && image->has_disk,
             .has_redirects = image->has_redirects});
+        if (volume->place == VOLUME_ON_DISK)
+            note_layers(volume, lower, files);
         return;
     }
     bool is_new = create(files, volume->origin == VOLUME_FILE ? S_IFREG : S_IFDIR);

@@ -21,7 +21,6 @@
 #include "proxy/base/file_tree.h"
 #include "proxy/base/kernel.h"
 
-#define REDIRECT ".sever-redirect" /* This link holds the overlayfs redirect of its directory. */
 enum { OPEN_MAX = 256 };
 
 static struct {
@@ -198,7 +197,7 @@ static int import_redirect(struct disk_file *directory, const char *path)
 static bool export_redirect(const struct disk_file *directory, const char *parent)
 {
     struct text path = {0};
-    text_append(&path, "%s/" REDIRECT, parent);
+    text_append(&path, "%s/" DISK_REDIRECT, parent);
     bool is_done = symlink(directory->target, path.data) == 0 || !report("create", path.data);
     text_free(&path);
     return is_done;
@@ -219,7 +218,7 @@ static int import_name(struct disk *disk, struct disk_file *directory, const cha
     if (lstat(path.data, &status) ||
         ((!S_ISREG(status.st_mode) || status.st_nlink > 1) && !is_inside(path.data, 0)))
         return report("import", path.data);
-    if (disk->options.is_layered && strcmp(name, REDIRECT) == 0 && S_ISLNK(status.st_mode))
+    if (disk->options.is_layered && strcmp(name, DISK_REDIRECT) == 0 && S_ISLNK(status.st_mode))
         return import_redirect(directory, path.data);
     int64_t *number = hash_table_at(&numbers, (int64_t)status.st_ino, 0);
     if (*number && !S_ISDIR(status.st_mode) && status.st_nlink > 1) {
