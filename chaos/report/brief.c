@@ -52,6 +52,12 @@ static uint64_t seed_of(const json_t *cause, size_t index)
     return (uint64_t)json_integer_value(json_array_get(json_object_get(cause, "seeds"), index));
 }
 
+/* Returns whether the expectations of the reported seed show this cause. */
+static bool is_shown(const struct run_result *result, const json_t *cause)
+{
+    return seed_of(cause, 0) == result->seed && !json_object_get(cause, "later_crash");
+}
+
 static void append_seeds(const json_t *cause, struct text *out)
 {
     struct text seeds = {0};
@@ -82,7 +88,7 @@ static void append_shared_seeds(const struct run_result *result, enum verdict_ou
         return; /* The verdict names the only one. */
     for (size_t i = 0; i < json_array_size(causes); i++) {
         const json_t *cause = json_array_get(causes, i);
-        if (has_verdict(cause, outcome) && seed_of(cause, 0) == result->seed &&
+        if (has_verdict(cause, outcome) && is_shown(result, cause) &&
             (!name || strcmp(name, string_of(cause, "cause")) == 0))
             append_seeds(cause, out);
     }
@@ -95,7 +101,7 @@ static void append_other_causes(const struct run_result *result, enum verdict_ou
     const json_t *causes = causes_of(result->searched);
     for (size_t i = 0; i < json_array_size(causes); i++) {
         const json_t *cause = json_array_get(causes, i);
-        if (!has_verdict(cause, outcome) || seed_of(cause, 0) == result->seed ||
+        if (!has_verdict(cause, outcome) || is_shown(result, cause) ||
             (verdict_of_run(result) == VERDICT_FAIL &&
              check_cause_parse(string_of(cause, "kind")) == CAUSE_DRAWN_FAULTS))
             continue;

@@ -134,7 +134,7 @@ static void append_expectation(struct cases *cases, const struct result_expectat
     text_free(&body);
 }
 
-/* Unless a search passes, each cause that it found first in another seed gets a case. */
+/* Unless a search passes, each cause that the reported seed does not show gets a case. */
 static void append_other_causes(struct cases *cases)
 {
     const struct run_result *result = cases->result;
@@ -144,7 +144,8 @@ static void append_other_causes(struct cases *cases)
         json_int_t seed;
         if (json_unpack(json_array_get(causes, i), "{s:s, s:s, s:s, s:[I]}", "verdict", &verdict,
                         "cause", &cause, "summary", &summary, "seeds", &seed) < 0 ||
-            (uint64_t)seed == result->seed)
+            ((uint64_t)seed == result->seed &&
+             !json_object_get(json_array_get(causes, i), "later_crash")))
             continue;
         struct text name = {0};
         text_append(&name, "seed %lld: %s", seed, cause);

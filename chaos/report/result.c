@@ -3,6 +3,8 @@
 #include <string.h>
 
 #include "chaos/check/log_search.h"
+#include "chaos/check/violation.h"
+#include "chaos/experiment/expect/type.h"
 #include "chaos/experiment/type.h"
 #include "chaos/experiment/variables.h"
 #include "chaos/nemesis/cluster.h"
@@ -15,7 +17,11 @@
 #include "chaos/verdict/signature.h"
 #include "chaos/verdict/stalls.h"
 #include "proxy/base/array.h"
+#include "proxy/base/monotonic.h"
 #include "proxy/base/plain.h"
+
+/* A program may take this long to exit after one of its processes has crashed. */
+#define WIND_DOWN_NS (2 * NS_PER_S)
 
 static void append_counts(const struct report *report, struct text *out)
 {
@@ -233,6 +239,47 @@ static struct result_expectation describe_expectation(const struct report *repor
     return item;
 }
 
+/* Returns whether a process of the node crashed just before, and the node has not exited since. */
+static bool ends_earlier_crash(const struct check_timeline *timeline, size_t index)
+{
+    const struct check_crash *crash = &timeline->crashes[index], *earlier = NULL;
+    for (size_t i = 0; i < index; i++)
+        earlier = timeline->crashes[i].node == crash->node ? &timeline->crashes[i] : earlier;
+    for (size_t i = 0; earlier && i < timeline->count; i++) {
+        const struct check_period *period = &timeline->periods[i];
+        if (period->end_ns > earlier->at_ns && period->begin_ns < crash->at_ns &&
+            period->exit[crash->node] != CHECK_EXIT_NONE)
+            return false;
+    }
+    return earlier && crash->at_ns <= earlier->at_ns + WIND_DOWN_NS;
+}
+
+static void add_other_crashes(const struct report *report, const struct result_expectation *first,
+                              struct run_result *result)
+{
+    struct verdict_input input =
+        verdict_input_create(&report->experiment->cluster, &report->observed);
+    for (size_t i = 1; i < input.timeline.crash_count; i++) {
+        const struct check_crash *crash = &input.crashes[i];
+        if (ends_earlier_crash(&input.timeline, i))
+            continue;
+        struct check_result found = {0};
+        violation_set_crash(&(struct checker){.timeline = &input.timeline, .result = &found},
+                            crash);
+        struct result_expectation item = {.verdict = CHECK_FAIL,
+                                          .cause = CAUSE_VIOLATION,
+                                          .has_violation = true,
+                                          .violation =
+                                              describe_violation(report, &found.violation)};
+        text_append(&item.text, "%s", text_get(&first->text));
+        text_append(&item.summary, "%s crashed at %.2f s, after another crash: %s",
+                    found.violation.node,
+                    (double)(int64_t)(crash->at_ns - report->observed.start_ns) / 1e9, crash->what);
+        causes_add_crash(result, item);
+    }
+    verdict_input_free(&input);
+}
+
 static json_t *encode_baseline(const struct report *report, const struct check_baseline *baseline)
 {
     const struct experiment *experiment = report->experiment;
@@ -380,6 +427,10 @@ struct run_result report_result(const struct report *report)
     add_facts(report, &result);
     verdict_discount_broken(&result);
     verdict_blame_stalls(observed, &result);
+    for (size_t i = 0; result.crashes > 1 && i < result.expectation_count; i++)
+        if (result.expectations[i].subject == SUBJECT_CRASH &&
+            result.expectations[i].verdict == CHECK_FAIL)
+            add_other_crashes(report, &result.expectations[i], &result);
     describe_power_losses(report, &result);
     result.drawn = report_drawn_values(report->experiment, result.seed);
     return result;

@@ -82,7 +82,7 @@ static json_t *find_or_create_failure(json_t *causes, const struct run_result *r
                    ?: create_cause(causes, VERDICT_FAIL, kind, others, "");
     cause =
         create_cause(causes, VERDICT_FAIL, kind, text_get(&lead->text), text_get(&lead->summary));
-    causes_describe(lead, cause);
+    causes_describe(result, lead, cause);
     return cause;
 }
 
@@ -91,10 +91,8 @@ static bool add_failures(struct totals *totals, const struct run_result *result)
 {
     bool is_example = false;
     json_t *counted = json_array();
-    for (size_t i = 0; i < result->expectation_count; i++) {
-        const struct result_expectation *item = &result->expectations[i];
-        if (item->verdict != CHECK_FAIL || causes_find_lead(result, item) != item)
-            continue;
+    const struct result_expectation *item;
+    for (size_t i = 0; (item = causes_lead_at(result, i)); i++) {
         json_t *cause = find_or_create_failure(totals->distinct_causes, result, item);
         bool is_counted = false;
         for (size_t k = 0; k < json_array_size(counted); k++)

@@ -5,11 +5,14 @@
 
 #include "chaos/experiment/expect/type.h"
 #include "chaos/verdict/suspect.h"
+#include "proxy/base/array.h"
 #include "proxy/base/json_text.h"
 #include "proxy/base/monotonic.h"
 
 #define CRASH_NS                                                                                   \
     (2 * (int64_t)NS_PER_S) /* A program may take this long from a panic to its exit. */
+
+enum { OTHER_CRASHES_MAX = 8 };
 
 /* A violation can only be explained by one that is listed earlier, or by one of its own class. */
 enum harm { HARM_CRASH, HARM_SAFETY, HARM_LOG, HARM_LIVENESS };
@@ -71,21 +74,65 @@ static bool leads_better(const struct result_expectation *a, const struct result
         return is_anonymous(&b->violation);
     if (time_of(a) != time_of(b))
         return time_of(a) < time_of(b);
-    if ((a->subject == SUBJECT_CRASH) != (b->subject == SUBJECT_CRASH))
-        return a->subject == SUBJECT_CRASH;
-    return a < b;
+    return a->subject == SUBJECT_CRASH && b->subject != SUBJECT_CRASH;
+}
+
+/* Returns the failed expectations and then the other crashes in turn, and then NULL. Those crashes
+ * do not count once a control run has withdrawn their expectation's failure. */
+static const struct result_expectation *violation_at(const struct run_result *result, size_t index)
+{
+    for (size_t i = 0; i < result->expectation_count; i++)
+        if (result->expectations[i].verdict == CHECK_FAIL && index-- == 0)
+            return &result->expectations[i];
+    return index < result->other_crash_count &&
+                   run_result_find_failure(result, text_get(&result->other_crashes[index].text))
+               ? &result->other_crashes[index]
+               : NULL;
+}
+
+static bool is_other_crash(const struct run_result *result, const struct result_expectation *item)
+{
+    for (size_t i = 0; i < result->other_crash_count; i++)
+        if (item == &result->other_crashes[i])
+            return true;
+    return false;
+}
+
+void causes_add_crash(struct run_result *result, struct result_expectation crash)
+{
+    bool is_new = result->other_crash_count < OTHER_CRASHES_MAX;
+    const struct result_expectation *known;
+    for (size_t i = 0; is_new && (known = violation_at(result, i)); i++)
+        is_new = !is_alike(&known->violation, &crash.violation);
+    if (is_new) {
+        ARRAY_APPEND(result->other_crashes, result->other_crash_count, crash);
+        return;
+    }
+    text_free(&crash.text);
+    text_free(&crash.summary);
+    result_violation_free(&crash.violation);
 }
 
 const struct result_expectation *causes_find_lead(const struct run_result *result,
                                                   const struct result_expectation *item)
 {
-    const struct result_expectation *lead = item;
-    for (size_t i = 0; i < result->expectation_count; i++) {
-        const struct result_expectation *other = &result->expectations[i];
-        if (other->verdict == CHECK_FAIL && explains(other, item) && leads_better(other, lead))
+    const struct result_expectation *lead = NULL, *other;
+    for (size_t i = 0; (other = violation_at(result, i)); i++) {
+        bool may_lead = !is_other_crash(result, other) || classify(item) == HARM_LOG;
+        if ((other == item || (may_lead && explains(other, item))) &&
+            (!lead || leads_better(other, lead)))
             lead = other;
     }
-    return lead;
+    return lead ?: item;
+}
+
+const struct result_expectation *causes_lead_at(const struct run_result *result, size_t index)
+{
+    const struct result_expectation *item;
+    for (size_t i = 0; (item = violation_at(result, i)); i++)
+        if (causes_find_lead(result, item) == item && index-- == 0)
+            return item;
+    return NULL;
 }
 
 const struct result_expectation *causes_find_first(const struct run_result *result)
@@ -102,16 +149,13 @@ const struct result_expectation *causes_find_first(const struct run_result *resu
 
 /* ---- the causes of a search ------------------------------------------------------------------ */
 
-void causes_describe(const struct result_expectation *lead, json_t *cause)
+void causes_describe(const struct run_result *result, const struct result_expectation *lead,
+                     json_t *cause)
 {
+    if (is_other_crash(result, lead))
+        json_object_set_new(cause, "later_crash", json_true());
     json_object_set_new(cause, "class", json_string(harm_names[classify(lead)]));
     json_object_set_new(cause, "violation", result_violation_encode(&lead->violation));
-}
-
-static bool is_led_by(const struct run_result *result, const struct result_expectation *item,
-                      const struct result_expectation *lead)
-{
-    return item->verdict == CHECK_FAIL && causes_find_lead(result, item) == lead;
 }
 
 void causes_count_expectations(const struct run_result *result,
@@ -120,9 +164,10 @@ void causes_count_expectations(const struct run_result *result,
     if (!json_object_get(cause, "expectations"))
         json_object_set_new(cause, "expectations", json_object());
     json_t *counts = json_object_get(cause, "expectations");
-    for (size_t i = 0; i < result->expectation_count; i++) {
-        const char *text = text_get(&result->expectations[i].text);
-        if (is_led_by(result, &result->expectations[i], lead))
+    const struct result_expectation *item;
+    for (size_t i = 0; (item = violation_at(result, i)); i++) {
+        const char *text = text_get(&item->text);
+        if (causes_find_lead(result, item) == lead)
             json_object_set_new(
                 counts, text, json_integer(json_integer_value(json_object_get(counts, text)) + 1));
     }
@@ -131,12 +176,11 @@ void causes_count_expectations(const struct run_result *result,
 static bool shares_expectation(const json_t *cause, const struct run_result *result,
                                const struct result_expectation *lead)
 {
-    for (size_t i = 0; i < result->expectation_count; i++) {
-        const struct result_expectation *item = &result->expectations[i];
-        if (is_led_by(result, item, lead) && classify(item) == classify(lead) &&
+    const struct result_expectation *item;
+    for (size_t i = 0; (item = violation_at(result, i)); i++)
+        if (causes_find_lead(result, item) == lead && classify(item) == classify(lead) &&
             json_object_get(json_object_get(cause, "expectations"), text_get(&item->text)))
             return true;
-    }
     return false;
 }
 
@@ -167,10 +211,9 @@ json_t *causes_find_known(const json_t *known, const struct run_result *result,
 
 bool causes_are_known(const json_t *known, const struct run_result *result)
 {
-    for (size_t i = 0; i < result->expectation_count; i++) {
-        const struct result_expectation *item = &result->expectations[i];
-        if (is_led_by(result, item, item) && !causes_find_known(known, result, item))
+    const struct result_expectation *lead;
+    for (size_t i = 0; (lead = causes_lead_at(result, i)); i++)
+        if (!causes_find_known(known, result, lead))
             return false;
-    }
     return causes_find_first(result) != NULL;
 }

@@ -219,9 +219,15 @@ static json_t *encode_details(const struct run_result *result)
     for (size_t i = 0; i < result->suspect_count; i++)
         json_array_append_new(suspects,
                               encode_fields(suspect_fields, &result->suspects[i], json_object()));
-    return encode_fields(
-        detail_fields, result,
-        json_pack("{s:o, s:o}", "expectations", expectations, "suspects", suspects));
+    json_t *crashes = result->other_crash_count ? json_array() : NULL;
+    for (size_t i = 0; i < result->other_crash_count; i++) {
+        const struct result_expectation *crash = &result->other_crashes[i];
+        json_array_append_new(crashes, encode_fields(expectation_fields, crash,
+                                                     result_violation_encode(&crash->violation)));
+    }
+    return encode_fields(detail_fields, result,
+                         json_pack("{s:o, s:o, s:o*}", "expectations", expectations, "suspects",
+                                   suspects, "other_crashes", crashes));
 }
 
 static json_t *encode_violation(const struct run_result *result,
@@ -293,6 +299,16 @@ static void decode_fields(const struct field *field, const json_t *object, void 
     }
 }
 
+static void decode_crashes(const json_t *list, struct run_result *result)
+{
+    for (size_t i = 0; i < json_array_size(list); i++) {
+        struct result_expectation crash = {.verdict = CHECK_FAIL, .has_violation = true};
+        decode_fields(expectation_fields, json_array_get(list, i), &crash);
+        decode_fields(violation_fields, json_array_get(list, i), &crash);
+        ARRAY_APPEND(result->other_crashes, result->other_crash_count, crash);
+    }
+}
+
 struct run_result run_result_decode(const json_t *object)
 {
     const json_t *list = json_object_get(object, "expectations");
@@ -304,6 +320,7 @@ struct run_result run_result_decode(const json_t *object)
     const json_t *details = json_object_get(object, "details");
     const json_t *suspects = json_object_get(details, "suspects");
     decode_fields(detail_fields, details, &result);
+    decode_crashes(json_object_get(details, "other_crashes"), &result);
     for (size_t i = 0; i < json_array_size(suspects); i++) {
         ARRAY_APPEND(result.suspects, result.suspect_count, (struct test_suspect){0});
         decode_fields(suspect_fields, json_array_get(suspects, i), &result.suspects[i]);
@@ -346,18 +363,25 @@ static void copy_fields(const struct field *field, void *owner)
     }
 }
 
+static struct result_expectation *copy_expectations(const struct result_expectation *items,
+                                                    size_t count)
+{
+    struct result_expectation *copies = memory_allocate_zeroed(count + 1, sizeof(*copies));
+    for (size_t i = 0; i < count; i++) {
+        copies[i] = items[i];
+        copy_fields(expectation_fields, &copies[i]);
+        copy_fields(expectation_detail_fields, &copies[i]);
+        copy_fields(evidence_fields, &copies[i]);
+        copy_fields(violation_fields, &copies[i]);
+    }
+    return copies;
+}
+
 struct run_result run_result_copy(const struct run_result *result)
 {
     struct run_result copy = *result;
-    copy.expectations =
-        memory_allocate_zeroed(copy.expectation_count + 1, sizeof(*copy.expectations));
-    for (size_t i = 0; i < copy.expectation_count; i++) {
-        copy.expectations[i] = result->expectations[i];
-        copy_fields(expectation_fields, &copy.expectations[i]);
-        copy_fields(expectation_detail_fields, &copy.expectations[i]);
-        copy_fields(evidence_fields, &copy.expectations[i]);
-        copy_fields(violation_fields, &copy.expectations[i]);
-    }
+    copy.expectations = copy_expectations(result->expectations, result->expectation_count);
+    copy.other_crashes = copy_expectations(result->other_crashes, result->other_crash_count);
     copy.suspects = NULL;
     copy.suspect_count = 0;
     for (size_t i = 0; i < result->suspect_count; i++) {
@@ -395,15 +419,21 @@ void result_violation_free(struct result_violation *violation)
     *violation = (struct result_violation){0};
 }
 
+static void free_expectations(struct result_expectation *items, size_t count)
+{
+    for (size_t i = 0; i < count; i++) {
+        free_fields(expectation_fields, &items[i]);
+        free_fields(expectation_detail_fields, &items[i]);
+        free_fields(evidence_fields, &items[i]);
+        free_fields(violation_fields, &items[i]);
+    }
+    free(items);
+}
+
 void run_result_free(struct run_result *result)
 {
-    for (size_t i = 0; i < result->expectation_count; i++) {
-        free_fields(expectation_fields, &result->expectations[i]);
-        free_fields(expectation_detail_fields, &result->expectations[i]);
-        free_fields(evidence_fields, &result->expectations[i]);
-        free_fields(violation_fields, &result->expectations[i]);
-    }
-    free(result->expectations);
+    free_expectations(result->expectations, result->expectation_count);
+    free_expectations(result->other_crashes, result->other_crash_count);
     for (size_t i = 0; i < result->suspect_count; i++)
         free_fields(suspect_fields, &result->suspects[i]);
     free(result->suspects);

@@ -61,6 +61,10 @@ struct run_result {
     bool is_model, is_virtual;
     struct result_expectation *expectations;
     size_t expectation_count;
+    /* An expectation shows only one crash. These differ from all that are shown, and from each
+     * other. Each is a failure of `no node crashes`, with only a summary and a violation. */
+    struct result_expectation *other_crashes;
+    size_t other_crash_count;
     struct text run_error;         /* It says why the run shows nothing. */
     struct text run_error_summary; /* If the error quotes a log, this is the error alone. */
     enum check_cause run_error_cause;

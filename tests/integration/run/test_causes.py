@@ -57,6 +57,24 @@ def test_a_search_lists_three_planted_bugs_as_three_causes():
     assert screen.count('also fails: serves again') == 2
 
 
+def test_a_crash_does_not_hide_a_different_one_in_the_same_seed():
+    """n1 and n3 have the same bug, and n2 has another."""
+    script = ('case {name} in n2) bug=indexed;; *) bug=paged;; esac; '
+              f'exec {sys.executable} -S {STORE} $bug {{name}}')
+    write('', timeline=[{'at': '600ms', 'kill': 'all', 'for': '100ms'}], audit={'within': '1s'},
+          expect=['no node crashes', 'serves again'])
+    experiment = json.loads(Path('test.yaml').read_text())
+    experiment['cluster'] |= {'nodes': 3, 'command': ['sh', '-c', script]}
+    experiment['workload']['clients'] = 3
+    Path('test.yaml').write_text(json.dumps(experiment))
+    screen = on_terminal('sever run test.yaml --search 1 --keep-going --out out', FAIL)
+    assert len(re.findall('^FAIL', screen, re.MULTILINE)) == 2, screen
+    searched = sever(FAIL, 'report out --parts 1 --json --out merged')['searched']
+    messages = [cause['violation']['message'] for cause in failures_of(searched['distinct_causes'])]
+    assert sorted('is torn' in message for message in messages) == [False, True], messages
+    assert 'the index lacks' in Path('out/junit.xml').read_text()
+
+
 def test_an_unexpected_response_is_kept_within_a_limit_and_without_secrets():
     client = {'add': {'get': URL + '{value}'}, 'final': {'get': URL + '?{env.TOKEN}'}}
     write('chatty', client, timeline=[{'at': '600ms', 'pause': 'n1', 'for': '100ms'}],

@@ -77,7 +77,7 @@ static json_t *learn(const char *script)
 {
     struct run_result result = fail_with(script);
     json_t *cause = json_object();
-    causes_describe(causes_find_first(&result), cause);
+    causes_describe(&result, causes_find_first(&result), cause);
     causes_count_expectations(&result, causes_find_first(&result), cause);
     run_result_free(&result);
     return json_pack("[o]", cause);
@@ -100,6 +100,42 @@ static void a_cause_is_known_by_its_kind_status_and_signature(void **state)
         run_result_free(&result);
         json_decref(known);
     }
+}
+
+static void add_crashes(struct run_result *result, const char *script)
+{
+    struct run_result later = fail_with(script);
+    for (size_t i = 0; i < later.expectation_count; i++) {
+        later.expectations[i].violation.time_ns += 4 * (int64_t)NS_PER_S;
+        causes_add_crash(result, later.expectations[i]);
+    }
+    later.expectation_count = 0;
+    run_result_free(&later);
+}
+
+static void a_different_crash_in_the_same_run_is_another_cause(void **state)
+{
+    (void)state;
+    json_t *known = learn("a");
+    struct run_result first = fail_with("asrp");
+    add_crashes(&first, "abb");
+    json_t *object = run_result_encode(&first);
+    struct run_result result = run_result_decode(object);
+    const struct result_expectation *second = causes_lead_at(&result, 1);
+    assert_ptr_equal(causes_lead_at(&result, 0), result.expectations);
+    assert_string_equal(text_get(&second->violation.signature), "empty");
+    assert_null(causes_lead_at(&result, 2));
+    assert_ptr_equal(causes_find_lead(&result, &result.expectations[1]), result.expectations);
+    assert_ptr_equal(causes_find_lead(&result, &result.expectations[3]), second);
+    assert_false(causes_are_known(known, &result));
+    /* A control run can show that the node is a job, which may exit. */
+    for (size_t i = 0; i < result.expectation_count; i++)
+        result.expectations[i].verdict = CHECK_UNKNOWN;
+    assert_null(causes_lead_at(&result, 0));
+    run_result_free(&first);
+    run_result_free(&result);
+    json_decref(object);
+    json_decref(known);
 }
 
 static void a_seed_of_an_earlier_release_joins_the_cause_of_its_expectation(void **state)
@@ -153,6 +189,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(each_violation_follows_from_the_one_that_explains_it),
         cmocka_unit_test(a_cause_is_known_by_its_kind_status_and_signature),
+        cmocka_unit_test(a_different_crash_in_the_same_run_is_another_cause),
         cmocka_unit_test(a_seed_of_an_earlier_release_joins_the_cause_of_its_expectation),
         cmocka_unit_test(only_a_new_cause_is_run_a_second_time),
         cmocka_unit_test(a_failure_that_a_control_run_may_confirm_keeps_its_time_and_node),
