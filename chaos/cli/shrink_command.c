@@ -17,7 +17,7 @@ struct options {
 
 #define AT(member) OPTION_FIELD(struct options, member)
 static const struct option_row rows[] = {
-    {"--expect", "TEXT", "keep this expectation failing, instead of the first one that failed",
+    {"--expect", "TEXT", "keep this expectation failing, instead of that of the earliest cause",
      option_read_nonempty, AT(setup.expectation)},
     {"--time", "DURATION", "end after this time (default 10m for real processes)",
      option_read_duration, AT(setup.time_ns), .minimum = NS_PER_S, .maximum = 86400 * NS_PER_S},

@@ -12,6 +12,7 @@
 #include "chaos/run/images.h"
 #include "chaos/run/project.h"
 #include "chaos/terminal/terminal.h"
+#include "chaos/verdict/causes.h"
 #include "chaos/verdict/input.h"
 #include "chaos/verdict/result.h"
 #include "proxy/base/array.h"
@@ -209,7 +210,8 @@ int failed_run_read(const char *directory, const char *expectation, struct faile
     const json_t *verdict = json_object_get(journal, "verdict");
     const json_t *words = json_object_get(json_object_get(journal, "experiment"), "arguments");
     struct run_result result = run_result_decode(verdict);
-    const struct result_expectation *failed = run_result_find_failure(&result, expectation);
+    const struct result_expectation *failed =
+        expectation ? run_result_find_failure(&result, expectation) : causes_find_first(&result);
     run->options.mode = result.is_model     ? CLUSTER_MODE_SIMULATED
                         : result.is_virtual ? CLUSTER_MODE_VIRTUAL
                                             : CLUSTER_MODE_REAL;

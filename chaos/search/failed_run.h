@@ -24,8 +24,8 @@ struct failed_run {
     struct suspect_clues clues;
 };
 
-/* `expectation` must have failed in the run. NULL selects the first one that did. The caller frees
- * *run, also after an error. */
+/* `expectation` must have failed in the run. NULL selects the lead of the earliest cause. The
+ * caller frees *run, also after an error. */
 int failed_run_read(const char *directory, const char *expectation, struct failed_run *run,
                     struct error *error);
 void failed_run_free(struct failed_run *run);

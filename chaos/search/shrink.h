@@ -9,7 +9,7 @@
 
 struct shrink_setup {
     const char *directory;
-    const char *expectation; /* NULL selects the first one that failed. */
+    const char *expectation; /* NULL selects the lead of the earliest cause. */
     uint64_t time_ns;        /* 0 selects the default. */
     unsigned jobs;           /* 0 selects the default. */
     bool quiet;              /* suppresses the progress lines */

@@ -37,6 +37,14 @@ def test_one_bug_cannot_be_traded_for_another():
     assert 'different_failure' not in sever(FAIL, 'sim second/shrunk.yaml --json')
 
 
+def test_the_default_expectation_leads_its_cause():
+    write_experiment('availability at least 100%', 'leader steps down within 3s')
+    first = sever(FAIL, 'sim test.yaml --json --out first -- --bug no-check-quorum')
+    lead = 'leader steps down within 3s'
+    assert first['expectations'][0]['violation']['follows_from'] == lead, first
+    assert sever(PASS, 'shrink first --json')['expectation'] == lead
+
+
 def test_one_expectation_has_to_be_tested():
     write_experiment('if tested, linearizable')
     assert 'could pass without testing anything' in sever(CANNOT_RUN, 'sim test.yaml')
