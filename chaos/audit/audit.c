@@ -11,6 +11,7 @@
 #define LONGEST_PAUSE_NS NS_PER_S
 #define REQUEST_NS (10 * NS_PER_S) /* A node may have to load its data first. */
 #define BRIEF_NS NS_PER_S
+#define AFTER_CRASH_NS (10 * NS_PER_S)
 
 uint64_t audit_now_ns(const struct audit *audit)
 {
@@ -58,6 +59,19 @@ bool audit_send(struct audit *audit, size_t node, struct workload_request *reque
     return true;
 }
 
+/* A node that has crashed and stays down has failed the run, and excuses an outage. Only the data
+ * of the others is still worth waiting for. Their time counts from the last fault, because the wait
+ * for the end of a restart loop may have given them all of it. */
+static uint64_t limit_after_crash_ns(const struct audit *audit)
+{
+    uint64_t began_ns = audit->findings->began_ns;
+    uint64_t ready_ns =
+        (audit->faults_end_ns ?: began_ns) + audit->experiment->cluster.ready_within_ns;
+    if (!experiment_workload_has_clients(&audit->experiment->workload))
+        return BRIEF_NS;
+    return ready_ns > began_ns + AFTER_CRASH_NS ? ready_ns - began_ns : AFTER_CRASH_NS;
+}
+
 /* Sets the audit's deadline. A cluster that is not required to serve gets little time, unless a set
  * or a queue needs its final read, without which there is no verdict. */
 static void set_deadline(struct audit *audit)
@@ -67,6 +81,8 @@ static void set_deadline(struct audit *audit)
     if (audit->running && (workload_type_of(experiment->workload.kind)->reads_final ||
                            audit->findings->service_is_expected))
         limit_ns = experiment->cluster.ready_within_ns;
+    if (audit->crashed && limit_after_crash_ns(audit) < limit_ns)
+        limit_ns = limit_after_crash_ns(audit);
     if ((audit->down || !audit->has_served) && limit_ns < within_ns)
         within_ns = limit_ns;
     audit->deadline_ns = audit->findings->began_ns + within_ns;
@@ -109,11 +125,22 @@ void audit_report_outage(struct audit *audit, const char *reason)
     findings->service = is_excused          ? CHECK_SERVICE_NODES_DOWN
                         : audit->has_served ? CHECK_SERVICE_LOST
                                             : CHECK_SERVICE_NEVER;
-    snprintf(findings->outage, sizeof(findings->outage), "%.1f s after the %s, %s",
+    struct text excuse = {0};
+    if (is_excused) {
+        node_set nodes = audit->crashed ?: audit->down;
+        audit_append_names(audit, nodes, &excuse);
+        text_append(&excuse, " %s down, and ",
+                    audit->crashed              ? "crashed and stayed"
+                    : node_set_count(nodes) > 1 ? "were left"
+                                                : "was left");
+    }
+    snprintf(findings->outage, sizeof(findings->outage), "%s%.1f s after the %s, %s",
+             text_get(&excuse),
              (double)(audit_now_ns(audit) - (audit->faults_end_ns ?: findings->began_ns)) /
                  (double)NS_PER_S,
              audit->faults_end_ns ? "last fault" : "load",
              audit->running ? reason : "no node was running");
+    text_free(&excuse);
 }
 
 static void study_periods(struct audit *audit)

@@ -23,8 +23,7 @@ void checker_serves_again(struct checker *checker)
                                              : "; 'audit: {within: DURATION}' sets the time limit");
         break;
     case CHECK_SERVICE_NODES_DOWN:
-        checker_untested(checker, CAUSE_DRAWN_FAULTS, "nodes were left down, and %s",
-                         audit->outage);
+        checker_untested(checker, CAUSE_DRAWN_FAULTS, "%s", audit->outage);
         break;
     case CHECK_SERVICE_NEVER:
         checker->result->doubts_client = true;

@@ -138,7 +138,11 @@ int load_audit(struct load *load, const struct driver_setup *setup, struct nemes
                                 .baseline = &load->baseline};
     direct_end_abandoned(setup, periods->items[periods->count - 1].alive);
     int code = audit_run(&audit, &load->audit, error);
+    /* The time that a restart loop took to end has already passed for the other nodes too. */
+    node_set crashed;
+    nemesis_find_late_exits(nemesis, &crashed);
+    uint64_t from_ns = crashed ? periods->items[periods->count - 1].end_ns : access.began_ns;
     return code
-               ?: nemesis_await_late_restarts(
-                      nemesis, access.began_ns + load->experiment->audit.within_ns, error);
+               ?: nemesis_await_late_restarts(nemesis, from_ns + load->experiment->audit.within_ns,
+                                              error);
 }

@@ -24,12 +24,16 @@ enum { NODES = 3, WRITES = 6, N1 = 1, N2 = 2, N3 = 4, ALL = 7, NEVER = 9999 };
 #define LOCK(options) WORKLOAD("lock" options) "expect: [serves again]\n"
 #define PROBE(nodes) "probes: {up: {shell: check, nodes: [" nodes "]}}\n"
 #define REPLICATED "audit: {replicated: true, within: 20s, catch_up: 5s}\n"
+#define PATIENT "audit: {within: 100s}\n"
 
 struct scenario {
     const char *name, *text;
     node_set lagging, silent, garbled, down, starting, also_leading;
     node_set readable, probed; /* the baseline that was measured before the load */
     node_set read_only;
+    node_set crashed; /* A restart loop of these nodes ended between the load and the audit. */
+    unsigned ready_s,
+        longest_s;     /* These are the limit of `ready`, and the most that the audit takes. */
     const char *error; /* Silent nodes return this. */
     bool is_leaderless;
     int lag;                /* A lagging node lacks this many writes at first, */
@@ -59,6 +63,13 @@ static struct scenario scenarios[] = {
     {"node left down", SERVES REPLICATED, .down = N2, .silent = N2, .silent_s = NEVER},
     {"majority left down", SERVES, .down = N2 | N3, .silent = ALL, .silent_s = NEVER,
      .outage = "of n1"},
+    {"majority left down on purpose", SERVES, .down = N2 | N3, .silent = ALL, .silent_s = NEVER,
+     .outage = "n2,n3 were left down, and"},
+    {"restart loop without a workload", "workload: {}\nexpect: [serves again]\n" PATIENT,
+     .crashed = N2, .silent = ALL, .ready_s = 90, .longest_s = 1,
+     .outage = "n2 crashed and stayed down, and"},
+    {"restart loop beside unreadable data", SERVES PATIENT, .crashed = N2, .silent = ALL,
+     .silent_s = NEVER, .ready_s = 15, .longest_s = 10, .outage = "n2 crashed and stayed down"},
     {"node that served reads before", SERVES, .readable = ALL, .silent = N3, .silent_s = NEVER,
      .warning = "of n3", .outage = "n3 had served reads"},
     {"node that never served", SERVES, .readable = N1 | N2, .silent = N3, .silent_s = NEVER},
@@ -139,9 +150,7 @@ static int wait_until(void *context, uint64_t until_ns, const char *reason)
 
 static node_set find_exits(void *context, node_set *crashed)
 {
-    *crashed = 0;
-    (void)context;
-    return 0;
+    return *crashed = ((struct model *)context)->scenario->crashed;
 }
 
 static int find_leaders(void *context, node_set nodes, node_set *leaders, struct error *error)
@@ -265,7 +274,7 @@ static void audit_scenario(void **state)
     memset(period.membership, CHECK_MEMBER, NODES);
     if (parse(scenario->text, &experiment, &error) < 0)
         fail_msg("%s", error.message);
-    experiment.cluster.ready_within_ns = END_NS;
+    experiment.cluster.ready_within_ns = scenario->ready_s ? scenario->ready_s * NS_PER_S : END_NS;
     record_writes(&history, experiment.workload.kind);
     history_add(&probes, &(struct history_operation){.key = "up", .node = "n3"});
     struct check_period periods[] = {period, period, period};
@@ -279,8 +288,11 @@ static void audit_scenario(void **state)
     assert_finding(findings.violation, scenario->violation);
     assert_finding(findings.warning, scenario->warning);
     assert_finding(findings.outage, scenario->outage);
-    assert_int_equal(findings.service == CHECK_SERVICE_LOST,
-                     scenario->outage && !scenario->down && !scenario->cannot_release);
+    assert_int_equal(findings.service == CHECK_SERVICE_LOST, scenario->outage && !scenario->down &&
+                                                                 !scenario->crashed &&
+                                                                 !scenario->cannot_release);
+    if (scenario->longest_s)
+        assert_compare(model.elapsed_ns, <=, scenario->longest_s * NS_PER_S);
     assert_int_equal(history.final.count, scenario->final_count);
     assert_compare(model.elapsed_ns, <=,
                    experiment.audit.within_ns + experiment.audit.catch_up_ns +
