@@ -1,1 +1,2 @@
 $(eval $(call module,chaos/image,proxy/base chaos/process,jansson libarchive zlib))
+$(eval $(call tests,unit,chaos/image,chaos/image,))
