@@ -5,6 +5,7 @@
 #include "chaos/experiment/write.h"
 #include "chaos/run/guest/virtual_record.h"
 #include "proxy/base/array.h"
+#include "proxy/base/units.h"
 
 static int write_timeline(const struct failed_run *run, const struct candidate *candidate,
                           struct text *out, struct error *error)
@@ -49,12 +50,25 @@ static struct experiment_recording mark_omissions(const struct experiment *whole
     return recording;
 }
 
+/* Another `duration` would change the random faults and the history, so a branch has to keep it. */
+static void explain_duration(const struct candidate *candidate, struct text *out)
+{
+    char duration[UNITS_TEXT_MAX];
+    if (candidate->whole && candidate->experiment->duration_ns < candidate->whole->duration_ns)
+        text_append(out,
+                    "# This run ends after %s, as `virtual.steps` says. The longer `duration` is "
+                    "the original's,\n# which is needed to repeat its history up to the first "
+                    "omitted step.\n",
+                    units_format_duration(candidate->experiment->duration_ns, duration));
+}
+
 int candidate_write(const struct failed_run *run, const struct candidate *candidate,
                     struct text *out, struct error *error)
 {
     struct experiment_recording steps = {0};
     struct experiment exact = run->exact;
     exact.failure = candidate->failure;
+    explain_duration(candidate, out);
     int code = candidate->whole ? experiment_write_exact(&run->exact_text, &exact, out, error)
                                 : write_timeline(run, candidate, out, error);
     if (candidate->whole)
