@@ -51,6 +51,11 @@ void document_free(struct document *document);
 struct document_node *document_add(struct document *document, enum document_kind kind);
 void document_append(struct document_node *parent, struct document_node *node);
 
+/* Works like document_add. An error about the new value names the same location as one about
+ * `place`. */
+struct document_node *document_add_at(struct document *document, enum document_kind kind,
+                                      const struct document_node *place);
+
 /* Returns the value of `key`, or NULL if it is missing or `map` is not a map. */
 const struct document_node *document_get(const struct document_node *map, const char *key);
 

@@ -14,6 +14,17 @@ struct document_node *document_add(struct document *document, enum document_kind
     return node;
 }
 
+struct document_node *document_add_at(struct document *document, enum document_kind kind,
+                                      const struct document_node *place)
+{
+    struct document_node *node = document_add(document, kind);
+    node->file = place->file;
+    node->service = place->service;
+    node->line = place->line;
+    node->column = place->column;
+    return node;
+}
+
 void document_append(struct document_node *parent, struct document_node *node)
 {
     ARRAY_APPEND(parent->items, parent->count, node);

@@ -299,10 +299,8 @@ static int read_trigger(const struct reader *reader, const struct document_node 
 
 static void append_word(struct document *document, struct document_node *parent, const char *text)
 {
-    struct document_node *word = document_add(document, DOCUMENT_SCALAR);
+    struct document_node *word = document_add_at(document, DOCUMENT_SCALAR, parent);
     word->text = memory_copy_text(text);
-    word->line = parent->line;
-    word->column = parent->column;
     document_append(parent, word);
 }
 
@@ -311,10 +309,10 @@ static int read_command(const struct reader *reader, struct document_node *value
                         struct experiment_step *step)
 {
     struct document scratch = {0};
-    struct document_node *map = document_add(&scratch, DOCUMENT_MAP);
+    struct document_node *map = document_add_at(&scratch, DOCUMENT_MAP, value);
     step->action = EXPERIMENT_RUN;
-    step->line = map->line = value->line;
-    step->column = map->column = value->column;
+    step->line = value->line;
+    step->column = value->column;
     step->text = memory_copy_text(step->name);
     for (size_t i = 0; value->kind == DOCUMENT_MAP && i < value->count; i++)
         document_append(map, value->items[i]);

@@ -7,15 +7,6 @@
 #include "chaos/experiment/step/words.h"
 #include "proxy/base/units.h"
 
-struct document_node *shorthand_add_like(struct document *scratch, enum document_kind kind,
-                                         const struct document_node *original)
-{
-    struct document_node *node = document_add(scratch, kind);
-    node->line = original->line;
-    node->column = original->column;
-    return node;
-}
-
 /* ---- a command as one string ----------------------------------------------------------------- */
 
 /* Appends the argument at *at to `word` and advances *at. Returns 0, or the character that can't be
@@ -76,11 +67,11 @@ static int split(const struct reader *reader, const struct document_node **node,
 {
     const struct document_node *command = *node;
     const char *at = skip_spaces(command->text);
-    struct document_node *list = shorthand_add_like(scratch, DOCUMENT_LIST, command);
+    struct document_node *list = document_add_at(scratch, DOCUMENT_LIST, command);
     for (; at[strspn(at, " \t\n")]; at = skip_spaces(at)) {
         struct text word = {0};
         char found = *at == '\n' ? '\n' : read_argument(&at, is_command, &word);
-        struct document_node *argument = shorthand_add_like(scratch, DOCUMENT_SCALAR, command);
+        struct document_node *argument = document_add_at(scratch, DOCUMENT_SCALAR, command);
         argument->text = memory_copy_text(text_get(&word));
         text_free(&word);
         if (found)
@@ -146,7 +137,7 @@ const struct document_node *shorthand_join_groups(const struct reader *reader,
 {
     if (step->kind != DOCUMENT_MAP)
         return step;
-    struct document_node *joined = shorthand_add_like(scratch, DOCUMENT_MAP, step);
+    struct document_node *joined = document_add_at(scratch, DOCUMENT_MAP, step);
     for (size_t i = 0; i < step->count;) {
         struct document_node *key = step->items[i], *value = step->items[i + 1];
         bool has_groups = takes_nodes(key->text);
@@ -156,7 +147,7 @@ const struct document_node *shorthand_join_groups(const struct reader *reader,
              i += 2)
             text_append(&text, "%s,%s", text.length ? "" : value->text, step->items[i]->text);
         if (text.length) {
-            value = shorthand_add_like(scratch, DOCUMENT_SCALAR, value);
+            value = document_add_at(scratch, DOCUMENT_SCALAR, value);
             value->text = text.data;
         }
         document_append(joined, key);

@@ -16,10 +16,6 @@ int shorthand_split_command(const struct reader *reader, const struct document_n
 int shorthand_split_words(const struct reader *reader, const struct document_node **node,
                           struct document *scratch);
 
-/* Adds a value to `scratch` that has the position of `original`. */
-struct document_node *shorthand_add_like(struct document *scratch, enum document_kind kind,
-                                         const struct document_node *original);
-
 /* Returns true if the key at map->items[index] looks like the rest of the previous value, which an
  * unquoted comma has ended. YAML reads {a: x,y} as {a: x, y: null}. */
 bool shorthand_follows_comma(const struct document_node *map, size_t index);

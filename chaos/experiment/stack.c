@@ -58,21 +58,11 @@ static int check_other_keys(const struct reader *reader, const struct document_n
     return 0;
 }
 
-static struct document_node *add_at(struct document *document, enum document_kind kind,
-                                    const struct document_node *place)
-{
-    struct document_node *node = document_add(document, kind);
-    node->line = place->line;
-    node->column = place->column;
-    node->service = place->service;
-    return node;
-}
-
 /* Every value gets the position of `place`. The keys of `nodes` name the values below them. */
 static struct document_node *convert(struct document *document, json_t *value, const json_t *nodes,
                                      const struct document_node *place)
 {
-    struct document_node *node = add_at(document, DOCUMENT_SCALAR, place);
+    struct document_node *node = document_add_at(document, DOCUMENT_SCALAR, place);
     const char *name;
     json_t *item;
     if (json_is_object(value) || json_is_array(value))
@@ -85,7 +75,7 @@ static struct document_node *convert(struct document *document, json_t *value, c
         document_append(node, convert(document, json_array_get(value, i), nodes, place));
     json_object_foreach(value, name, item)
     {
-        struct document_node *key = add_at(document, DOCUMENT_SCALAR, place);
+        struct document_node *key = document_add_at(document, DOCUMENT_SCALAR, place);
         key->text = memory_copy_text(name);
         if (value == nodes)
             key->service = key->text;

@@ -15,20 +15,10 @@ enum { PATH_LENGTH_MAX = 1024, LIST_MAX = 32 };
 /* ---- trees ----------------------------------------------------------------------------------- */
 
 /* Aliases share their nodes, so these functions never change a node that they did not create. */
-static struct document_node *add_at(struct document *document, enum document_kind kind,
-                                    const struct document_node *place)
-{
-    struct document_node *node = document_add(document, kind);
-    node->file = place->file;
-    node->line = place->line;
-    node->column = place->column;
-    return node;
-}
-
 static struct document_node *add_text(struct document *document, const char *text,
                                       const struct document_node *place)
 {
-    struct document_node *node = add_at(document, DOCUMENT_SCALAR, place);
+    struct document_node *node = document_add_at(document, DOCUMENT_SCALAR, place);
     node->text = memory_copy_text(text);
     return node;
 }
@@ -45,7 +35,7 @@ static struct document_node *get(const struct document_node *map, const char *ke
 static struct document_node *with(struct document *document, const struct document_node *map,
                                   const char *key, struct document_node *value)
 {
-    struct document_node *copy = add_at(document, DOCUMENT_MAP, map);
+    struct document_node *copy = document_add_at(document, DOCUMENT_MAP, map);
     for (size_t i = 0; i < map->count; i += 2) {
         bool matches = strcmp(map->items[i]->text, key) == 0;
         if (matches && !value)
@@ -67,7 +57,7 @@ static struct document_node *lay_over(struct document *document, struct document
 {
     if (!own || !base || own->kind != DOCUMENT_MAP || base->kind != DOCUMENT_MAP)
         return own ?: base;
-    struct document_node *merged = add_at(document, DOCUMENT_MAP, own);
+    struct document_node *merged = document_add_at(document, DOCUMENT_MAP, own);
     for (size_t i = 0; i < base->count; i++)
         if (!get(own, base->items[i - i % 2]->text))
             document_append(merged, base->items[i]);
@@ -192,7 +182,7 @@ static int resolve(const struct reader *reader, const char *source, struct docum
     } else if (find_bundle(name)) {
         result = import(document, find_bundle(name)->text, name, from, &base, reader->error);
     } else if (is_driver(name)) {
-        base = with(document, add_at(document, DOCUMENT_MAP, from), "driver",
+        base = with(document, document_add_at(document, DOCUMENT_MAP, from), "driver",
                     add_text(document, name, from));
     } else {
         return refuse_name(reader, from);
@@ -231,7 +221,8 @@ static bool names_client_port(const struct document_node *cluster)
 static struct document_node *add_port(struct document *document, struct document_node *cluster,
                                       struct document_node *port)
 {
-    struct document_node *ports = get(cluster, "ports") ?: add_at(document, DOCUMENT_MAP, port);
+    struct document_node *ports =
+        get(cluster, "ports") ?: document_add_at(document, DOCUMENT_MAP, port);
     port = port->kind == DOCUMENT_LIST && port->count ? port->items[port->count - 1] : port;
     if (ports->kind != DOCUMENT_MAP || names_client_port(cluster))
         return cluster;
@@ -261,7 +252,7 @@ int system_file_apply(const struct reader *reader, const char *source, struct do
     if (is_plain && !(find_bundle(system->text) && experiment_names_image(cluster)))
         return 0;
     if (system->text)
-        system = with(document, add_at(document, DOCUMENT_MAP, system), "from", system);
+        system = with(document, document_add_at(document, DOCUMENT_MAP, system), "from", system);
     int result = resolve(reader, source, document, &system);
     if (!result && get(system, "detect"))
         result = check_detect(reader, get(system, "detect"));

@@ -47,7 +47,7 @@ bool words_apply(enum experiment_action action, const struct document_node *valu
 
 static struct document_node *add_text(const struct line *line, const char *text, size_t length)
 {
-    struct document_node *node = shorthand_add_like(line->scratch, DOCUMENT_SCALAR, line->value);
+    struct document_node *node = document_add_at(line->scratch, DOCUMENT_SCALAR, line->value);
     node->text = memory_must(strndup(text, length));
     return node;
 }
@@ -97,7 +97,7 @@ static int read_settings(const struct line *line, enum ruleset_fault_type type,
                          const struct document_node *link, const struct fault_settings *settings,
                          struct experiment_step *step)
 {
-    struct document_node *map = shorthand_add_like(line->scratch, DOCUMENT_MAP, line->value);
+    struct document_node *map = document_add_at(line->scratch, DOCUMENT_MAP, line->value);
     put(line, map, "type", ruleset_fault_type_name(type));
     put(line, map, "link", link->text);
     for (size_t i = 0; i < settings->count; i++) {
@@ -187,7 +187,7 @@ static int read_disk(struct line *line, struct experiment_step *step)
         return reader_refuse(line->reader, line->value,
                              "write the nodes, the fault and its amount if it has one, as in "
                              "disk: n1,n2 slow-fsync 2s");
-    struct document_node *map = shorthand_add_like(line->scratch, DOCUMENT_MAP, line->value);
+    struct document_node *map = document_add_at(line->scratch, DOCUMENT_MAP, line->value);
     put(line, map, "node", words[0]);
     put(line, map, "fault", words[1]);
     if (line->arguments.word_count == 3)
@@ -218,7 +218,7 @@ static int read_nodes(const struct line *line, struct experiment_step *step)
         join(line, arguments->words, arguments->word_count, is_link ? "<->" : " ");
     if (type->family == STEP_PARTITION)
         return refuse_options(line, 0) ?: type->read(line->reader, nodes, step);
-    struct document_node *map = shorthand_add_like(line->scratch, DOCUMENT_MAP, line->value);
+    struct document_node *map = document_add_at(line->scratch, DOCUMENT_MAP, line->value);
     put(line, map, "node", nodes->text);
     put_options(line, map);
     return type->read(line->reader, map->count > 2 ? map : nodes, step);
@@ -256,7 +256,7 @@ static int move_to_step(const struct line *line, const char *key, const char *te
         return reader_refuse(line->reader, line->value,
                              "the step has both --%s and the key '%s': remove one of them", key,
                              key);
-    struct document_node *copy = shorthand_add_like(line->scratch, DOCUMENT_MAP, *map);
+    struct document_node *copy = document_add_at(line->scratch, DOCUMENT_MAP, *map);
     for (size_t i = 0; i < (*map)->count; i++)
         document_append(copy, (*map)->items[i]);
     put(line, copy, key, text);

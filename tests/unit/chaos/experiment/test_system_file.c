@@ -128,6 +128,7 @@ static void a_mistake_is_reported_in_the_file_that_has_it(void **state)
         {"./my.yaml", "name: x\nprot: 1", "./my.yaml:2:1", "port"},
         {"./my.yaml", "from: ./my.yaml", "./my.yaml:1:7", "only build on a bundled system"},
         {"./my.yaml", "client:\n  add: put", "./my.yaml:2:8", "does not use {value}"},
+        {"./my.yaml", "client:\n  command: talk {nme}", "./my.yaml:2:12", "nme"},
         {"./my.yaml", "from: redis\nport: many", "./my.yaml:2:7", "port"},
         {"./my.yaml", "from: redis\nlogin: [{name: x}]", "./my.yaml:2:10", "user"},
         {"./my.yaml", "from: redis\ndetect: {images: x}", "./my.yaml:2:18", "list"},
