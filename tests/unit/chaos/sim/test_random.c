@@ -320,6 +320,32 @@ static void a_spared_majority_stays_connected_and_a_spared_node_untouched(void *
     }
 }
 
+/* Returns how many restarts a further fault has interrupted. */
+static size_t count_interrupted_restarts(const char *text)
+{
+    size_t restarts = 0, interrupted = 0;
+    for (uint64_t seed = 1; seed <= 8; seed++) {
+        struct played played;
+        play(text, seed, &played);
+        for (size_t i = 0; i < played.result.record_count; i++) {
+            const struct nemesis_record *record = &played.result.records[i];
+            restarts += step_starts_nodes(record->step->action);
+            interrupted += strstr(record->evidence ?: "", "the node was starting") != NULL;
+        }
+        forget(&played);
+    }
+    assert_compare(restarts, >=, 40);
+    return interrupted;
+}
+
+static void spare_starting_lets_every_restart_finish(void **state)
+{
+    (void)state;
+#define STOPS CLUSTER("3") LIGHT "nemesis: {faults: [kill, pause, power-off], interval: 100ms, "
+    assert_compare(count_interrupted_restarts(STOPS "quiet: 1s}\n"), >, 0);
+    assert_int_equal(count_interrupted_restarts(STOPS "quiet: 1s, spare: starting}\n"), 0);
+}
+
 static void required_fault_kinds_occur_even_if_the_leader_is_spared(void **state)
 {
     (void)state;
@@ -480,6 +506,7 @@ int main(void)
         cmocka_unit_test(an_election_that_was_lost_in_a_crash_may_be_repeated),
         cmocka_unit_test(a_run_of_partitions_begins_with_a_long_and_complete_one),
         cmocka_unit_test(a_spared_majority_stays_connected_and_a_spared_node_untouched),
+        cmocka_unit_test(spare_starting_lets_every_restart_finish),
         cmocka_unit_test(required_fault_kinds_occur_even_if_the_leader_is_spared),
         cmocka_unit_test(a_node_that_shuts_down_without_a_majority_is_restarted),
         cmocka_unit_test(no_pattern_cancels_a_restart_or_reaches_into_the_quiet_time),
