@@ -321,8 +321,10 @@ static int create_cluster(struct run *run, struct error *error)
     };
     if (!wrap && cluster_type_of(experiment->cluster.network)->creates_namespaces)
         event_log_print(&run->context->event_log, monotonic_now_ns(), EVENT_LOG_PROGRESS,
-                        "creating a lab for %zu nodes and %u clients",
-                        experiment->cluster.node_count, experiment->workload.clients);
+                        "creating a lab for %zu node%s and %u client%s",
+                        experiment->cluster.node_count,
+                        experiment->cluster.node_count == 1 ? "" : "s",
+                        experiment->workload.clients, experiment->workload.clients == 1 ? "" : "s");
     return cluster_create(&setup, &run->cluster, error);
 }
 
