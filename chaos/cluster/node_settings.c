@@ -32,7 +32,7 @@ static char *expand(const char *template)
 static char *join(const char *directory, const char *path, const char *rest)
 {
     struct text joined = {0};
-    text_append(&joined, "%s/%s%s", path[0] == '/' ? "" : directory, path, rest);
+    text_append(&joined, "%s/%s%s", path[0] == '/' ? "" : directory, path + (path[0] == '/'), rest);
     return joined.data;
 }
 
@@ -98,7 +98,8 @@ static char *read_mounted_file(const struct node_settings *node, const char *pat
     return text;
 }
 
-/* The official images accept NAME_FILE for a secret, and drop the line breaks at its end. */
+/* The official images accept NAME_FILE for a secret, and drop the line breaks at its end. MinIO's
+ * image sets such variables to the plain names of secrets. */
 static char *find_variable(const struct node_settings *node, const char *name)
 {
     char *value = find_in_environment(node, name);
@@ -106,11 +107,13 @@ static char *find_variable(const struct node_settings *node, const char *name)
         return value;
     struct text other = {0};
     text_append(&other, "%s_FILE", name);
-    char *path = find_in_environment(node, text_get(&other));
+    char *file = find_in_environment(node, text_get(&other));
+    char *path = file ? join("/run/secrets", file, "") : NULL;
     value = path ? read_mounted_file(node, path) : NULL;
     for (size_t length = value ? strlen(value) : 0; length && value[length - 1] == '\n';)
         value[--length] = '\0';
     free(path);
+    free(file);
     text_free(&other);
     return value;
 }

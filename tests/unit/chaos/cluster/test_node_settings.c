@@ -56,6 +56,11 @@ static void a_variable_may_be_in_a_mounted_file(void **state)
                  "volumes: [{path: /run/secrets/k, content: no}, "
                  "{path: /run/secrets/key, content: \"two words\\n\"}]}",
                  "postgres/two words/");
+    assert_login("minio",
+                 "environment: {MINIO_ROOT_USER_FILE: user, MINIO_ROOT_PASSWORD_FILE: key}, "
+                 "image: {name: x, volumes: [{path: /run/secrets/user, content: u}, "
+                 "{path: /run/secrets/key, content: p}]}",
+                 "u/p/");
 }
 
 static void an_option_may_be_in_a_command_a_script_a_variable_or_a_file(void **state)
