@@ -28,7 +28,7 @@ client:
         esac
         case $response in *'HTTP 200' | *BucketAlreadyOwnedByYou*) return 0 ;; esac
         printf '%s\n' "$response" | sed -n 's|.*<Code>\(.*\)</Code><Message>\([^<]*\).*|\1: \2|p; $p' |
-          tr '\n' ' ' >&2
+          paste -s -d ' ' - >&2
         return 1
       }
   # This succeeds once enough drives are online for a write.

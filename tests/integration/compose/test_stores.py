@@ -102,6 +102,16 @@ def test_equal_names_of_replica_sets_join_only_services_that_are_named_together(
     assert system_of(files["db"])["port"] == 5433
 
 
+def test_the_client_of_minio_reports_an_error_as_one_complete_line():
+    system = Path(os.environ["SEVER_SOURCE_DIR"], "chaos/systems/minio.yaml")
+    client = yaml.safe_load(system.read_text())["client"]
+    response = "<Error><Code>Denied</Code><Message>No.</Message></Error>\nHTTP 403"
+    result = subprocess.run(
+        ["sh", "-c", f"curl() {{ cat >/dev/null; printf %s '{response}'; }}; {client['setup']}"],
+        env=os.environ | client["environment"], capture_output=True, text=True)
+    assert (result.returncode, result.stderr) == (1, "Denied: No. HTTP 403\n")
+
+
 def test_nothing_is_written_if_one_file_exists():
     Path("chaos-db.yaml").write_text("mine")
     Path("compose.yaml").write_text(json.dumps({"services": {"db": {"image": "postgres"}}}))
