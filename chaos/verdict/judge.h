@@ -65,7 +65,7 @@ uint64_t judge_dependencies(const struct experiment_expectation *expectation);
 bool judge_command_may_fail(const struct experiment *experiment,
                             const struct observations *observed,
                             const struct nemesis_record *record);
-/* Returns whether a service has exited with status 0 at a time when a fault may have caused that. */
+/* Returns whether a service has exited with status 0 when a fault may have caused that. */
 bool judge_finished_after_fault(const struct observations *observed, size_t node);
 
 #endif

@@ -261,7 +261,7 @@ static void look_at_end(const struct inquiry *inquiry, struct outage *outage,
     weigh_sample(tally_from(inquiry, candidate.from_ns, false), candidate, outage, unclear);
 }
 
-/* A server may answer all requests, but so slowly that most of those that are due are never sent. */
+/* A server may answer all requests, but so slowly that most of the due ones are never sent. */
 static void find_slowness(const struct inquiry *inquiry, struct outage *outage,
                           struct outage *unclear)
 {

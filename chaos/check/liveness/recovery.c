@@ -156,8 +156,8 @@ static void note_unclear(struct recovery *recovery, const struct quiet_time *qui
                          const struct outage *outage, struct check_shortfall shortfall)
 {
     const struct checker *checker = recovery->checker;
-    /* If a default deadline is missed, only the end counts. The audit decides whether requests still
-     * fail then, but it does not measure their pace. */
+    /* If a default deadline is missed, only the end counts. The audit decides whether requests
+     * still fail then, but it does not measure their pace. */
     bool awaits_audit = checker->expectation->has_default_deadline && checker->timeline->audit &&
                         !(outage->kind == OUTAGE_SLOW && outage->is_lasting);
     if (outage->kind == OUTAGE_NONE || awaits_audit ||
