@@ -20,6 +20,7 @@ struct observations {
     size_t exit_count;
     /* A Compose service that outlasted the startup has finished with status 0 at this time. */
     uint64_t finished_ns[EXPERIMENT_NODES_MAX];
+    node_set finished;             /* These have done so at any time. */
     const struct periods *periods; /* This is NULL if the run did not complete. */
     struct report_role_change *roles;
     size_t role_count;

@@ -295,7 +295,7 @@ static json_t *encode_baseline(const struct report *report, const struct check_b
                       (json_int_t)baseline->start_ns[i], "reads", node_set_has(baseline->reads, i),
                       "writes", node_set_has(baseline->writes, i), "probes", probes, "requests",
                       shortfalls_encode_rates(experiment, baseline, i), "finished",
-                      report->observed.finished_ns[i] ? json_true() : NULL));
+                      node_set_has(report->observed.finished, i) ? json_true() : NULL));
     }
     return json_pack("{s:b, s:b, s:o}", "leader", baseline->has_leader, "reads_own_write",
                      baseline->reads_own_write, "nodes", nodes);

@@ -653,6 +653,7 @@ static void report_services(struct run *run)
     struct text *warnings = &run->context->report.verdicts.warnings;
     if (!run->cluster)
         return;
+    observed->finished = services_find_finished(run->cluster);
     for (size_t i = 0; i < run->context->experiment.cluster.node_count; i++) {
         observed->finished_ns[i] = services_find_late_finish(run->cluster, i);
         if (judge_finished_after_fault(observed, i))

@@ -15,8 +15,8 @@
  * this long to read the request before the reset. */
 #define RESET_DELAY_NS (100 * NS_PER_MS)
 #define WARM_RESET_DELAY_NS (10 * NS_PER_MS) /* An open connection has its tickets already. */
-#define SAME_REQUEST_NS                                                                            \
-    (50 * NS_PER_MS) /* What a client sends this soon is no sign of a timeout. */
+/* What a client sends this soon is no sign of a timeout. */
+#define SAME_REQUEST_NS (50 * NS_PER_MS)
 #define FAULT_PATH "/v1/faults/sweep"
 enum { DRAIN_POLL_MS = 5 };
 
@@ -128,7 +128,7 @@ static int break_pool(struct sweep_injection *injection, struct with_daemon *dae
     const char *service = injection->plan->services[injection->point.request->service].name;
     json_t *body = json_pack("{s:s, s:s, s:o, s:b}", "name", "pool", "type", "reset_peer", "link",
                              json_sprintf(WITH_APP "->%s", service), "open_now", true);
-    injection->has_fired = true;
+    injection->has_broken_pool = true;
     return with_daemon_send(daemon, "POST", "/v1/faults", body, NULL, error);
 }
 
@@ -136,7 +136,7 @@ int sweep_inject_prepare(void *context, struct with_daemon *daemon, struct error
 {
     struct sweep_injection *injection = context;
     int code = 0;
-    injection->has_fired = false;
+    injection->has_fired = injection->has_broken_pool = false;
     injection->is_removed = !injection->point.request;
     injection->hold.since_ns = injection->hold.until_ns = 0;
     for (size_t i = 0; code == 0 && i < injection->plan->service_count; i++) {
@@ -220,7 +220,7 @@ static int list_run(struct sweep_injection *injection, struct with_daemon *daemo
     return code;
 }
 
-static int read_fault(struct sweep_injection *injection, struct with_daemon *daemon,
+int sweep_inject_read(struct sweep_injection *injection, struct with_daemon *daemon,
                       struct error *error)
 {
     json_t *fault = NULL;
@@ -280,7 +280,7 @@ static int watch_hold(struct sweep_injection *injection, struct with_daemon *dae
                       struct error *error)
 {
     uint64_t now_ns = monotonic_now_ns(), sent = 0;
-    int code = injection->has_fired ? 0 : read_fault(injection, daemon, error);
+    int code = injection->has_fired ? 0 : sweep_inject_read(injection, daemon, error);
     if (code < 0 || !injection->has_fired ||
         (code = read_listing(injection, daemon, &injection->latest, error)) < 0)
         return code;
@@ -314,7 +314,7 @@ int sweep_inject_watch(void *context, struct with_daemon *daemon, bool has_ended
         return sweep_fault_is_late(fault)
                    ? explain(watch_hold(injection, daemon, error), error) ?: !injection->is_removed
                    : 0;
-    int code = read_fault(injection, daemon, error);
+    int code = sweep_inject_read(injection, daemon, error);
     if (code == 0 && injection->has_fired && (sweep_fault_is_late(fault) || fault == SWEEP_SILENCE))
         code = remove_fault(injection, daemon, error); /* Its connection would delay the end. */
     return explain(code, error);
@@ -323,7 +323,7 @@ int sweep_inject_watch(void *context, struct with_daemon *daemon, bool has_ended
 int sweep_inject_end(struct sweep_injection *injection, struct with_daemon *daemon,
                      uint64_t hold_ns, struct error *error)
 {
-    int code = read_fault(injection, daemon, error) ?: list_run(injection, daemon, error);
+    int code = sweep_inject_read(injection, daemon, error) ?: list_run(injection, daemon, error);
     if (code < 0 || injection->is_removed)
         return explain(code, error);
     if (injection->point.fault != SWEEP_LATE_REPLY || !injection->has_fired)

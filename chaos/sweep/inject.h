@@ -14,12 +14,18 @@ struct sweep_injection {
     uint64_t patience_ns; /* A late fault waits this long for the client to give up. */
 
     bool has_fired, is_removed;
+    bool has_broken_pool; /* That counts as a fault, even if no attempt to connect follows. */
     struct {
         uint64_t since_ns, until_ns; /* These are 0 until the fault holds something. */
         uint64_t connection, sent;   /* The client had sent this much when it began to wait. */
     } hold;
     struct sweep_listing listing, latest;
 };
+
+static inline bool sweep_inject_had_effect(const struct sweep_injection *injection)
+{
+    return injection->has_fired || injection->has_broken_pool;
+}
 
 /* Returns whether the fault acts on packets, so that severd never lists the request that it hit. */
 bool sweep_inject_hides_request(const struct sweep_injection *injection, enum sweep_fault fault);
@@ -30,11 +36,15 @@ int sweep_inject_watch(void *context, struct with_daemon *daemon, bool has_ended
                        struct error *error);
 int sweep_inject_collect(void *context, struct with_daemon *daemon, struct error *error);
 
-/* These two take the place of the last one if the lab outlives the run. The first lists the requests
- * and ends the fault, but lets a late reply wait for the next request for up to `hold_ns`. The second
- * removes all that is left. */
+/* These take the place of the last one if the lab outlives the run. */
+
+/* Updates `has_fired`. */
+int sweep_inject_read(struct sweep_injection *injection, struct with_daemon *daemon,
+                      struct error *error);
+/* Lists the requests and ends the fault. A late reply waits up to `hold_ns` for another request. */
 int sweep_inject_end(struct sweep_injection *injection, struct with_daemon *daemon,
                      uint64_t hold_ns, struct error *error);
+/* Removes all faults that are left. */
 int sweep_inject_clear(struct sweep_injection *injection, struct with_daemon *daemon,
                        struct error *error);
 

@@ -252,10 +252,15 @@ enum sweep_hit sweep_point_identify_by_place(struct sweep_point point, enum swee
     const struct sweep_request *wanted = point.request;
     if (aim == SWEEP_BY_CONTENT || sweep_fault_is_on_connect(point.fault))
         return SWEEP_EXACT;
-    if (is_unlisted && follow_alike(find_previous(listing, wanted), find_predecessor(wanted, seen)))
+    const struct sweep_request *before = find_predecessor(wanted, seen);
+    if (is_unlisted && follow_alike(find_previous(listing, wanted), before))
         return SWEEP_EXACT;
-    if (is_unlisted)
-        return sweep_listing_has_pool(listing, wanted) ? SWEEP_MISSED : SWEEP_INEXACT;
+    if (is_unlisted && sweep_listing_has_pool(listing, wanted))
+        return SWEEP_MISSED;
+    if (is_unlisted) /* The listing of --only has no other requests. */
+        return before && wanted->connection && before->offset + before->bytes == wanted->offset
+                   ? SWEEP_EXACT
+                   : SWEEP_INEXACT;
     const struct sweep_request *victim = sweep_point_find_victim(point, aim, listing, seen);
     if (sweep_point_was_hit(point, SWEEP_BY_NUMBER, victim))
         return SWEEP_EXACT;

@@ -63,8 +63,8 @@ struct sweep_result {
 };
 
 const char *sweep_phase_name(enum sweep_phase phase);
-/* Returns the name for JSON. The text calls an error just that, because Sever cannot know whether it
- * is a clean one. */
+/* Returns the name for JSON. The text calls an error just that, because Sever cannot know whether
+ * it is a clean one. */
 const char *sweep_outcome_name(enum sweep_outcome outcome);
 bool sweep_is_finding(enum sweep_outcome outcome);
 bool sweep_is_survival(enum sweep_outcome outcome);

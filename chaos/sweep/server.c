@@ -87,8 +87,11 @@ static void pause_since(struct sweep_runner *runner, uint64_t start_ns)
         sweep_lab_poll(&runner->lab, runner->server_log, 1);
 }
 
-static int run_check(struct sweep_runner *runner, bool may_retry, struct error *error)
+/* A late reply breaks no connection, and a check that gets it has found the defect. */
+static int run_check(struct sweep_runner *runner, struct error *error)
 {
+    const struct sweep_point *point = &runner->lab.shared->injection.point;
+    bool may_retry = runner->has_had_fault && !(point->request && point->fault == SWEEP_LATE_REPLY);
     for (uint64_t start_ns = monotonic_now_ns();; pause_since(runner, start_ns)) {
         int code = sweep_runner_perform(runner, SWEEP_CHECK, error);
         if (code < 0 || !may_retry || sweep_has_succeeded(&runner->endings[SWEEP_CHECK]) ||
@@ -109,15 +112,15 @@ static int try_once(struct sweep_runner *runner, enum sweep_phase *failed, struc
     if (code < 0 || endings[SWEEP_COMMAND].timed_out || (!has_served && !runner->has_had_fault))
         return code;
     /* After a fault, the command may have failed because of a wrong answer. */
-    code = run_check(runner, true, error);
+    code = run_check(runner, error);
     *failed = !sweep_has_succeeded(&endings[SWEEP_CHECK]) ? SWEEP_CHECK
               : has_served                                ? SWEEP_SERVER
                                                           : SWEEP_COMMAND;
     return code;
 }
 
-/* Repeats runs without a fault until one succeeds, its check fails or the time is over. A run during
- * which a late reply was still held does not count, because the next one may get that reply. */
+/* Repeats runs without a fault until one succeeds, its check fails or the time is over. While a
+ * late reply is held, a success does not count, because the next run may get that reply. */
 static int await_success(struct sweep_runner *runner, uint64_t timeout_ns, enum sweep_phase *failed,
                          struct error *error)
 {
@@ -167,44 +170,61 @@ static int await_recovery(struct sweep_runner *runner, struct error *error)
     return code;
 }
 
-static int run_with_fault(struct sweep_runner *runner, uint64_t hold_ns, struct error *error)
+/* A pool may find its broken connections only one by one, with an error for each. The command is
+ * therefore repeated until the pool tries to connect. */
+static int run_command(struct sweep_runner *runner, struct error *error)
 {
     struct sweep_injection *injection = &runner->lab.shared->injection;
-    int code = sweep_inject_prepare(injection, &runner->daemon, error)
-                   ?: sweep_runner_perform(runner, SWEEP_COMMAND, error);
+    uint64_t start_ns = monotonic_now_ns();
+    for (;; pause_since(runner, start_ns)) {
+        int code = sweep_runner_perform(runner, SWEEP_COMMAND, error);
+        if (code == 0 && injection->has_broken_pool)
+            code = sweep_inject_read(injection, &runner->daemon, error);
+        if (code < 0 || !injection->has_broken_pool || injection->has_fired || has_exited(runner) ||
+            monotonic_now_ns() >= start_ns + runner->result->timeouts_ns[SWEEP_COMMAND])
+            return code;
+        /* The setup may fail while the pool is broken, and its result shows in the recovery. */
+        if ((code = sweep_runner_perform(runner, SWEEP_SETUP, error)) < 0)
+            return code;
+    }
+}
+
+static int run_with_fault(struct sweep_runner *runner, struct error *error)
+{
+    struct sweep_injection *injection = &runner->lab.shared->injection;
+    uint64_t hold_ns = HOLD_NS + HOLD_FACTOR * runner->result->usual_ns;
+    int code =
+        sweep_inject_prepare(injection, &runner->daemon, error) ?: run_command(runner, error);
     if (code == 0)
         code = sweep_inject_end(injection, &runner->daemon, hold_ns, error);
-    if (code == 0)
-        code = run_check(runner, injection->has_fired, error);
-    if (code < 0)
+    runner->has_had_fault |= sweep_inject_had_effect(injection);
+    if (code < 0 || (code = run_check(runner, error)) < 0)
         return code;
     sweep_runner_judge(runner);
     quote_server(runner, &runner->tail);
+    /* A pool may notice a connection that an earlier fault has broken only when it next uses it. */
+    if (!sweep_inject_had_effect(injection) && runner->outcome == SWEEP_FAILED)
+        runner->outcome = SWEEP_ERROR;
     return 0;
 }
 
 int sweep_server_run(struct sweep_runner *runner, struct error *error)
 {
     struct sweep_injection *injection = &runner->lab.shared->injection;
-    uint64_t hold_ns = HOLD_NS + HOLD_FACTOR * runner->result->usual_ns;
-    injection->has_fired = false;
+    injection->has_fired = injection->has_broken_pool = false;
     int code = replace_log(runner, error) ?: sweep_runner_perform(runner, SWEEP_SETUP, error);
     if (code == 0)
-        code = sweep_runner_require_setup(runner, error) ?: run_with_fault(runner, hold_ns, error);
-    runner->has_had_fault |= injection->has_fired;
-    /* A pool may notice a connection that an earlier fault has broken only when it next uses it. */
-    if (code == 0 && !injection->has_fired && runner->outcome == SWEEP_FAILED)
-        runner->outcome = SWEEP_ERROR;
+        code = sweep_runner_require_setup(runner, error) ?: run_with_fault(runner, error);
     if (code == 0 && !has_exited(runner) && !sweep_is_finding(runner->outcome) &&
-        (injection->has_fired || (runner->has_had_fault && runner->outcome != SWEEP_OK)))
+        (sweep_inject_had_effect(injection) ||
+         (runner->has_had_fault && runner->outcome != SWEEP_OK)))
         code = await_recovery(runner, error);
     if (code == 0 && !has_exited(runner))
         code = sweep_inject_clear(injection, &runner->daemon, error);
-    if (code != -EINTR && has_exited(runner)) {
-        injection->has_fired = injection->point.request != NULL;
-        return collect_exit(runner, error);
-    }
-    return code;
+    if (code == -EINTR || !has_exited(runner))
+        return code;
+    injection->has_fired = injection->point.request != NULL; /* severd can no longer tell. */
+    return collect_exit(runner, error);
 }
 
 /* ---- the start ------------------------------------------------------------------------------- */

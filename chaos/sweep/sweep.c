@@ -84,7 +84,7 @@ static int refuse_no_request(const struct sweep_result *result, struct error *er
               "Unix socket");
 }
 
-/* A server also sends requests of its own accord, so the shorter of its two listings is the better. */
+/* A server also sends requests of its own accord, so its shorter listing is the better one. */
 static int list_requests(struct sweep *sweep, struct error *error)
 {
     struct sweep_injection *injection = &sweep->runner.lab.shared->injection;

@@ -35,8 +35,8 @@ static void retire_server(struct sweep *sweep)
     sweep->history_count = 0;
 }
 
-/* Fails if the run had no fault, or its fault did not fire, and it still went wrong. At a point of a
- * server that has met faults, that is a finding instead, which these may have caused. */
+/* Fails if the run had no fault, or its fault did not fire, and it still went wrong. If a server
+ * has met faults since its start, that is a finding instead. */
 static int run_once(struct sweep *sweep, struct sweep_point point, enum sweep_aim aim,
                     struct error *error)
 {
@@ -52,12 +52,11 @@ static int run_once(struct sweep *sweep, struct sweep_point point, enum sweep_ai
         code = (has_server(sweep) ? sweep_server_run : sweep_runner_run)(runner, error);
     if (code < 0)
         return code;
-    bool is_finding = sweep_is_finding(runner->outcome);
-    injection->has_fired |= point.request && sweep->history_count && is_finding;
-    if (injection->has_fired && has_server(sweep))
+    bool has_met_faults = sweep->history_count || sweep_inject_had_effect(injection);
+    injection->has_fired |= point.request && has_met_faults && sweep_is_finding(runner->outcome);
+    if (sweep_inject_had_effect(injection) && has_server(sweep))
         ARRAY_APPEND(sweep->history, sweep->history_count, point);
-    if (injection->has_fired || runner->outcome == SWEEP_OK ||
-        (sweep->history_count && !is_finding))
+    if (has_met_faults || runner->outcome == SWEEP_OK)
         return 0;
     error_set(error, -ECANCELED, "run %zu had no fault, but %s. %s (see %s)", sweep->result.runs,
               text_get(&runner->reason),
@@ -67,11 +66,6 @@ static int run_once(struct sweep *sweep, struct sweep_point point, enum sweep_ai
               text_get(&runner->log));
     error_append_details(error, "%s", text_get(&runner->tail));
     return -ECANCELED;
-}
-
-int sweep_run_control(struct sweep *sweep, struct error *error)
-{
-    return run_once(sweep, (struct sweep_point){0}, SWEEP_BY_OFFSET, error);
 }
 
 static struct text find_signature(const struct sweep_runner *runner)
@@ -173,7 +167,7 @@ static int attempt_after(struct sweep *sweep, const struct sweep_cell *cell,
                 run_once(sweep, cell->earlier[i], choose_aim(sweep, cell->earlier[i], own), error);
             if (code < 0)
                 return code;
-            if (runner->lab.shared->injection.has_fired)
+            if (sweep_inject_had_effect(&runner->lab.shared->injection))
                 break;
         }
         *found = (struct sweep_cell){.outcome = runner->outcome};
@@ -202,7 +196,9 @@ static void note_failure(struct sweep *sweep, struct sweep_cell *cell)
 {
     const struct sweep_runner *runner = &sweep->runner;
     struct text log = {0};
-    size_t earlier_count = sweep->history_count ? sweep->history_count - 1 : 0;
+    size_t earlier_count = sweep->history_count;
+    earlier_count -=
+        earlier_count && sweep_cell_of(sweep, sweep->history[earlier_count - 1]) == cell;
     text_append(&log, "%zu-%s", sweep->result.runs,
                 has_server(sweep) ? text_get(&runner->log) : "command.log");
     sweep_runner_keep_logs(runner, sweep->result.runs);
@@ -216,6 +212,27 @@ static void note_failure(struct sweep *sweep, struct sweep_cell *cell)
                                 .earlier_count = earlier_count};
     if (earlier_count)
         cell->earlier = memory_copy(sweep->history, earlier_count, sizeof(*sweep->history));
+}
+
+/* Nothing but the faults can have ended a server, so its exit needs no confirmation. */
+static bool is_proven(const struct sweep *sweep, enum sweep_outcome outcome)
+{
+    return has_server(sweep) && outcome == SWEEP_CRASH;
+}
+
+/* A server that has met faults may fail only now, and the last of them then gets the blame. */
+int sweep_run_control(struct sweep *sweep, struct error *error)
+{
+    int code = run_once(sweep, (struct sweep_point){0}, SWEEP_BY_OFFSET, error);
+    if (code < 0 || !sweep_is_finding(sweep->runner.outcome))
+        return code;
+    struct sweep_cell *cell = sweep_cell_of(sweep, sweep->history[sweep->history_count - 1]);
+    if (!sweep_is_finding(cell->outcome)) {
+        note_failure(sweep, cell);
+        cell->outcome = is_proven(sweep, sweep->runner.outcome) ? SWEEP_CRASH : SWEEP_UNCONFIRMED;
+    }
+    retire_server(sweep);
+    return 0;
 }
 
 /* A new server need not fail twice at each point in the way that it already has at others. */
@@ -264,7 +281,7 @@ int sweep_try_point(struct sweep *sweep, struct sweep_point point, struct error 
     retire_server(sweep);
     if (!sweep->result.options->only && !is_known(sweep, cell, first.outcome) &&
         ((code = confirm(sweep, cell, point, step, &second, error)) < 0 ||
-         !sweep_is_finding(second)))
+         !(sweep_is_finding(second) || is_proven(sweep, first.outcome))))
         return code;
     cell->outcome = first.outcome;
     sweep_render_point(&sweep->result, point, &name);
@@ -277,6 +294,8 @@ int sweep_repeat_finding(struct sweep *sweep, struct sweep_point point, struct e
 {
     struct sweep_cell *cell = sweep_cell_of(sweep, point);
     enum sweep_outcome outcome;
+    if (is_proven(sweep, cell->outcome))
+        return 0;
     int code = repeat(sweep, cell, point, 0, &outcome, error);
     if (code == 0 && sweep_is_survival(outcome))
         cell->outcome = SWEEP_UNCONFIRMED;

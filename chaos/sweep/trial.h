@@ -15,7 +15,7 @@ struct sweep {
 };
 
 struct sweep_cell *sweep_cell_of(struct sweep *sweep, struct sweep_point point);
-/* Fails if the run goes wrong. */
+/* Fails if the run goes wrong, unless earlier faults of a server may have caused that. */
 int sweep_run_control(struct sweep *sweep, struct error *error);
 /* Fills the point's cell. */
 int sweep_try_point(struct sweep *sweep, struct sweep_point point, struct error *error);

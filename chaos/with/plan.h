@@ -46,7 +46,7 @@ struct with_plan {
     struct with_fault faults[WITH_FAULTS_MAX];
     size_t fault_count;
     bool has_dns, has_clock, is_random, covers_all;
-    /* If an attempt to connect gets no answer, neither does its fallback to the other IP version. */
+    /* If an attempt to connect gets no answer, neither does one over the other IP version. */
     bool silences_fallbacks;
     unsigned random_kinds; /* Bit k allows the nemesis the kind k. */
     bool needs_every_kind; /* The user has listed them, so each must have an effect. */

@@ -388,9 +388,10 @@ uint32_t fault_loss_either_ppb(uint32_t a_ppb, uint32_t b_ppb);
 uint32_t fault_pipeline_loss_ppb(const struct fault_pipeline *pipeline, uint64_t now_ns,
                                  uint16_t *slot, uint64_t *change_ns);
 
-/* Applies the idle timeouts and silent resets of a stream whose connection last carried traffic at active_ns. Returns
- * whether one of them has forgotten the connection, so that the caller must let nothing pass. One
- * that resets calls sink.end instead. *next_ns is lowered to the time of the next check. */
+/* Applies the idle timeouts and silent resets of a stream whose connection last carried traffic at
+ * active_ns. Returns whether one of them has cut the connection, so that the caller must let
+ * nothing pass. An idle timeout that resets calls sink.end instead. *next_ns is lowered to the time
+ * of the next check. */
 bool fault_pipeline_check_idle(struct fault_pipeline *pipeline, uint64_t active_ns, uint64_t now_ns,
                                uint64_t *next_ns);
 

@@ -153,7 +153,7 @@ struct stream_connection {
     int dial_error;                   /* This is the -errno of the first attempt that failed. */
     /* In HELD, this fires at dial_ns. In CLOSING, it ends the wait for the peers. */
     struct loop_timer timer;
-    struct loop_timer idle_timer; /* It runs while an idle timeout applies. */
+    struct loop_timer idle_timer; /* It applies idle timeouts and silent resets. */
     uint64_t active_ns;           /* The connection was last seen to carry traffic then. */
     struct stream_end ends[STREAM_ENDS];
     struct stream_flow flows[STREAM_FLOWS];

@@ -76,7 +76,7 @@ static const char *check(const struct ruleset_fault *fault, const char **key)
         return NULL;
     *key = fault->after_ns ? "after_ns" : "open_now";
     return "record follows new connections from their start, so it takes neither after nor "
-           "open_now";
+           "open_now; the API's from_now adds the open ones";
 }
 
 static const struct stage_operations stage = {.observe = observe};

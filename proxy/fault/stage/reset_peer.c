@@ -57,7 +57,8 @@ static bool is_first_after_syn(const struct stage_segment *segment)
 
 /* Lets the handshake and RSTs pass. Until the reset is due, it holds data and lets acknowledgements
  * of the opposite direction pass. A packet that it marks leaves as a reset. With wait_for_data,
- * the time counts from each packet with data or a FIN, so the first of them causes the reset. */
+ * the time counts from each packet with data or a FIN, so the first of them causes the reset. With
+ * silent, nothing but the handshake passes before the reset. */
 static enum stage_verdict push_segment(const struct fault_stage *stage, struct fault_unit *unit,
                                        const struct stage_segment *segment,
                                        struct stage_outcome *outcome)

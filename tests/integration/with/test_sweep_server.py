@@ -66,6 +66,22 @@ def test_each_defect_is_found(server, defect, fault, outcome):
     assert all(pathlib.Path('out', point['log']).exists() for point in findings)
 
 
+def test_a_pool_that_does_not_retry_is_asked_until_it_connects():
+    with shop(f'DEFECT=connect {sys.executable} once.py', '--faults', 'unanswered',
+              '--deadline', '3s', '--json') as words:
+        source = pathlib.Path('app.py').read_text()
+        pathlib.Path('once.py').write_text(source.replace('{ask(', '{ask_once('))
+        assert [point['outcome'] for point in find_findings(words)] == ['hang']
+
+
+def test_an_exit_in_the_last_run_without_faults_is_a_finding():
+    # The setup runs for the start, two listings, the point and its recovery, and then once more.
+    with shop(f'sh -c "echo \\$\\$ >pid; exec {PYTHON}"', '--faults', 'refused', '--json') as words:
+        words[words.index('--setup') + 1] += ('; echo >>runs; '
+                                              '[ $(wc -l <runs) != 6 ] || kill $(cat pid)')
+        assert [point['outcome'] for point in find_findings(words)] == ['crash']
+
+
 @also_as_nobody
 def test_the_line_that_repeats_a_leak_has_the_earlier_points():
     with shop(f'DEFECT=leak {PYTHON}', '--faults', 'reply-lost', '--deadline', '2s',
