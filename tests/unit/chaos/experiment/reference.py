@@ -17,6 +17,8 @@ SOURCE = pathlib.Path(os.environ['SEVER_SOURCE_DIR'])
 PAGES = ['EXPERIMENTS.md', 'CLUSTER.md', 'NETWORKS.md', 'WORKLOADS.md', 'STEPS.md',
          'RANDOM-FAULTS.md', 'EXPECTATIONS.md', 'SYSTEMS.md']
 REFERENCE = ''.join((SOURCE / 'chaos/doc' / page).read_text() for page in PAGES)
+# Only the tables of this page are checked, because its examples are fragments of a cluster.
+CLIENTS = (SOURCE / 'chaos/doc/CLIENTS.md').read_text()
 SCHEMA_PATH = SOURCE / 'chaos/experiment/experiment.schema.json'
 SCHEMA = json.loads(SCHEMA_PATH.read_text())
 DEFINITIONS = SCHEMA['definitions']
@@ -78,7 +80,7 @@ def choices(fragment):
 
 
 def section(heading):
-    return re.search(f'^#+ {heading}\n(.*?)^#+ ', REFERENCE, re.M | re.S)[1]
+    return re.search(f'^#+ {heading}\n(.*?)^#+ ', REFERENCE + CLIENTS, re.M | re.S)[1]
 
 
 def rows(heading):
@@ -171,9 +173,9 @@ class Reference(unittest.TestCase):
             (cluster('?: 1'), 'Cluster', DEFINITIONS['cluster']),
             ('cluster: {kubernetes: {?: 1}}', 'Runs on Kubernetes', DEFINITIONS['kubernetes']),
             (cluster('system: {?: 1}'), 'Keys of a system', DEFINITIONS['system']),
-            (client('?: 1'), 'Client', DEFINITIONS['clientRequests']),
-            (client('command: [x], ?: 1'), 'Client programs', DEFINITIONS['clientProgram']),
-            (client('read: {?: 1}'), 'HTTP requests', DEFINITIONS['http']),
+            (client('?: 1'), 'Keys of a client', DEFINITIONS['clientRequests']),
+            (client('command: [x], ?: 1'), 'Keys of a program', DEFINITIONS['clientProgram']),
+            (client('read: {?: 1}'), 'Keys of a request', DEFINITIONS['http']),
             (workload('register', '?: 1'), 'Workload', DEFINITIONS['workload']),
             ('workload: {command: x, ?: 1}', 'Your own tests as the load',
              DEFINITIONS['commandWorkload']),
