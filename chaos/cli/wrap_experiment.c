@@ -116,6 +116,7 @@ static int locate_options(struct wrap *wrap, struct error *error)
     }
     project = project ?: marker ? memory_copy_text(working) : NULL;
     experiment->project_directory = project;
+    experiment->program_directory = memory_copy_text(working);
     experiment->paths[PATHS_MARKER] = marker ? project_make_relative(marker, project) : NULL;
     experiment->paths[PATHS_FILES] =
         marker ? project_make_relative(working, project) : memory_copy_text(working);
@@ -130,7 +131,7 @@ static int check_program(const struct wrap *wrap, struct error *error)
     const struct experiment_launch *first = wrap->run.experiment.cluster.launches;
     if (system_type_of(wrap->run.experiment.cluster.system)->needs_postgres_path)
         postgres_path_add("/usr");
-    if (first->image || wrap->run.experiment.program_directory)
+    if (first->image || (wrap->options.file && wrap->run.experiment.program_directory))
         return 0;
     const char *name = first->command.items[0];
     char *program = strchr(name, '{') ? NULL : process_find_program(name, error);
