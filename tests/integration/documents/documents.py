@@ -5,7 +5,13 @@ Usage: documents.py FILE DIRECTORY
 It executes each line of the `sh` code blocks, except those that build or install something.
 A line must exit with 0, unless its comment says "exits with N". If the comment says "prints TEXT",
 the line is repeated until it prints that text. `sever wrap` keeps running until the next heading,
-as in a second terminal. A code block with `title=PATH` is saved as that file."""
+as in a second terminal. A line that ends with `&` starts a server, which must print a line when it
+is ready, and which runs until the end of the document.
+
+A code block with `title=PATH` is saved as that file. A block marked `text output` is an excerpt
+from the output of the last command, or of a `sever wrap` that has just ended. Its numbers and its
+spacing may differ from that output, and `...` stands for any text."""
+import contextlib
 import os
 import pathlib
 import re
@@ -16,7 +22,7 @@ import sys
 import time
 
 SOURCE = pathlib.Path(os.environ['SEVER_SOURCE_DIR'])
-FENCE = re.compile(r'^```(\w*)(?: title=(\S+))?\n(.*?)^```$|^#+ ', re.M | re.S)
+FENCE = re.compile(r'^```(\w*|text output)(?: title=(\S+))?\n(.*?)^```$|^#+ ', re.M | re.S)
 TIMEOUT_S = 60
 
 
@@ -40,49 +46,94 @@ def start_wrap(command):
 
 
 def stop_wrap(process):
-    if process:
-        process.send_signal(signal.SIGTERM)
-        process.communicate()
-        assert process.returncode == 0, f'sever wrap exited with {process.returncode}'
+    """Returns the rest of its output."""
+    process.send_signal(signal.SIGTERM)
+    output = process.stdout.read()
+    assert process.wait() == 0, f'sever wrap exited with {process.returncode}'
+    return output
+
+
+@contextlib.contextmanager
+def run_server(command):
+    with subprocess.Popen(['bash', '-c', 'exec ' + command], stdout=subprocess.PIPE) as process:
+        try:
+            assert process.stdout.readline(), f'{command}: it printed nothing'
+            yield
+        finally:
+            process.kill()
+
+
+def run_once(command, is_shown):
+    """The output is shown as it comes, because the test takes a long silence for a hang."""
+    output = ''
+    with subprocess.Popen(['bash', '-c', command], stdout=subprocess.PIPE,
+                          stderr=subprocess.STDOUT, text=True) as process:
+        for line in process.stdout:
+            output += line
+            if is_shown:
+                print(line, end='', flush=True)
+    return process.returncode, output
 
 
 def run_command(command):
+    """Returns the command's output."""
     print('$', command, flush=True)
-    status = re.search(r'#.*exits with (\d+)', command)
+    expected = re.search(r'#.*exits with (\d+)', command)
     text = re.search(r'# prints (.*)', command)
     deadline = time.monotonic() + TIMEOUT_S
     while True:
-        # Other output is passed on as it comes, because the test takes a long silence for a hang.
-        done = subprocess.run(['bash', '-c', command], stdout=subprocess.PIPE if text else None,
-                              stderr=subprocess.STDOUT, text=True)
-        if text[1] in done.stdout if text else done.returncode == int(status[1] if status else 0):
-            return
+        status, output = run_once(command, is_shown=not text)
+        if text[1] in output if text else status == int(expected[1] if expected else 0):
+            return output
         if not text or time.monotonic() > deadline:
-            sys.exit(f'{command}\n{done.stdout or ""}\nIt exited with {done.returncode}.')
+            sys.exit(f'{command}\n{output if text else ""}\nIt exited with {status}.')
         time.sleep(0.1)
 
 
-def run_document(name, directory):
-    os.chdir(directory)
-    os.environ['XDG_RUNTIME_DIR'] = directory  # This hides the labs of other tests from severctl.
-    os.symlink(SOURCE / 'examples', 'examples')
-    wrap, count = None, 0
+def normalize(text):
+    return re.sub(r'\d+(\.\d+)?', '0', ' '.join(text.split()))
+
+
+def check_excerpt(excerpt, output):
+    for line in excerpt.splitlines():
+        pattern = '.*'.join(re.escape(part.strip()) for part in normalize(line).split('...'))
+        assert re.search(pattern, normalize(output)), f'{output}\nThis output lacks: {line}'
+
+
+def run_document(name, servers):
+    wrap, output, count = None, '', 0
     for block in FENCE.finditer((SOURCE / name).read_text()):
         language, title, body = block.groups()
-        if body is None:
-            wrap = stop_wrap(wrap)
+        if body is None and wrap:
+            wrap, output = None, stop_wrap(wrap)
         elif title:
             pathlib.Path(title).write_text(body)
+        elif language == 'text output':
+            check_excerpt(body, output)
         elif language == 'sh':
             for command in body.replace('\\\n', '').splitlines():
                 if command.startswith('sever wrap'):
                     wrap = start_wrap(command)
+                    servers.callback(wrap.terminate)
+                elif command.endswith('&'):
+                    servers.enter_context(run_server(command[:-1]))
+                elif command.startswith('cd '):
+                    os.chdir(command.split()[1])
                 elif not re.match(r'make|sudo|export PATH', command):
-                    run_command(command)
+                    output = run_command(command)
                     count += 1
-    stop_wrap(wrap)
+    if wrap:
+        stop_wrap(wrap)
     assert count > 0, f'{name} has no commands'
     print(count, 'commands behaved as described')
 
 
-run_document(*sys.argv[1:])
+def main(name, directory):
+    os.chdir(directory)
+    os.environ['XDG_RUNTIME_DIR'] = directory  # This hides the labs of other tests from severctl.
+    os.symlink(SOURCE / 'examples', 'examples')
+    with contextlib.ExitStack() as servers:
+        run_document(name, servers)
+
+
+main(*sys.argv[1:])

@@ -37,6 +37,8 @@ def section(key, text):
 
 def complete_experiments():
     for name, text in blocks():
+        if 'compose:' in section('cluster', text):  # test_guides.py has a stand-in for Compose.
+            continue
         if section('cluster', text) and (section('duration', text) or section('nemesis', text)):
             # The reader supplies these files, and validation checks only that they exist.
             for file in re.findall(r'\{experiment_dir\}/([\w.]+)', text):
