@@ -47,7 +47,7 @@ static void the_architecture_diagram_matches_the_modules(void **state)
 static void the_commands_of_the_readme_work(void **state)
 {
     become_as_asked(state);
-    child_needs("redis-cli");
+    child_needs("curl");
     run_script("documents.py", "README.md", "readme", true);
 }
 
