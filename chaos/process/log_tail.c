@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include "chaos/process/crash_reason.h"
+#include "proxy/base/log_pattern.h"
 #include "proxy/base/plain.h"
 
 enum { TAIL_BYTES = 4096 };
@@ -62,6 +63,26 @@ static struct text read_since(const char *path, off_t from)
     free(buffer);
     close(fd);
     return content;
+}
+
+void process_append_last_error(const char *path, struct text *message)
+{
+    struct text log = read_since(path, 0);
+    const char *found = NULL;
+    for (char *rest = log.data, *line; (line = strsep(&rest, "\r\n"));)
+        if (!strchr(" \t(", line[0]) && /* Such a line continues another. */
+            (strcasestr(line, "error") || strcasestr(line, "exception")))
+            found = line;
+    if (found) {
+        struct text clean = {0};
+        log_line_clean(found, strlen(found), &clean);
+        text_append(message, ": ");
+        plain_append(message, text_get(&clean), clean.length, PLAIN_LINE);
+        text_free(&clean);
+    } else {
+        process_append_log_tail(path, message);
+    }
+    text_free(&log);
 }
 
 /* A shell reports the signal that has ended its command as a status above 128. */

@@ -9,7 +9,9 @@
 
 /* Appends ": " and the last line of a log that is not empty, if there is one, to a message. */
 void process_append_log_tail(const char *path, struct text *message);
-/* Does the same for an open log, and does not change its offset. */
+/* Does the same with the last line that mentions an error or an exception, if there is one. */
+void process_append_last_error(const char *path, struct text *message);
+/* Appends the last line of an open log, and does not change its offset. */
 void process_append_open_log_tail(int fd, struct text *message);
 /* Appends ": " and the panic, assertion or exception that the log has after the offset `from`.
  * Returns false if there is none. Unless `message` is NULL, it must be empty, and gets what the

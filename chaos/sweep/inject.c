@@ -138,7 +138,7 @@ int sweep_inject_prepare(void *context, struct with_daemon *daemon, struct error
     int code = 0;
     injection->has_fired = injection->has_broken_pool = false;
     injection->is_removed = !injection->point.request;
-    injection->hold.since_ns = injection->hold.until_ns = 0;
+    injection->hold.since_ns = injection->hold.until_ns = injection->hold.waited_ns = 0;
     for (size_t i = 0; code == 0 && i < injection->plan->service_count; i++) {
         json_t *body = json_pack(
             "{s:o, s:s, s:o, s:i, s:b}", "name", json_sprintf("requests-%zu", i), "type", "record",
@@ -303,6 +303,12 @@ static int watch_hold(struct sweep_injection *injection, struct with_daemon *dae
                : 0;
 }
 
+static void note_wait(struct sweep_injection *injection)
+{
+    if (injection->hold.since_ns && !injection->is_removed)
+        injection->hold.waited_ns = monotonic_now_ns() - injection->hold.since_ns;
+}
+
 int sweep_inject_watch(void *context, struct with_daemon *daemon, bool has_ended,
                        struct error *error)
 {
@@ -314,6 +320,7 @@ int sweep_inject_watch(void *context, struct with_daemon *daemon, bool has_ended
         return sweep_fault_is_late(fault)
                    ? explain(watch_hold(injection, daemon, error), error) ?: !injection->is_removed
                    : 0;
+    note_wait(injection);
     int code = sweep_inject_read(injection, daemon, error);
     if (code == 0 && injection->has_fired && (sweep_fault_is_late(fault) || fault == SWEEP_SILENCE))
         code = remove_fault(injection, daemon, error); /* Its connection would delay the end. */
@@ -323,6 +330,7 @@ int sweep_inject_watch(void *context, struct with_daemon *daemon, bool has_ended
 int sweep_inject_end(struct sweep_injection *injection, struct with_daemon *daemon,
                      uint64_t hold_ns, struct error *error)
 {
+    note_wait(injection);
     int code = sweep_inject_read(injection, daemon, error) ?: list_run(injection, daemon, error);
     if (code < 0 || injection->is_removed)
         return explain(code, error);

@@ -18,6 +18,7 @@ struct sweep_injection {
     struct {
         uint64_t since_ns, until_ns; /* These are 0 until the fault holds something. */
         uint64_t connection, sent;   /* The client had sent this much when it began to wait. */
+        uint64_t waited_ns; /* It had been held for this long when the command ended, or 0. */
     } hold;
     struct sweep_listing listing, latest;
 };

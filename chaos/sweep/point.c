@@ -262,7 +262,7 @@ enum sweep_hit sweep_point_identify_by_place(struct sweep_point point, enum swee
                    ? SWEEP_EXACT
                    : SWEEP_INEXACT;
     const struct sweep_request *victim = sweep_point_find_victim(point, aim, listing, seen);
-    if (sweep_point_was_hit(point, SWEEP_BY_NUMBER, victim))
+    if (victim && follow_alike(wanted, victim))
         return SWEEP_EXACT;
     for (size_t i = 0; victim && i < listing->count; i++)
         if (sweep_requests_look_alike(&listing->requests[i], victim))

@@ -242,7 +242,8 @@ static bool fail_alike(const struct sweep_cell *one, const struct sweep_cell *ot
            strcmp(one->signature, other->signature) == 0;
 }
 
-/* Appends the failures that equal this one, unless an earlier one does too. */
+/* Appends the failures that equal this one, unless an earlier one does too, and the line that
+ * repeats the first of them. */
 static void append_failures(const struct sweep_result *result, size_t first, struct text *out)
 {
     const struct sweep_cell *cell = cell_at(result, first);
@@ -256,13 +257,13 @@ static void append_failures(const struct sweep_result *result, size_t first, str
             continue;
         text_append(out, "  ");
         sweep_render_point(result, point_at(result, i), out);
-        text_append(out, "%s (see %s)\n    ",
+        text_append(out, "%s (see %s)\n",
                     cell_at(result, i)->earlier_count ? ", after earlier faults" : "",
                     cell_at(result, i)->log);
-        append_repeat(result, i, out);
-        text_append(out, "\n");
     }
-    text_append(out, "\n");
+    text_append(out, "    ");
+    append_repeat(result, first, out);
+    text_append(out, "\n\n");
 }
 
 void sweep_render_text(const struct sweep_result *result, struct text *out)

@@ -36,8 +36,9 @@ static void print_progress(void *context, enum sweep_phase phase)
         return;
     sweep->progress_ns = now_ns + PROGRESS_NS;
     if (sweep->point_count)
-        terminal_print_line(stderr, "sever: after %.0f s, %zu of %zu points are done.", seconds,
-                            sweep->done, sweep->point_count);
+        terminal_print_line(stderr, "sever: after %.0f s, the sweep has done %zu of %zu point%s.",
+                            seconds, sweep->done, sweep->point_count,
+                            sweep->point_count == 1 ? "" : "s");
     else if (phase == SWEEP_SERVER)
         terminal_print_line(stderr, "sever: after %.0f s, the server does not listen yet.",
                             seconds);
@@ -134,6 +135,7 @@ static void print_estimate(const struct sweep *sweep)
     uint64_t timeout_ns = result->timeouts_ns[SWEEP_COMMAND],
              least_ns = run_ns * (sweep->point_count + 1);
     uint64_t most_ns = least_ns;
+    struct text worst = {0};
     char times[2][UNITS_TEXT_MAX];
     for (size_t i = 0; i < sweep->point_count; i++) {
         enum sweep_fault fault = sweep->points[i].fault;
@@ -141,13 +143,15 @@ static void print_estimate(const struct sweep *sweep)
             most_ns += 2 * timeout_ns + run_ns;
         most_ns += sweep_fault_is_late(fault) ? timeout_ns : 0;
     }
+    if (most_ns > least_ns)
+        text_append(&worst, ", and %s if the client never gives up waiting",
+                    format_estimate(most_ns, times[1]));
     if (!result->options->only)
-        terminal_print_line(stderr,
-                            "sever: %zu request%s %zu points. They will take about %s, or %s if "
-                            "the client never gives up waiting.",
-                            result->listing.count, result->listing.count == 1 ? " gives" : "s give",
-                            sweep->point_count, format_estimate(least_ns, times[0]),
-                            format_estimate(most_ns, times[1]));
+        terminal_print_line(
+            stderr, "sever: %zu request%s %zu points. They will take at least %s%s.",
+            result->listing.count, result->listing.count == 1 ? " gives" : "s give",
+            sweep->point_count, format_estimate(least_ns, times[0]), text_get(&worst));
+    text_free(&worst);
     if (result->options->time_ns)
         terminal_print_line(stderr, "sever: no point will be started after %s (--time).",
                             units_format_duration(result->options->time_ns, times[0]));

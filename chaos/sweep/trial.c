@@ -10,7 +10,9 @@
 #include "chaos/terminal/terminal.h"
 #include "chaos/verdict/signature.h"
 #include "proxy/base/array.h"
+#include "proxy/base/monotonic.h"
 
+#define SHORTEST_TIMEOUT_NS (100 * NS_PER_MS)
 enum { ATTEMPTS = 2 * SWEEP_CONNECTION_AIMS };
 
 struct sweep_cell *sweep_cell_of(struct sweep *sweep, struct sweep_point point)
@@ -47,14 +49,15 @@ static int run_once(struct sweep *sweep, struct sweep_point point, enum sweep_ai
     injection->point = point;
     injection->aim = aim;
     injection->has_lab = sweep->result.has_lab;
-    injection->patience_ns = sweep->result.timeouts_ns[SWEEP_COMMAND];
+    injection->patience_ns = sweep->hold_ns ?: sweep->result.timeouts_ns[SWEEP_COMMAND];
     if (code == 0)
         code = (has_server(sweep) ? sweep_server_run : sweep_runner_run)(runner, error);
     if (code < 0)
         return code;
     bool has_met_faults = sweep->history_count || sweep_inject_had_effect(injection);
     injection->has_fired |= point.request && has_met_faults && sweep_is_finding(runner->outcome);
-    if (sweep_inject_had_effect(injection) && has_server(sweep))
+    if (sweep_inject_had_effect(injection) && has_server(sweep) &&
+        !(sweep->hold_ns && sweep->history_count))
         ARRAY_APPEND(sweep->history, sweep->history_count, point);
     if (has_met_faults || runner->outcome == SWEEP_OK)
         return 0;
@@ -66,6 +69,21 @@ static int run_once(struct sweep *sweep, struct sweep_point point, enum sweep_ai
               text_get(&runner->log));
     error_append_details(error, "%s", text_get(&runner->tail));
     return -ECANCELED;
+}
+
+/* A client may queue its next request behind one that has timed out, so that Sever does not see it
+ * give up. If a late fault has lasted until the command ended, the point therefore gets a second
+ * run, in which the data arrives during the last of the client's timeouts. */
+static int hold_more_briefly(struct sweep *sweep, struct sweep_point point, enum sweep_aim aim,
+                             struct error *error)
+{
+    uint64_t waited_ns = sweep->runner.lab.shared->injection.hold.waited_ns;
+    if (waited_ns < 2 * SHORTEST_TIMEOUT_NS || sweep_is_finding(sweep->runner.outcome))
+        return 0;
+    sweep->hold_ns = waited_ns / 4 * 3;
+    int code = run_once(sweep, point, aim, error);
+    sweep->hold_ns = 0;
+    return code;
 }
 
 static struct text find_signature(const struct sweep_runner *runner)
@@ -149,7 +167,11 @@ static int attempt(struct sweep *sweep, struct sweep_point point, unsigned *step
                                          .is_inexact = !was_hit,
                                          .error = runner->outcome == SWEEP_ERROR ? note_error(sweep)
                                                                                  : 0};
-        if (was_hit && !sweep->result.options->only)
+        if (hit != SWEEP_MISSED && (code = hold_more_briefly(sweep, point, aim, error)) < 0)
+            return code;
+        if (sweep_is_finding(runner->outcome))
+            *found = (struct sweep_cell){.outcome = runner->outcome};
+        if (sweep_is_finding(runner->outcome) || (was_hit && !sweep->result.options->only))
             break;
     }
     return 0;
@@ -163,11 +185,12 @@ static int attempt_after(struct sweep *sweep, const struct sweep_cell *cell,
     const struct sweep_runner *runner = &sweep->runner;
     for (size_t i = 0; i < cell->earlier_count; i++) {
         for (unsigned own = 0; own < ATTEMPTS; own++) {
-            int code =
-                run_once(sweep, cell->earlier[i], choose_aim(sweep, cell->earlier[i], own), error);
-            if (code < 0)
+            enum sweep_aim aim = choose_aim(sweep, cell->earlier[i], own);
+            int code = run_once(sweep, cell->earlier[i], aim, error);
+            bool had_effect = sweep_inject_had_effect(&runner->lab.shared->injection);
+            if (code < 0 || (code = hold_more_briefly(sweep, cell->earlier[i], aim, error)) < 0)
                 return code;
-            if (sweep_inject_had_effect(&runner->lab.shared->injection))
+            if (had_effect)
                 break;
         }
         *found = (struct sweep_cell){.outcome = runner->outcome};

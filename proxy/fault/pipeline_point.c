@@ -43,7 +43,7 @@ static bool is_awaited(const struct fault_pipeline *pipeline, const struct fault
 {
     const struct ruleset_point *point = &stage->spec->point;
     if (!pipeline->flow.states ||
-        (point->fingerprint && point->fingerprint != fault_request_fingerprint(data, length)))
+        (point->fingerprint && point->fingerprint != fault_request_fingerprint(data, length, true)))
         return false;
     struct fault_state *state = &pipeline->flow.states->by_slot[stage->fault_slot];
     return atomic_fetch_add(&state->requests, 1) + 1 == (point->request ?: 1);

@@ -6,6 +6,7 @@
 #define SEVER_FAULT_REQUESTS_H
 
 #include <stdatomic.h>
+#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 
@@ -26,8 +27,9 @@ struct fault_requests {
 };
 
 /* Hashes the beginning of a request. It skips digits, so that requests which differ only in a
- * number look alike. */
-uint32_t fault_request_fingerprint(const unsigned char *data, size_t length);
+ * number look alike. Encrypted bytes never repeat, so with `sees_tls`, only the header of a TLS
+ * record counts, which has its size. Faults with from_now use that. */
+uint32_t fault_request_fingerprint(const unsigned char *data, size_t length, bool sees_tls);
 
 /* Returns a number that no other fault has had, and that is never 0. */
 static inline uint64_t fault_identity(uint16_t slot, uint32_t generation)

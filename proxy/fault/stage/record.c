@@ -1,6 +1,8 @@
 /* The record fault changes nothing, but lists the requests of new connections (requests.h). Because
  * it is a fault, it numbers connections and requests as another fault on its target would. With
  * from_now, it also lists those of open connections. */
+#include <string.h>
+
 #include "proxy/base/random.h"
 #include "proxy/base/relaxed.h"
 #include "proxy/fault/reach.h"
@@ -10,9 +12,12 @@
 enum { PREVIEW };             /* the index of ruleset_fault.own */
 enum { NEXT_REQUEST, ENTRY }; /* indexes of fault_stage.own */
 
-uint32_t fault_request_fingerprint(const unsigned char *data, size_t length)
+uint32_t fault_request_fingerprint(const unsigned char *data, size_t length, bool sees_tls)
 {
+    static const unsigned char tls_data[] = {23, 3, 3}; /* Two bytes of length follow (RFC 8446). */
     uint64_t hash = 0;
+    if (sees_tls && length >= sizeof(tls_data) + 2 && memcmp(data, tls_data, sizeof(tls_data)) == 0)
+        return (uint32_t)random_key_fold(1, (uint64_t)data[3] << 8 | data[4]);
     for (size_t i = 0; i < length && i < FAULT_PREVIEW_MAX; i++)
         if (data[i] < '0' || data[i] > '9')
             hash = random_key_fold(hash, data[i]);
@@ -20,13 +25,13 @@ uint32_t fault_request_fingerprint(const unsigned char *data, size_t length)
 }
 
 static void describe(struct fault_request *entry, const struct fault_read *read,
-                     uint64_t preview_bytes)
+                     const struct ruleset_fault *spec)
 {
-    for (size_t i = 0; i < read->length && i < preview_bytes; i++) {
+    for (size_t i = 0; i < read->length && i < spec->own[PREVIEW].bytes; i++) {
         unsigned char byte = read->data[i];
         entry->preview[i] = (char)(byte >= ' ' && byte <= '~' ? byte : '.');
     }
-    entry->fingerprint = fault_request_fingerprint(read->data, read->length);
+    entry->fingerprint = fault_request_fingerprint(read->data, read->length, spec->point.from_now);
 }
 
 /* Either direction sees all data, so a fault on both records only upstream. */
@@ -65,7 +70,7 @@ static void observe(struct fault_stage *stage, const struct fault_pipeline *pipe
     entry->request = progress->requests;
     if (read->is_from_client) {
         entry->at_byte = progress->client_bytes - read->length + 1;
-        describe(entry, read, stage->spec->own[PREVIEW].bytes);
+        describe(entry, read, stage->spec);
     }
     atomic_store(&entry->fault, fault_identity(stage->fault_slot, stage->generation));
 }

@@ -105,7 +105,7 @@ def test_each_fault_has_its_outcome_and_the_printed_line_repeats_it():
     done = run(1, command_line(script, '--deadline', '4s', '--out', 'out'))
     result = json.loads(pathlib.Path('out/sweep.json').read_text())
     assert outcomes(result) == ['clean error', 'clean error', 'crash', 'hang'], result
-    assert 'will take about' in done.stderr and 'points are done' in done.stderr, done
+    assert 'will take at least' in done.stderr and 'of 4 points' in done.stderr, done
     assert re.search('error 1 +error 1 +CRASH +HANG', done.stdout), done
     assert len(ElementTree.parse('out/junit.xml').findall('*/failure')) == 2
     files = ''.join(path.read_text() for path in pathlib.Path('out').iterdir())
@@ -161,6 +161,13 @@ sys.exit(None if s.recv(4) else 'closed')
     assert [line.partition('status 1: ')[2] for line in lines if line.startswith('error')] == [
         'closed', 'connect ConnectionRefusedError', "late b'one\\n'", 'connect TimeoutError',
         'TimeoutError: timed out', 'TimeoutError: [Errno 110] Connection timed out'], lines
+
+
+def test_a_late_reply_arrives_while_the_next_request_is_queued():
+    script = '''echo one >&3; read -rt 2 <&3 && exit
+                read -rt 2 <&3 || exit 1; echo stale'''
+    result = sweep(1, script, '--faults', 'late-reply', '--check', '! grep stale "$SEVER_OUTPUT"')
+    assert outcomes(result) == ['check failed'], result
 
 
 def test_a_sweep_that_cannot_save_its_result_does_not_pass():

@@ -40,6 +40,40 @@ static void a_timer_starts_at_the_request_and_survives_other_changes(void **stat
     world_free(world);
 }
 
+static void an_encrypted_request_is_known_by_the_size_of_its_first_record(void **state)
+{
+    (void)state;
+    const unsigned char one[] = "\27\3\3\0\60abc", same[] = "\27\3\3\0\60xyz",
+                        longer[] = "\27\3\3\0\61abc";
+    uint32_t fingerprint = fault_request_fingerprint(one, sizeof(one), true);
+    assert_int_equal(fault_request_fingerprint(same, sizeof(same), true), fingerprint);
+    assert_int_not_equal(fault_request_fingerprint(longer, sizeof(longer), true), fingerprint);
+}
+
+static void similar_requests_of_open_and_new_connections_are_counted_together(void **state)
+{
+    (void)state;
+    struct world *world = world_create(1);
+    world_publish(world);
+    struct world_flow *older = world_connect(world, "n1", "r", 0);
+    world_add(world, at_request(fault_of("f", RULESET_RESET_PEER), 2));
+    struct ruleset_point *point = &world_fault(world, "f")->point;
+    point->from_now = true;
+    point->fingerprint = fault_request_fingerprint((const unsigned char *)"get 1", 5, true);
+    world_publish(world);
+    struct world_flow *newer = world_connect(world, "n1", "r", 1);
+    const char *const requests[] = {"get 7", "put 8", "get 9", "get 10"};
+    for (size_t i = 0; i < 4; i++) {
+        say(world, i == 2 ? older : newer, CLIENT, requests[i]);
+        harness_run(older->harness, world->now_ns);
+        assert_int_equal(older->harness->end_count, i >= 2);
+        say(world, newer, SERVER, "ok");
+    }
+    harness_run(newer->harness, world->now_ns);
+    assert_int_equal(newer->harness->end_count, 0);
+    world_free(world);
+}
+
 static void removing_a_fault_before_its_request_ends_no_connection(void **state)
 {
     (void)state;
@@ -157,7 +191,9 @@ static void contradictory_restrictions_are_refused(void **state)
         {{.point = {.request = 1, .at_byte = 1}}, "faults[0].request"},
         {{.point.at_byte = 1, .after_ns = 1}, "faults[0].at_byte"},
         {{.point.request = 1, .open_now = true}, "faults[0].request"},
-        {{.point.once = true}, "faults[0].once"},
+        {{.point.once = true, .after_ns = 1}, "faults[0].once"},
+        {{.point.from_now = true}, "faults[0].from_now"},
+        {{.point = {.request = 1, .fingerprint = 1}}, "faults[0].fingerprint"},
         {{.connection = 2, .first_connections = 1}, "faults[0].connection"},
         {{.type = RULESET_ACCEPT_DELAY, .point.request = 1}, "faults[0].request"},
         {{.type = RULESET_LOSS, .point.request = 1}, "faults[0].type"},
@@ -179,6 +215,8 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_timer_starts_at_the_request_and_survives_other_changes),
+        cmocka_unit_test(an_encrypted_request_is_known_by_the_size_of_its_first_record),
+        cmocka_unit_test(similar_requests_of_open_and_new_connections_are_counted_together),
         cmocka_unit_test(removing_a_fault_before_its_request_ends_no_connection),
         cmocka_unit_test(older_data_that_another_fault_has_delayed_passes),
         cmocka_unit_test(only_the_named_datagram_is_affected),
