@@ -290,6 +290,11 @@ void sweep_render_text(const struct sweep_result *result, struct text *out)
     plain_append(out, text_get(&gaps), gaps.length, PLAIN_LINES);
     if (!result->options->check)
         text_append(out, "Without --check, a sweep cannot see a lost or duplicate write.\n");
+    if (result->later_requests)
+        text_append(out,
+                    "After the command, the server sent %zu more request%s. To sweep those too, "
+                    "let the command wait for them.\n",
+                    result->later_requests, result->later_requests == 1 ? "" : "s");
     if (totals.of[SWEEP_ERROR])
         text_append(out, "Errors count as survived. Read them, and add --must-succeed if there "
                          "should be none.\n");

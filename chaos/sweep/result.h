@@ -27,6 +27,7 @@ enum { SWEEP_OUTCOMES = SWEEP_FAILED + 1 };
 struct sweep_cell {
     enum sweep_outcome outcome;
     bool is_inexact; /* The command survived, but the request at the point was not as listed. */
+    bool is_proven;  /* The whole server has exited, which needs no confirmation. */
     size_t run;      /* the number of the first run that failed, or 0 */
     char *reason;    /* how that run failed */
     char *tail;      /* its last output, which goes only to the terminal */
@@ -55,6 +56,7 @@ struct sweep_result {
     struct error error;       /* It is set if the sweep ended early. */
     struct error write_error; /* It is set if the files of the result could not be written. */
     bool has_lab;
+    size_t later_requests; /* A server has sent these after the command had ended. */
     struct sweep_error *errors;
     size_t error_count;
     struct sweep_listing listing;

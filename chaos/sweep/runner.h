@@ -18,6 +18,8 @@ struct sweep_runner {
     /* Only server.c changes these. */
     struct with_daemon daemon; /* It has only a client, and only while the server runs. */
     int server_log;
+    pid_t *residents; /* These processes of the server have outlived a run without faults. */
+    size_t resident_count;
     bool has_had_fault;     /* A fault has fired since the server was started. */
     const char *log_prefix; /* The runs after a fault must not replace the logs of that run. */
 

@@ -4,7 +4,9 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "chaos/process/proc.h"
 #include "chaos/terminal/signals.h"
+#include "proxy/base/array.h"
 #include "proxy/base/kernel.h"
 #include "proxy/base/monotonic.h"
 #include "proxy/base/units.h"
@@ -14,6 +16,7 @@
 /* A check that asks the server may meet a broken connection that is still in its pool. */
 #define CHECK_RETRY_NS NS_PER_S
 #define PAUSE_MAX_NS (250 * NS_PER_MS)
+#define AFTERMATH_NS (300 * NS_PER_MS)
 #define HOLD_NS (100 * NS_PER_MS)
 enum { POLL_MS = 5, HOLD_FACTOR = 3 };
 
@@ -74,6 +77,41 @@ static int collect_exit(struct sweep_runner *runner, struct error *error)
     runner->endings[SWEEP_SERVER] = runner->lab.shared->ending;
     sweep_runner_conclude(runner, SWEEP_CRASH, SWEEP_SERVER);
     return code;
+}
+
+/* Forgets the residents that have ended, and returns whether there were any. */
+static bool lose_residents(struct sweep_runner *runner)
+{
+    struct proc_tree tree;
+    size_t kept = 0, before = runner->resident_count;
+    proc_read_tree(&runner->lab.child, 1, &tree);
+    for (size_t i = 0; i < before; i++)
+        for (size_t k = 0; k < tree.count; k++)
+            if (tree.items[k].stat.pid == runner->residents[i]) {
+                runner->residents[kept++] = runner->residents[i];
+                break;
+            }
+    proc_tree_free(&tree);
+    runner->resident_count = kept;
+    return kept < before;
+}
+
+static void list_residents(struct sweep_runner *runner)
+{
+    struct proc_tree tree;
+    proc_read_tree(&runner->lab.child, 1, &tree);
+    runner->resident_count = 0;
+    for (size_t i = 0; i < tree.count; i++)
+        ARRAY_APPEND(runner->residents, runner->resident_count, tree.items[i].stat.pid);
+    proc_tree_free(&tree);
+}
+
+/* A supervisor, such as gunicorn's, hides the crash of a worker by starting another. */
+static void blame_lost_worker(struct sweep_runner *runner)
+{
+    sweep_runner_conclude(runner, SWEEP_CRASH, SWEEP_SERVER);
+    text_clear(&runner->reason);
+    text_append(&runner->reason, "one of the server's processes ended");
 }
 
 /* ---- runs ------------------------------------------------------------------------------------ */
@@ -221,10 +259,33 @@ int sweep_server_run(struct sweep_runner *runner, struct error *error)
         code = await_recovery(runner, error);
     if (code == 0 && !has_exited(runner))
         code = sweep_inject_clear(injection, &runner->daemon, error);
+    if (code == 0 && lose_residents(runner) && sweep_inject_had_effect(injection) &&
+        !sweep_is_finding(runner->outcome))
+        blame_lost_worker(runner);
     if (code == -EINTR || !has_exited(runner))
         return code;
     injection->has_fired = injection->point.request != NULL; /* severd can no longer tell. */
     return collect_exit(runner, error);
+}
+
+int sweep_server_count_later_requests(struct sweep_runner *runner, size_t *count,
+                                      struct error *error)
+{
+    struct sweep_injection *injection = &runner->lab.shared->injection;
+    int code = sweep_inject_prepare(injection, &runner->daemon, error)
+                   ?: sweep_runner_perform(runner, SWEEP_SETUP, error);
+    if (code == 0)
+        code = sweep_runner_perform(runner, SWEEP_COMMAND, error)
+                   ?: sweep_inject_end(injection, &runner->daemon, 0, error);
+    size_t before = injection->listing.count;
+    for (uint64_t end_ns = monotonic_now_ns() + AFTERMATH_NS;
+         code == 0 && monotonic_now_ns() < end_ns;)
+        sweep_lab_poll(&runner->lab, runner->server_log, POLL_MS);
+    if (code == 0)
+        code = sweep_inject_end(injection, &runner->daemon, 0, error)
+                   ?: sweep_inject_clear(injection, &runner->daemon, error);
+    *count = injection->listing.count - before;
+    return code;
 }
 
 /* ---- the start ------------------------------------------------------------------------------- */
@@ -270,6 +331,10 @@ static int warm_up(struct sweep_runner *runner, struct error *error)
     uint64_t timeout_ns = runner->result->options->timeout_ns ?: WARM_UP_NS;
     enum sweep_phase failed;
     int code = await_success(runner, timeout_ns, &failed, error);
+    list_residents(runner); /* Those that only served the first run end during the second. */
+    if (code == 0 && failed == SWEEP_SERVER && !has_exited(runner))
+        code = await_success(runner, timeout_ns, &failed, error);
+    lose_residents(runner);
     if (code == 0 && has_exited(runner))
         return collect_exit(runner, error)
                    ?: refuse(runner, "It must keep running without faults", error);
@@ -277,7 +342,12 @@ static int warm_up(struct sweep_runner *runner, struct error *error)
         return code;
     sweep_runner_conclude(runner, SWEEP_FAILED, failed);
     quote_server(runner, &runner->tail);
-    return refuse(runner, "It must succeed with a new server and without faults", error);
+    return refuse(runner,
+                  runner->result->runs
+                      ? "It fails with a new server too, so the last fault has probably left "
+                        "something behind in a service, such as a lock"
+                      : "It must succeed with a new server and without faults",
+                  error);
 }
 
 int sweep_server_start(struct sweep_runner *runner, struct error *error)

@@ -13,5 +13,8 @@ int sweep_server_start(struct sweep_runner *runner, struct error *error);
 void sweep_server_stop(struct sweep_runner *runner);
 /* Works like sweep_runner_run. After a fault or an error, the outcome includes the recovery. */
 int sweep_server_run(struct sweep_runner *runner, struct error *error);
+/* Repeats a control run, and counts the requests that follow the command. */
+int sweep_server_count_later_requests(struct sweep_runner *runner, size_t *count,
+                                      struct error *error);
 
 #endif

@@ -147,10 +147,11 @@ static void print_estimate(const struct sweep *sweep)
         text_append(&worst, ", and %s if the client never gives up waiting",
                     format_estimate(most_ns, times[1]));
     if (!result->options->only)
-        terminal_print_line(
-            stderr, "sever: %zu request%s %zu points. They will take at least %s%s.",
-            result->listing.count, result->listing.count == 1 ? " gives" : "s give",
-            sweep->point_count, format_estimate(least_ns, times[0]), text_get(&worst));
+        terminal_print_line(stderr,
+                            "sever: %zu request%s %zu point%s. That will take at least %s%s.",
+                            result->listing.count, result->listing.count == 1 ? " gives" : "s give",
+                            sweep->point_count, sweep->point_count == 1 ? "" : "s",
+                            format_estimate(least_ns, times[0]), text_get(&worst));
     text_free(&worst);
     if (result->options->time_ns)
         terminal_print_line(stderr, "sever: no point will be started after %s (--time).",
@@ -264,7 +265,9 @@ static int choose_points(struct sweep *sweep, const struct only *only, struct er
         sweep_cell_of(sweep, sweep->points[i])->outcome = SWEEP_LEFT_OUT;
     drop_impossible_points(sweep);
     print_estimate(sweep);
-    return 0;
+    return result->options->server && !only->count
+               ? sweep_server_count_later_requests(&sweep->runner, &result->later_requests, error)
+               : 0;
 }
 
 /* ---- the sequence ---------------------------------------------------------------------------- */

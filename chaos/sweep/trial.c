@@ -227,6 +227,7 @@ static void note_failure(struct sweep *sweep, struct sweep_cell *cell)
     sweep_runner_keep_logs(runner, sweep->result.runs);
     sweep_cell_free(cell);
     *cell = (struct sweep_cell){.outcome = SWEEP_UNCONFIRMED,
+                                .is_proven = has_server(sweep) && !runner->lab.child,
                                 .run = sweep->result.runs,
                                 .reason = memory_copy_text(text_get(&runner->reason)),
                                 .tail = memory_copy_text(text_get(&runner->tail)),
@@ -235,12 +236,6 @@ static void note_failure(struct sweep *sweep, struct sweep_cell *cell)
                                 .earlier_count = earlier_count};
     if (earlier_count)
         cell->earlier = memory_copy(sweep->history, earlier_count, sizeof(*sweep->history));
-}
-
-/* Nothing but the faults can have ended a server, so its exit needs no confirmation. */
-static bool is_proven(const struct sweep *sweep, enum sweep_outcome outcome)
-{
-    return has_server(sweep) && outcome == SWEEP_CRASH;
 }
 
 /* A server that has met faults may fail only now, and the last of them then gets the blame. */
@@ -252,7 +247,7 @@ int sweep_run_control(struct sweep *sweep, struct error *error)
     struct sweep_cell *cell = sweep_cell_of(sweep, sweep->history[sweep->history_count - 1]);
     if (!sweep_is_finding(cell->outcome)) {
         note_failure(sweep, cell);
-        cell->outcome = is_proven(sweep, sweep->runner.outcome) ? SWEEP_CRASH : SWEEP_UNCONFIRMED;
+        cell->outcome = cell->is_proven ? SWEEP_CRASH : SWEEP_UNCONFIRMED;
     }
     retire_server(sweep);
     return 0;
@@ -275,12 +270,14 @@ static bool is_known(const struct sweep *sweep, const struct sweep_cell *cell,
 
 /* The start of a new server includes a control run. */
 static int confirm(struct sweep *sweep, struct sweep_cell *cell, struct sweep_point point,
-                   unsigned step, enum sweep_outcome *outcome, struct error *error)
+                   unsigned step, enum sweep_outcome first, enum sweep_outcome *outcome,
+                   struct error *error)
 {
     int code = has_server(sweep) ? 0 : sweep_run_control(sweep, error);
     if (code == 0)
         code = repeat(sweep, &(struct sweep_cell){0}, point, step, outcome, error);
-    if (sweep_is_finding(*outcome))
+    /* A worker that ends only after many runs may have been retired on purpose. */
+    if (sweep_is_finding(*outcome) || (first == SWEEP_CRASH && !cell->is_proven))
         cell->earlier_count = 0;
     return code == 0 && cell->earlier_count ? repeat(sweep, cell, point, step, outcome, error)
                                             : code;
@@ -303,8 +300,8 @@ int sweep_try_point(struct sweep *sweep, struct sweep_point point, struct error 
     note_failure(sweep, cell);
     retire_server(sweep);
     if (!sweep->result.options->only && !is_known(sweep, cell, first.outcome) &&
-        ((code = confirm(sweep, cell, point, step, &second, error)) < 0 ||
-         !(sweep_is_finding(second) || is_proven(sweep, first.outcome))))
+        ((code = confirm(sweep, cell, point, step, first.outcome, &second, error)) < 0 ||
+         !(sweep_is_finding(second) || cell->is_proven)))
         return code;
     cell->outcome = first.outcome;
     sweep_render_point(&sweep->result, point, &name);
@@ -317,7 +314,7 @@ int sweep_repeat_finding(struct sweep *sweep, struct sweep_point point, struct e
 {
     struct sweep_cell *cell = sweep_cell_of(sweep, point);
     enum sweep_outcome outcome;
-    if (is_proven(sweep, cell->outcome))
+    if (cell->is_proven)
         return 0;
     int code = repeat(sweep, cell, point, 0, &outcome, error);
     if (code == 0 && sweep_is_survival(outcome))

@@ -75,11 +75,28 @@ def test_a_pool_that_does_not_retry_is_asked_until_it_connects():
 
 
 def test_an_exit_in_the_last_run_without_faults_is_a_finding():
-    # The setup runs for the start, two listings, the point and its recovery, and then once more.
+    # The setup runs twice for the start, thrice for the listing, and twice for the point.
     with shop(f'sh -c "echo \\$\\$ >pid; exec {PYTHON}"', '--faults', 'refused', '--json') as words:
         words[words.index('--setup') + 1] += ('; echo >>runs; '
-                                              '[ $(wc -l <runs) != 6 ] || kill $(cat pid)')
+                                              '[ $(wc -l <runs) != 8 ] || kill $(cat pid)')
         assert [point['outcome'] for point in find_findings(words)] == ['crash']
+
+
+def test_the_crash_of_a_worker_that_is_replaced_is_a_finding():
+    with shop(f'DEFECT=crash sh -c "while :; do {PYTHON}; done"', '--faults', 'request-lost',
+              '--json') as words:
+        findings = find_findings(words)
+    assert {point['reason'] for point in findings} == {"one of the server's processes ended"}
+
+
+def test_requests_after_the_response_are_mentioned():
+    with shop(f'{sys.executable} later.py', '--faults', 'request-lost') as words:
+        source = pathlib.Path('app.py').read_text()
+        pathlib.Path('later.py').write_text(source.replace(
+            'self.end_headers()',
+            'self.end_headers(); threading.Timer(0.15, ask, ["price"]).start()'))
+        words[words.index('--setup') + 1] += '; sleep 0.3'  # This separates the runs' requests.
+        assert 'After the command, the server sent 1 more request.' in run(0, words).stdout
 
 
 @also_as_nobody
