@@ -98,3 +98,23 @@ bool account_is_blocked(const struct account_request *request)
 {
     return request->missed && request->missed->cause == HISTORY_MISSED_BLOCKED;
 }
+
+static int compare_times(const void *first, const void *second)
+{
+    const uint64_t *a = first, *b = second;
+    return (*a > *b) - (*a < *b);
+}
+
+uint64_t account_find_latency_ns(const struct account *account, size_t node, uint64_t from_ns,
+                                 uint64_t until_ns)
+{
+    size_t first = account_find(account, from_ns), end = account_find(account, until_ns), count = 0;
+    uint64_t *times_ns = memory_allocate_zeroed(account->count + 1, sizeof(*times_ns));
+    for (size_t i = first; i < end; i++)
+        if (account->requests[i].node == node && account->requests[i].is_answered)
+            times_ns[count++] = account->requests[i].settled_ns - account->requests[i].due_ns;
+    qsort(times_ns, count, sizeof(*times_ns), compare_times);
+    uint64_t median_ns = count < 3 ? 0 : times_ns[count / 2];
+    free(times_ns);
+    return median_ns;
+}

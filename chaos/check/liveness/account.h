@@ -48,5 +48,9 @@ size_t account_find(const struct account *account, uint64_t time_ns);
 bool account_tests(const struct account_request *request, enum account_kind kind);
 /* Returns whether the request was not sent because the cluster kept its client waiting. */
 bool account_is_blocked(const struct account_request *request);
+/* Returns the median latency of the node's answered requests that were due in this time, or 0 if
+ * there were fewer than three. */
+uint64_t account_find_latency_ns(const struct account *account, size_t node, uint64_t from_ns,
+                                 uint64_t until_ns);
 
 #endif

@@ -458,6 +458,27 @@ static void name_absent_nodes(struct checker *checker)
                             count == 1 ? "was" : "were");
 }
 
+/* Only the user knows whether a higher latency is acceptable, so this does not fail. */
+static void name_slow_node(const struct recovery *recovery, uint64_t healed_ns)
+{
+    enum { SLOWDOWN = 5, NOTICEABLE_MS = 100 };
+    const struct checker *checker = recovery->checker;
+    uint64_t fault_ns = progress_find_faults(checker->timeline).begin_ns;
+    uint64_t from_ns = healed_ns + checker->expectation->within_ns;
+    for (size_t node = 0; node < checker->timeline->node_count; node++) {
+        uint64_t usual_ns = account_find_latency_ns(&recovery->account, node, 0, fault_ns);
+        uint64_t now_ns = account_find_latency_ns(&recovery->account, node, from_ns, HISTORY_NEVER);
+        if (!usual_ns || now_ns < SLOWDOWN * usual_ns + NOTICEABLE_MS * NS_PER_MS)
+            continue;
+        check_result_append(checker->result,
+                            "; but %s now takes %.0f ms to answer instead of %.0f ms, so add an "
+                            "expectation about latency after faults",
+                            checker->timeline->nodes[node], (double)now_ns / NS_PER_MS,
+                            (double)usual_ns / NS_PER_MS);
+        return;
+    }
+}
+
 static void check_last_heal(struct recovery *recovery)
 {
     struct checker *checker = recovery->checker;
@@ -475,6 +496,8 @@ static void check_last_heal(struct recovery *recovery)
         check_quiet_time(
             recovery, &(struct quiet_time){healed_ns, last->end_ns, last, true, "the last heal"});
         name_absent_nodes(checker);
+        if (checker->result->verdict == CHECK_PASS)
+            name_slow_node(recovery, healed_ns);
     }
 }
 

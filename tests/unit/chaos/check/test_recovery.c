@@ -194,6 +194,17 @@ static void a_node_that_lets_few_requests_through_has_not_recovered(void **state
     history_free(&run.history);
 }
 
+static void a_lasting_rise_of_the_latency_is_mentioned(void **state)
+{
+    (void)state;
+    struct service_run run;
+    service_begin(&run, 4000, END_MS);
+    for (size_t i = HEAL / 100 * 6 + 1; i < run.history.count; i += 3)
+        run.history.operations[i].settled_ns += 599 * NS_PER_MS;
+    expect(&run, &recovers, CHECK_PASS, "n2 now takes 600 ms to answer instead of 1 ms");
+    history_free(&run.history);
+}
+
 static void slowness_without_a_baseline_asks_for_a_control_run(void **state)
 {
     (void)state;
@@ -261,6 +272,7 @@ int main(void)
         cmocka_unit_test(roles_stand_in_for_a_missing_baseline),
         cmocka_unit_test(a_former_leader_may_redirect_its_requests),
         cmocka_unit_test(a_node_that_lets_few_requests_through_has_not_recovered),
+        cmocka_unit_test(a_lasting_rise_of_the_latency_is_mentioned),
         cmocka_unit_test(slowness_without_a_baseline_asks_for_a_control_run),
         cmocka_unit_test(two_lasting_leaders_have_not_recovered),
         cmocka_unit_test(a_delay_that_lasts_the_whole_run_belongs_to_the_baseline),
