@@ -139,7 +139,9 @@ void verdicts_read_messages(struct report *report, const char *directory)
         struct test_suspect *suspect = &report->verdicts.suspects[i];
         const char *log = suspect->part == TEST_COMMAND ? CLUSTER_LOAD_LOG : suspect->log;
         struct text output = log ? node_logs_read_command(report, log) : (struct text){0};
-        message_digest(text_get(&output), directory, &suspect->message);
+        /* How far a command has got when its time runs out is a matter of chance. */
+        bool was_too_slow = suspect->part == TEST_COMMAND && report->observed.command->timed_out;
+        message_digest(was_too_slow ? "timeout" : text_get(&output), directory, &suspect->message);
         text_free(&output);
     }
 }

@@ -47,10 +47,13 @@ static bool has_label(const char *line, const char *number)
     return is_one_of(begin, (size_t)(end - begin), labels);
 }
 
-/* Returns the length of a hexadecimal address or identifier, or of a date, that begins here. */
-static size_t measure_identifier(const char *at)
+/* Returns the length of a hexadecimal address or identifier, or of a date, that begins here. A test
+ * runner may have shortened it with an ellipsis, and then leaves parts of any length. */
+static size_t measure_identifier(const char *line, const char *at)
 {
     size_t length = strspn(at, DIGITS "abcdefx-");
+    if (strncmp(at + length, "...", 3) == 0 || (at - line >= 3 && strncmp(at - 3, "...", 3) == 0))
+        return length;
     bool is_mixed = strcspn(at, DIGITS) < length && strspn(at + 1, DIGITS) + 1 < length;
     return length >= IDENTIFIER_DIGITS && is_mixed ? length : 0;
 }
@@ -60,8 +63,8 @@ static size_t measure_varying(const char *line, const char *at)
 {
     unsigned char before = at > line ? (unsigned char)at[-1] : ' ';
     size_t digits = strspn(at, DIGITS), length = digits, dots = 0, colons = 0;
-    if (!isalnum(before) && measure_identifier(at))
-        return measure_identifier(at);
+    if (!isalnum(before) && measure_identifier(line, at))
+        return measure_identifier(line, at);
     if (!digits || isdigit(before))
         return 0;
     while (at[length] && strchr(colons ? ".:," : ".:", at[length]) &&

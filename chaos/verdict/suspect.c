@@ -309,8 +309,10 @@ void judge_find_suspects(const struct judge *judge)
                 TEST_COMMAND, .status = observed->command->status,
                 .needs_fault = judge->experiment->workload.needs_fault ||
                                spans_has_own_fault(observed->records, observed->record_count)},
-            "the command fails without any fault too: make it pass without faults, or add "
-            "'needs_fault: true' to the workload if it waits for the effect of a fault");
+            "the command fails without any fault too: %s, or add "
+            "'needs_fault: true' to the workload if it waits for the effect of a fault",
+            observed->command->timed_out ? "give it a longer 'duration'"
+                                         : "make it pass without faults");
     for (size_t i = 0; i < observed->record_count; i++)
         if (step_type_of(observed->records[i].step->action)->family == STEP_COMMAND &&
             !judge_command_may_fail(judge->experiment, observed, &observed->records[i]))

@@ -39,6 +39,13 @@ def result_of(status, *words, **options):
     return sever(status, *(words or ['run']), 'e.yaml', '--json', '--out', 'out', **options)
 
 
+def test_a_command_that_is_too_slow_without_faults_is_no_known_failure():
+    progress = 'while :; do cksum /proc/uptime | tr 0-9 g-p; sleep 0.1; done'
+    write(KILL, workload={'command': ['sh', '-c', progress]}, expect=['command succeeds'],
+          expected=['fail command succeeds'])
+    assert "give it a longer 'duration'" in ' '.join(sever(CANNOT_RUN, 'test', 'e.yaml').split())
+
+
 def test_a_check_that_only_the_fault_breaks_fails():
     write(KILL, check(STARTED_ONCE))
     assert result_of(FAIL)['control'] == {'verdict': 'pass', 'directory': None}

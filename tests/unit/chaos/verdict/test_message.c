@@ -31,6 +31,7 @@ static void what_differs_between_any_two_runs_is_ignored(void **state)
         {"/home/me/out is full", "/home/me/out/control is full"},
         {"no route to db1:40123", "no route to db1:5123"},
         {"<Pool at 0x7f3a9c1b2e50> is closed", "<Pool at 0x7fe0aa0c19d0> is closed"},
+        {"assert 'order-87ef12...6139' == 'x'", "assert 'order-abcdef...ce05' == 'x'"},
         {"\033[31mtypo\033[0m\r\n", "typo\n"},
         {"refused\nrefused\nstep 1\nrefused\ntypo\n", "step 1\ntypo\n"},
     };
