@@ -159,6 +159,10 @@ static int report_not_ready(struct real_cluster *cluster, size_t i, struct error
     int code = cluster_query_info(cluster, i, QUERY_TIMEOUT_NS, &info);
     if (resp_info_field(text_get(&info), info.length, "refused", waiting, sizeof(waiting)))
         text_append(&why, "is not ready: it answers %s", waiting);
+    else if (cluster->nodes[i].early_restarts && cluster->nodes[i].status == 0)
+        text_append(&why,
+                    "keeps exiting with status 0, and its restart policy keeps starting it: "
+                    "if it is a periodic job, list it in the cluster's 'jobs' to run it once");
     else if (initializes || lacks_system(cluster) ||
              (cluster_is_watched_by_listener(cluster, i) && !cluster_is_sentinel(cluster, i)))
         text_append(&why, "has opened none of its ports");

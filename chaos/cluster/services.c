@@ -202,7 +202,7 @@ void services_warn(const struct real_cluster *cluster, uint64_t start_ns, struct
         if (finished_ns)
             text_append(warnings, "%s finished with status 0 %s\n", cluster_node_name(cluster, i),
                         start_ns && finished_ns > start_ns
-                            ? "after the startup: if it is a job, list it in 'jobs'"
+                            ? "after the startup"
                             : "during the startup, and counts as a job");
     }
 }

@@ -143,6 +143,12 @@ def test_a_control_run_tells_a_slow_job_from_a_worker_that_a_fault_ends():
     assert "worker exited with status 0 after a fault, but keeps running" in run(FAIL, **keys)
 
 
+def test_a_job_that_its_restart_policy_repeats_gets_advice_that_works():
+    write_stack({"db": database(), "report": service("sleep 0.3", restart="always")})
+    assert "list it in the cluster's 'jobs'" in run(CANNOT_RUN, cluster={"ready": {"within": "5s"}})
+    run(PASS, cluster={"jobs": ["report"]})
+
+
 def test_no_fault_affects_a_finished_service():
     write_stack({"db": database(), "once": service("echo done")})
     run(PASS, duration="2s", nemesis={"faults": ["kill"], "interval": "100ms", "quiet": "1s"},
