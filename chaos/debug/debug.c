@@ -12,6 +12,7 @@
 #include "chaos/experiment/image.h"
 #include "chaos/image/cache.h"
 #include "chaos/process/process.h"
+#include "chaos/report/loss_interval.h"
 #include "chaos/terminal/terminal.h"
 #include "proxy/base/monotonic.h"
 #include "proxy/base/plain.h"
@@ -128,6 +129,20 @@ static void find_crash(struct debugger *self)
     }
 }
 
+static void describe_violation(struct debugger *self)
+{
+    const json_t *interval = json_object_get(self->recording.context.journal, "lost_write");
+    int64_t at_ns = (int64_t)(self->failure.violation_ns - self->failure.origin_ns);
+    if (!loss_interval_is_vague(interval, at_ns, at_ns)) {
+        text_append(&self->reason, ", just before '%s' fails", self->failure.expectation);
+        return;
+    }
+    text_append(&self->reason, ", just before a fault that is only one candidate for the cause. ");
+    loss_interval_append(interval, &self->reason);
+    text_append(&self->reason, " Use --at to look at another moment, and 'sever shrink' to learn "
+                               "whether the failure needs a fault");
+}
+
 static int choose_moment(struct debugger *self)
 {
     const struct moment_failure *failure = &self->failure;
@@ -145,7 +160,7 @@ static int choose_moment(struct debugger *self)
         text_append(&self->reason, ", just before %s crashes", failure->crashed_node);
     } else if (failure->expectation && failure->violation_ns - LEAD_NS <= end->now_ns) {
         self->moment = (struct sever_position){.now_ns = failure->violation_ns - LEAD_NS};
-        text_append(&self->reason, ", just before '%s' fails", failure->expectation);
+        describe_violation(self);
     } else {
         self->moment = *end;
         text_append(&self->reason, ", the end of the run");

@@ -145,8 +145,13 @@ static void describe_directories(const struct exporter *self, struct text *out)
 {
     const struct experiment_cluster *cluster = &self->recording.context.experiment.cluster;
     const struct experiment_words *command = &cluster->launches[self->node].command;
-    text_append(out, "before/  has the files just before the power failed, with all unsynced "
-                     "writes.\nafter/   has what the power loss left of them.\n\n");
+    text_append(out, "before/  has the files just before the power failed, with the unsynced "
+                     "writes that a sync\n         could still have made durable.\n"
+                     "after/   has what the power loss left of them.\n\n");
+    if (power_loss_append_failed_sync(self->loss, "", out))
+        text_append(out, "The dropped data is therefore missing from before/ too, although the "
+                         "running server could\nstill read it. The two directories may be "
+                         "identical.\n\n");
     if (has_image(self))
         plain_append_line(out,
                           "The node ran the image %s. Both directories have only the files that "
@@ -183,13 +188,19 @@ static int write_description(const struct exporter *self)
                           string_of(self->failure, "summary"));
     if (!strstr(string_of(self->failure, "summary"), message))
         plain_append_line(&text, "The message was: %s", message);
+    const json_t *interval = json_object_get(context->journal, "lost_write");
+    if (self->failure &&
+        power_loss_is_candidate(self->loss, interval,
+                                time_of(json_object_get(self->failure, "violation"), "time_ns")))
+        power_loss_append_doubt(self->loss, interval, "", &text);
     text_append(&text, "\n");
     describe_directories(self, &text);
     text_append(&text,
                 "\nThe power loss was simulated by Sever. It keeps all that was synced, and may "
                 "keep any\n512-byte sector of the rest. Below are the last disk operations. A "
                 "durable one was safe\nalready, a kept one has survived without a sync, and a torn "
-                "one has survived in part.\n\n");
+                "one has survived in part.\nA dropped one was discarded, wholly or in part, by a "
+                "sync that failed.\n\n");
     power_loss_append_all(self->loss, &text);
     struct report place = {.directory = context->directory, .directory_fd = context->directory_fd};
     int code =

@@ -334,6 +334,7 @@ int disk_sync(struct disk *disk, struct disk_file *file)
     if (file && disk_affects(disk, DISK_FSYNC_ERROR, file)) {
         for (size_t i = 0; i < file->page_index.count; i++)
             file->pages[i]->dirty = 0;
+        disk_trace_drop(disk, file, 0, UINT64_MAX);
         return -EIO;
     }
     disk->counters.syncs++;
@@ -358,6 +359,8 @@ int disk_sync_range(struct disk *disk, struct disk_file *file, uint64_t offset, 
             continue;
         code = code ? code : store(disk, file, page->bytes, DISK_PAGE, at);
         page->dirty = code ? 0 : PAGE_SYNCED;
+        if (code)
+            disk_trace_drop(disk, file, at, at + DISK_PAGE);
     }
     return code ? code : commit_metadata(disk, file);
 }

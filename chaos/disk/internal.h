@@ -64,6 +64,9 @@ void disk_trace_names(struct disk *disk, const struct disk_file *from, const cha
 /* The medium has got these bytes. */
 void disk_trace_store(const struct disk *disk, const struct disk_file *file, uint64_t offset,
                       uint64_t end);
+/* A failed sync has marked the pages of this range as clean. */
+void disk_trace_drop(const struct disk *disk, const struct disk_file *file, uint64_t offset,
+                     uint64_t end);
 /* The medium has got the file's truncations, and possibly its latest size. */
 void disk_trace_store_size(const struct disk *disk, const struct disk_file *file, bool is_latest);
 /* The names of this directory are durable, or those of all if it is NULL. */

@@ -27,7 +27,7 @@ struct operation {
      * directory of a name. Numbers that do not apply are 0. */
     uint64_t file, directories[2];
     size_t group; /* See reorder.c. */
-    bool shrinks;
+    bool shrinks, is_dropped;
     unsigned missing_count, stored_count;
     uint8_t is_missing[(SECTORS_MAX + 7) / 8]; /* Each part has one bit. */
     struct disk_trace_entry entry;
@@ -66,16 +66,21 @@ void disk_trace_pause(struct disk *disk, bool is_paused)
 
 /* ---- the parts of an operation --------------------------------------------------------------- */
 
+static bool is_missing(const struct operation *operation, uint64_t part)
+{
+    return operation->is_missing[part / 8] >> part % 8 & 1;
+}
+
 static void add_part(struct operation *operation, uint64_t part)
 {
-    operation->missing_count += !(operation->is_missing[part / 8] >> part % 8 & 1);
+    operation->missing_count += !is_missing(operation, part);
     operation->is_missing[part / 8] |= (uint8_t)(1U << part % 8);
 }
 
 /* Returns whether the part was missing. */
 static bool remove_part(struct operation *operation, uint64_t part)
 {
-    bool was_missing = operation->is_missing[part / 8] >> part % 8 & 1;
+    bool was_missing = is_missing(operation, part);
     operation->missing_count -= was_missing;
     operation->is_missing[part / 8] &= (uint8_t) ~(1U << part % 8);
     return was_missing;
@@ -172,7 +177,8 @@ static struct operation *find_continued(const struct disk *disk, const struct di
         struct operation *last = disk->tracer->list[i];
         if (last->file != file->number)
             continue;
-        bool fits = end_of(last) == offset && last->entry.length + length <= WRITE_MAX;
+        bool fits =
+            end_of(last) == offset && last->entry.length + length <= WRITE_MAX && !last->is_dropped;
         return fits && is_unsynced(last, TRACE_WRITE, file) && !last->stored_count ? last : NULL;
     }
     return NULL;
@@ -269,6 +275,9 @@ void disk_trace_stamp(struct disk *disk, int64_t now_ns)
 {
     for (size_t i = count_of(disk); i-- > 0 && !disk->tracer->list[i]->entry.time_ns;)
         disk->tracer->list[i]->entry.time_ns = now_ns;
+    for (size_t i = 0; disk_trace_needs_stamp(disk) && i < count_of(disk); i++)
+        if (disk->tracer->list[i]->is_dropped && !disk->tracer->list[i]->entry.dropped_ns)
+            disk->tracer->list[i]->entry.dropped_ns = now_ns;
     if (disk->tracer)
         disk->tracer->needs_stamp = false;
 }
@@ -285,6 +294,17 @@ void disk_trace_store(const struct disk *disk, const struct disk_file *file, uin
         for (uint64_t at = offset > operation->entry.offset ? offset : operation->entry.offset;
              at < MINIMUM(end, end_of(operation)); at += DISK_SECTOR - at % DISK_SECTOR)
             store_part(disk, operation, sector_part(operation, at));
+    }
+}
+
+void disk_trace_drop(const struct disk *disk, const struct disk_file *file, uint64_t offset,
+                     uint64_t end)
+{
+    for (size_t i = 0; i < count_of(disk); i++) {
+        struct operation *operation = disk->tracer->list[i];
+        if (is_unsynced(operation, TRACE_WRITE, file) && operation->entry.offset < end &&
+            end_of(operation) > offset)
+            operation->is_dropped = disk->tracer->needs_stamp = true;
     }
 }
 
@@ -368,11 +388,35 @@ static enum disk_fate find_fate(const struct disk *disk, const struct operation 
     return operation->stored_count ? FATE_TORN : FATE_LOST;
 }
 
+/* A truncation that was undone leaves older data instead, so the file has to be read. */
+static bool leaves_zeros(struct disk *disk, const struct operation *operation)
+{
+    static const char zeros[DISK_SECTOR];
+    const struct disk_file *file = disk->files[operation->file];
+    if (operation->entry.overwrites || end_of(operation) > file->size)
+        return false;
+    for (uint64_t at = operation->entry.offset, length; at < end_of(operation); at += length) {
+        char bytes[DISK_SECTOR];
+        length = MINIMUM(DISK_SECTOR - at % DISK_SECTOR, end_of(operation) - at);
+        if (is_missing(operation, sector_part(operation, at)) &&
+            (disk_read(disk, file, bytes, length, at) < 0 || memcmp(bytes, zeros, length) != 0))
+            return false;
+    }
+    return true;
+}
+
 void disk_trace_end_loss(struct disk *disk)
 {
     for (size_t i = 0; i < count_of(disk); i++) {
         struct operation *operation = disk->tracer->list[i];
         struct disk_trace_entry *entry = &operation->entry;
+        bool lacks_sectors = entry->kind == TRACE_WRITE && operation->missing_count &&
+                             survives(disk, operation->file);
+        entry->partly_durable =
+            lacks_sectors && operation->stored_count && entry->fate == FATE_DURABLE;
+        entry->leaves_zeros = lacks_sectors && leaves_zeros(disk, operation);
+        operation->is_dropped &= lacks_sectors;
+        entry->dropped_ns = operation->is_dropped ? entry->dropped_ns : 0;
         entry->fate = find_fate(disk, operation);
         if (entry->kind == TRACE_WRITE && entry->fate == FATE_TORN) {
             entry->kept_sectors = operation->stored_count;

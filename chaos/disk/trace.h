@@ -44,7 +44,10 @@ struct disk_trace_entry {
     uint32_t write_count;    /* Adjacent unsynced writes of less than a page share one entry. */
     /* These count a torn write's sectors, except those whose contents it has not changed. */
     uint32_t kept_sectors, lost_sectors;
-    bool overwrites;          /* The write begins within the file's durable contents. */
+    int64_t dropped_ns;  /* A sync that failed at this time has dropped what is lost, or it is 0. */
+    bool partly_durable; /* A torn write owes all its surviving sectors to an earlier write-back. */
+    bool leaves_zeros;   /* The file is long enough for an append whose lost sectors are zeros. */
+    bool overwrites;     /* The write begins within the file's durable contents. */
     char path[DISK_PATH_MAX]; /* This is "" for a sync of the whole file system. */
     char new_path[DISK_PATH_MAX];
 };

@@ -217,7 +217,16 @@ static int read_json(int directory_fd, const char *directory, const char *name, 
 static void add_power_losses(int directory_fd, json_t *journal)
 {
     json_t *losses = power_losses_read(directory_fd, number_of(journal, "history_origin_ns"));
-    json_t *guilty = power_losses_find_guilty(losses, json_object_get(journal, "verdict"), NULL);
+    const json_t *failure = NULL, *interval = json_object_get(journal, "lost_write");
+    json_t *guilty =
+        power_losses_find_guilty(losses, json_object_get(journal, "verdict"), &failure);
+    int64_t violation_ns = (int64_t)number_of(json_object_get(failure, "violation"), "time_ns");
+    if (power_loss_is_candidate(guilty, interval, violation_ns)) {
+        struct text doubt = {0};
+        power_loss_append_doubt(guilty, interval, "", &doubt);
+        json_object_set_new(guilty, "doubt", json_string(text_get(&doubt)));
+        text_free(&doubt);
+    }
     if (guilty)
         json_object_set_new(guilty, "is_guilty", json_true());
     json_object_set_new(journal, "power_losses", losses);

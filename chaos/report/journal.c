@@ -8,6 +8,7 @@
 #include "chaos/nemesis/spans.h"
 #include "chaos/nemesis/suspects.h"
 #include "chaos/report/faults.h"
+#include "chaos/report/loss_interval.h"
 #include "chaos/report/report.h"
 #include "chaos/verdict/input.h"
 #include "proxy/base/plain.h"
@@ -267,6 +268,9 @@ json_t *report_journal_json(const struct report *report)
     json_object_set_new(journal, "timeline", encode_steps(report));
     if (spans_has_own_fault(report->observed.records, report->observed.record_count))
         json_object_set_new(journal, "has_own_faults", json_true());
+    json_t *lost_write = loss_interval_encode(report);
+    if (lost_write)
+        json_object_set_new(journal, "lost_write", lost_write);
     json_object_set_new(journal, "faults", report_faults_json(report));
     json_object_set_new(journal, "roles", encode_roles(report));
     if (report->experiment->cluster.leader_line) {

@@ -6,11 +6,14 @@
 
 #include "chaos/disk/trace.h"
 #include "chaos/report/json_fields.h"
+#include "chaos/report/loss_interval.h"
 #include "chaos/report/report.h"
 #include "proxy/base/plain.h"
 #include "proxy/base/text_file.h"
 
 enum { BRIEF_MAX = 4 };
+/* A program may pass a write on to its disk this long after it has acknowledged it. */
+#define BUFFERING_NS 1000000000
 
 static bool is_kind(const json_t *operation, enum disk_trace_kind kind)
 {
@@ -27,20 +30,41 @@ static int64_t time_of(const json_t *object)
     return (int64_t)number_of(object, "time_ns");
 }
 
+static bool has_flag(const json_t *operation, const char *key)
+{
+    return json_is_true(json_object_get(operation, key));
+}
+
+static bool was_dropped(const json_t *operation)
+{
+    return json_object_get(operation, "dropped_ns") != NULL;
+}
+
 /* ---- reading --------------------------------------------------------------------------------- */
 
 static void describe_write(const json_t *operation, struct text *out)
 {
     uint64_t length = number_of(operation, "length"), lost = number_of(operation, "lost_sectors");
     text_append(out, "%s %" PRIu64 " byte%s at offset %" PRIu64 " of %s",
-                json_is_true(json_object_get(operation, "overwrites")) ? "overwrite" : "write",
-                length, length == 1 ? "" : "s", number_of(operation, "offset"),
+                has_flag(operation, "overwrites") ? "overwrite" : "write", length,
+                length == 1 ? "" : "s", number_of(operation, "offset"),
                 string_of(operation, "path"));
     if (number_of(operation, "writes") > 1)
         text_append(out, " in %" PRIu64 " writes", number_of(operation, "writes"));
     if (lost)
         text_append(out, " (%" PRIu64 " of %" PRIu64 " changed sectors lost)", lost,
                     lost + number_of(operation, "kept_sectors"));
+    if (has_flag(operation, "leaves_zeros"))
+        text_append(out, "; the file kept its size and now holds zeros %s",
+                    lost ? "in the lost sectors" : "there");
+}
+
+/* People should read "torn" only if it is the power loss that has torn a write. */
+static const char *label_of(const json_t *operation)
+{
+    if (was_dropped(operation))
+        return "dropped";
+    return has_flag(operation, "partly_durable") ? "partly lost" : string_of(operation, "fate");
 }
 
 static void add_text(json_t *operation)
@@ -57,6 +81,7 @@ static void add_text(json_t *operation)
     if (is_kind(operation, TRACE_RESIZE))
         text_append(&text, " to %" PRIu64 " bytes", number_of(operation, "size"));
     json_object_set_new(operation, "text", json_string(text_get(&text)));
+    json_object_set_new(operation, "label", json_string(label_of(operation)));
     text_free(&text);
 }
 
@@ -75,6 +100,8 @@ static void complete_loss(json_t *loss, uint64_t origin_ns)
     json_array_foreach(json_object_get(loss, "operations"), i, operation)
     {
         shift_time(operation, "time_ns", origin_ns);
+        if (was_dropped(operation))
+            shift_time(operation, "dropped_ns", origin_ns);
         add_text(operation);
     }
 }
@@ -111,7 +138,7 @@ static enum suspicion suspect(const json_t *operation)
         return has_fate(operation, FATE_KEPT) ? KEPT : HARMLESS;
     if (is_kind(operation, TRACE_RENAME) || is_kind(operation, TRACE_REMOVE))
         return NAME_UNDONE;
-    if (json_is_true(json_object_get(operation, "overwrites")))
+    if (has_flag(operation, "overwrites"))
         return is_torn ? TORN_IN_PLACE : LOST_IN_PLACE;
     return is_torn ? TORN : LOST;
 }
@@ -183,7 +210,7 @@ static size_t count_alike(const json_t *operations, size_t from, const json_t *o
     size_t count = 0;
     for (size_t i = from; i < json_array_size(operations); i++) {
         const json_t *other = json_array_get(operations, i);
-        count += strcmp(string_of(other, "fate"), string_of(operation, "fate")) == 0 &&
+        count += strcmp(label_of(other), label_of(operation)) == 0 &&
                  strcmp(string_of(other, "text"), string_of(operation, "text")) == 0;
     }
     return count;
@@ -194,19 +221,91 @@ static void append_line(const json_t *operation, size_t count, struct text *out)
     char times[40] = "";
     if (count > 1)
         snprintf(times, sizeof(times), " (%zu times)", count);
-    plain_append_line(out, "    %s: %s%s", string_of(operation, "fate"),
-                      string_of(operation, "text"), times);
+    plain_append_line(out, "    %s: %s%s", label_of(operation), string_of(operation, "text"),
+                      times);
+}
+
+bool power_loss_is_candidate(const json_t *loss, const json_t *interval, int64_t violation_ns)
+{
+    return loss && loss_interval_is_vague(interval, violation_ns, time_of(loss));
+}
+
+/* A log that the program never syncs is lost from its first line on, whatever became of the data.
+ * Only a change that began together with the lost writes is therefore evidence. */
+static bool undid_change_near(const json_t *loss, const json_t *interval)
+{
+    const json_t *operation;
+    size_t i;
+    json_array_foreach(json_object_get(loss, "operations"), i, operation)
+    {
+        if (suspect(operation) < KEPT &&
+            time_of(operation) >= (int64_t)number_of(interval, "sent_ns") &&
+            time_of(operation) - BUFFERING_NS <= (int64_t)number_of(interval, "acknowledged_ns"))
+            return true;
+    }
+    return false;
+}
+
+static const char *weigh_evidence(const json_t *loss, const json_t *interval)
+{
+    enum suspicion most = suspect_loss(loss);
+    if ((int64_t)number_of(interval, "missed_ns") < time_of(loss))
+        return "A read already lacked that write before the power failed.";
+    if (undid_change_near(loss, interval))
+        return "It undid a change that was made at about the time of that write.";
+    if (most == TORN_IN_PLACE || most == NAME_UNDONE || most == LOST_IN_PLACE)
+        return "It undid an overwrite, a rename or a removal, which can destroy older data.";
+    return "None of the recorded changes that it undid began at about the time of that write.";
+}
+
+void power_loss_append_doubt(const json_t *loss, const json_t *interval, const char *indent,
+                             struct text *out)
+{
+    bool is_too_late = (int64_t)number_of(interval, "missed_ns") < time_of(loss);
+    text_append(out, "%s", indent);
+    loss_interval_append(interval, out);
+    text_append(out, "\n");
+    plain_append_line(out, "%sThe power loss on %s at %.3f s is %s.", indent,
+                      string_of(loss, "node"), seconds_of(loss),
+                      is_too_late ? "probably not the cause" : "only one candidate for the cause");
+    text_append(out, "%s%s\n%s'sever shrink' tells whether the failure needs a fault.\n", indent,
+                weigh_evidence(loss, interval), indent);
+}
+
+bool power_loss_append_failed_sync(const json_t *loss, const char *indent, struct text *out)
+{
+    const json_t *operation;
+    size_t i;
+    json_array_foreach(json_object_get(loss, "operations"), i, operation)
+    {
+        if (!was_dropped(operation))
+            continue;
+        plain_append_line(out, "%sA sync of %s had failed at %.3f s and dropped unsynced pages.",
+                          indent, string_of(operation, "path"),
+                          (double)(int64_t)number_of(operation, "dropped_ns") / 1e9);
+        text_append(out,
+                    "%sAs on Linux, they stayed readable until the power loss, but no later sync "
+                    "wrote them.\n",
+                    indent);
+        return true;
+    }
+    return false;
 }
 
 /* Of equally suspicious operations, the latest comes first, because it usually refers to others. */
-bool power_loss_append_brief(const json_t *loss, struct text *out)
+bool power_loss_append_brief(const json_t *loss, const json_t *interval, struct text *out)
 {
     const json_t *operations = json_object_get(loss, "operations");
     size_t lines = 0, unlisted = 0;
     if (suspect_loss(loss) >= KEPT)
         return false;
-    plain_append_line(out, "  The suspected power loss, on %s at %.3f s, did this:",
-                      string_of(loss, "node"), seconds_of(loss));
+    if (interval) {
+        power_loss_append_doubt(loss, interval, "  ", out);
+        text_append(out, "  The power loss did this:\n");
+    } else {
+        plain_append_line(out, "  The suspected power loss, on %s at %.3f s, did this:",
+                          string_of(loss, "node"), seconds_of(loss));
+    }
     for (enum suspicion level = 0; level < HARMLESS; level++) {
         for (size_t i = json_array_size(operations); i-- > 0;) {
             const json_t *operation = json_array_get(operations, i);
@@ -220,6 +319,7 @@ bool power_loss_append_brief(const json_t *loss, struct text *out)
     }
     if (unlisted)
         text_append(out, "    The report lists %zu more.\n", unlisted);
+    power_loss_append_failed_sync(loss, "  ", out);
     return true;
 }
 
@@ -229,8 +329,8 @@ void power_loss_append_all(const json_t *loss, struct text *out)
     size_t i;
     json_array_foreach(json_object_get(loss, "operations"), i, operation)
     {
-        plain_append_line(out, "%10.4f s  %-11s  %s", seconds_of(operation),
-                          string_of(operation, "fate"), string_of(operation, "text"));
+        plain_append_line(out, "%10.4f s  %-11s  %s", seconds_of(operation), label_of(operation),
+                          string_of(operation, "text"));
     }
     if (number_of(loss, "omitted"))
         text_append(out, "The list had no room for %" PRIu64 " more that may have been lost.\n",

@@ -8,6 +8,7 @@
 #include "chaos/experiment/type.h"
 #include "chaos/experiment/variables.h"
 #include "chaos/nemesis/cluster.h"
+#include "chaos/report/loss_interval.h"
 #include "chaos/report/power_losses.h"
 #include "chaos/report/report.h"
 #include "chaos/verdict/causes.h"
@@ -369,16 +370,21 @@ static void describe_power_losses(const struct report *report, struct run_result
     if (!report->directory || !causes_find_first(result))
         return;
     json_t *losses = power_losses_read(report->directory_fd, report->observed.start_ns);
+    json_t *interval = json_array_size(losses) ? loss_interval_encode(report) : NULL;
     for (size_t i = 0; i < result->expectation_count; i++) {
         struct result_expectation *item = &result->expectations[i];
         if (!item->has_violation || causes_find_lead(result, item) != item)
             continue;
         const json_t *loss = power_losses_find_suspect(losses, text_get(&item->violation.node),
                                                        item->violation.time_ns);
-        if (power_loss_append_brief(loss, &item->log) && result->is_virtual)
-            text_append(&item->log,
-                        "  'sever debug --export' saves the files from before and after it.\n");
+        bool is_vague = power_loss_is_candidate(loss, interval, item->violation.time_ns);
+        if (power_loss_append_brief(loss, is_vague ? interval : NULL, &item->log) &&
+            result->is_virtual)
+            text_append(
+                &item->log,
+                "  'sever debug --export' saves the files from before and after the power loss.\n");
     }
+    json_decref(interval);
     json_decref(losses);
 }
 

@@ -504,6 +504,8 @@ static void summarize(const struct shrink *shrink, const struct minimizer_tally 
                                      (json_int_t)shrink->minimizer.isolation_runs, "controlled",
                                      shrink->minimizer.is_controlled || !shrink->best->step_count,
                                      "needs_faults", shrink->best->step_count > 0));
+    if (!json_is_true(json_object_get(summary, "controlled")) && shrink->minimizer.cut_short)
+        json_object_set_new(summary, "control_cut_short", json_true());
     if (shrink->run.has_own_faults)
         json_object_set_new(summary, "has_own_faults", json_true());
     text_free(&file);
@@ -601,9 +603,13 @@ static const char *describe_control(const json_t *summary)
                               : "no fault is needed for this failure";
     if (has_own_faults && json_is_true(json_object_get(summary, "controlled")))
         return "the failure did not occur with the command's own faults alone";
-    return json_is_true(json_object_get(summary, "controlled"))
-               ? "the failure did not occur without the faults"
-               : "the result was not run without its faults";
+    if (json_is_true(json_object_get(summary, "controlled")))
+        return "the failure did not occur without the faults";
+    return json_is_true(json_object_get(summary, "control_cut_short"))
+               ? "the result was not run without its faults, because the work was cut short: try "
+                 "again with a longer --time"
+               : "the result was not run without its faults, because its steps or its seed were "
+                 "chosen after the last control run";
 }
 
 static const char *describe_repetition(const json_t *repeatable)

@@ -157,6 +157,17 @@ static void summarize(struct result_variations *counts)
         text_append(&counts->summary, "; see %s", text_get(&counts->directory));
 }
 
+/* Returns whether an unfixed failure would pass all these runs more than once in 20 times. */
+static bool may_have_missed(const struct result_variations *counts)
+{
+    if (!counts->recorded_runs)
+        return false;
+    double chance = 1, rate = (double)counts->recorded_failures / (double)counts->recorded_runs;
+    for (uint64_t i = 0; i < counts->runs; i++)
+        chance *= 1 - rate;
+    return chance > 0.05;
+}
+
 void regression_conclude(struct run_result *first)
 {
     struct result_variations *counts = &first->variations;
@@ -186,8 +197,10 @@ void regression_conclude(struct run_result *first)
         text_clear(&first->run_error);
         first->run_error_cause = CAUSE_NONE;
     }
-    if (counts->recorded_runs &&
-        counts->recorded_failures * counts->runs < 3 * counts->recorded_runs)
-        text_append(&first->warnings, "the recorded failure is so rare that these variations may "
-                                      "have missed it: raise --variations\n");
+    if (may_have_missed(counts))
+        text_append(&first->warnings,
+                    "the recorded failure occurred in %" PRIu64 " of %" PRIu64 " runs, so %" PRIu64
+                    " variation%s may have missed it: raise --variations\n",
+                    counts->recorded_failures, counts->recorded_runs, counts->runs,
+                    counts->runs == 1 ? "" : "s");
 }

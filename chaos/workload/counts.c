@@ -12,6 +12,21 @@ static size_t significant_length(const char *reason)
     return code ? word : strlen(reason);
 }
 
+/* A reason that is too long is cut after a word if it has several, and ends in an ellipsis. */
+static void keep_reason(struct workload_counts *counts, const char *reason)
+{
+    size_t length = significant_length(reason);
+    bool is_cut = length >= sizeof(counts->reason);
+    if (is_cut) {
+        size_t room = sizeof(counts->reason) - sizeof(" ...");
+        for (length = room; length > 0 && reason[length] != ' ';)
+            length--;
+        length = length ?: room;
+    }
+    snprintf(counts->reason, sizeof(counts->reason), "%.*s%s", (int)length, reason,
+             is_cut ? " ..." : "");
+}
+
 /* Returns whether the operation is a read, or an attempt to connect, that got no response in time.
  * A history records it as failed because it changed nothing. */
 static bool workload_timed_out(const struct history_operation *operation)
@@ -38,8 +53,6 @@ void workload_count(struct workload_counts *counts, const struct history_operati
         break;
     }
     if (operation->reason[0] &&
-        (operation->outcome == HISTORY_FAIL || operation->outcome == HISTORY_UNKNOWN)) {
-        snprintf(counts->reason, sizeof(counts->reason), "%.*s",
-                 (int)significant_length(operation->reason), operation->reason);
-    }
+        (operation->outcome == HISTORY_FAIL || operation->outcome == HISTORY_UNKNOWN))
+        keep_reason(counts, operation->reason);
 }

@@ -40,6 +40,22 @@ int main(int count, char **words)
     }
 }
 """
+# This program ignores a failed sync, and refuses to start if its log has a hole.
+APPENDER = r"""
+#include <fcntl.h>
+#include <string.h>
+#include <unistd.h>
+char page[4096];
+int main(void)
+{
+    int fd = open("wal", O_RDWR | O_CREAT, 0600);
+    while (read(fd, page, sizeof(page)) > 0)
+        if (!page[0])
+            return 7;
+    for (memset(page, 1, sizeof(page));; usleep(50000))
+        write(fd, page, sizeof(page)), fsync(fd);
+}
+"""
 UNKNOWN = 3
 NOBODY = {"user": 65534, "group": 65534, "extra_groups": []} if os.geteuid() == 0 else {}
 
@@ -84,6 +100,22 @@ class Export(GuestTest):
         self.assertRegex(self.export("none", "--at", "100ms", status=2),
                          r"no such power loss.*n1 at 0\.2\d*s, n1 at 0\.5")
         self.assertFalse((self.top / "none").exists())
+
+    def test_the_export_explains_what_a_failed_sync_has_dropped(self):
+        write(self.project / "store.c", APPENDER)
+        subprocess.run(["cc", "-w", "-o", "store", "store.c"], cwd=self.project, check=True)
+        fault = {"node": "n1", "fault": "fsync-error", "path": "wal"}
+        self.experiment({"at": "200ms", "disk": fault, "for": "100ms"},
+                        {"at": "600ms", "power-off": "n1", "for": "100ms"},
+                        cluster={"network": "lab", "nodes": 1, "also": {"store": ["./store"]}})
+        output = self.sever(status=1, **NOBODY)
+        self.export("files")
+        readme = (self.top / "files/README.txt").read_text()
+        for text in output, readme:
+            self.assertRegex(text, r"dropped:? +write 4096 bytes .* of wal; .* holds zeros there")
+            self.assertIn("A sync of wal had failed at 0.2", text)
+        self.assertIn("missing from before/ too", readme)
+        self.assertIn(bytes(4096), (self.top / "files/before/wal").read_bytes())
 
     def test_an_image_gives_its_changed_files_under_their_paths(self):
         seed = oci.Layer()

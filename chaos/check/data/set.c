@@ -7,6 +7,7 @@
 #include "chaos/check/checker.h"
 #include "chaos/check/data/collections.h"
 #include "chaos/check/data/elements.h"
+#include "chaos/check/data/lost_write.h"
 #include "chaos/check/violation.h"
 #include "chaos/history/reads.h"
 #include "proxy/base/hash_table.h"
@@ -221,22 +222,6 @@ static bool blame_foreign_element(struct checker *checker, const struct check_se
     return true;
 }
 
-/* Returns the last read that still had an element, or NULL. */
-static const struct history_operation *find_last_sighting(const struct history *history,
-                                                          int64_t element)
-{
-    const struct history_operation *last = NULL;
-    struct reads_walk walk;
-    for (reads_walk_open(&walk, history); reads_walk_next(&walk);) {
-        const struct history_operation *read = &history->operations[walk.index];
-        if (strcmp(read->node, history->final.node) == 0 && reads_walk_has(&walk, element) &&
-            (!last || read->invoke_ns > last->invoke_ns))
-            last = read;
-    }
-    reads_walk_close(&walk);
-    return last;
-}
-
 /* A write was lost only after the last read that had it. */
 static void date_final_read(struct checker *checker, const struct check_set *set)
 {
@@ -246,11 +231,8 @@ static void date_final_read(struct checker *checker, const struct check_set *set
         violation_offer(checker, set->impossible_read);
     if (!set->lost_write || set->unexpected || !checker->expectation->at_most)
         return;
-    const struct history_operation *known = &history->operations[set->lost_write - 1];
-    const struct history_operation *read =
-        known->function == HISTORY_ADD ? find_last_sighting(history, known->value) : NULL;
-    if (read)
-        known = read;
+    const struct history_operation *known =
+        lost_write_find_proof(history, &history->operations[set->lost_write - 1]);
     violation_set_loss(checker, known->node, known->invoke_ns, known->return_ns);
 }
 

@@ -46,6 +46,12 @@ static json_t *encode_entry(const struct disk_trace_entry *entry, int64_t boot_n
         set_number(object, "kept_sectors", entry->kept_sectors);
         set_number(object, "lost_sectors", entry->lost_sectors);
     }
+    if (entry->dropped_ns)
+        set_number(object, "dropped_ns", (uint64_t)(entry->dropped_ns - boot_ns));
+    if (entry->partly_durable)
+        json_object_set_new(object, "partly_durable", json_true());
+    if (entry->leaves_zeros)
+        json_object_set_new(object, "leaves_zeros", json_true());
     return object;
 }
 

@@ -14,11 +14,13 @@ static bool is_guilty(const json_t *loss)
 static void append_row(struct text *out, const json_t *operation)
 {
     const char *fate = json_text_at(operation, "fate");
+    const char *label = json_text_at(operation, "label");
     double at = html_seconds(operation, "time_ns");
     bool is_taken = strcmp(fate, "lost") == 0 || strcmp(fate, "torn") == 0;
     text_append(out, "<tr data-time=\"%.4f\"%s><td align=\"right\">%.4f s</td>", at,
                 is_taken ? " class=\"taken\"" : "", at);
-    html_append_between(out, is_taken ? "<td><b>" : "<td>", fate, is_taken ? "</b></td>" : "</td>");
+    html_append_between(out, is_taken ? "<td><b>" : "<td>", *label ? label : fate,
+                        is_taken ? "</b></td>" : "</td>");
     html_append_between(out, "<td>", json_text_at(operation, "text"), "</td></tr>\n");
 }
 
@@ -46,7 +48,7 @@ static void begin_section(struct text *out, const char *heading)
                 "<section><h2>%s</h2>\n<p class=\"legend\">These are the disk operations before "
                 "the power failed. A <i>durable</i> one was safe already, and a <i>kept</i> one "
                 "has survived without a sync. The program itself has discarded an "
-                "<i>obsolete</i> one.</p>\n",
+                "<i>obsolete</i> one, and a failed sync has discarded a <i>dropped</i> one.</p>\n",
                 heading);
 }
 
@@ -58,7 +60,11 @@ void html_append_guilty_loss(const struct html_report *html)
     {
         if (!is_guilty(loss))
             continue;
-        begin_section(html->out, "The suspected power loss");
+        const char *doubt = json_text_at(loss, "doubt");
+        begin_section(html->out,
+                      *doubt ? "A power loss that may be unrelated" : "The suspected power loss");
+        if (*doubt)
+            html_append_between(html->out, "<p>", doubt, "</p>\n");
         append_loss(html->out, loss);
         text_append(html->out, "</section>\n");
     }

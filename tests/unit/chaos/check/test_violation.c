@@ -4,6 +4,7 @@
 
 #include <stdlib.h>
 
+#include "chaos/check/data/lost_write.h"
 #include "chaos/check/finding.h"
 #include "chaos/check/log_search.h"
 #include "chaos/check/violation.h"
@@ -251,6 +252,32 @@ static void a_lost_write_is_dated_by_the_fault_after_it_was_last_seen(void **sta
     }
 }
 
+static void a_write_is_lost_between_its_last_sighting_and_the_next_read(void **state)
+{
+    (void)state;
+    static const struct {
+        const char *lines[LINES_MAX];
+        size_t seen, missed; /* These are operations, but 0 as `missed` is the final read. */
+    } cases[] = {
+        {{"2 > add set 5", "2 < add set 5"}, 0, 0},
+        {{"2 > add set 5", "2 < add set 5", "2 > read set null", "2 < read set []"}, 0, 0},
+        {{"2 > add set 5", "2 < add set 5", "2 > read set null", "2 < read set [5]",
+          "1 > read set null", "1 < read set []", "2 > read set null", "2 < read set []"},
+         1,
+         3},
+    };
+    for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+        struct lost_write lost;
+        begin();
+        use_lines(cases[i].lines, NULL, 0);
+        const struct history_operation *operations = run.history.operations;
+        assert_true(lost_write_find(&run.history, &run.timeline, &lost));
+        assert_int_equal(lost.seen_ns, operations[cases[i].seen].return_ns);
+        assert_int_equal(lost.missed_ns,
+                         cases[i].missed ? operations[cases[i].missed].return_ns : MS(END_MS));
+    }
+}
+
 static void what_only_the_audit_finds_is_dated_too(void **state)
 {
     (void)state;
@@ -303,6 +330,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(every_expectation_gives_its_violation_a_time_and_a_node),
         cmocka_unit_test(a_lost_write_is_dated_by_the_fault_after_it_was_last_seen),
+        cmocka_unit_test(a_write_is_lost_between_its_last_sighting_and_the_next_read),
         cmocka_unit_test(what_only_the_audit_finds_is_dated_too),
         cmocka_unit_test(a_request_in_flight_does_not_date_an_outage_before_its_fault),
         cmocka_unit_test(the_earliest_match_of_all_logs_is_the_first),

@@ -127,11 +127,57 @@ static void a_later_sync_does_not_rescue_the_write_of_a_failed_one(void **state)
     fill(file, 'b', DISK_PAGE, 0);
     disk->fault.kind = DISK_FSYNC_ERROR;
     assert_compare(disk_sync(disk, file), <, 0);
+    disk_trace_stamp(disk, 5);
     disk->fault.kind = DISK_HEALTHY;
     fill(file, 'b', DISK_PAGE, DISK_PAGE);
     disk_sync(disk, file);
     lose_power(0);
     assert_trace("lost write db 0+4096, durable write db 4096+4096");
+    assert_int_equal(trace.entries[0].dropped_ns, 5);
+    assert_int_equal(trace.entries[1].dropped_ns, 0);
+}
+
+static void a_failed_sync_drops_only_the_pages_that_are_not_written_again(void **state)
+{
+    (void)state;
+    struct disk_file *file = begin_with_file((struct disk_options){0}, 0);
+    fill(file, 'b', DISK_PAGE + 10, 0);
+    fill(file, 'b', 10, DISK_PAGE + 20);
+    disk->fault.kind = DISK_FSYNC_ERROR;
+    assert_compare(disk_sync(disk, file), <, 0);
+    disk_trace_stamp(disk, 5);
+    disk->fault.kind = DISK_HEALTHY;
+    fill(file, 'b', 10, DISK_PAGE + 30);
+    disk_sync(disk, file);
+    lose_power(0);
+    assert_trace("torn write db 0+4106, durable write db 4116+10, durable write db 4126+10");
+    assert_true(trace.entries[0].partly_durable && trace.entries[0].leaves_zeros);
+    assert_int_equal(trace.entries[0].dropped_ns, 5);
+    assert_int_equal(trace.entries[1].dropped_ns, 0);
+}
+
+static void a_lost_append_leaves_zeros_only_if_the_size_survives(void **state)
+{
+    (void)state;
+    unsigned outcomes = 0;
+    for (uint64_t seed = 0; seed < 20; seed++) {
+        struct disk_file *file = begin_with_file((struct disk_options){.strict_names = true}, 0);
+        fill(file, 'b', 696, 0);
+        lose_power(seed);
+        assert_false(trace.entries[0].partly_durable);
+        if (trace.entries[0].fate != FATE_LOST)
+            continue;
+        assert_int_equal(trace.entries[0].leaves_zeros, file->size == 696);
+        outcomes |= 1U << trace.entries[0].leaves_zeros;
+    }
+    assert_int_equal(outcomes, 3);
+
+    struct disk_file *file = begin_with_file((struct disk_options){.strict_names = true}, 696);
+    disk_resize(disk, file, 0);
+    fill(file, 'b', 696, 0);
+    lose_power(0);
+    assert_trace("lost resize db, lost write db 0+696");
+    assert_false(trace.entries[1].leaves_zeros);
 }
 
 static void what_the_program_has_discarded_or_not_changed_is_not_lost(void **state)
@@ -265,6 +311,8 @@ int main(void)
         TEST(a_file_without_a_durable_name_takes_its_synced_writes_with_it),
         TEST(a_rename_is_torn_if_only_one_directory_was_synced),
         TEST(a_later_sync_does_not_rescue_the_write_of_a_failed_one),
+        TEST(a_failed_sync_drops_only_the_pages_that_are_not_written_again),
+        TEST(a_lost_append_leaves_zeros_only_if_the_size_survives),
         TEST(what_the_program_has_discarded_or_not_changed_is_not_lost),
         TEST(damage_is_no_operation_of_the_program),
         TEST(the_work_directory_of_overlayfs_is_hidden),

@@ -17,7 +17,7 @@ static const char lines[] =
     /* clang-format off */
     WRITE "'fate': 'lost', 'offset': 0, 'writes': 2},"
     WRITE "'fate': 'durable', 'offset': 1},"
-    WRITE "'fate': 'lost', 'offset': 2},"
+    WRITE "'fate': 'lost', 'offset': 2, 'leaves_zeros': true},"
     WRITE "'fate': 'kept', 'offset': 3},"
     WRITE "'fate': 'torn', 'offset': 4, 'overwrites': true, 'kept_sectors': 1, 'lost_sectors': 2},"
     /* clang-format on */
@@ -93,14 +93,15 @@ static void the_brief_form_begins_with_the_most_suspicious_operations(void **sta
 {
     (void)state;
     struct text text = {0};
-    assert_false(power_loss_append_brief(json_array_get(losses, 0), &text));
-    assert_true(power_loss_append_brief(json_array_get(losses, 2), &text));
+    assert_false(power_loss_append_brief(json_array_get(losses, 0), NULL, &text));
+    assert_true(power_loss_append_brief(json_array_get(losses, 2), NULL, &text));
     assert_string_equal(
         text_get(&text),
         "  The suspected power loss, on n1 at 2.000 s, did this:\n"
         "    torn: overwrite 8 bytes at offset 4 of db (2 of 3 changed sectors lost)\n"
         "    lost: rename a to b\\x1b\n"
-        "    lost: write 8 bytes at offset 2 of db\n"
+        "    lost: write 8 bytes at offset 2 of db; the file kept its size and now holds zeros "
+        "there\n"
         "    lost: write 8 bytes at offset 0 of db in 2 writes\n"
         "    The report lists 1 more.\n");
     text_clear(&text);
@@ -120,11 +121,63 @@ static void identical_operations_share_a_line(void **state)
         json_array_append(operations, json_array_get(operations, 5));
         json_array_append(operations, json_array_get(operations, 3));
     }
-    assert_true(power_loss_append_brief(loss, &text));
+    assert_true(power_loss_append_brief(loss, NULL, &text));
     assert_non_null(strstr(text_get(&text), "lost)\n"
                                             "    lost: rename a to b\\x1b (4 times)\n"
-                                            "    lost: write 8 bytes at offset 2 of db\n"));
+                                            "    lost: write 8 bytes at offset 2 of db;"));
     assert_non_null(strstr(text_get(&text), "The report lists 4 more."));
+    json_decref(loss);
+    text_free(&text);
+}
+
+static void assert_doubt(const char *fate, const char *kind, int at_ms, int missed_ms,
+                         const char *expected)
+{
+    const json_int_t ms = 1000000;
+    struct text text = {0};
+    json_t *interval =
+        json_pack("{s:I, s:I, s:I, s:I, s:I}", "sent_ns", 2400 * ms, "acknowledged_ns", 2500 * ms,
+                  "seen_ns", 2500 * ms, "missed_ns", missed_ms * ms, "time_ns", 5000 * ms);
+    json_t *loss = json_pack("{s:s, s:I, s:[{s:s, s:s, s:I}]}", "node", "n1", "time_ns", 5000 * ms,
+                             "operations", "fate", fate, "operation", kind, "time_ns", at_ms * ms);
+    assert_true(power_loss_is_candidate(loss, interval, 5000 * ms));
+    assert_false(power_loss_is_candidate(loss, interval, 5300 * ms)); /* This is another failure. */
+    assert_true(power_loss_append_brief(loss, interval, &text));
+    assert_non_null(strstr(text_get(&text), "lost at some time between 2.500 s and "));
+    assert_non_null(strstr(text_get(&text), expected));
+    assert_null(strstr(text_get(&text), "suspected"));
+    json_object_set_new(interval, "seen_ns", json_integer(4500 * ms));
+    assert_int_equal(power_loss_is_candidate(loss, interval, 5000 * ms), missed_ms < 5000);
+    json_decref(interval);
+    json_decref(loss);
+    text_free(&text);
+}
+
+static void a_loss_long_after_the_last_sight_of_a_write_is_only_a_candidate(void **state)
+{
+    (void)state;
+    assert_doubt("lost", "write", 10, 9000, "one candidate for the cause.\n  None of the");
+    assert_doubt("lost", "write", 2450, 9000, "It undid a change that was made at about");
+    assert_doubt("lost", "rename", 4000, 9000, "can destroy older data");
+    assert_doubt("lost", "write", 2450, 4800, "not the cause.\n  A read already lacked");
+}
+
+static void only_a_write_that_the_power_loss_tore_is_called_torn(void **state)
+{
+    (void)state;
+    struct text text = {0};
+    json_t *loss = json_deep_copy(json_array_get(losses, 2));
+    json_t *torn = json_array_get(json_object_get(loss, "operations"), 4);
+    json_object_set_new(torn, "partly_durable", json_true());
+    power_loss_append_brief(loss, NULL, &text);
+    assert_non_null(strstr(text_get(&text), "    partly lost: overwrite"));
+    assert_null(strstr(text_get(&text), "had failed"));
+    json_object_set_new(torn, "dropped_ns", json_integer(1250000000));
+    power_loss_append_brief(loss, NULL, &text);
+    assert_non_null(strstr(text_get(&text), "    dropped: overwrite"));
+    assert_non_null(strstr(text_get(&text), "A sync of db had failed at 1.250 s"));
+    power_loss_append_all(loss, &text);
+    assert_null(strstr(text_get(&text), "torn"));
     json_decref(loss);
     text_free(&text);
 }
@@ -137,6 +190,8 @@ int main(void)
         cmocka_unit_test(a_loss_during_the_recovery_does_not_hide_a_worse_one),
         cmocka_unit_test(the_brief_form_begins_with_the_most_suspicious_operations),
         cmocka_unit_test(identical_operations_share_a_line),
+        cmocka_unit_test(a_loss_long_after_the_last_sight_of_a_write_is_only_a_candidate),
+        cmocka_unit_test(only_a_write_that_the_power_loss_tore_is_called_torn),
     };
     return cmocka_run_group_tests_name("power losses", tests, set_up, tear_down);
 }

@@ -80,12 +80,32 @@ static void a_rarer_failure_gets_more_variations(void **state)
     }
 }
 
+static void only_variations_that_may_have_missed_the_failure_get_a_warning(void **state)
+{
+    (void)state;
+    for (uint64_t failures = 3; failures <= 8; failures += 5) {
+        struct run_result first = make_run('p');
+        first.variations = (struct result_variations){.planned = 3,
+                                                      .runs = 3,
+                                                      .passes = 3,
+                                                      .recorded_runs = 10,
+                                                      .recorded_failures = failures};
+        regression_conclude(&first);
+        assert_string_equal(text_get(&first.warnings),
+                            failures == 8 ? ""
+                                          : "the recorded failure occurred in 3 of 10 runs, so 3 "
+                                            "variations may have missed it: raise --variations\n");
+        run_result_free(&first);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(the_first_run_and_its_variations_decide_together),
         cmocka_unit_test(another_kind_of_violation_is_a_different_failure),
         cmocka_unit_test(a_rarer_failure_gets_more_variations),
+        cmocka_unit_test(only_variations_that_may_have_missed_the_failure_get_a_warning),
     };
     return cmocka_run_group_tests_name("regression rules", tests, NULL, NULL);
 }

@@ -30,11 +30,23 @@ static void a_read_that_timed_out_was_not_refused(void **state)
     assert_int_equal(counts.refused, 0);
 }
 
+static void a_long_reason_is_cut_after_a_word(void **state)
+{
+    (void)state;
+    struct workload_counts counts = {0};
+    struct history_operation operation = {
+        .outcome = HISTORY_FAIL,
+        .reason = "Failed to connect to 10.77.0.1 port 8080 after 0 ms: Couldn't connect to it"};
+    workload_count(&counts, &operation);
+    assert_string_equal(counts.reason, "Failed to connect to 10.77.0.1 port 8080 after 0 ms: ...");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_declined_transfer_keeps_the_last_refusal_reason),
         cmocka_unit_test(a_read_that_timed_out_was_not_refused),
+        cmocka_unit_test(a_long_reason_is_cut_after_a_word),
     };
     return cmocka_run_group_tests_name("chaos/workload/counts", tests, NULL, NULL);
 }
