@@ -30,6 +30,8 @@ int fault_words_read(enum ruleset_fault_type type, const char *const words[], si
             fault_words_parse(type, words + link, count - link, arguments, usage, &settings, error);
     if (!code)
         code = add_settings(&settings, body, error);
+    if (code)
+        fault_words_explain_lone_node(words, count, link, error);
     *file = settings.file;
     fault_settings_free(&settings);
     return code;

@@ -4,6 +4,7 @@
  * the first value and decides which values follow. */
 #include "ctl/words/fault.h"
 
+#include <ctype.h>
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -406,4 +407,17 @@ void fault_settings_free(struct fault_settings *settings)
         free(settings->items[i].text);
     free(settings->items);
     *settings = (struct fault_settings){0};
+}
+
+void fault_words_explain_lone_node(const char *const words[], size_t count, size_t ends,
+                                   struct error *error)
+{
+    if (count != 2 || ends != 2 || !words[0][0])
+        return;
+    bool is_cut_arrow = words[0][strlen(words[0]) - 1] == '-'; /* The shell has taken the >. */
+    if (!is_cut_arrow && isdigit((unsigned char)words[1][0]) &&
+        !isdigit((unsigned char)words[1][strlen(words[1]) - 1]))
+        error_set(error, -EINVAL,
+                  "a link has two ends: for all links of %.64s, write %.64s '*' %.32s", words[0],
+                  words[0], words[1]);
 }

@@ -48,4 +48,9 @@ int fault_words_parse_changes(enum ruleset_fault_type type, const char *const wo
                               struct error *error);
 void fault_settings_free(struct fault_settings *settings);
 
+/* Replaces the error about a fault's words if they are one node and a value, as in "n1 200ms".
+ * `ends` is the result of fault_words_count_link. */
+void fault_words_explain_lone_node(const char *const words[], size_t count, size_t ends,
+                                   struct error *error);
+
 #endif

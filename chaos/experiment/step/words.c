@@ -151,11 +151,13 @@ static int read_link_fault(struct line *line, struct experiment_step *step)
     struct text usage = {0};
     append_usage(&usage, type);
     if (fault_words_parse(type, words + ends, arguments->word_count - first - ends, arguments,
-                          text_get(&usage), &settings, &cause))
+                          text_get(&usage), &settings, &cause)) {
+        fault_words_explain_lone_node(words, arguments->word_count - first, ends, &cause);
         result = reader_refuse(line->reader, line->value, "%s%s%s", cause.place,
                                cause.place[0] ? ": " : "", cause.message);
-    else
+    } else {
         result = read_settings(line, type, join(line, words, ends, "<->"), &settings, step);
+    }
     fault_settings_free(&settings);
     text_free(&usage);
     return result;

@@ -44,6 +44,7 @@ static void impossible_steps_are_refused(void **state)
         {"split: \"n1,n2 / majority\"", "the split needs 4 nodes"},
         {"cut: all<->rest", "twice"},
         {"loss: {link: \"n1->n2,*\", by: 1%}", "write it alone"},
+        {"delay: n1 5ms", "for all links of n1, write n1 '*' 5ms"},
         {"delay: {link: n1->n2, by: 2h}", "'2h' is out of range"},
         {"stop: {within: 1s}", "needs the key 'node'"},
         {"stop: {node: n1, within: 2h}", "within"},
