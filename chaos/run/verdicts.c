@@ -8,6 +8,7 @@
 #include "chaos/experiment/expect/type.h"
 #include "chaos/experiment/experiment.h"
 #include "chaos/process/crash_reason.h"
+#include "chaos/process/log_tail.h"
 #include "chaos/run/node_logs.h"
 #include "chaos/terminal/terminal.h"
 #include "chaos/verdict/message.h"
@@ -64,6 +65,17 @@ static void read_message(const struct report *report, const char *log,
     text_free(&output);
 }
 
+/* The log has its secrets masked. Causes are told apart by the violation, not by this summary. */
+static void quote_last_error(const struct report *report, struct check_result *result)
+{
+    struct text path = {0}, quote = {0};
+    text_append(&path, "%s/" CLUSTER_LOAD_LOG, report->directory);
+    process_append_last_error(text_get(&path), &quote);
+    check_result_append(result, "%s", text_get(&quote));
+    text_free(&quote);
+    text_free(&path);
+}
+
 /* Returns the name of the log of the check that has violated its expectation, or NULL. */
 static const char *find_check_log(const struct observations *observed,
                                   const struct check_violation *violation)
@@ -95,6 +107,9 @@ static void attach_logs(struct report *report, size_t index, bool explains)
                           : NULL;
     if (log && result->verdict == CHECK_FAIL)
         read_message(report, log, &result->violation);
+    if (input == INPUT_COMMAND && result->verdict == CHECK_FAIL && report->directory &&
+        !report->observed.command->timed_out)
+        quote_last_error(report, result);
 }
 
 static void add_advice(struct report *report)

@@ -289,6 +289,13 @@ bool coverage_convergence_was_read(struct coverage *coverage)
                         total, plural(total));
 }
 
+/* Sever's requests before the load are not in the history. They say nothing about writes. */
+static bool has_served_before_load(const struct coverage *coverage)
+{
+    return coverage->checker.timeline->readable &&
+           !experiment_workload_has_writes(coverage->workload);
+}
+
 bool coverage_service_had_begun(struct coverage *coverage)
 {
     const struct checker *checker = &coverage->checker;
@@ -301,7 +308,8 @@ bool coverage_service_had_begun(struct coverage *coverage)
                     : history_is_answered(operation)))
             return true;
     }
-    return coverage_missing(coverage, CAUSE_NO_SERVICE,
+    return has_served_before_load(coverage) ||
+           coverage_missing(coverage, CAUSE_NO_SERVICE,
                             "no %s before the last heal, so there was no service to lose; %s",
                             writes ? "write was acknowledged" : "operation was answered",
                             START_LATER);
@@ -317,6 +325,8 @@ bool coverage_service_met_faults(struct coverage *coverage)
     size_t before = count_answers(coverage, &(struct fault){.begin_ns = checker->end_ns}).before;
     if (coverage->workload->is_absent && !before)
         return coverage_met(coverage, "the run had faults, but no workload");
+    if (!before && has_served_before_load(coverage))
+        return coverage_met(coverage, "it had served before the faults");
     return before ? coverage_met(coverage, "it had answered %zu operation%s until then", before,
                                  plural(before))
                   : coverage_missing(coverage, CAUSE_DRAWN_FAULTS,
@@ -331,7 +341,7 @@ bool coverage_service_was_resumed(struct coverage *coverage)
                                .end_ns = checker_last_heal_ns(checker)};
     struct answers answers = count_answers(coverage, &until_heal);
     size_t writes = 0;
-    if (answers.before + answers.during == 0)
+    if (answers.before + answers.during == 0 && !has_served_before_load(coverage))
         return coverage_missing(coverage, CAUSE_DRAWN_FAULTS,
                                 "no operation was answered before the last heal; %s", START_LATER);
     for (size_t i = 0; i < checker->history->count; i++)
@@ -348,6 +358,14 @@ bool coverage_service_was_resumed(struct coverage *coverage)
 
 /* ---- shares ---------------------------------------------------------------------------------- */
 
+static bool had_partition(const struct check_timeline *timeline)
+{
+    for (size_t i = 0; i < timeline->count; i++)
+        if (timeline->periods[i].partitioned)
+            return true;
+    return false;
+}
+
 /* A node that hangs receives few operations. For an upper bound on availability, it is therefore
  * enough that its unanswered operations waited for one second in total. */
 bool coverage_share_has_a_sample(struct coverage *coverage)
@@ -357,6 +375,12 @@ bool coverage_share_has_a_sample(struct coverage *coverage)
     size_t sent = share.sent, nodes = node_set_count(share.asked);
     bool at_most = checker->expectation->at_most;
     bool always_holds = checker->expectation->share_ppb == (at_most ? RANDOM_PPB_ONE : 0);
+    enum experiment_side side = checker->expectation->side;
+    bool needs_sides = side == EXPERIMENT_SIDE_MAJORITY || side == EXPERIMENT_SIDE_MINORITY;
+    if (!sent && needs_sides && !had_partition(checker->timeline))
+        return coverage_missing(coverage, CAUSE_DRAWN_FAULTS,
+                                "a majority and a minority exist only during a partition, and the "
+                                "run had none; add a partition, or name a node instead of a side");
     if (sent < (always_holds ? 1 : SAMPLE_MIN) && !(at_most && share.waited_ns >= SAMPLE_WAIT_NS))
         return coverage_missing(coverage, CAUSE_DRAWN_FAULTS,
                                 "%zu such operation%s sent on that side and in that phase, but a "
@@ -364,9 +388,8 @@ bool coverage_share_has_a_sample(struct coverage *coverage)
                                 "and that the nodes have clients, or raise the workload's 'rate'",
                                 sent, sent == 1 ? " was" : "s were", SAMPLE_MIN);
     enum experiment_phase phase = checker->expectation->phase;
-    enum experiment_side side = checker->expectation->side;
-    bool spans_all_faults = phase != EXPERIMENT_PHASE_BEFORE && phase != EXPERIMENT_PHASE_AFTER &&
-                            side != EXPERIMENT_SIDE_MAJORITY && side != EXPERIMENT_SIDE_MINORITY;
+    bool spans_all_faults =
+        phase != EXPERIMENT_PHASE_BEFORE && phase != EXPERIMENT_PHASE_AFTER && !needs_sides;
     if (spans_all_faults && !always_holds && !each_fault_was_met(coverage, true))
         return false;
     return coverage_met(coverage, "%zu %s sent to %zu node%s", sent, sent == 1 ? "was" : "were",

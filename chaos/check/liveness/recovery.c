@@ -377,6 +377,11 @@ static bool check_quiet_time(struct recovery *recovery, const struct quiet_time 
             checker_seconds(finding.slowest_ns - quiet->healed_ns),
             checker->timeline->nodes[finding.slowest],
             checker_seconds(checker->expectation->within_ns));
+    else if (node_set_count(live) == 1)
+        checker_conclude(checker, CAUSE_NONE, "%s served again within %.2f s (%.3g s allowed)",
+                         checker->timeline->nodes[finding.slowest],
+                         checker_seconds(finding.slowest_ns - quiet->healed_ns),
+                         checker_seconds(checker->expectation->within_ns));
     else
         checker_conclude(checker, CAUSE_NONE,
                          "all %zu live nodes served again within %.2f s, %s last (%.3g s allowed)",

@@ -48,6 +48,22 @@ def test_a_secret_reaches_the_server_but_no_result():
         shutil.copy('out/replay.yaml', 'e.yaml')
 
 
+def test_a_failed_command_is_quoted_without_its_secret():
+    Path('token').write_text(TOKEN)
+    script = 'severctl pause n1 || exit 2; echo "KeyError: $(cat token)"; echo 1 failed; exit 1'
+    write(probes={'good': request(200)}, duration='10s', cluster={'network': 'lab'},
+          workload={'command': ['sh', '-c', script]}, expect=['command succeeds'])
+    output = run(FAIL, TOKEN=TOKEN)
+    assert '(exit status 1): KeyError: ****' in Path('out/junit.xml').read_text()
+    assert_no_canary(output)
+
+
+def test_an_answer_before_the_load_shows_that_a_node_had_served():
+    write(probes={'good': request(200)}, timeline=[{**PAUSE, 'at': '0s'}], duration='2s',
+          expect=['recovers within 1s'])
+    assert 'n1 served again within' in run(PASS, TOKEN=TOKEN)
+
+
 def test_errors_do_not_show_a_secret():
     for read, token, message in [(request(500), TOKEN, '**** is in /500'),
                                  (request(200), TOKEN, '**** is in /200'),
