@@ -201,6 +201,8 @@ static void print_test(const struct wrap *wrap, const char *file)
     terminal_print_line(stdout, "To repeat the faults as a test, run: sever run %s",
                         text_get(&word));
     terminal_print_line(stdout, "You can copy that file into your project, and commit it.");
+    terminal_print_line(stdout, "Requests that you sent by hand are not replayed: the test sends "
+                                "only those of its probes and its workload.");
     text_free(&word);
 }
 

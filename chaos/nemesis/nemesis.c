@@ -240,11 +240,14 @@ static void note_node_down(struct nemesis *nemesis, const struct nemesis_exit *e
 {
     size_t node = exit->node, record = restart_record(nemesis, node);
     if (node_set_has(nemesis->state.restarting, node)) {
+        struct text evidence = {0};
+        text_append(&evidence, "%s %s", nemesis->setup.experiment->cluster.nodes[node], exit->what);
         /* Refusing to start is a correct response to a failed disk. */
         if (!disk_failed)
-            fail_restart(nemesis, node, exit->what);
+            fail_restart(nemesis, node, text_get(&evidence));
         else if (nemesis->records[record].proof == NEMESIS_PENDING)
-            nemesis_set_proof(nemesis, record, NEMESIS_PROVED, exit->what);
+            nemesis_set_proof(nemesis, record, NEMESIS_PROVED, text_get(&evidence));
+        text_free(&evidence);
     }
     periods_state_exit(&nemesis->state, node, nemesis->side[node], exit->excused);
     if (disk_failed)

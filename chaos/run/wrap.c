@@ -137,6 +137,59 @@ static void leave_out_steps(struct experiment *replay, struct text *comments)
     replay->step_count = count;
 }
 
+/* Returns the record of a fault that has had no effect and has changed no node's state, or NULL.
+ * The step of a replay shares its groups with the record that it was copied from. */
+static const struct nemesis_record *find_futile_record(const struct observations *observed,
+                                                       const struct experiment_step *step)
+{
+    enum step_family family = step_type_of(step->action)->family;
+    if (!step->groups ||
+        !(step_changes_network(step->action) || family == STEP_CLOCK || family == STEP_DISK))
+        return NULL;
+    for (size_t i = 0; i < observed->record_count; i++) {
+        const struct nemesis_record *record = &observed->records[i];
+        if (record->proof == NEMESIS_UNPROVED && record->named &&
+            record->named->groups == step->groups)
+            return record;
+    }
+    return NULL;
+}
+
+static bool ends_one_of(const struct experiment_step *end, const struct experiment_step *steps,
+                        size_t count)
+{
+    for (size_t i = 0; i < count; i++)
+        if (step_is_ended_by(&steps[i], end))
+            return true;
+    return false;
+}
+
+/* Every fault of a timeline must have an effect, so a test with these faults could not run. */
+static void comment_out_futile_steps(const struct observations *observed, struct experiment *replay,
+                                     struct text *comments)
+{
+    struct text line = {0};
+    size_t count = 0;
+    for (size_t i = 0; i < replay->step_count; i++) {
+        const struct experiment_step *step = &replay->steps[i];
+        const struct nemesis_record *record = find_futile_record(observed, step);
+        bool has_lost_fault = count < i && step_ends_by_name(step->action) && step->name[0] &&
+                              !ends_one_of(step, replay->steps, count);
+        if (!record && !has_lost_fault) {
+            replay->steps[count++] = *step;
+            continue;
+        }
+        if (record)
+            plain_append_line(comments, "# This step is left out, because it had no effect: %s",
+                              record->evidence ?: "none was observed");
+        text_clear(&line);
+        step_format(step, &line);
+        plain_append_line(comments, "#  - %s", text_get(&line));
+    }
+    replay->step_count = count;
+    text_free(&line);
+}
+
 /* Returns when the fault of a step ends, or UINT64_MAX if it lasts until the end of the run. */
 static uint64_t find_end_ns(const struct experiment *replay, size_t index)
 {
@@ -196,4 +249,7 @@ void run_wrap_make_test(const struct run_context *context, struct experiment *re
                      context->experiment.expectations[0]);
     leave_out_steps(replay, comments);
     shorten_idle_time(replay, observed->end_ns - observed->start_ns);
+    /* A load that the wrap did not run may give these faults an effect. */
+    if (context->options.wrap->has_load || written->workload.is_absent)
+        comment_out_futile_steps(observed, replay, comments);
 }

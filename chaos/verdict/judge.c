@@ -308,6 +308,38 @@ void judge_qualify(const struct judge *judge, const struct experiment_expectatio
                 : "too little is known about the time before the faults; begin them later");
 }
 
+/* Returns whether the audit has no request that it could send to a node. */
+static bool has_no_request(const struct experiment *experiment)
+{
+    const struct experiment_cluster *cluster = &experiment->cluster;
+    for (size_t i = 0; cluster->launches && i < cluster->node_count; i++)
+        if (cluster->launches[i].settings.health.is_given)
+            return false;
+    return experiment->workload.is_absent && !cluster->has_system && !cluster->leader_line;
+}
+
+/* A stack names its unchecked services in a warning of its own. */
+static void disclose_port_check(const struct judge *judge,
+                                const struct experiment_expectation *expectation,
+                                struct check_result *result)
+{
+    const struct experiment_cluster *cluster = &judge->experiment->cluster;
+    struct text *warnings = &judge->findings->warnings;
+    if (expectation_type_of(expectation->kind)->demand != DEMAND_EVENTUAL_SERVICE ||
+        result->verdict != CHECK_PASS || result->is_waived || cluster->is_stack ||
+        !has_no_request(judge->experiment))
+        return;
+    check_result_set(result, CAUSE_NONE,
+                     "the nodes were running after the last fault, but only their ports were "
+                     "checked, and no request was sent");
+    text_append(warnings, "'%s' cannot notice a server that hangs: add a workload or a probe",
+                expectation->text);
+    if (cluster->port_count)
+        text_append(warnings, ", as in probes: {home: {get: \"http://{address}:%u/\"}}",
+                    cluster->ports[0].port);
+    text_append(warnings, "\n");
+}
+
 static void evaluate(const struct judge *judge, size_t index, struct check_timeline timeline,
                      const struct check_settings *settings)
 {
@@ -332,6 +364,7 @@ static void evaluate(const struct judge *judge, size_t index, struct check_timel
     if (result->explanation.length && judge->findings->explanation.length == 0)
         explain(judge, !expectation->model[0], result);
     judge_qualify(judge, expectation, result);
+    disclose_port_check(judge, expectation, result);
     if (result->is_warning && result->verdict == CHECK_PASS)
         text_append(&judge->findings->warnings, "the default '%s' was missed: %s\n",
                     expectation->text, result->summary);

@@ -62,7 +62,9 @@ def find_states():
 
 
 def read_steps():
-    return re.findall(r'- \{at: [^,]*, (.*)\}', Path('lab/replay.yaml').read_text())
+    """Returns the saved steps in time order, including those that have become comments."""
+    steps = re.findall(r'(#?)  - \{at: ([\d.]+)s, (.*)\}', Path('lab/replay.yaml').read_text())
+    return [step[2] for step in sorted(steps, key=lambda step: (float(step[1]), step[0]))]
 
 
 def test_a_published_port_refuses_clients_while_its_node_is_down():
@@ -158,6 +160,27 @@ def test_faults_by_hand_become_a_test_that_finds_a_split_brain():
     assert re.search('FAIL +at most one leader', sever(FAIL, 'run split.yaml --out careless'))
     Path('election.py').write_text(SERVER.replace("'careless' in sys.argv", 'False'))
     sever(PASS, 'run split.yaml --out careful')
+
+
+def test_a_saved_test_runs_without_futile_faults_and_says_what_it_checks():
+    with wrap('--nodes', '2', '--port', '8000', '--', 'python3', '-m', 'http.server', '8000'):
+        ctl('wait ready')
+        ctl('pause n1 --for 100ms --wait')
+        ctl('delay n1 n2 200ms --for 100ms --wait')
+    assert 'by hand are not replayed' in Path('wrap.log').read_text()
+    saved = Path('lab/replay.yaml').read_text()
+    assert re.search('^# .*no effect: affected 0 packets.*\n#  - .*latency', saved, re.M)
+    output = sever(PASS, 'run lab/replay.yaml --duration 4s')
+    assert 'only their ports were checked' in output and 'http://{address}:8000/' in output
+
+
+def test_a_failed_restart_names_the_node_that_has_ended():
+    script = 'test {name} = n1 || mkdir once || exit 3; exec python3 -m http.server 8000'
+    with wrap('--nodes', '2', '--port', '8000', '--', 'sh', '-c', script):
+        ctl('wait ready')
+        ctl('kill n1,n2')
+        request('POST', 'steps', {'restart': 'n1,n2'})
+        wait_until(lambda: 'NO EFFECT: n2 ended by itself' in Path('wrap.log').read_text())
 
 
 def test_a_recorded_module_is_found_in_another_checkout():
