@@ -35,6 +35,9 @@ static void random_make_consistent(struct ruleset_fault *fault)
         uint64_t up_ns = fault->flap.up_ns, down_ns = fault->flap.down_ns;
         fault->flap.jitter_ns %= (up_ns < down_ns ? up_ns : down_ns) / 2 + 1;
     }
+    if (fault->type == RULESET_RESET_PEER)
+        fault->reset_peer.silent &=
+            fault->reset_peer.timeout_ns && !fault->reset_peer.wait_for_data;
     if (fault->type == RULESET_RATE && fault->rate.shared)
         fault->rate.queue_packets = 0;
 }

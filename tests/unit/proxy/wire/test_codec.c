@@ -245,7 +245,7 @@ static const struct {
      "missing"},
     {"{\"faults\":[{\"name\":\"f\",\"type\":\"latency\",\"link\":\"a->b\",\"delay_ns\":1,"
      "\"probability\":1}]}",
-     "faults[0].probability", "at_byte, once, delay_ns, jitter_ns, distribution"},
+     "faults[0].probability", "at_byte, once, from_now, fingerprint, delay_ns, jitter_ns"},
     {"{\"faults\":[{\"name\":\"f\",\"type\":\"latency\",\"link\":\"a->b\",\"delay_ns\":-1}]}",
      "faults[0].delay_ns", "at least 0"},
     {"{\"faults\":[{\"name\":\"f\",\"type\":\"latency\",\"link\":\"a->b\",\"delay_ns\":1,"
