@@ -66,6 +66,8 @@ static bool needs_check(const struct stream_flow *flow)
 void stream_connection_watch_idle(struct stream_connection *connection)
 {
     struct loop *loop = connection->plane->loop;
+    if (connection->state == STREAM_CLOSING)
+        return; /* Its pipelines may refer to a plan that is gone. */
     if (!needs_check(&connection->flows[STREAM_UP]) &&
         !needs_check(&connection->flows[STREAM_DOWN]))
         return;
