@@ -275,6 +275,7 @@ static void a_write_is_lost_between_its_last_sighting_and_the_next_read(void **s
         assert_int_equal(lost.seen_ns, operations[cases[i].seen].return_ns);
         assert_int_equal(lost.missed_ns,
                          cases[i].missed ? operations[cases[i].missed].return_ns : MS(END_MS));
+        history_free(&run.history);
     }
 }
 
