@@ -274,6 +274,16 @@ static bool has_key(const struct document *document, const struct text *text, co
     return false;
 }
 
+/* Test data often has a key `expect` too, but rarely with a list of sentences. */
+static bool has_expectations(const struct document *document, const struct text *text)
+{
+    if (!document->root || has_key(document, text, "cluster"))
+        return has_key(document, text, "expect");
+    const struct document_node *list = document_get(document->root, "expect");
+    return list && list->kind == DOCUMENT_LIST && list->count &&
+           list->items[0]->kind == DOCUMENT_SCALAR;
+}
+
 static void add_file(struct plan *plan, const char *path, bool named)
 {
     struct text text = {0};
@@ -286,7 +296,7 @@ static void add_file(struct plan *plan, const char *path, bool named)
     }
     if (text.length <= EXPERIMENT_TEXT_MAX)
         document_parse(text_get(&text), text.length, path, &document, &error);
-    if (named || has_key(&document, &text, "workload") || has_key(&document, &text, "expect") ||
+    if (named || has_key(&document, &text, "workload") || has_expectations(&document, &text) ||
         has_key(&document, &text, "timeline") || has_key(&document, &text, "nemesis") ||
         (has_key(&document, &text, "cluster") && has_key(&document, &text, "duration"))) {
         add_experiment(plan, path, &text, &document);

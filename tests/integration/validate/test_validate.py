@@ -48,6 +48,13 @@ def test_a_directory_without_experiments_is_an_error():
     assert sever(CANNOT_RUN, 'validate . --json')['tests'][0]['result'] == 'ignored'
 
 
+def test_data_is_not_an_experiment_but_a_file_with_a_misspelled_cluster_is():
+    Path('data.yaml').write_text('request: /\nexpect: {status: 200}')
+    Path('typo.yaml').write_text('clutser: {nodes: 3}\nexpect: [serves again]')
+    tests = sever(CANNOT_RUN, 'validate . --json')['tests']
+    assert [test['result'] for test in tests] == ['ignored', 'invalid']
+
+
 def test_doctor_uses_its_own_severd_and_leaves_no_files():
     environment = os.environ | {'SEVER_URL': 'unix:absent', 'TMPDIR': os.getcwd()}
     checks = sever(PASS, 'doctor --json', env=environment)['checks']
