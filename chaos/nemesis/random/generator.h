@@ -157,6 +157,8 @@ void fault_free_await_recovery(struct generator *generator);
 
 /* ---- for the patterns ------------------------------------------------------------------------ */
 
+/* Never draw twice in the arguments of one call. Compilers evaluate arguments in different orders,
+ * so a seed would get other faults in another build. */
 uint64_t generator_below(struct generator *generator, uint64_t bound);
 bool generator_chance(struct generator *generator, unsigned percent);
 /* Returns a number from low to high, with a roughly log-uniform distribution. */

@@ -315,8 +315,8 @@ static const struct experiment_step *cut_power(struct generator *generator, node
 /* The node is back before the others notice, and may have forgotten a vote or an entry. */
 static void lose_power_briefly(struct generator *generator, size_t node)
 {
-    cut_power(generator, generator_victims(generator, node, 1, generator->healthy),
-              generator_duration(generator, 0, generator->options->interval_ns / 25));
+    uint64_t length_ns = generator_duration(generator, 0, generator->options->interval_ns / 25);
+    cut_power(generator, generator_victims(generator, node, 1, generator->healthy), length_ns);
 }
 
 /* No replica can make up for what the others forget if all lose power. That includes the nodes that
@@ -326,8 +326,9 @@ static void lose_power(struct generator *generator, size_t node)
     bool all = generator_chance(generator, generator->needs_proof ? 80 : 40);
     size_t count = all ? generator->node_count : draw_count(generator);
     node_set candidates = all ? find_available(generator) : generator->healthy;
-    cut_power(generator, generator_victims(generator, node, count, candidates),
-              generator_duration(generator, generator->length_ns / 16, generator->length_ns / 2));
+    uint64_t length_ns =
+        generator_duration(generator, generator->length_ns / 16, generator->length_ns / 2);
+    cut_power(generator, generator_victims(generator, node, count, candidates), length_ns);
 }
 
 static void interrupt_recovery(struct generator *generator, size_t node)
