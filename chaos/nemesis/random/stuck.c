@@ -51,7 +51,19 @@ void stuck_note_fault(struct generator *generator)
     generator->service.doubtful = generator->all;
 }
 
-/* A node without clients may be the one that keeps another from serving. */
+/* A node without clients may be the one that keeps another from serving. That holds for the
+ * services of a stack even if their own health checks pass. */
+static node_set find_possible_causes(const struct generator *generator)
+{
+    const struct experiment *experiment = generator->nemesis->setup.experiment;
+    node_set unasked = ~generator->service.ever_served;
+    if (!experiment->cluster.is_stack || !is_application(experiment))
+        return unasked;
+    return experiment_workload_has_clients(&experiment->workload)
+               ? unasked | experiment->cluster.clientless
+               : generator->all;
+}
+
 bool stuck_forbids_restart(const struct generator *generator, node_set victims)
 {
     const struct nemesis *nemesis = generator->nemesis;
@@ -62,7 +74,17 @@ bool stuck_forbids_restart(const struct generator *generator, node_set victims)
         if (nemesis->cluster->state(nemesis->context, node) == CLUSTER_DOWN)
             stuck &= ~node_set_of(node);
     bool is_overdue = generator->needs_proof && generator->now_ns > generator->end_ns / 3 * 2;
-    return stuck && !generator->target && !is_overdue && victims & (stuck | ~service->ever_served);
+    return stuck && !generator->target && !is_overdue &&
+           victims & (stuck | find_possible_causes(generator));
+}
+
+static node_set find_dependencies(const struct generator *generator)
+{
+    const struct experiment_cluster *cluster = &generator->nemesis->setup.experiment->cluster;
+    node_set nodes = 0;
+    for (size_t i = 0; cluster->is_stack && i < generator->node_count; i++)
+        nodes |= cluster->order.after[i][AFTER_STARTED] | cluster->order.after[i][AFTER_HEALTHY];
+    return cluster->clientless ?: nodes & generator->all ?: generator->all;
 }
 
 /* Later on, the application is rarely known to serve, so few kills are allowed. Consecutive seeds
@@ -70,8 +92,7 @@ bool stuck_forbids_restart(const struct generator *generator, node_set victims)
 bool stuck_kill_dependency(struct generator *generator)
 {
     const struct nemesis_setup *setup = &generator->nemesis->setup;
-    node_set nodes =
-        (setup->experiment->cluster.clientless ?: generator->all) & ~generator->options->spared;
+    node_set nodes = find_dependencies(generator) & ~generator->options->spared;
     if (generator->service.has_begun || !generator->service.served)
         return false;
     generator->service.has_begun = true;

@@ -7,10 +7,10 @@
 #include "chaos/nemesis/nemesis.h"
 #include "proxy/base/monotonic.h"
 
-enum { DB = 1, APP = 2, SEEDS = 300, PROBE_MS = 200 };
+enum { DB = 1, APP = 2, PROXY = 4, SEEDS = 300, PROBE_MS = 200 };
 
 struct fake {
-    bool reconnects;
+    bool reconnects, has_proxy;
     bool is_connected, is_broken;
     uint64_t now_ms, probed_ms;
     node_set down, paused, killed;
@@ -81,10 +81,16 @@ static void probe(void *context, uint64_t now_ns, const uint8_t *side)
     (void)now_ns;
     fake->probed_ms = is_due ? fake->now_ms : fake->probed_ms;
     fake->is_connected |= is_due && serves;
-    nemesis_note_requests(fake->nemesis, is_due && serves ? APP : 0, is_due && !serves ? APP : 0);
+    /* Behind a proxy, the application has only a health check, which does not use the database. */
+    node_set front = fake->has_proxy ? PROXY : APP;
+    node_set healthy = fake->has_proxy ? (DB | APP) & ~(fake->down | fake->paused) : 0;
+    if (is_due)
+        nemesis_note_requests(fake->nemesis, healthy | (serves ? front : 0), serves ? 0 : front);
+    else
+        nemesis_note_requests(fake->nemesis, 0, 0);
 }
 
-static struct fake play(uint64_t seed, bool reconnects)
+static struct fake play(uint64_t seed, bool reconnects, bool has_proxy)
 {
     static const struct cluster_operations operations = {.now = now,
                                                          .wait = wait_until,
@@ -98,11 +104,21 @@ static struct fake play(uint64_t seed, bool reconnects)
         "          without_clients: {db: non-voting}}\n"
         "probes: {up: {shell: check}}\n"
         "nemesis: {faults: [partition, kill, pause, delay]}\n";
-    struct fake fake = {.reconnects = reconnects};
+    static const char stack[] =
+        "cluster: {network: lab, nodes: [db, app, proxy], command: [server], ports: {client: 80}}\n"
+        "probes: {up: {shell: check}}\n"
+        "nemesis: {faults: [partition, kill, pause, delay]}\n";
+    const char *file = has_proxy ? stack : text;
+    struct fake fake = {.reconnects = reconnects, .has_proxy = has_proxy};
     struct experiment experiment;
     struct error error = {0};
-    if (experiment_parse(text, strlen(text), "test", &experiment, &error) < 0)
+    if (experiment_parse(file, strlen(file), "test", &experiment, &error) < 0)
         fail_msg("%s", error.message);
+    experiment.cluster.is_stack = has_proxy;
+    if (has_proxy) {
+        experiment.cluster.order.after[1][AFTER_HEALTHY] = DB;
+        experiment.cluster.order.after[2][AFTER_HEALTHY] = APP;
+    }
     fake.nemesis = nemesis_create(
         &(struct nemesis_setup){.experiment = &experiment,
                                 .cluster = {&operations, &fake, .has_unknown_timeouts = true},
@@ -119,7 +135,16 @@ static void any_three_seeds_leave_a_stuck_application_stuck(void **state)
 {
     (void)state;
     for (uint64_t seed = 1, misses = 0; seed <= SEEDS; seed++) {
-        misses = play(seed, false).is_broken ? 0 : misses + 1;
+        misses = play(seed, false, false).is_broken ? 0 : misses + 1;
+        assert_compare(misses, <, 3);
+    }
+}
+
+static void an_application_behind_a_proxy_stays_stuck(void **state)
+{
+    (void)state;
+    for (uint64_t seed = 1, misses = 0; seed <= SEEDS; seed++) {
+        misses = play(seed, false, true).is_broken ? 0 : misses + 1;
         assert_compare(misses, <, 3);
     }
 }
@@ -129,7 +154,7 @@ static void a_healthy_application_is_still_killed(void **state)
     size_t with_app = 0;
     (void)state;
     for (uint64_t seed = 1; seed <= SEEDS; seed++) {
-        node_set killed = play(seed, true).killed;
+        node_set killed = play(seed, true, false).killed;
         assert_int_not_equal(killed, 0);
         with_app += (killed & APP) != 0;
     }
@@ -140,6 +165,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(any_three_seeds_leave_a_stuck_application_stuck),
+        cmocka_unit_test(an_application_behind_a_proxy_stays_stuck),
         cmocka_unit_test(a_healthy_application_is_still_killed)};
     return cmocka_run_group_tests_name("stuck", tests, NULL, NULL);
 }
