@@ -12,6 +12,7 @@
 #define PATH_ENDS " \t\"'`:,;()[]<>"
 
 enum { KEPT_LINES = 120, COMPARED_LINES = 40, HASH_BYTES = 9 };
+enum { TOKEN_LENGTH = 10 };
 enum { TIMESTAMP_DIGITS = 10, IDENTIFIER_DIGITS = 8, PORT_DIGITS_MIN = 4, PORT_DIGITS_MAX = 5 };
 
 static bool is_one_of(const char *word, size_t length, const char *const *list)
@@ -58,6 +59,20 @@ static size_t measure_identifier(const char *line, const char *at)
     return length >= IDENTIFIER_DIGITS && is_mixed ? length : 0;
 }
 
+/* Returns the length of a random token that begins here. A name has fewer capitals, and fewer
+ * digits between its letters. */
+static size_t measure_token(const char *at)
+{
+    size_t length = 0, lower = 0, upper = 0, mixes = 0;
+    for (; isalnum((unsigned char)at[length]) || at[length] == '_' || at[length] == '-'; length++) {
+        lower += islower((unsigned char)at[length]) != 0;
+        upper += isupper((unsigned char)at[length]) != 0;
+        mixes +=
+            length && isdigit((unsigned char)at[length - 1]) && isalpha((unsigned char)at[length]);
+    }
+    return length >= TOKEN_LENGTH && lower && (mixes >= 2 || 4 * upper >= length) ? length : 0;
+}
+
 /* Returns the length of a number that differs from run to run, or 0 if none begins here. */
 static size_t measure_varying(const char *line, const char *at)
 {
@@ -65,6 +80,8 @@ static size_t measure_varying(const char *line, const char *at)
     size_t digits = strspn(at, DIGITS), length = digits, dots = 0, colons = 0;
     if (!isalnum(before) && measure_identifier(line, at))
         return measure_identifier(line, at);
+    if (!isalnum(before) && measure_token(at))
+        return measure_token(at);
     if (!digits || isdigit(before))
         return 0;
     while (at[length] && strchr(colons ? ".:," : ".:", at[length]) &&

@@ -32,6 +32,8 @@ static void what_differs_between_any_two_runs_is_ignored(void **state)
         {"no route to db1:40123", "no route to db1:5123"},
         {"<Pool at 0x7f3a9c1b2e50> is closed", "<Pool at 0x7fe0aa0c19d0> is closed"},
         {"assert 'order-87ef12...6139' == 'x'", "assert 'order-abcdef...ce05' == 'x'"},
+        {"KeyError: 'sesion:CbjDACJOKRqnvUMI'", "KeyError: 'sesion:14nt8mY7htcVQ3TU'"},
+        {"no cart k3j9x0abq2", "no cart zz1p7wmmeo"},
         {"\033[31mtypo\033[0m\r\n", "typo\n"},
         {"refused\nrefused\nstep 1\nrefused\ntypo\n", "step 1\ntypo\n"},
     };
@@ -53,6 +55,8 @@ static void another_message_is_another_failure(void **state)
         {"total 123456789", "total 123456700"},
         {"ratio 0.5", "ratio 0.9"},
         {"HTTP 500", "HTTP 404"},
+        {"ConnectionResetError", "BrokenPipeError"},
+        {"ECONNREFUSED", "EHOSTUNREACH"},
         {"n1 is behind", "n2 is behind"},
         {"FAILED test_reconnect\n1 failed in 3s", "FAILED test_outage\n1 failed in 3s"},
         {"typo\nlost a write", "typo"},
