@@ -141,7 +141,15 @@ void checker_apply_audit(const struct checker *checker, struct check_result *res
     if (!audit || audit->service != CHECK_SERVICE_LOST || audit->lost_only_ports ||
         result->cause > CAUSE_NO_SERVICE)
         return;
-    if (!audit->service_is_expected || expectation_concerns_final_data(checker->expectation))
+    if (!audit->service_is_expected && type->demand == DEMAND_RECOVERY &&
+        checker->expectation->of_probes && result->verdict == CHECK_PASS &&
+        audit->ended_ns - audit->began_ns > checker->expectation->within_ns) {
+        violation_set_final_outage(&own);
+        check_result_set(result, CAUSE_VIOLATION, "the cluster recovered, but stopped serving: %s",
+                         audit->outage);
+    } else if (!audit->service_is_expected ||
+               expectation_concerns_final_data(checker->expectation)) {
         check_result_set(result, CAUSE_NO_SERVICE,
                          "not tested: the cluster has stopped serving: %s", audit->outage);
+    }
 }

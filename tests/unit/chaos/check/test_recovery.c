@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "chaos/check/checker.h"
 #include "tests/unit/chaos/check/lib_service.h"
 
 enum { END_MS = 18000, HEAL = HEAL_MS, FOREVER = 99000 };
@@ -134,6 +135,25 @@ static void a_default_deadline_fails_if_the_audit_finds_no_recovery(void **state
     assert_true(run.result.is_warning);
     run.audit.service = CHECK_SERVICE_LOST;
     expect(&run, &expectation, CHECK_FAIL, "n1 acknowledged no write");
+    history_free(&run.history);
+}
+
+static void probes_that_fail_throughout_the_audit_have_not_recovered(void **state)
+{
+    (void)state;
+    struct experiment_expectation expectation = recovers;
+    struct service_run run;
+    service_begin(&run, 4000, END_MS);
+    expectation.of_probes = true;
+    run.audit.service = CHECK_SERVICE_LOST;
+    run.audit.began_ns = END_MS * NS_PER_MS;
+    for (uint64_t excess_ns = 0; excess_ns < 2; excess_ns++) {
+        struct checker checker = checker_begin(&expectation, &run.history, &run.timeline);
+        run.audit.ended_ns = run.audit.began_ns + expectation.within_ns + excess_ns;
+        expect(&run, &expectation, CHECK_PASS, "served again");
+        checker_apply_audit(&checker, &run.result);
+        assert_int_equal(run.result.verdict, excess_ns ? CHECK_FAIL : CHECK_UNKNOWN);
+    }
     history_free(&run.history);
 }
 
@@ -269,6 +289,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(each_node_owes_what_was_served_before_the_faults),
         cmocka_unit_test(a_default_deadline_fails_if_the_audit_finds_no_recovery),
+        cmocka_unit_test(probes_that_fail_throughout_the_audit_have_not_recovered),
         cmocka_unit_test(roles_stand_in_for_a_missing_baseline),
         cmocka_unit_test(a_former_leader_may_redirect_its_requests),
         cmocka_unit_test(a_node_that_lets_few_requests_through_has_not_recovered),
