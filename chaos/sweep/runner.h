@@ -20,6 +20,8 @@ struct sweep_runner {
     int server_log;
     pid_t *residents; /* These processes of the server have outlived a run without faults. */
     size_t resident_count;
+    size_t age;             /* how often the command has run against this server */
+    bool has_lost_worker;   /* One of the residents has ended in the latest run. */
     bool has_had_fault;     /* A fault has fired since the server was started. */
     const char *log_prefix; /* The runs after a fault must not replace the logs of that run. */
 

@@ -142,6 +142,7 @@ static int run_check(struct sweep_runner *runner, struct error *error)
 static int try_once(struct sweep_runner *runner, enum sweep_phase *failed, struct error *error)
 {
     const struct with_exit *endings = runner->endings;
+    runner->age++;
     int code = sweep_runner_perform(runner, *failed = SWEEP_SETUP, error);
     if (code < 0 || !sweep_has_succeeded(&endings[SWEEP_SETUP]))
         return code;
@@ -215,6 +216,7 @@ static int run_command(struct sweep_runner *runner, struct error *error)
     struct sweep_injection *injection = &runner->lab.shared->injection;
     uint64_t start_ns = monotonic_now_ns();
     for (;; pause_since(runner, start_ns)) {
+        runner->age++;
         int code = sweep_runner_perform(runner, SWEEP_COMMAND, error);
         if (code == 0 && injection->has_broken_pool)
             code = sweep_inject_read(injection, &runner->daemon, error);
@@ -259,8 +261,9 @@ int sweep_server_run(struct sweep_runner *runner, struct error *error)
         code = await_recovery(runner, error);
     if (code == 0 && !has_exited(runner))
         code = sweep_inject_clear(injection, &runner->daemon, error);
-    if (code == 0 && lose_residents(runner) && sweep_inject_had_effect(injection) &&
-        !sweep_is_finding(runner->outcome))
+    runner->has_lost_worker =
+        code == 0 && lose_residents(runner) && !sweep_is_finding(runner->outcome);
+    if (runner->has_lost_worker && sweep_inject_had_effect(injection))
         blame_lost_worker(runner);
     if (code == -EINTR || !has_exited(runner))
         return code;
@@ -330,6 +333,7 @@ static int warm_up(struct sweep_runner *runner, struct error *error)
 {
     uint64_t timeout_ns = runner->result->options->timeout_ns ?: WARM_UP_NS;
     enum sweep_phase failed;
+    runner->age = 0;
     int code = await_success(runner, timeout_ns, &failed, error);
     list_residents(runner); /* Those that only served the first run end during the second. */
     if (code == 0 && failed == SWEEP_SERVER && !has_exited(runner))

@@ -283,6 +283,33 @@ static int confirm(struct sweep *sweep, struct sweep_cell *cell, struct sweep_po
                                             : code;
 }
 
+/* A supervisor may replace its workers after some number of requests. If a worker's end has not
+ * repeated, a new server therefore gets twice as many runs without a fault. If it loses a worker
+ * too, the fault was innocent, and the point is tried again. */
+static int excuse_recycling(struct sweep *sweep, struct sweep_point point, size_t age,
+                            struct error *error)
+{
+    struct sweep_cell *cell = sweep_cell_of(sweep, point), found;
+    unsigned step = 0;
+    int code = 0;
+    retire_server(sweep);
+    for (size_t i = 0; code == 0 && !sweep->recycles_workers && i < 2 * age; i++) {
+        code = run_once(sweep, (struct sweep_point){0}, SWEEP_BY_OFFSET, error);
+        sweep->recycles_workers = code == 0 && sweep->runner.has_lost_worker;
+    }
+    if (code < 0 || !sweep->recycles_workers)
+        return code;
+    retire_server(sweep);
+    code = attempt(sweep, point, &step, &found, error);
+    if (code == 0 && sweep_is_survival(found.outcome)) {
+        sweep_cell_free(cell);
+        *cell = found;
+    } else {
+        retire_server(sweep);
+    }
+    return code;
+}
+
 int sweep_try_point(struct sweep *sweep, struct sweep_point point, struct error *error)
 {
     struct sweep_cell *cell = sweep_cell_of(sweep, point), first;
@@ -298,11 +325,12 @@ int sweep_try_point(struct sweep *sweep, struct sweep_point point, struct error 
         return 0;
     }
     note_failure(sweep, cell);
+    size_t age = sweep->runner.has_lost_worker && !cell->is_proven ? sweep->runner.age : 0;
     retire_server(sweep);
     if (!sweep->result.options->only && !is_known(sweep, cell, first.outcome) &&
         ((code = confirm(sweep, cell, point, step, first.outcome, &second, error)) < 0 ||
          !(sweep_is_finding(second) || cell->is_proven)))
-        return code;
+        return code == 0 && age ? excuse_recycling(sweep, point, age, error) : code;
     cell->outcome = first.outcome;
     sweep_render_point(&sweep->result, point, &name);
     terminal_print_line(stderr, "sever: %s: %s.", text_get(&name), cell->reason);

@@ -11,7 +11,8 @@ struct sweep {
     size_t point_count, done;
     struct sweep_point *history; /* The server has met these faults since its start. */
     size_t history_count;
-    uint64_t hold_ns; /* Unless this is 0, a late fault ends after this time. */
+    uint64_t hold_ns;      /* Unless this is 0, a late fault ends after this time. */
+    bool recycles_workers; /* The server has replaced a worker without any fault. */
     uint64_t start_ns, progress_ns;
 };
 

@@ -89,6 +89,18 @@ def test_the_crash_of_a_worker_that_is_replaced_is_a_finding():
     assert {point['reason'] for point in findings} == {"one of the server's processes ended"}
 
 
+def test_a_worker_that_is_recycled_without_faults_is_no_finding():
+    with shop(f'sh -c "while :; do {PYTHON} & echo \\$! >pid; wait; done"',
+              '--faults', 'request-lost', '--json') as words:
+        # The worker is replaced in the ninth run, which has a fault, and then in every ninth.
+        words[words.index('--check') + 1] += (
+            ' && echo >>runs && { [ $(($(wc -l <runs) % 9)) != 0 ] || sh replace.sh; }')
+        pathlib.Path('replace.sh').write_text(
+            f'old=$(cat pid); kill $old; while [ "$(cat pid)" = $old ]; do sleep 0.01; done\n'
+            f'curl -s --noproxy "*" --retry 20 --retry-connrefused {words[-1]}\n')
+        assert json.loads(run(0, words).stdout)['totals']['survived'] == 2
+
+
 def test_requests_after_the_response_are_mentioned():
     with shop(f'{sys.executable} later.py', '--faults', 'request-lost') as words:
         source = pathlib.Path('app.py').read_text()
