@@ -68,11 +68,15 @@ static struct text read_since(const char *path, off_t from)
 void process_append_last_error(const char *path, struct text *message)
 {
     struct text log = read_since(path, 0);
-    const char *found = NULL;
-    for (char *rest = log.data, *line; (line = strsep(&rest, "\r\n"));)
+    const char *found = NULL, *indented = NULL;
+    for (char *rest = log.data, *line; (line = strsep(&rest, "\r\n"));) {
         if (!strchr(" \t(", line[0]) && /* Such a line continues another. */
             (strcasestr(line, "error") || strcasestr(line, "exception")))
             found = line;
+        else if (strstr(line, "Error: ") || strstr(line, "Error ["))
+            indented = line + strspn(line, " \t"); /* Node's test runner indents its errors. */
+    }
+    found = found ?: indented;
     if (found) {
         struct text clean = {0};
         log_line_clean(found, strlen(found), &clean);
