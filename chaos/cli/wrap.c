@@ -71,8 +71,19 @@ static bool is_partitioned(const struct nemesis *nemesis)
     return false;
 }
 
+static bool has_stopped_node(const struct wrap *wrap, const struct nemesis *nemesis, size_t exited)
+{
+    const struct periods *periods = nemesis_periods(nemesis);
+    const struct check_period *now = periods->count ? &periods->items[periods->count - 1] : NULL;
+    for (size_t i = 0; now && i < cluster_node_count(wrap->cluster); i++)
+        if (i != exited && !node_set_has(now->alive | now->restarting, i) &&
+            now->exit[i] == CHECK_EXIT_NONE)
+            return true;
+    return false;
+}
+
 /* During a partition, every node may shut down for lack of a majority, and the user will want to
- * heal it and restart them. A program that has killed the last node wants to restart it too. */
+ * heal it and restart them. A program that has stopped a node wants to restart it too. */
 static bool ends_with_exit(struct wrap *wrap, const struct nemesis *nemesis,
                            const struct nemesis_exit *exit)
 {
@@ -86,7 +97,8 @@ static bool ends_with_exit(struct wrap *wrap, const struct nemesis *nemesis,
     int status = cluster_node_status(cluster, exit->node);
     bool was_killed =
         WIFSIGNALED(status) && (WTERMSIG(status) == SIGKILL || WTERMSIG(status) == SIGTERM);
-    if (is_last && !(wrap->options.json && was_killed))
+    if (is_last &&
+        !(wrap->options.json && (was_killed || has_stopped_node(wrap, nemesis, exit->node))))
         return true;
     if (cluster_node_state(cluster, exit->node) == CLUSTER_DOWN)
         printf("  To start it again, run: severctl restart %s\n",

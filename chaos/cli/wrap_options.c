@@ -56,7 +56,7 @@ const struct option_row wrap_cluster_options[] = {
      option_read_nonempty, AT(once)},
     {"--role", "REQUEST",
      "A URL or a shell command that returns a node's role as a word or in JSON, for example "
-     "'http://{address}:8000/role'. It lets faults select the leader.",
+     "'http://{address}:8000/role'. The leader must return 'leader'. Faults can then select it.",
      option_read_nonempty, AT(role)},
     {0}};
 static const struct option_row lab_options[] = {

@@ -69,6 +69,7 @@ struct cluster_node {
     _Atomic uint64_t answered_ns;      /* when the observer sent the last query that it answered */
     _Atomic uint64_t claim_changed_ns; /* when the nemesis saw it gain or lose the lead */
     atomic_bool needs_ping;            /* The observer has to find out whether it serves again. */
+    atomic_bool has_opened_tcp;        /* One of its TCP ports has been open at some time. */
     struct cluster_membership membership; /* as it last reported it; see membership.c */
     _Atomic uint64_t leader_claim;        /* its term plus 1 if it last claimed to lead, or 0 */
     char evidence[CLUSTER_EXIT_TEXT_MAX]; /* the effect of the last signal */
@@ -165,6 +166,8 @@ bool cluster_is_watched_by_listener(const struct real_cluster *cluster, size_t n
 /* These connect to the node's ports directly, and return whether all or any of them are open. */
 bool cluster_ports_are_open(struct real_cluster *cluster, size_t node, uint64_t timeout_ns);
 bool cluster_any_port_is_open(struct real_cluster *cluster, size_t node, uint64_t timeout_ns);
+/* Returns whether a UDP socket is bound to one of the node's ports. */
+bool cluster_any_udp_port_is_open(struct real_cluster *cluster, size_t node);
 /* Returns those of the ports on which the node listens. It makes no connection. Both sets have one
  * bit for each entry of the cluster's `ports`. */
 uint64_t cluster_find_listening(struct real_cluster *cluster, size_t node, uint64_t ports);

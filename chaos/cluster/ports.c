@@ -1,5 +1,7 @@
 /* Checks that a node's server is running: a process must listen on the workload's port in the
  * node's network. */
+#include <linux/netlink.h>
+#include <netinet/in.h>
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -9,6 +11,7 @@
 #include "chaos/experiment/experiment.h"
 #include "chaos/process/proc.h"
 #include "proxy/base/array.h"
+#include "proxy/base/kernel.h"
 #include "proxy/base/sock_diag.h"
 
 struct listeners {
@@ -144,6 +147,25 @@ bool cluster_ports_are_open(struct real_cluster *cluster, size_t node, uint64_t 
 bool cluster_any_port_is_open(struct real_cluster *cluster, size_t node, uint64_t timeout_ns)
 {
     return try_ports(cluster, node, true, timeout_ns);
+}
+
+bool cluster_any_udp_port_is_open(struct real_cluster *cluster, size_t node)
+{
+    const struct experiment_cluster *section = &cluster->experiment->cluster;
+    struct listeners listeners = {.address = cluster_private_address(cluster, node)};
+    if (cluster_go_to_node(cluster, node, NULL) < 0)
+        return false;
+    int fd = socket(AF_NETLINK, SOCK_DGRAM | SOCK_CLOEXEC, NETLINK_SOCK_DIAG);
+    for (size_t i = 0; fd >= 0 && i < section->port_count; i++) {
+        listeners.port = section->ports[i].port;
+        if (!experiment_node_has_port(section, node, i))
+            continue;
+        sock_diag_list_servers(fd, AF_INET, IPPROTO_UDP, look_at_listener, &listeners);
+        sock_diag_list_servers(fd, AF_INET6, IPPROTO_UDP, look_at_listener, &listeners);
+    }
+    kernel_close(&fd);
+    free(listeners.inodes);
+    return listeners.count > 0;
 }
 
 static bool owns_listener(struct real_cluster *cluster, size_t index, uint16_t port)

@@ -48,6 +48,16 @@ static bool is_idle_on_purpose(const struct real_cluster *cluster, size_t node)
            cluster->nodes[node].service.is_finished;
 }
 
+/* A server with both protocols often opens its UDP port first, so TCP gets time to follow. */
+static bool serves_only_udp(struct real_cluster *cluster, size_t index)
+{
+    const struct cluster_node *node = &cluster->nodes[index];
+    return !cluster->type->adopts_nodes && cluster->experiment->workload.is_absent &&
+           !atomic_load(&node->has_opened_tcp) &&
+           monotonic_now_ns() >= atomic_load(&node->since_ns) + LISTEN_WAIT_NS &&
+           cluster_any_udp_port_is_open(cluster, index);
+}
+
 /* The nodes may run different programs, so each needs only one of the cluster's ports. */
 bool cluster_node_serves(struct real_cluster *cluster, size_t node, uint64_t timeout_ns)
 {
@@ -58,8 +68,12 @@ bool cluster_node_serves(struct real_cluster *cluster, size_t node, uint64_t tim
         return false;
     if (cluster_is_watched_by_listener(cluster, node))
         return !cluster->nodes[node].must_listen || cluster_listens(cluster, node, timeout_ns);
-    return lacks_system(cluster) ? cluster_any_port_is_open(cluster, node, timeout_ns)
-                                 : cluster_node_responds(cluster, node, timeout_ns);
+    if (!lacks_system(cluster))
+        return cluster_node_responds(cluster, node, timeout_ns);
+    if (!cluster_any_port_is_open(cluster, node, timeout_ns))
+        return serves_only_udp(cluster, node);
+    atomic_store(&cluster->nodes[node].has_opened_tcp, true);
+    return true;
 }
 
 static bool reports_ready(const struct real_cluster *cluster)

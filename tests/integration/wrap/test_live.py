@@ -264,6 +264,37 @@ def test_a_crash_of_the_last_node_ends_the_wrap():
         process.wait(60)
 
 
+def test_a_crash_does_not_end_the_wrap_while_a_step_has_stopped_another_node():
+    script = 'while test ! -e crash; do sleep 0.02; done; exit 3'
+    with wrap('--nodes', '2', '--', 'sh', '-c', script):
+        ctl('stop n1')
+        Path('lab/n2/data/crash').touch()
+        wait_until(lambda: 'severctl restart n2' in Path('wrap.log').read_text())
+        ctl('restart n1')
+
+
+def test_a_server_with_only_a_udp_port_becomes_ready():
+    server = ('import socket; s = socket.socket(type=socket.SOCK_DGRAM); '
+              's.bind(("", 9000)); s.recv(1)')
+    with wrap('--nodes', '1', '--port', '9000', '--', 'python3', '-c', server):
+        ctl('wait ready')
+
+
+def test_a_role_is_known_soon_after_a_long_pause():
+    Path('e.yaml').write_text("""
+name: two
+duration: 8s
+cluster:
+  network: lab
+  nodes: 2
+  command: [sh, -c, 'echo leader >role; exec python3 -m http.server 8000']
+  system: client
+  client: {role: {get: 'http://{address}:8000/role'}}
+timeline: [{at: 1s, pause: n1, for: 4s}]
+expect: [at most one leader within 500ms after faults]""")
+    sever(FAIL, 'run e.yaml')
+
+
 def test_a_full_record_begins_again_with_the_active_faults():
     with wrap(*IDLE):
         os.kill(json.loads(ctl('lab status --json'))['nodes'][1]['process']['pid'], 9)
