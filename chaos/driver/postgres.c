@@ -1,4 +1,4 @@
-/* A set is a table of unique rows in the database "postgres". Each list is a row with an array,
+/* A set is a table of unique rows in the login's database. Each list is a row with an array,
  * registers and accounts are lists of one element, and strings are rows too. Transactions use the
  * server's default_transaction_isolation. A transaction whose COMMIT was never sent did not happen.
  *

@@ -7,9 +7,14 @@ login:
   - {user: $POSTGRESQL_USERNAME, password: $POSTGRESQL_PASSWORD, database: $POSTGRESQL_DATABASE,
      if: $BITNAMI_APP_NAME}
   - {user: postgres, password: $POSTGRESQL_PASSWORD, if: $BITNAMI_APP_NAME}
+  # The application's database may have settings of its own, such as synchronous_commit.
+  - {user: $POSTGRES_USER, password: $POSTGRES_PASSWORD, database: $POSTGRES_DB}
   - {user: $POSTGRES_USER, password: $POSTGRES_PASSWORD}
+  - {user: postgres, password: $POSTGRES_PASSWORD, database: $POSTGRES_DB}
   - {user: postgres, password: $POSTGRES_PASSWORD}
+  - {user: $POSTGRES_USER, database: $POSTGRES_DB}
   - {user: $POSTGRES_USER}
+  - {user: postgres, database: $POSTGRES_DB}
 advice: >-
   PostgreSQL usually loses commits because fsync or synchronous_commit is off, because its data is on
   a tmpfs, or because a standby took over that was not in synchronous_standby_names.

@@ -37,6 +37,8 @@ static void the_first_complete_login_of_the_systems_own_nodes_is_used(void **sta
     assert_login("postgres", "environment: {POSTGRES_USER: '', POSTGRES_PASSWORD: p}",
                  "postgres/p/");
     assert_login("postgres", "environment: {POSTGRES_USER: shop}", "shop//");
+    assert_login("postgres", "environment: {POSTGRES_PASSWORD: p, POSTGRES_DB: orders}",
+                 "postgres/p/orders");
     assert_login("postgres",
                  "environment: {POSTGRESQL_USERNAME: u, POSTGRESQL_PASSWORD: p, "
                  "POSTGRESQL_DATABASE: d, BITNAMI_APP_NAME: x}",
