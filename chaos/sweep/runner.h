@@ -23,6 +23,7 @@ struct sweep_runner {
     size_t age;             /* how often the command has run against this server */
     bool has_lost_worker;   /* One of the residents has ended in the latest run. */
     bool has_had_fault;     /* A fault has fired since the server was started. */
+    bool has_reset_pool;    /* Sever has reset all of its connections at some time since then. */
     const char *log_prefix; /* The runs after a fault must not replace the logs of that run. */
 
     /* These describe the latest run. */

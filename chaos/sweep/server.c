@@ -125,11 +125,15 @@ static void pause_since(struct sweep_runner *runner, uint64_t start_ns)
         sweep_lab_poll(&runner->lab, runner->server_log, 1);
 }
 
-/* A late reply breaks no connection, and a check that gets it has found the defect. */
+/* A check may query the server, and meet a connection that the fault has broken. But a check that
+ * reads wrong data may also repair it, as in a cache. It therefore gets only one attempt if the
+ * command has succeeded on a pool that Sever has not reset, or if it may have got a late reply. */
 static int run_check(struct sweep_runner *runner, struct error *error)
 {
     const struct sweep_point *point = &runner->lab.shared->injection.point;
-    bool may_retry = runner->has_had_fault && !(point->request && point->fault == SWEEP_LATE_REPLY);
+    bool may_retry =
+        runner->has_had_fault && !(point->request && point->fault == SWEEP_LATE_REPLY) &&
+        (runner->has_reset_pool || !sweep_has_succeeded(&runner->endings[SWEEP_COMMAND]));
     for (uint64_t start_ns = monotonic_now_ns();; pause_since(runner, start_ns)) {
         int code = sweep_runner_perform(runner, SWEEP_CHECK, error);
         if (code < 0 || !may_retry || sweep_has_succeeded(&runner->endings[SWEEP_CHECK]) ||
@@ -237,6 +241,7 @@ static int run_with_fault(struct sweep_runner *runner, struct error *error)
         sweep_inject_prepare(injection, &runner->daemon, error) ?: run_command(runner, error);
     if (code == 0)
         code = sweep_inject_end(injection, &runner->daemon, hold_ns, error);
+    runner->has_reset_pool |= injection->has_broken_pool;
     runner->has_had_fault |= sweep_inject_had_effect(injection);
     if (code < 0 || (code = run_check(runner, error)) < 0)
         return code;
@@ -367,7 +372,7 @@ int sweep_server_start(struct sweep_runner *runner, struct error *error)
     if (runner->daemon.client)
         return 0;
     char *words[] = {shell, option, memory_copy_text(runner->result->options->server), NULL};
-    shared->listens = shared->has_exited = runner->has_had_fault = false;
+    shared->listens = shared->has_exited = runner->has_had_fault = runner->has_reset_pool = false;
     shared->injection.is_removed = true;
     shared->injection.point.request = NULL;
     int code = replace_log(runner, error)

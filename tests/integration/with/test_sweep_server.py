@@ -101,6 +101,14 @@ def test_a_worker_that_is_recycled_without_faults_is_no_finding():
         assert json.loads(run(0, words).stdout)['totals']['survived'] == 2
 
 
+def test_a_check_that_repairs_what_it_has_found_is_not_repeated():
+    with shop(f'DEFECT=retry {PYTHON}', '--faults', 'reply-lost', '--json') as words:
+        words[words.index('--check') + 1] = (
+            'test -e repaired || sh check.sh || { touch repaired; false; }')
+        words[words.index('--setup') + 1] += '; rm -f repaired'
+        assert [point['outcome'] for point in find_findings(words)] == ['check failed']
+
+
 def test_requests_after_the_response_are_mentioned():
     with shop(f'{sys.executable} later.py', '--faults', 'request-lost') as words:
         source = pathlib.Path('app.py').read_text()
