@@ -93,9 +93,10 @@ const char *experiment_nemesis_kind_advice(enum nemesis_kind kind)
     if (kinds[kind].need == NEMESIS_NEEDS_REQUESTS)
         return "accept the requests in the cluster's 'membership'";
     if (kinds[kind].need == NEMESIS_NEEDS_CONNECTIONS)
-        return "use TCP on the links that Sever controls";
-    return kinds[kind].need == NEMESIS_NEEDS_DISKS ? "keep their data in {dir}"
-                                                   : "use the links that Sever controls";
+        return "use TCP between each other (only a timeline can disturb the clients' links)";
+    return kinds[kind].need == NEMESIS_NEEDS_DISKS
+               ? "keep their data in {dir}"
+               : "talk to each other (only a timeline can disturb the clients' links)";
 }
 
 enum nemesis_kind experiment_nemesis_kind_of(const struct experiment_step *step)
@@ -197,7 +198,8 @@ static const char *why_unavailable(const struct reader *reader, unsigned kind)
         return "the cluster's 'membership' needs a key of that name";
     if (experiment_nemesis_network_kinds() >> kind & 1 &&
         reader->experiment->cluster.node_count == 1)
-        return "it needs a cluster of at least two nodes";
+        return "it needs at least two nodes that talk to each other; to disturb the clients' "
+               "connections, use a timeline step with the link 'n1<->*'";
     if (kind == NEMESIS_CLOCK && reader_adopts(reader))
         return "the processes of adopted nodes are already running";
     if (kind == NEMESIS_POWER_OFF && !reader->experiment->cluster.has_disks)
