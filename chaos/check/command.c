@@ -77,6 +77,15 @@ static const struct check_step *find_worst_check(const struct checker *checker)
     return worst;
 }
 
+static void append_other_failures(struct checker *checker, const struct check_step *first)
+{
+    const struct check_step *checks = checker->timeline->checks;
+    for (size_t i = 0; i < checker->timeline->check_count; i++)
+        if (checks[i].cause == CAUSE_VIOLATION && checks[i].line != first->line)
+            check_result_append(checker->result, "; the check on line %u failed too: %s",
+                                checks[i].line, checks[i].evidence);
+}
+
 void checker_checks(struct checker *checker)
 {
     const struct check_step *worst = find_worst_check(checker);
@@ -105,6 +114,8 @@ void checker_checks(struct checker *checker)
                          "the run ended before the check on line %u; move it to an earlier time, "
                          "or write 'at: end'",
                          worst->line);
+    if (worst && worst->cause == CAUSE_VIOLATION)
+        append_other_failures(checker, worst);
 }
 
 bool coverage_check_followed_fault(struct coverage *coverage)

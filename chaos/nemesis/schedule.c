@@ -427,6 +427,25 @@ int nemesis_advance(struct nemesis *nemesis, uint64_t *next_ns, struct error *er
     return code;
 }
 
+/* A command may end the run while a random fault keeps a node down or paused, but the checks at the
+ * end need that node. Makes the end of such a fault the next step, and returns whether one is left. */
+static bool advance_revival(struct nemesis *nemesis)
+{
+    const struct experiment *experiment = nemesis->setup.experiment;
+    if (!experiment->random_faults || !experiment->step_count ||
+        !experiment->steps[experiment->step_count - 1].is_final)
+        return false;
+    for (size_t i = nemesis->played; i < nemesis->record_count; i++) {
+        enum experiment_action action = nemesis->records[i].step->action;
+        if (nemesis->records[i].is_automatic &&
+            (action == EXPERIMENT_RESTART || action == EXPERIMENT_RESUME)) {
+            move_forward(nemesis, i, nemesis->played);
+            return true;
+        }
+    }
+    return false;
+}
+
 /* Ends the timeline early. Steps that have begun are completed, and restarted nodes get time to
  * respond. What the faults do to traffic in that time is not measured before nemesis_finish. */
 static int wind_down(struct nemesis *nemesis, struct error *error)
@@ -436,10 +455,14 @@ static int wind_down(struct nemesis *nemesis, struct error *error)
     nemesis->next_proof_ns = UINT64_MAX;
     while (code == 0) {
         bool restarting = nemesis->state.restarting && nemesis_now(nemesis) < until_ns;
-        if (!restarting && nemesis->completed == nemesis->played && !nemesis_is_checking(nemesis))
+        bool revives = nemesis_now(nemesis) < until_ns && advance_revival(nemesis);
+        if (!restarting && !revives && nemesis->completed == nemesis->played &&
+            !nemesis_is_checking(nemesis))
             break;
-        code =
-            nemesis->cluster->wait(nemesis->context, nemesis_now(nemesis) + NEMESIS_TICK_NS, error);
+        code = revives ? begin_first(nemesis, &(uint64_t){0}, error) : 0;
+        if (code == 0 || code == -EAGAIN)
+            code = nemesis->cluster->wait(nemesis->context, nemesis_now(nemesis) + NEMESIS_TICK_NS,
+                                          error);
         if (code == 0)
             code = nemesis_observe(nemesis, error);
         if (code == 0)

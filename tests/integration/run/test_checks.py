@@ -27,6 +27,26 @@ def test_a_failure_is_quoted_and_replayed():
     assert 'fails even without faults' in sever(CANNOT_RUN, 'shrink', 'out')
 
 
+def test_each_failed_check_is_named():
+    checks = [f'  - {{at: end, check: {{command: [sh, -c, "echo {word}; exit 3"], '
+              'needs_fault: true}}' for word in ('duplicated', 'lost')]
+    Path('two.yaml').write_text('\n'.join([
+        'name: two', 'duration: 200ms', f'cluster: {json.dumps(CLUSTER)}', 'timeline:', *checks,
+        'expect: [no node crashes]']))
+    output = sever(FAIL, 'run two.yaml')
+    assert 'duplicated; the check on line 6 failed too' in output and 'lost' in output
+
+
+def test_a_final_check_gets_the_node_that_a_random_fault_has_killed():
+    server = ['python3', '-m', 'http.server', '--bind', '{address}', '{port.http}']
+    ask = 'curl -fs --noproxy "*" -o /dev/null {address.n1}:{port.http}'
+    run(None, check(ask), duration='60s', cluster={'nodes': 1, 'ports': {'http': 8000},
+                                                   'command': server},
+        workload={'command': ['sh', '-c', f'while {ask}; do sleep 0.02; done']},
+        nemesis={'faults': ['kill'], 'interval': '2s'}, expect=['checks pass'])
+    assert 'PASS     checks pass' in Path('out/report.txt').read_text()
+
+
 def test_the_run_waits_for_retries():
     script = 'echo >>attempts; test $(wc -l <attempts) = 5'
     assert 'in attempt 5' in run(PASS, check(script, at='100ms', retry='60s'))
