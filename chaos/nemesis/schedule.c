@@ -428,17 +428,18 @@ int nemesis_advance(struct nemesis *nemesis, uint64_t *next_ns, struct error *er
 }
 
 /* A command may end the run while a random fault keeps a node down or paused, but the checks at the
- * end need that node. Makes the end of such a fault the next step, and returns whether one is left. */
+ * end need that node. Makes the end of such a fault the next step, or returns false. */
 static bool advance_revival(struct nemesis *nemesis)
 {
     const struct experiment *experiment = nemesis->setup.experiment;
-    if (!experiment->random_faults || !experiment->step_count ||
+    if (!fault_policy_of(experiment)->demands_full_recovery || !experiment->step_count ||
         !experiment->steps[experiment->step_count - 1].is_final)
         return false;
     for (size_t i = nemesis->played; i < nemesis->record_count; i++) {
         enum experiment_action action = nemesis->records[i].step->action;
         if (nemesis->records[i].is_automatic &&
-            (action == EXPERIMENT_RESTART || action == EXPERIMENT_RESUME)) {
+            (step_starts_nodes(action) ||
+             step_type_of(action)->signal.result == STEP_NODE_CONTINUES)) {
             move_forward(nemesis, i, nemesis->played);
             return true;
         }
