@@ -220,10 +220,10 @@ def test_a_disk_error_excuses_an_abort_but_no_segmentation_fault():
     for name, status, otherwise in ('ABRT', 0, 3), ('SEGV', 1, None):
         script = f'ulimit -c 0; while echo x >>file; do sleep 0.02; done; kill -{name} $$'
         Path('e.yaml').write_text(json.dumps({
-            'name': name, 'duration': '2s', 'expect': ['no node crashes'],
+            'name': name, 'duration': '3s', 'expect': ['no node crashes'],
             'cluster': {'network': 'lab', 'nodes': 1, 'command': ['sh', '-c', script],
                         'health': 'true'},
-            'timeline': [{'at': '100ms', 'disk': 'n1 write-error', 'for': '1s'}]}))
+            'timeline': [{'at': '1200ms', 'disk': 'n1 write-error', 'for': '1s'}]}))
         output = run('sever', 'run', 'e.yaml', '--out', name, status=status, otherwise=otherwise)
         assert 'after a disk fault' in output, output
 
