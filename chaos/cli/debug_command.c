@@ -13,7 +13,7 @@ static const struct option_row rows[] = {
     {"--at", "TIME", "stop at this time of the event log (default: just before the failure)",
      option_read_duration, AT(at_ns), .given = offsetof(struct debug_options, has_at),
      .maximum = INT64_MAX},
-    {"--node", "NAME", "enter this node (default: the one that crashed, or else the first)",
+    {"--node", "NAME", "enter this node (default: the one that failed, or else the first)",
      option_read_nonempty, AT(node)},
     {"--keep-running", NULL, "let the run continue, for a client or a breakpoint", option_read_flag,
      AT(keeps_running)},
