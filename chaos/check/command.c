@@ -80,10 +80,13 @@ static const struct check_step *find_worst_check(const struct checker *checker)
 static void append_other_failures(struct checker *checker, const struct check_step *first)
 {
     const struct check_step *checks = checker->timeline->checks;
-    for (size_t i = 0; i < checker->timeline->check_count; i++)
-        if (checks[i].cause == CAUSE_VIOLATION && checks[i].line != first->line)
-            check_result_append(checker->result, "; the check on line %u failed too: %s",
-                                checks[i].line, checks[i].evidence);
+    for (size_t i = 0; i < checker->timeline->check_count; i++) {
+        if (checks[i].cause != CAUSE_VIOLATION || &checks[i] == first)
+            continue;
+        checker->result->violation.other_checks++;
+        check_result_append(checker->result, "; the check on line %u failed too: %s",
+                            checks[i].line, checks[i].evidence);
+    }
 }
 
 void checker_checks(struct checker *checker)

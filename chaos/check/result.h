@@ -54,6 +54,7 @@ struct check_violation {
     char node[HISTORY_NODE_MAX];
     char message[CHECK_MESSAGE_MAX]; /* The node or the command has printed this about it. */
     unsigned line;                   /* The `check` step on this line of the file has failed. */
+    unsigned other_checks;           /* This many other `check` steps have failed too. */
     size_t sample;                   /* A share was computed from this many started operations. */
     bool is_covered; /* The run also meets the coverage conditions, which a pass would need. */
 };

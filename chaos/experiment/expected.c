@@ -40,10 +40,10 @@ int experiment_read_expected(const struct reader *reader, const struct document_
     return result;
 }
 
-bool experiment_expected_names(const struct experiment_expected *expected, const char *text)
+size_t experiment_expected_names(const struct experiment_expected *expected, const char *text)
 {
+    size_t count = 0;
     for (size_t i = 0; i < expected->failures.count; i++)
-        if (strcmp(expected->failures.items[i], text) == 0)
-            return true;
-    return false;
+        count += strcmp(expected->failures.items[i], text) == 0;
+    return count;
 }

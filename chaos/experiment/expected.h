@@ -16,7 +16,7 @@ struct document_node;
 struct reader;
 
 int experiment_read_expected(const struct reader *reader, const struct document_node *node);
-/* Returns whether the key names the expectation with this text. */
-bool experiment_expected_names(const struct experiment_expected *expected, const char *text);
+/* Returns how many entries of the key name the expectation with this text. */
+size_t experiment_expected_names(const struct experiment_expected *expected, const char *text);
 
 #endif

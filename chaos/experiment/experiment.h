@@ -100,6 +100,9 @@ struct experiment_words experiment_list_log_patterns(const struct experiment *ex
 struct experiment_recording experiment_record(const struct experiment *experiment);
 /* Returns a shallow copy whose timeline is the recording, if the experiment has one. */
 struct experiment experiment_use_recording(const struct experiment *experiment);
+/* Returns whether Sever has no request with which it could ask a node whether it serves. That is
+ * never true of a stack, whose published ports are probed. */
+bool experiment_asks_nothing(const struct experiment *experiment);
 bool experiment_expects(const struct experiment *experiment, enum experiment_expectation_kind kind);
 /* Appends an expectation that takes no arguments, unless the experiment has it. A run also does
  * this when it meets a failure that no file may ignore, so that all reports and the replay name

@@ -30,6 +30,7 @@ static const struct {
     [FORMAT_AWAITS_SERVICES] = {8, "restarts ignore depends_on"},
     [FORMAT_PACES_HEALTH] = {8, "expensive health checks run as often as others"},
     [FORMAT_TERMINALS] = {8, "tty and stdin_open have no effect"},
+    [FORMAT_SERVICE_NEEDS_REQUEST] = {9, "open ports are enough for 'serves again'"},
 };
 
 bool format_has(const struct experiment *experiment, enum format_rule rule)
@@ -119,6 +120,8 @@ void format_describe(const struct experiment *experiment, struct text *out)
         [FORMAT_AWAITS_SERVICES] = has_services,
         [FORMAT_PACES_HEALTH] = experiment->probe_count && experiment->probes->is_health,
         [FORMAT_TERMINALS] = has_services,
+        [FORMAT_SERVICE_NEEDS_REQUEST] = experiment_asks_nothing(experiment) &&
+                                         experiment_expects(experiment, EXPECT_SERVES_AGAIN),
     };
     size_t count = 0;
     text_append(out, "this file has the older format %u", experiment->format);

@@ -12,7 +12,7 @@
 
 #include "proxy/base/text.h"
 
-enum { EXPERIMENT_FORMAT = 8 };
+enum { EXPERIMENT_FORMAT = 9 };
 
 /* Each rule applies from some version on. */
 enum format_rule {
@@ -35,6 +35,7 @@ enum format_rule {
     FORMAT_AWAITS_SERVICES,    /* Services wait for their dependencies' ports, also to restart. */
     FORMAT_PACES_HEALTH,       /* An expensive health check runs less often. */
     FORMAT_TERMINALS,          /* The keys `tty` and `stdin_open` of a service apply. */
+    FORMAT_SERVICE_NEEDS_REQUEST, /* Open ports alone do not test `serves again`. */
     FORMAT_RULES,
 };
 

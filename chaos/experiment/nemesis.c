@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "chaos/experiment/expect/optional.h"
 #include "chaos/experiment/format.h"
 #include "chaos/experiment/reader.h"
 #include "chaos/experiment/step/step.h"
@@ -486,6 +487,10 @@ experiment_nemesis_default_expectations(const struct experiment *experiment,
                            "serves again"};
     if (experiment->workload.is_absent)
         words[0] = experiment->cluster.leader_line ? "at most one leader" : "no node crashes";
+    if (experiment_asks_nothing(experiment) &&
+        format_has(experiment, FORMAT_SERVICE_NEEDS_REQUEST) &&
+        !experiment_expected_names(&experiment->expected, words[1]))
+        words[1] = OPTIONAL_PREFIX "serves again";
     bool is_audited =
         !workload_type_of(experiment->workload.kind)->runs_command || experiment->probe_count;
     return make_section(experiment, document, DOCUMENT_LIST, words,

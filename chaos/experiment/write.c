@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "chaos/experiment/document.h"
+#include "chaos/experiment/expect/optional.h"
 #include "chaos/experiment/expect/type.h"
 #include "chaos/experiment/experiment.h"
 #include "chaos/experiment/format.h"
@@ -222,8 +223,11 @@ int experiment_write_without_load(const char *text, size_t length, const struct 
     text_free(&kept);
     text_append(out, "name: ");
     append_string(out, cluster->name);
-    text_append(out, "\nduration: 1s\nworkload: {}\nexpect: [%sno node crashes, serves again]\n",
-                cluster->cluster.leader_line ? "at most one leader within 2s, " : "");
+    const struct experiment unloaded = {.cluster = cluster->cluster, .workload.is_absent = true};
+    text_append(out,
+                "\nduration: 1s\nworkload: {}\nexpect: [%sno node crashes, '%sserves again']\n",
+                cluster->cluster.leader_line ? "at most one leader within 2s, " : "",
+                experiment_asks_nothing(&unloaded) ? OPTIONAL_PREFIX : "");
     document_free(&document);
     return 0;
 }

@@ -183,6 +183,7 @@ static struct result_violation describe_violation(const struct report *report,
         .time_ns = found->at_ns ? (int64_t)(found->at_ns - report->observed.start_ns) ?: 1 : 0,
         .signature = signature_of(found->message, &report->experiment->cluster),
         .sample = found->sample,
+        .other_checks = found->other_checks,
         .is_covered = found->is_covered};
     text_append(&violation.kind, "%s", found->kind ?: "");
     text_append(&violation.node, "%s", found->node);

@@ -152,12 +152,11 @@ static json_t *find_other_failures(const struct suite_test *test)
         const struct run_result *run = &test->runs[i].result;
         for (size_t k = 0; k < run->expectation_count; k++) {
             const char *text = text_get(&run->expectations[k].text);
+            bool is_unexpected = verdict_is_unexpected(run, &test->expected, &run->expectations[k]);
             if (run->expectations[k].verdict == CHECK_FAIL &&
-                !experiment_expected_names(&test->expected, text) &&
+                (is_unexpected || !experiment_expected_names(&test->expected, text)) &&
                 !json_is_true(json_object_get(others, text)))
-                json_object_set_new(others, text,
-                                    json_boolean(verdict_is_unexpected(run, &test->expected,
-                                                                       &run->expectations[k])));
+                json_object_set_new(others, text, json_boolean(is_unexpected));
         }
     }
     return others;
@@ -182,8 +181,14 @@ static void append_other_failures(const struct suite_test *test, const char *ind
     }
     json_object_foreach(others, text, is_unexpected)
     {
-        plain_append_line(out, "%s%s'%s' failed, and 'expected' does not name it", indent,
-                          json_is_true(is_unexpected) ? "" : "warning: ", text);
+        if (experiment_expected_names(&test->expected, text))
+            plain_append_line(out,
+                              "%smore checks failed than 'expected' allows; it needs one entry "
+                              "'fail %s' for each check that is known to fail",
+                              indent, text);
+        else
+            plain_append_line(out, "%s%s'%s' failed, and 'expected' does not name it", indent,
+                              json_is_true(is_unexpected) ? "" : "warning: ", text);
     }
     json_decref(others);
 }

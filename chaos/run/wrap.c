@@ -15,7 +15,7 @@
 /* With the time before and after its steps, the record still fits into an experiment. */
 #define RECORD_NS (23 * 3600 * NS_PER_S)
 #define BASELINE_NS (3 * NS_PER_S)
-#define PAUSE_NS (15 * NS_PER_S) /* the longest time without a fault between two steps */
+#define PAUSE_NS (15 * NS_PER_S) /* the longest time without a fault before a step */
 #define LAST_NS (60 * NS_PER_S)  /* how long a fault that was never ended lasts at most */
 #define QUIET_NS (3 * NS_PER_S)
 enum { STEPS_MAX = 1000, EVENTS_MAX = 10000, OPERATIONS_MAX = 1000000 };
@@ -215,8 +215,8 @@ static void shorten_idle_time(struct experiment *replay, uint64_t length_ns)
     for (size_t i = 0; i < replay->step_count; i++) {
         struct experiment_step *step = &replay->steps[i];
         uint64_t end_ns = find_end_ns(replay, i);
-        if (i == 0)
-            shift_ns = (int64_t)BASELINE_NS - (int64_t)step->at_ns;
+        if (i == 0 && step->at_ns < BASELINE_NS)
+            shift_ns = (int64_t)(BASELINE_NS - step->at_ns);
         else if (step->at_ns > busy_ns && step->at_ns - busy_ns > PAUSE_NS)
             shift_ns -= (int64_t)(step->at_ns - busy_ns - PAUSE_NS);
         busy_ns = end_ns > busy_ns ? end_ns : busy_ns;

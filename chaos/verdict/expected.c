@@ -27,7 +27,9 @@ static bool covers(const struct run_result *result, const struct result_expectat
 static bool is_named(const struct experiment_expected *expected,
                      const struct result_expectation *item)
 {
-    return !expected->failures.count || experiment_expected_names(expected, text_get(&item->text));
+    /* An entry of the list form accounts for only one of the checks that share an expectation. */
+    return !expected->failures.count || experiment_expected_names(expected, text_get(&item->text)) >
+                                            (expected->is_list ? item->violation.other_checks : 0);
 }
 
 /* Returns whether a known failure of this run accounts for this harm. */

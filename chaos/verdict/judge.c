@@ -10,6 +10,7 @@
 #include "chaos/check/violation.h"
 #include "chaos/experiment/expect/optional.h"
 #include "chaos/experiment/expect/type.h"
+#include "chaos/experiment/format.h"
 #include "chaos/experiment/type.h"
 #include "chaos/verdict/input.h"
 #include "chaos/verdict/probes.h"
@@ -308,36 +309,35 @@ void judge_qualify(const struct judge *judge, const struct experiment_expectatio
                 : "too little is known about the time before the faults; begin them later");
 }
 
-/* Returns whether the audit has no request that it could send to a node. */
-static bool has_no_request(const struct experiment *experiment)
+/* A server that hangs keeps its ports open, so only a request can show that it serves. A stack
+ * names its unchecked services in a warning of its own. */
+static void doubt_port_check(const struct judge *judge,
+                             const struct experiment_expectation *expectation,
+                             struct check_result *result)
 {
-    const struct experiment_cluster *cluster = &experiment->cluster;
-    for (size_t i = 0; cluster->launches && i < cluster->node_count; i++)
-        if (cluster->launches[i].settings.health.is_given)
-            return false;
-    return experiment->workload.is_absent && !cluster->has_system && !cluster->leader_line;
-}
-
-/* A stack names its unchecked services in a warning of its own. */
-static void disclose_port_check(const struct judge *judge,
-                                const struct experiment_expectation *expectation,
-                                struct check_result *result)
-{
-    const struct experiment_cluster *cluster = &judge->experiment->cluster;
-    struct text *warnings = &judge->findings->warnings;
+    const struct experiment *experiment = judge->experiment;
     if (expectation_type_of(expectation->kind)->demand != DEMAND_EVENTUAL_SERVICE ||
-        result->verdict != CHECK_PASS || result->is_waived || cluster->is_stack ||
-        !has_no_request(judge->experiment))
+        result->verdict != CHECK_PASS || result->is_waived || !experiment_asks_nothing(experiment))
         return;
-    check_result_set(result, CAUSE_NONE,
-                     "the nodes were running after the last fault, but only their ports were "
-                     "checked, and no request was sent");
-    text_append(warnings, "'%s' cannot notice a server that hangs: add a workload or a probe",
-                expectation->text);
-    if (cluster->port_count)
-        text_append(warnings, ", as in probes: {home: {get: \"http://{address}:%u/\"}}",
-                    cluster->ports[0].port);
-    text_append(warnings, "\n");
+    struct text advice = {0};
+    text_append(&advice, "add a workload or a probe");
+    if (experiment->cluster.port_count)
+        text_append(&advice, ", as in probes: {home: {get: \"http://{address}:%u/\"}}",
+                    experiment->cluster.ports[0].port);
+    result->is_waived = expectation_is_optional(expectation);
+    if (!result->is_waived && format_has(experiment, FORMAT_SERVICE_NEEDS_REQUEST)) {
+        check_result_set(result, CAUSE_EXPERIMENT,
+                         "not tested: no request was sent, and a server that hangs keeps its ports "
+                         "open; %s; if open ports are enough, write '" OPTIONAL_PREFIX "%s'",
+                         text_get(&advice), expectation->text);
+    } else {
+        check_result_set(result, CAUSE_NONE,
+                         "the nodes were running after the last fault, but only their ports were "
+                         "checked, and no request was sent");
+        text_append(&judge->findings->warnings, "'%s' cannot notice a server that hangs: %s\n",
+                    optional_skip_prefix(expectation->text), text_get(&advice));
+    }
+    text_free(&advice);
 }
 
 static void evaluate(const struct judge *judge, size_t index, struct check_timeline timeline,
@@ -364,7 +364,7 @@ static void evaluate(const struct judge *judge, size_t index, struct check_timel
     if (result->explanation.length && judge->findings->explanation.length == 0)
         explain(judge, !expectation->model[0], result);
     judge_qualify(judge, expectation, result);
-    disclose_port_check(judge, expectation, result);
+    doubt_port_check(judge, expectation, result);
     if (result->is_warning && result->verdict == CHECK_PASS)
         text_append(&judge->findings->warnings, "the default '%s' was missed: %s\n",
                     expectation->text, result->summary);

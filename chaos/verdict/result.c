@@ -120,6 +120,7 @@ static const struct field expectation_detail_fields[] = {
     {"implied", AT(is_implied), TYPE_FLAG, EMPTY_OMITTED},
     {"needs_baseline", AT(needs_baseline), TYPE_FLAG, EMPTY_OMITTED},
     {"shortfalls", AT(shortfalls), TYPE_JSON, EMPTY_OMITTED},
+    {"other_checks", AT(violation.other_checks), TYPE_NUMBER, EMPTY_OMITTED},
     {"waived", AT(is_waived), TYPE_FLAG, EMPTY_OMITTED},
     {"doubts_client", AT(doubts_client), TYPE_FLAG, EMPTY_OMITTED},
     {0}};

@@ -20,7 +20,7 @@ struct result_violation { /* See struct check_violation. */
     struct text node;
     struct text message;
     struct text signature; /* Violations with the same cause have the same one (causes.h). */
-    uint64_t sample, blocking_steps;
+    uint64_t sample, blocking_steps, other_checks;
     bool is_covered;
 };
 struct result_violation result_violation_copy(const struct result_violation *violation);

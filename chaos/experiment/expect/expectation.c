@@ -333,6 +333,16 @@ bool experiment_expects(const struct experiment *experiment, enum experiment_exp
     return false;
 }
 
+bool experiment_asks_nothing(const struct experiment *experiment)
+{
+    const struct experiment_cluster *cluster = &experiment->cluster;
+    for (size_t i = 0; cluster->launches && i < cluster->node_count; i++)
+        if (cluster->launches[i].settings.health.is_given)
+            return false;
+    return experiment->workload.is_absent && !cluster->has_system && !cluster->leader_line &&
+           !cluster->is_stack;
+}
+
 void experiment_imply(struct experiment *experiment, enum experiment_expectation_kind kind)
 {
     const struct expectation_type *type = expectation_type_of(kind);

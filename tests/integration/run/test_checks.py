@@ -37,6 +37,16 @@ def test_each_failed_check_is_named():
     assert 'duplicated; the check on line 6 failed too' in output and 'lost' in output
 
 
+def test_a_known_failure_of_one_check_does_not_cover_another():
+    known, other = check('false', needs_fault=True, node='all'), check('exit 3', needs_fault=True)
+    for status, checks, entries in ((PASS, [known], 1), (FAIL, [known, other], 1),
+                                    (PASS, [known, other], 2)):
+        Path('known.yaml').write_text(json.dumps({
+            'name': 'known', 'duration': '200ms', 'cluster': CLUSTER, 'timeline': checks,
+            'expect': ['no node crashes'], 'expected': ['fail checks pass'] * entries}))
+        assert ('more checks failed' in sever(status, 'test known.yaml')) == (status == FAIL)
+
+
 def test_a_final_check_gets_the_node_that_a_random_fault_has_killed():
     server = ['python3', '-m', 'http.server', '--bind', '{address}', '{port.http}']
     ask = 'curl -fs --noproxy "*" -o /dev/null {address.n1}:{port.http}'
