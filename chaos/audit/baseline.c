@@ -307,8 +307,9 @@ static void compare_for_warning(struct audit *audit)
     if (findings->serves_in_part)
         snprintf(findings->warning, sizeof(findings->warning),
                  "%.380s; to make this a failure, expect 'serves again'", findings->outage);
+    else
+        findings->outage[0] = '\0';
     findings->service = CHECK_SERVICE_RESUMED;
-    findings->outage[0] = '\0';
     findings->shortfalls.count = 0;
 }
 

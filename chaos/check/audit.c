@@ -138,17 +138,18 @@ void checker_apply_audit(const struct checker *checker, struct check_result *res
     if (audit && audit->warning[0] && result->verdict == CHECK_PASS &&
         expectation_concerns_final_data(checker->expectation))
         check_result_append(result, "; warning: %s", audit->warning);
-    if (!audit || audit->service != CHECK_SERVICE_LOST || audit->lost_only_ports ||
-        result->cause > CAUSE_NO_SERVICE)
+    if (!audit || audit->lost_only_ports || result->cause > CAUSE_NO_SERVICE)
         return;
-    if (!audit->service_is_expected && type->demand == DEMAND_RECOVERY &&
-        checker->expectation->of_probes && result->verdict == CHECK_PASS &&
+    bool is_lost = audit->service == CHECK_SERVICE_LOST;
+    if ((audit->serves_in_part || (is_lost && checker->expectation->of_probes)) &&
+        !audit->service_is_expected && type->demand == DEMAND_RECOVERY &&
+        result->verdict == CHECK_PASS &&
         audit->ended_ns - audit->began_ns > checker->expectation->within_ns) {
         violation_set_final_outage(&own);
         check_result_set(result, CAUSE_VIOLATION, "the cluster recovered, but stopped serving: %s",
                          audit->outage);
-    } else if (!audit->service_is_expected ||
-               expectation_concerns_final_data(checker->expectation)) {
+    } else if (is_lost && (!audit->service_is_expected ||
+                           expectation_concerns_final_data(checker->expectation))) {
         check_result_set(result, CAUSE_NO_SERVICE,
                          "not tested: the cluster has stopped serving: %s", audit->outage);
     }

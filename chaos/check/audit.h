@@ -57,7 +57,7 @@ struct check_audit {
     node_set accepting, refusing;
     struct check_shortfalls shortfalls;
     /* Each of these sentences is empty if there is nothing to report. */
-    char outage[CHECK_AUDIT_TEXT_MAX];    /* why the service has not resumed */
+    char outage[CHECK_AUDIT_TEXT_MAX];    /* why the service has not fully resumed */
     char violation[CHECK_AUDIT_TEXT_MAX]; /* lost or damaged data that fails the run */
     char warning[CHECK_AUDIT_TEXT_MAX];
 };

@@ -89,6 +89,11 @@ int cluster_wait_ready(struct real_cluster *cluster, bool needs_leader, uint64_t
 /* Works like cluster_node_responds. A node without a system serves once one of its ports is
  * open. */
 bool cluster_node_serves(struct real_cluster *cluster, size_t node, uint64_t timeout_ns);
+/* The user's client is not asked again once it has called a node ready. This makes Sever ask. */
+void cluster_forget_readiness(struct real_cluster *cluster, size_t node);
+/* Returns whether a node used to report its role, but does not do so now. If the role is the only
+ * request that Sever can send, this tells a node that hangs from one that serves. */
+bool cluster_has_lost_role(struct real_cluster *cluster, size_t node);
 /* Asks once whether a node is ready, as cluster_wait_ready does. If it is not, *error says why. */
 int cluster_check_ready(struct real_cluster *cluster, size_t node, struct error *error);
 /* A client without `ready` may call a node ready that is still starting. This gives such nodes some

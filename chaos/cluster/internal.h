@@ -68,8 +68,9 @@ struct cluster_node {
     _Atomic uint64_t unanswered_ns;    /* since when the observer has awaited its status, or 0 */
     _Atomic uint64_t answered_ns;      /* when the observer sent the last query that it answered */
     _Atomic uint64_t claim_changed_ns; /* when the nemesis saw it gain or lose the lead */
-    atomic_bool needs_ping;            /* The observer has to find out whether it serves again. */
-    atomic_bool has_opened_tcp;        /* One of its TCP ports has been open at some time. */
+    atomic_bool has_reported_role;
+    atomic_bool needs_ping;     /* The observer has to find out whether it serves again. */
+    atomic_bool has_opened_tcp; /* One of its TCP ports has been open at some time. */
     struct cluster_membership membership; /* as it last reported it; see membership.c */
     _Atomic uint64_t leader_claim;        /* its term plus 1 if it last claimed to lead, or 0 */
     char evidence[CLUSTER_EXIT_TEXT_MAX]; /* the effect of the last signal */

@@ -129,6 +129,8 @@ static void record_span(struct watched *self, int code, const struct text *info,
     }
     if (query.sent_ns == self->last.sent_ns)
         return;
+    if (code == 0)
+        atomic_store(&observer->cluster->nodes[self->node].has_reported_role, true);
     struct check_role_span span = {query.answered_ns, query.answered_ns, self->node,
                                    .leads = leads};
     memcpy(span.role, now.role, sizeof(span.role));

@@ -6,6 +6,7 @@
 #include "chaos/cluster/internal.h"
 #include "chaos/cluster/local/images.h"
 #include "chaos/cluster/local/node.h"
+#include "chaos/cluster/observer.h"
 #include "chaos/driver/driver.h"
 #include "chaos/experiment/experiment.h"
 #include "chaos/experiment/image.h"
@@ -74,6 +75,25 @@ bool cluster_node_serves(struct real_cluster *cluster, size_t node, uint64_t tim
         return serves_only_udp(cluster, node);
     atomic_store(&cluster->nodes[node].has_opened_tcp, true);
     return true;
+}
+
+void cluster_forget_readiness(struct real_cluster *cluster, size_t node)
+{
+    if (cluster_programs(cluster))
+        atomic_store(&cluster->nodes[node].since_ns, monotonic_now_ns());
+}
+
+bool cluster_has_lost_role(struct real_cluster *cluster, size_t node)
+{
+    struct text info = {0};
+    struct observer_state state = {0};
+    if (!cluster_programs(cluster) || is_idle_on_purpose(cluster, node) ||
+        !atomic_load(&cluster->nodes[node].has_reported_role))
+        return false;
+    if (cluster_query_info(cluster, node, QUERY_TIMEOUT_NS, &info) == 0)
+        observer_parse(text_get(&info), info.length, &state);
+    text_free(&info);
+    return !state.role[0];
 }
 
 static bool reports_ready(const struct real_cluster *cluster)

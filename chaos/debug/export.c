@@ -80,8 +80,9 @@ static int choose_loss(struct exporter *self)
 {
     const struct debug_options *options = self->options;
     const struct run_context *context = &self->recording.context;
-    const json_t *guilty = power_losses_find_guilty(
-        self->losses, json_object_get(context->journal, "verdict"), &self->failure);
+    const json_t *guilty =
+        power_losses_find_guilty(self->losses, json_object_get(context->journal, "verdict"),
+                                 json_object_get(context->journal, "lost_write"), &self->failure);
     int64_t until_ns =
         guilty ? time_of(json_object_get(self->failure, "violation"), "time_ns") : INT64_MAX;
     if (options->has_at)

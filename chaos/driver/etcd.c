@@ -401,8 +401,9 @@ static bool ping(void *client, uint64_t deadline_ns)
 static int prepare(void *client, unsigned keys, const char *node, uint64_t deadline_ns,
                    struct error *error)
 {
-    /* This range covers all keys, from "\0" to the end. */
-    static const char all[] = "{\"key\":\"AA==\",\"range_end\":\"AA==\",\"limit\":1}";
+    /* This range, from "k0" to "k:", covers the keys of all workloads. An application may own the
+     * others. */
+    static const char all[] = "{\"key\":\"azA=\",\"range_end\":\"azo=\",\"limit\":1}";
     struct etcd_client *self = client;
     long status;
     bool sent;
@@ -429,9 +430,9 @@ static int prepare(void *client, unsigned keys, const char *node, uint64_t deadl
     bool empty = json_array_size(json_object_get(response, "kvs")) == 0;
     json_decref(response);
     if (is_valid && !empty)
-        return error_set(error, -EEXIST,
-                         "%s already has keys: an experiment must start with an empty cluster",
-                         node);
+        return error_set(
+            error, -EEXIST,
+            "%s already has keys like k1: an experiment must start with an empty cluster", node);
     return is_valid;
 }
 

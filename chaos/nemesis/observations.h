@@ -16,6 +16,7 @@ struct observations {
     uint64_t thread_stalls; /* the number of times that virtual time has stalled a thread */
     const struct nemesis_record *records;
     size_t record_count;
+    struct error misread_step; /* the first step of the command that Sever could not understand */
     const struct nemesis_exit *exits;
     size_t exit_count;
     /* A Compose service that outlasted the startup has finished with status 0 at this time. */

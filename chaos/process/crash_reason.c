@@ -36,7 +36,7 @@ static const char *const sources[LINE_ORDINARY] = {
     [LINE_DIAGNOSTIC] = "WARNING: [A-Za-z]+Sanitizer|:[0-9]+: runtime error: ",
     [LINE_EXCEPTION] = "^Exception in thread \""
                        "|^( +\\| )?" /* Python indents the members of a group like this. */
-                       "[A-Za-z0-9_.$]*(Error|Exception)( \\[[A-Z_]+\\])?(: |$)",
+                       "[A-Za-z0-9_.$]*(Error|Exception)( \\[[A-Za-z_]+\\])?(: |$)",
     [LINE_CAUSE] = "^Caused by: .",
     [LINE_FRAME] = "^  File \".*\", line [0-9]", /* Python */
     [LINE_TRACE] =

@@ -68,15 +68,18 @@ static struct text read_since(const char *path, off_t from)
 void process_append_last_error(const char *path, struct text *message)
 {
     struct text log = read_since(path, 0);
-    const char *found = NULL, *indented = NULL;
+    const char *found = NULL, *indented = NULL, *marked = NULL;
     for (char *rest = log.data, *line; (line = strsep(&rest, "\r\n"));) {
-        if (!strchr(" \t(", line[0]) && /* Such a line continues another. */
+        if (strncmp(line, "E   ", 4) == 0 && strstr(line, "Error"))
+            marked = line + 1 + strspn(line + 1, " "); /* pytest marks its errors. */
+        if (!strchr(" \t(", line[0]) &&                /* Such a line continues another. */
             (strcasestr(line, "error") || strcasestr(line, "exception")))
             found = line;
         else if (strstr(line, "Error: ") || strstr(line, "Error ["))
             indented = line + strspn(line, " \t"); /* Node's test runner indents its errors. */
     }
-    found = found ?: indented;
+    /* pytest's summary cuts the error short. */
+    found = found && marked && strcmp(found + strlen(found) - 3, "...") == 0 ? marked : found ?: indented;
     if (found) {
         struct text clean = {0};
         log_line_clean(found, strlen(found), &clean);

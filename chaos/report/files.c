@@ -219,7 +219,7 @@ static void add_power_losses(int directory_fd, json_t *journal)
     json_t *losses = power_losses_read(directory_fd, number_of(journal, "history_origin_ns"));
     const json_t *failure = NULL, *interval = json_object_get(journal, "lost_write");
     json_t *guilty =
-        power_losses_find_guilty(losses, json_object_get(journal, "verdict"), &failure);
+        power_losses_find_guilty(losses, json_object_get(journal, "verdict"), interval, &failure);
     int64_t violation_ns = (int64_t)number_of(json_object_get(failure, "violation"), "time_ns");
     if (power_loss_is_candidate(guilty, interval, violation_ns)) {
         struct text doubt = {0};

@@ -46,7 +46,7 @@ bool loss_interval_is_vague(const json_t *interval, int64_t violation_ns, int64_
 {
     return interval && time_at(interval, "time_ns") == violation_ns &&
            (llabs(suspected_ns - time_at(interval, "seen_ns")) > SHORTLY_NS ||
-            time_at(interval, "missed_ns") < suspected_ns);
+            time_at(interval, "missed_ns") < suspected_ns || violation_ns < suspected_ns);
 }
 
 void loss_interval_append(const json_t *interval, struct text *out)

@@ -165,18 +165,54 @@ json_t *power_losses_find(const json_t *losses, const char *node, int64_t until_
     return NULL;
 }
 
+/* A log that the program never syncs is lost from its first line on, whatever became of the data.
+ * Only a change that began together with the lost writes is therefore evidence. */
+static bool undid_change_near(const json_t *loss, const json_t *interval)
+{
+    const json_t *operation;
+    size_t i;
+    json_array_foreach(json_object_get(loss, "operations"), i, operation)
+    {
+        if (suspect(operation) < KEPT &&
+            time_of(operation) >= (int64_t)number_of(interval, "sent_ns") &&
+            time_of(operation) - BUFFERING_NS <= (int64_t)number_of(interval, "acknowledged_ns"))
+            return true;
+    }
+    return false;
+}
+
+/* A lost write is dated by the first fault that could have taken it. If no power loss up to then has
+ * done damage, a later one may have undone that very write. */
+static json_t *find_later_loss(const json_t *losses, const char *node, const json_t *interval)
+{
+    json_t *loss;
+    size_t i;
+    json_array_foreach(losses, i, loss)
+    {
+        if (time_of(loss) > time_of(interval) &&
+            time_of(loss) <= (int64_t)number_of(interval, "missed_ns") &&
+            (!*node || strcmp(node, string_of(loss, "node")) == 0) &&
+            undid_change_near(loss, interval))
+            return loss;
+    }
+    return NULL;
+}
+
 /* A power loss that interrupts a recovery must not hide the one that has done the damage. */
-json_t *power_losses_find_suspect(const json_t *losses, const char *node, int64_t until_ns)
+json_t *power_losses_find_suspect(const json_t *losses, const char *node, int64_t until_ns,
+                                  const json_t *interval)
 {
     json_t *found = power_losses_find(losses, node, until_ns), *loss = found;
     while (json_is_false(json_object_get(loss, "had_served")) &&
            (loss = power_losses_find(losses, string_of(loss, "node"), time_of(loss) - 1)))
         found = suspect_loss(loss) < suspect_loss(found) ? loss : found;
+    if (interval && time_of(interval) == until_ns && suspect_loss(found) >= KEPT)
+        return find_later_loss(losses, node, interval) ?: found;
     return found;
 }
 
 json_t *power_losses_find_guilty(const json_t *losses, const json_t *verdict,
-                                 const json_t **expectation)
+                                 const json_t *interval, const json_t **expectation)
 {
     json_t *guilty = NULL, *item;
     int64_t first_ns = INT64_MAX;
@@ -184,8 +220,8 @@ json_t *power_losses_find_guilty(const json_t *losses, const json_t *verdict,
     json_array_foreach(json_object_get(verdict, "expectations"), i, item)
     {
         const json_t *violation = json_object_get(item, "violation");
-        json_t *loss =
-            power_losses_find_suspect(losses, string_of(violation, "node"), time_of(violation));
+        json_t *loss = power_losses_find_suspect(losses, string_of(violation, "node"),
+                                                 time_of(violation), interval);
         if (!violation || !loss || *string_of(violation, "follows_from") ||
             time_of(violation) >= first_ns)
             continue;
@@ -228,22 +264,6 @@ static void append_line(const json_t *operation, size_t count, struct text *out)
 bool power_loss_is_candidate(const json_t *loss, const json_t *interval, int64_t violation_ns)
 {
     return loss && loss_interval_is_vague(interval, violation_ns, time_of(loss));
-}
-
-/* A log that the program never syncs is lost from its first line on, whatever became of the data.
- * Only a change that began together with the lost writes is therefore evidence. */
-static bool undid_change_near(const json_t *loss, const json_t *interval)
-{
-    const json_t *operation;
-    size_t i;
-    json_array_foreach(json_object_get(loss, "operations"), i, operation)
-    {
-        if (suspect(operation) < KEPT &&
-            time_of(operation) >= (int64_t)number_of(interval, "sent_ns") &&
-            time_of(operation) - BUFFERING_NS <= (int64_t)number_of(interval, "acknowledged_ns"))
-            return true;
-    }
-    return false;
 }
 
 static const char *weigh_evidence(const json_t *loss, const json_t *interval)

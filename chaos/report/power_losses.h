@@ -15,12 +15,14 @@ json_t *power_losses_read(int directory_fd, uint64_t origin_ns);
 /* Returns the last power loss up to this time, or NULL. An empty name stands for every node. */
 json_t *power_losses_find(const json_t *losses, const char *node, int64_t until_ns);
 /* Works like power_losses_find. But if the node has lost power several times without serving in
- * between, this returns the one of those losses that did the most suspicious damage. */
-json_t *power_losses_find_suspect(const json_t *losses, const char *node, int64_t until_ns);
+ * between, this returns the one of those losses that did the most suspicious damage. If the
+ * time is that of the lost write in `interval`, which may be NULL, the suspect may come later. */
+json_t *power_losses_find_suspect(const json_t *losses, const char *node, int64_t until_ns,
+                                  const json_t *interval);
 /* Returns the suspect for the earliest cause in the verdict that has one, or NULL. Unless
  * `expectation` is NULL, it is set to the one that was violated. */
 json_t *power_losses_find_guilty(const json_t *losses, const json_t *verdict,
-                                 const json_t **expectation);
+                                 const json_t *interval, const json_t **expectation);
 
 /* Returns whether the violation at this time is a lost write (loss_interval.h) for which the power
  * loss is only one candidate. The loss and the interval may be NULL. */

@@ -377,10 +377,13 @@ static void describe_power_losses(const struct report *report, struct run_result
         if (!item->has_violation || causes_find_lead(result, item) != item)
             continue;
         const json_t *loss = power_losses_find_suspect(losses, text_get(&item->violation.node),
-                                                       item->violation.time_ns);
+                                                       item->violation.time_ns, interval);
         bool is_vague = power_loss_is_candidate(loss, interval, item->violation.time_ns);
-        if (power_loss_append_brief(loss, is_vague ? interval : NULL, &item->log) &&
-            result->is_virtual)
+        if (!power_loss_append_brief(loss, is_vague ? interval : NULL, &item->log))
+            continue;
+        if (interval && !is_vague)
+            text_append(&item->log, "  'sever shrink' tells whether the failure needs it.\n");
+        if (result->is_virtual)
             text_append(
                 &item->log,
                 "  'sever debug --export' saves the files from before and after the power loss.\n");

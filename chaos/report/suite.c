@@ -204,7 +204,7 @@ static const struct run_result *append_reasons(const struct suite_test *test, co
     if (test->reason)
         plain_append_line(out, "%s%s", indent, test->reason);
     if (result == SUITE_UNEXPECTED_PASS)
-        plain_append_line(out, "%sthe file says 'expected: fail', but every run passed%s", indent,
+        plain_append_line(out, "%sthe file expects a failure, but every run passed%s", indent,
                           test->draws_faults ? ": its faults are random, so try more --seeds" : "");
     append_other_failures(test, indent, out);
     if (excused)

@@ -17,6 +17,7 @@ struct access {
     const struct driver_setup *setup;
     struct nemesis *nemesis;
     uint64_t began_ns;
+    node_set asked;        /* The audit has asked whether these nodes respond. */
     struct error progress; /* what the audit is doing */
 };
 
@@ -73,9 +74,15 @@ static int send_probe(void *context, size_t probe, size_t node, struct workload_
 
 static bool responds(void *context, size_t node, struct history_operation *outcome)
 {
-    const struct access *access = context;
+    struct access *access = context;
     struct error error = {0};
-    if (health_check(access->load->cluster, node, access->setup->abort_fd, &error) == 0)
+    bool has_no_load = access->load->experiment->workload.is_absent;
+    if (has_no_load && !node_set_has(access->asked, node))
+        cluster_forget_readiness(access->load->cluster, node);
+    access->asked |= node_set_of(node);
+    if (has_no_load && cluster_has_lost_role(access->load->cluster, node))
+        error_set(&error, -EAGAIN, "it no longer reports its role");
+    else if (health_check(access->load->cluster, node, access->setup->abort_fd, &error) == 0)
         return cluster_node_serves(access->load->cluster, node, NS_PER_S);
     outcome_refuse(outcome, error.message);
     return false;

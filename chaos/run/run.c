@@ -499,7 +499,8 @@ static int accept_steps(struct run *run, struct error *error)
     const struct run_wrap *wrap = run->context->options.wrap;
     if (run_is_supervised(run))
         run->live = live_create(&(struct live_setup){&run->context->experiment, &run->control,
-                                                     run->nemesis, &run->page});
+                                                     run->nemesis, &run->page,
+                                                     &run->context->report.observed.misread_step});
     if (!wrap)
         return 0;
     signals_allow_finish();

@@ -256,9 +256,11 @@ void totals_append_summary(const struct totals *totals, struct text *out)
     text_append(out, "covered: %" PRIu64 " seed%s (", totals->seeds.count,
                 plural(totals->seeds.count));
     totals_append_counts(totals, out);
-    text_append(out, "), %" PRIu64 " operation%s, %" PRIu64 " leader change%s\nfaults:  ",
-                totals->operations, plural(totals->operations), totals->leader_changes,
-                plural(totals->leader_changes));
+    text_append(out, "), %" PRIu64 " operation%s", totals->operations, plural(totals->operations));
+    if (totals->leader_changes) /* Without any, the roles may not have been observed at all. */
+        text_append(out, ", %" PRIu64 " leader change%s", totals->leader_changes,
+                    plural(totals->leader_changes));
+    text_append(out, "\nfaults:  ");
     json_object_foreach(totals->faults, kind, count)
     {
         text_append(out, "%s%lld %s", separator, json_integer_value(count), kind);

@@ -22,6 +22,7 @@ struct sweep_runner {
     size_t resident_count;
     size_t age;             /* how often the command has run against this server */
     bool has_lost_worker;   /* One of the residents has ended in the latest run. */
+    bool has_relapsed;      /* During the latest recovery, a failure has followed a success. */
     bool has_had_fault;     /* A fault has fired since the server was started. */
     bool has_reset_pool;    /* Sever has reset all of its connections at some time since then. */
     const char *log_prefix; /* The runs after a fault must not replace the logs of that run. */

@@ -18,7 +18,7 @@
 #define PAUSE_MAX_NS (250 * NS_PER_MS)
 #define AFTERMATH_NS (300 * NS_PER_MS)
 #define HOLD_NS (100 * NS_PER_MS)
-enum { POLL_MS = 5, HOLD_FACTOR = 3 };
+enum { POLL_MS = 5, HOLD_FACTOR = 3, STREAK_MAX = 8 };
 
 /* ---- the server's process -------------------------------------------------------------------- */
 
@@ -163,19 +163,30 @@ static int try_once(struct sweep_runner *runner, enum sweep_phase *failed, struc
 }
 
 /* Repeats runs without a fault until one succeeds, its check fails or the time is over. While a
- * late reply is held, a success does not count, because the next run may get that reply. */
+ * late reply is held, a success does not count, because the next run may get that reply. Each
+ * failure after a fault calls for more successes in a row, because only some of the server's
+ * workers or connections may be broken. */
 static int await_success(struct sweep_runner *runner, uint64_t timeout_ns, enum sweep_phase *failed,
                          struct error *error)
 {
     struct sweep_injection *injection = &runner->lab.shared->injection;
-    for (uint64_t start_ns = monotonic_now_ns();; pause_since(runner, start_ns)) {
+    size_t streak = 0, needed = 1;
+    runner->has_relapsed = false;
+    for (uint64_t start_ns = monotonic_now_ns();;) {
         bool was_held = !injection->is_removed;
         int code = try_once(runner, failed, error);
+        bool has_failed = *failed != SWEEP_SERVER;
+        runner->has_relapsed |= has_failed && streak;
+        streak = has_failed || was_held ? 0 : streak + 1;
+        needed += has_failed && !was_held && runner->has_had_fault ? 2 : 0;
         if (code == 0 && !injection->is_removed && !has_exited(runner))
             code = sweep_inject_clear(injection, &runner->daemon, error);
         if (code < 0 || has_exited(runner) || *failed == SWEEP_CHECK ||
-            (!was_held && (*failed == SWEEP_SERVER || monotonic_now_ns() >= start_ns + timeout_ns)))
+            streak >= (needed < STREAK_MAX ? needed : STREAK_MAX) ||
+            (!was_held && has_failed && monotonic_now_ns() >= start_ns + timeout_ns))
             return code;
+        if (!streak)
+            pause_since(runner, start_ns);
     }
 }
 
@@ -206,7 +217,8 @@ static int await_recovery(struct sweep_runner *runner, struct error *error)
         else if (runner->endings[failed].timed_out)
             text_append(&runner->reason, ", although the fault had ended");
         else
-            text_append(&runner->reason, " in every run for %s after the fault had ended",
+            text_append(&runner->reason, " %s for %s after the fault had ended",
+                        runner->has_relapsed ? "again and again" : "in every run",
                         units_format_duration(timeout_ns, time));
     }
     runner->log_prefix = "";

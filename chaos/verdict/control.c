@@ -171,8 +171,10 @@ static void note_trial(struct run_result *result, const struct test_suspect *sus
     if (trial == TRIAL_NOT_TRIED)
         text_append(&result->notes, " was not tried without the faults\n");
     else
-        text_append(&result->notes, " fails in another way without the faults; see %s\n",
-                    text_get(&control->directory));
+        text_append(
+            &result->notes,
+            " fails in another way without the faults, so the test may be broken too; see %s\n",
+            text_get(&control->directory));
 }
 
 static void warn_of_unfinished(struct run_result *result, const struct run_result *control)
@@ -224,7 +226,10 @@ bool verdict_apply_control(struct run_result *result, const struct run_result *c
         enum trial trial = combine_trials(control, bare, suspect);
         trials |= 1u << trial;
         suspect->is_broken = trial == TRIAL_SAME_FAILURE;
-        suspect->may_be_broken = trial == TRIAL_UNFINISHED;
+        /* A program that fails without faults, however differently, cannot show a known bug. */
+        suspect->may_be_broken =
+            trial == TRIAL_UNFINISHED ||
+            (trial == TRIAL_OTHER_FAILURE && suspect->part & (TEST_COMMAND | TEST_CHECK));
         note_trial(result, suspect, trial, control);
     }
     for (size_t i = 0; has_finished(control) && i < result->expectation_count; i++)

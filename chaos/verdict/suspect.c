@@ -302,17 +302,25 @@ void judge_find_suspects(const struct judge *judge)
     suspect_jobs(judge);
     if (experiment_workload_has_clients(&judge->experiment->workload))
         suspect_client(judge);
-    if (observed->command && !observed->command->succeeded)
-        judge_suspect(
-            judge->findings,
-            (struct test_suspect){
-                TEST_COMMAND, .status = observed->command->status,
-                .needs_fault = judge->experiment->workload.needs_fault ||
-                               spans_has_own_fault(observed->records, observed->record_count)},
-            "the command fails without any fault too: %s, or add "
-            "'needs_fault: true' to the workload if it waits for the effect of a fault",
-            observed->command->timed_out ? "give it a longer 'duration'"
-                                         : "make it pass without faults");
+    bool has_failed = observed->command && !observed->command->succeeded;
+    bool has_own_fault = spans_has_own_fault(observed->records, observed->record_count);
+    /* No control run can tell whether that mistake has caused the failure. */
+    bool has_mistake = has_failed && has_own_fault && observed->misread_step.code;
+    if (has_mistake)
+        text_append(&judge->findings->warnings,
+                    "the command asked for a step that Sever does not understand, so the test "
+                    "itself may be broken: %s\n",
+                    observed->misread_step.message);
+    if (has_failed)
+        judge_suspect(judge->findings,
+                      (struct test_suspect){
+                          TEST_COMMAND, .status = observed->command->status,
+                          .needs_fault = judge->experiment->workload.needs_fault || has_own_fault,
+                          .may_be_broken = has_mistake},
+                      "the command fails without any fault too: %s, or add "
+                      "'needs_fault: true' to the workload if it waits for the effect of a fault",
+                      observed->command->timed_out ? "give it a longer 'duration'"
+                                                   : "make it pass without faults");
     for (size_t i = 0; i < observed->record_count; i++)
         if (step_type_of(observed->records[i].step->action)->family == STEP_COMMAND &&
             !judge_command_may_fail(judge->experiment, observed, &observed->records[i]))

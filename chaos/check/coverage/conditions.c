@@ -351,6 +351,9 @@ bool coverage_service_was_resumed(struct coverage *coverage)
         return coverage_missing(coverage, CAUSE_NO_SERVICE,
                                 "no write was acknowledged after the last heal; give "
                                 "writes more weight in the 'mix', or raise the 'rate'");
+    if (writes == 0)
+        return coverage_met(coverage, "%zu operation%s answered after the heal", answers.after,
+                            answers.after == 1 ? " was" : "s were");
     return coverage_met(coverage, "%zu operation%s answered after the heal, including %zu write%s",
                         answers.after, answers.after == 1 ? " was" : "s were", writes,
                         plural(writes));

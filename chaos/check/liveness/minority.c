@@ -61,7 +61,7 @@ void checker_minority_stops(struct checker *checker)
     else if (minority.violations > 0)
         checker_conclude(checker, CAUSE_VIOLATION,
                          "%zu operation%s succeeded without a majority more than %.3g s into the "
-                         "partition; the last was on %s, at %.2f s",
+                         "partition; the last was on %s, %.2f s into it",
                          minority.violations, minority.violations == 1 ? "" : "s", allowed,
                          minority.slowest, checker_seconds(minority.stopped_ns));
     else if (minority.doubt_ns)

@@ -27,6 +27,7 @@ struct recovery {
     struct check_shortfalls shortfalls;
     struct outage unclear; /* the worst of the outages behind the shortfalls */
     struct quiet_time unclear_time;
+    size_t brief_heals; /* The next fault followed these before their deadline. */
 };
 
 /* What has become of all servers of one or more services. */
@@ -433,9 +434,12 @@ static size_t check_earlier_heals(struct recovery *recovery, struct check_result
         bool was_quiet = progress_is_quiet(&faults, before);
         if (is_quiet && !was_quiet)
             healed_ns = period->begin_ns;
-        if (is_quiet || !was_quiet || healed_ns <= served_ns ||
-            period->begin_ns <= healed_ns + checker->expectation->within_ns + PROGRESS_MARGIN_NS)
+        if (is_quiet || !was_quiet || healed_ns <= served_ns)
             continue;
+        if (period->begin_ns <= healed_ns + checker->expectation->within_ns + PROGRESS_MARGIN_NS) {
+            recovery->brief_heals++;
+            continue;
+        }
         struct quiet_time quiet = {healed_ns, period->begin_ns - PROGRESS_MARGIN_NS,
                                    .last = before};
         snprintf(quiet.name, sizeof(quiet.name), "the heal at %.2f s",
@@ -536,6 +540,11 @@ void checker_recovers(struct checker *checker)
     else if (result->verdict == CHECK_PASS && recoveries > 0)
         check_result_append(result, "; they also recovered after %zu earlier heal%s",
                             CHECK_PLURAL(recoveries));
+    if (result->verdict == CHECK_PASS && recovery->brief_heals)
+        check_result_append(result,
+                            "; after %zu earlier heal%s, the next fault came before the deadline, "
+                            "so that recovery was not checked",
+                            CHECK_PLURAL(recovery->brief_heals));
     if (result->verdict == CHECK_PASS && recovery->shortfalls.count)
         describe_shortfalls(recovery);
     if (result->verdict == CHECK_PASS && checker->expectation->has_default_deadline &&

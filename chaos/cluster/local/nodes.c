@@ -151,6 +151,7 @@ static int prepare_all(struct real_cluster *cluster, struct error *error)
 int cluster_start_node(struct real_cluster *cluster, size_t i, struct error *error)
 {
     struct cluster_node *node = &cluster->nodes[i];
+    node->local->is_returning = node->local->restart_ns && cluster->experiment->cluster.has_disks;
     node->local->restart_ns = 0;
     node->service.is_finished = false;
     memset(node->local->killed_as, 0, sizeof(node->local->killed_as));
@@ -398,6 +399,18 @@ static int complete(struct real_cluster *cluster, size_t i, enum experiment_acti
                                                                                          : -ECHILD;
 }
 
+/* No step waits for a node that its policy has restarted, but its disk must know when it serves. */
+static void follow_return(struct real_cluster *cluster, size_t i)
+{
+    struct cluster_node *node = &cluster->nodes[i];
+    if (!node->local->is_returning || node->local->disk.serves || cluster->plays_startup)
+        return;
+    if (atomic_load(&node->answered_ns) > atomic_load(&node->since_ns))
+        cluster_note_serving(cluster, i, true);
+    else
+        atomic_store(&node->needs_ping, true);
+}
+
 static bool has_ended(struct real_cluster *cluster, size_t i, char *what, size_t size)
 {
     struct cluster_node *node = &cluster->nodes[i];
@@ -406,6 +419,7 @@ static bool has_ended(struct real_cluster *cluster, size_t i, char *what, size_t
     if (node->local->restart_ns)
         return fails_to_restart(cluster, i, what, size);
     size_t k;
+    follow_return(cluster, i);
     if (!cluster_find_exited(node, &k))
         return false;
     const struct process *process = cluster_process_at(node, k);

@@ -25,6 +25,7 @@ struct live_setup { /* All of these must outlive it. */
     struct cluster_control *control;
     struct nemesis *nemesis;
     struct run_page *page;
+    struct error *misread_step; /* It gets the first error in the words of a step. */
 };
 
 struct live *live_create(const struct live_setup *setup);

@@ -57,6 +57,15 @@ static json_t *encode_requests(const struct workload_counts *counts)
                      live_encode_text(counts->reason));
 }
 
+static json_t *encode_crashes(const struct live *live, size_t node)
+{
+    size_t count, crashes = 0;
+    const struct nemesis_exit *exits = nemesis_exits(live->setup.nemesis, &count);
+    for (size_t i = 0; i < count; i++)
+        crashes += exits[i].node == node && !exits[i].excused;
+    return json_integer((json_int_t)crashes);
+}
+
 static json_t *encode_node(const struct live *live, size_t node, node_set minority)
 {
     static const char *const states[] = {
@@ -77,6 +86,7 @@ static json_t *encode_node(const struct live *live, size_t node, node_set minori
                   exit ? json_boolean(exit->excused) : NULL, "disk",
                   disk.length ? live_encode_text(disk.data) : NULL, "requests",
                   live->has_counts ? encode_requests(&live->counts[node]) : NULL);
+    json_object_set_new(json, "crashes", encode_crashes(live, node));
     text_free(&disk);
     return json;
 }

@@ -31,6 +31,8 @@ static int read_step(struct live *live, struct live_request *request, struct err
     int code = step_read_external(live->setup.experiment, text, &request->step, error);
     free(text);
     error->place[0] = '\0';
+    if (code < 0 && !live->setup.misread_step->code)
+        *live->setup.misread_step = *error;
     request->deadline_ns = monotonic_now_ns() + PATIENCE_NS;
     return code ?: check_step(live, request->step, error);
 }

@@ -172,6 +172,19 @@ def test_a_second_power_loss_keeps_the_evidence():
             pytest.fail(output)
 
 
+def test_what_a_node_writes_after_a_restart_by_its_policy_is_data():
+    timeline = '''
+  - {at: 100ms, run: {node: n1, command: [sh, -c, 'kill $(cat pid)']}}
+  - {at: 2500ms, run: {node: n1, command: [sh, -c, 'echo 1 > late; sync']}}
+  - {at: 2800ms, power-off: all, for: 100ms}
+  - {at: 3500ms, run: {node: n1, command: [cat, late]}}'''
+    command = experiment('policy', script='echo $$ > pid', end=4500, timeline=timeline,
+                         data=os.path.abspath('elsewhere'))
+    path = Path('disks.yaml')
+    path.write_text(path.read_text().replace('  nodes: 1', '  nodes: 1\n  restart: always'))
+    assert 'read back' not in run(*command)
+
+
 def test_only_damage_that_is_read_has_an_effect():
     timeline = '''
   - {at: 100ms, kill: n1, for: 100ms}

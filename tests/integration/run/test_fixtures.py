@@ -10,7 +10,7 @@ from pathlib import Path
 
 import pytest
 
-from harness import FAIL, PASS, also_as_nobody, require_virtual_time, sever, wait_until
+from harness import FAIL, PASS, UNKNOWN, also_as_nobody, require_virtual_time, sever, wait_until
 
 REQUIRES = ['namespaces', 'node', 'pytest', 'redis-cli', 'redis-server', 'etcd', 'curl']
 FIXTURES = Path(os.environ['SEVER_SOURCE_DIR'], 'examples/fixtures')
@@ -69,6 +69,14 @@ SCENARIOS = {
         time.sleep(0.01)''', '''
     process.kill((await cluster.request('GET', 'processes')).processes.n1.pid, 9);
     while ((await cluster.request('GET', 'run')).nodes[0].state !== 'down') await sleep(10);'''),
+    'revives': ('''
+    cluster.restart('n1')''', '''
+    await cluster.restart('n1');'''),
+    'mistypes': ('''
+    cluster.kill('n1')
+    cluster.restart('nl')''', '''
+    await cluster.kill('n1');
+    await cluster.restart('nl');'''),
     'hangs': ('''
     cluster.pause('n1')
     open('started', 'w').close()
@@ -77,6 +85,7 @@ SCENARIOS = {
     writeFileSync('started', '');
     await sleep(600_000);'''),
 }
+SCENARIOS['revives'] = tuple(map(str.__add__, SCENARIOS['crashes'], SCENARIOS['revives']))
 PYTHON = '''import os, subprocess, time, pytest
 from sever_cluster import SeverError, cluster_fixture
 cluster = cluster_fixture('cluster.yaml')
@@ -134,6 +143,19 @@ def leftovers():
             continue
         found += [process] * (directory.encode() in text)
     return found
+
+
+@both
+def test_a_crash_fails_a_test_that_restarts_the_node(runner):
+    write('revives')
+    assert 'n1 crashed during the test' in run(1, COMMANDS[runner])
+
+
+def test_an_invalid_step_is_not_a_known_failure():
+    write('mistypes', load=COMMANDS['pytest'])
+    experiment = json.loads(Path('cluster.yaml').read_text())
+    Path('cluster.yaml').write_text(json.dumps(experiment | {'expected': ['command succeeds']}))
+    assert "unknown node 'nl'" in sever(UNKNOWN, 'test cluster.yaml')
 
 
 @also_as_nobody

@@ -183,6 +183,13 @@ def test_a_failure_whose_control_run_was_cut_short_is_not_known():
     assert 'did not finish' in str(run(UNKNOWN, 'test', '--timeout', '10s'))
 
 
+def test_a_failure_whose_control_run_fails_otherwise_is_not_known():
+    write(KILL, check('echo starts: $(wc -l <{dir}/n1/data/starts); false'),
+          expected=['fail checks pass'])
+    run(FAIL)
+    assert 'in another way' in sever(UNKNOWN, 'test e.yaml')
+
+
 def test_a_search_stops_once_its_test_is_broken():
     write(KILL, check('false'))
     assert run(CANNOT_RUN, 'run', '--search', 9, '--jobs', 1)['searched']['seeds'] == 1

@@ -16,6 +16,23 @@ from harness import also_as_nobody
 REQUIRES = ['namespaces', 'curl', 'node']
 EXAMPLE = pathlib.Path(__file__).resolve().parents[3] / 'examples/shop'
 NODE, PYTHON = 'node app.js', f'{sys.executable} app.py'
+PARTLY_BROKEN = '''
+import http.server, os, socket
+failures = None
+class Handler(http.server.BaseHTTPRequestHandler):
+    def do_GET(self):
+        global failures
+        try:
+            with socket.create_connection(('127.0.0.1', int(os.environ['BANK_PORT']))) as bank:
+                bank.sendall(b'price\\n')
+                bank.recv(64)[0]
+        except (OSError, IndexError):
+            failures = 0
+        failures = None if failures is None else failures + 1
+        self.send_response(500 if (failures or 0) % 3 else 200)
+        self.end_headers()
+http.server.HTTPServer(('', int(os.environ['PORT'])), Handler).serve_forever()
+'''
 
 
 @contextlib.contextmanager
@@ -99,6 +116,17 @@ def test_a_worker_that_is_recycled_without_faults_is_no_finding():
             f'old=$(cat pid); kill $old; while [ "$(cat pid)" = $old ]; do sleep 0.01; done\n'
             f'curl -s --noproxy "*" --retry 20 --retry-connrefused {words[-1]}\n')
         assert json.loads(run(0, words).stdout)['totals']['survived'] == 2
+
+
+def test_a_server_that_succeeds_only_now_and_then_has_not_recovered():
+    with shop(f'{sys.executable} partly.py', '--faults', 'request-lost', '--deadline', '2s',
+              '--json') as words:
+        # After its first lost connection, the server fails two of three requests.
+        pathlib.Path('partly.py').write_text(PARTLY_BROKEN)
+        del words[words.index('--check'):words.index('--check') + 2]
+        findings = find_findings(words)
+    assert [point['outcome'] for point in findings] == ['no recovery'], findings
+    assert 'again and again' in findings[0]['reason']
 
 
 def test_a_check_that_repairs_what_it_has_found_is_not_repeated():

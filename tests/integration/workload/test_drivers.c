@@ -299,7 +299,11 @@ static void the_etcd_driver_authenticates(void **state)
     struct driver_endpoint place = place_at(&target, port);
     expect_reported(&driver_etcd, &place, "ready:1");
     log_in("", "secret"); /* there is no authentication yet */
+    ask_etcd(clients, (const char *const[]){"put", "/application/key", "1"});
     expect_prepared(&driver_etcd, &place, 1, "");
+    ask_etcd(clients, (const char *const[]){"put", "k90", "1"});
+    expect_prepared(&driver_etcd, &place, -EEXIST, "already has keys");
+    ask_etcd(clients, (const char *const[]){"del", "k90", NULL});
     log_in("", "");
     ask_etcd(clients, (const char *const[]){"user", "add", "root:secret"});
     ask_etcd(clients, (const char *const[]){"auth", "enable", NULL});

@@ -162,6 +162,19 @@ def test_faults_by_hand_become_a_test_that_finds_a_split_brain():
     sever(PASS, 'run split.yaml --out careful')
 
 
+def test_a_node_that_hangs_with_an_open_port_does_not_serve_again():
+    with wrap(*ELECTION):
+        ctl('wait leader')
+        ctl('kill n3 --for 100ms --wait')
+    Path('election.py').write_text(SERVER.replace(
+        'def find_role():',
+        'def find_role():\n    time.sleep(600 * (NAME == "n3" and STARTS > 1))').replace(
+        'HEARD, BEGAN =', 'print(file=open("starts", "a"))\n'
+        'STARTS = len(open("starts").read())\nHEARD, BEGAN ='))
+    Path('hangs.yaml').write_text(Path('lab/replay.yaml').read_text() + 'audit: {within: 2s}\n')
+    assert 'no longer reports its role' in sever(FAIL, 'run hangs.yaml --duration 4s')
+
+
 def test_a_saved_test_runs_without_futile_faults_and_says_what_it_checks():
     with wrap('--nodes', '2', '--port', '8000', '--', 'python3', '-m', 'http.server', '8000'):
         ctl('wait ready')

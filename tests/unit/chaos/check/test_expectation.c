@@ -138,7 +138,7 @@ static void the_minority_must_stop_serving_by_the_deadline(void **state)
     assert_int_equal(result.evidence_count, 1);
     assert_int_equal(result.evidence[0], history.count - 1);
     assert_string_equal(result.summary, "1 operation succeeded without a majority more than 2 s "
-                                        "into the partition; the last was on n1, at 3.50 s");
+                                        "into the partition; the last was on n1, 3.50 s into it");
     periods[1].side[0] = CHECK_SIDE_NONE;
     expect(&stops, &history, &timeline, CHECK_UNKNOWN,
            "not tested: no node was ever on a side without a majority");

@@ -154,6 +154,13 @@ static void probes_that_fail_throughout_the_audit_have_not_recovered(void **stat
         checker_apply_audit(&checker, &run.result);
         assert_int_equal(run.result.verdict, excess_ns ? CHECK_FAIL : CHECK_UNKNOWN);
     }
+    /* The same holds if only one of the nodes has stopped. */
+    struct checker checker = checker_begin(&recovers, &run.history, &run.timeline);
+    run.audit.service = CHECK_SERVICE_RESUMED;
+    run.audit.serves_in_part = true;
+    expect(&run, &recovers, CHECK_PASS, "served again");
+    checker_apply_audit(&checker, &run.result);
+    assert_int_equal(run.result.verdict, CHECK_FAIL);
     history_free(&run.history);
 }
 

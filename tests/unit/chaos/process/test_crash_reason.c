@@ -33,6 +33,8 @@ static void the_message_of_each_runtime_is_found(void **state)
           "KeyError: 1 ... the end");
     check("TypeError: empty\n    at f (m.js:1:1) {\n  code: 1\n}\n\nNode.js v20\n",
           "TypeError: empty");
+    check("DOMException [TimeoutError]: late\n    at f (m.js:1:1)\n\nNode.js v20\n",
+          "DOMException [TimeoutError]: late");
     check("m: m.c:1: f: Assertion `n' failed.\nAborted\n", "m: m.c:1: f: Assertion `n' failed.");
     check("terminate called after throwing\n  what(): empty",
           "terminate called after throwing what(): empty");

@@ -68,10 +68,10 @@ static void the_earliest_violation_after_a_loss_decides(void **state)
         json_pack("{s:[{}, {s:{s:s, s:I}}, {s:{s:s, s:i}}, {s:{s:s, s:i}}]}", "expectations",
                   "violation", "node", "n1", "time_ns", (json_int_t)3000000000, "violation", "node",
                   "n2", "time_ns", 5000, "violation", "node", "n3", "time_ns", 4000);
-    assert_ptr_equal(power_losses_find_guilty(losses, verdict, &expectation),
+    assert_ptr_equal(power_losses_find_guilty(losses, verdict, NULL, &expectation),
                      json_array_get(losses, 1));
     assert_ptr_equal(expectation, json_array_get(json_object_get(verdict, "expectations"), 2));
-    assert_null(power_losses_find_guilty(losses, NULL, NULL));
+    assert_null(power_losses_find_guilty(losses, NULL, NULL, NULL));
     json_decref(verdict);
 }
 
@@ -83,9 +83,26 @@ static void a_loss_during_the_recovery_does_not_hide_a_worse_one(void **state)
         json_pack("{s:s, s:I, s:b, s:[{s:s}]}", "node", "n1", "time_ns", (json_int_t)3000000000,
                   "had_served", false, "operations", "fate", "lost");
     json_array_append_new(all, later);
-    assert_ptr_equal(power_losses_find_suspect(all, "n1", INT64_MAX), json_array_get(all, 2));
+    assert_ptr_equal(power_losses_find_suspect(all, "n1", INT64_MAX, NULL), json_array_get(all, 2));
     json_object_set_new(later, "had_served", json_true());
-    assert_ptr_equal(power_losses_find_suspect(all, "n1", INT64_MAX), later);
+    assert_ptr_equal(power_losses_find_suspect(all, "n1", INT64_MAX, NULL), later);
+    json_decref(all);
+}
+
+static void a_later_loss_that_undid_the_lost_write_is_the_suspect(void **state)
+{
+    (void)state;
+    json_t *all =
+        json_pack("[{s:s, s:i}, {s:s, s:i, s:[{s:s, s:i}]}]", "node", "n1", "time_ns", 10, "node",
+                  "n1", "time_ns", 60, "operations", "fate", "lost", "time_ns", 21);
+    json_t *interval = json_pack("{s:i, s:i, s:i, s:i, s:i}", "sent_ns", 20, "acknowledged_ns", 22,
+                                 "seen_ns", 22, "time_ns", 30, "missed_ns", 100);
+    assert_ptr_equal(power_losses_find_suspect(all, "n1", 30, interval), json_array_get(all, 1));
+    assert_true(power_loss_is_candidate(json_array_get(all, 1), interval, 30));
+    assert_ptr_equal(power_losses_find_suspect(all, "n1", 31, interval), json_array_get(all, 0));
+    json_object_set_new(interval, "missed_ns", json_integer(50));
+    assert_ptr_equal(power_losses_find_suspect(all, "n1", 30, interval), json_array_get(all, 0));
+    json_decref(interval);
     json_decref(all);
 }
 
@@ -188,6 +205,7 @@ int main(void)
         cmocka_unit_test(the_last_loss_of_the_node_is_found),
         cmocka_unit_test(the_earliest_violation_after_a_loss_decides),
         cmocka_unit_test(a_loss_during_the_recovery_does_not_hide_a_worse_one),
+        cmocka_unit_test(a_later_loss_that_undid_the_lost_write_is_the_suspect),
         cmocka_unit_test(the_brief_form_begins_with_the_most_suspicious_operations),
         cmocka_unit_test(identical_operations_share_a_line),
         cmocka_unit_test(a_loss_long_after_the_last_sight_of_a_write_is_only_a_candidate),

@@ -259,7 +259,7 @@ static void recovery_means_that_writes_are_acknowledged(void **state)
     /* A replica that never accepted writes does not have to accept them after the heal. */
     assert_changed_run(text, refuse, (struct selection){"n2", WRITES, 0, 6}, CHECK_PASS, "all 3");
     assert_run(RAFTKV "workload: {kind: register, clients: 3, mix: {read: 1}}\n" SPLIT RECOVERS,
-               CHECK_PASS, "including 0 writes");
+               CHECK_PASS, "answered after the heal");
 }
 
 /* Makes the first selected write hang forever, so that the later ones are never sent. */
