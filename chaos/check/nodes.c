@@ -36,20 +36,24 @@ void checker_no_crash(struct checker *checker)
     text_free(&more);
 }
 
-const struct check_crash *checker_find_lasting_crash(const struct check_timeline *timeline,
-                                                     node_set nodes)
-{
-    for (size_t i = timeline->crash_count; timeline->count && i-- > 0;)
-        if (node_set_has(nodes, timeline->crashes[i].node) &&
-            timeline->periods[timeline->count - 1].exit[timeline->crashes[i].node] ==
-                CHECK_EXIT_UNEXPECTED)
-            return &timeline->crashes[i];
-    return NULL;
-}
-
 static bool is_starting(const struct check_period *period, size_t node)
 {
     return node_set_has(period->restarting, node) || period->exit[node] == CHECK_EXIT_RESTARTS;
+}
+
+/* A restart loop may end in a crash only after the last period. */
+const struct check_crash *checker_find_lasting_crash(const struct check_timeline *timeline,
+                                                     node_set nodes)
+{
+    for (size_t i = timeline->crash_count; timeline->count && i-- > 0;) {
+        const struct check_period *last = &timeline->periods[timeline->count - 1];
+        const struct check_crash *crash = &timeline->crashes[i];
+        if (node_set_has(nodes, crash->node) &&
+            (last->exit[crash->node] == CHECK_EXIT_UNEXPECTED ||
+             (crash->at_ns >= last->end_ns && is_starting(last, crash->node))))
+            return crash;
+    }
+    return NULL;
 }
 
 /* Returns whether a node that was starting at the end of the load has responded in time since. */

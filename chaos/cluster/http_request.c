@@ -5,7 +5,7 @@
 
 #include <errno.h>
 #include <poll.h>
-#include <stdlib.h>
+#include <stdio.h>
 #include <string.h>
 #include <sys/socket.h>
 
@@ -16,8 +16,8 @@
 enum { POLL_MS = 50, READS_MAX = 64 };
 
 /* Applications often accept only the host names that a user of the published port would type. */
-static const char text[] = "GET / HTTP/1.1\r\nHost: localhost\r\nUser-Agent: sever\r\n"
-                           "Accept: */*\r\nConnection: close\r\n\r\n";
+#define HOST "localhost"
+#define HEADERS "Host: " HOST "\r\nUser-Agent: sever\r\nAccept: */*\r\nConnection: close\r\n\r\n"
 
 void http_request_abandon(struct http_request *request)
 {
@@ -42,19 +42,18 @@ static int end_after_server(struct http_request *request)
 /* Returns false if the bytes so far cannot begin a response. */
 static bool take_bytes(struct http_request *request, const char *bytes, size_t count)
 {
-    static const char form[sizeof(request->head)] = "HTTP/1.0 000"; /* A 0 stands for any digit. */
+    static const char form[] = "HTTP/1.0 000"; /* A 0 stands for any digit. */
     uint64_t now_ns = monotonic_now_ns();
-    if (request->status)
-        return true;
-    for (size_t i = 0; i < count && form[request->length]; i++) {
-        char wanted = form[request->length];
+    for (size_t i = 0; i < count && request->length + 1 < sizeof(request->head); i++) {
+        char wanted = request->length < strlen(form) ? form[request->length] : bytes[i];
         if (wanted == '0' ? bytes[i] < '0' || bytes[i] > '9' : bytes[i] != wanted)
             return false;
         request->head[request->length++] = bytes[i];
     }
-    if (form[request->length])
+    if (request->status || request->length < strlen(form))
         return true;
-    request->status = (int)strtol(request->head + strlen("HTTP/1.0 "), NULL, 10);
+    const char *digits = request->head + strlen("HTTP/1.0 ");
+    request->status = 100 * (digits[0] - '0') + 10 * (digits[1] - '0') + digits[2] - '0';
     request->latency_ns = now_ns > request->send_ns ? now_ns - request->send_ns : 0;
     request->deadline_ns = now_ns + BODY_WAIT_NS;
     return request->status > 0;
@@ -64,7 +63,8 @@ int http_request_advance(struct http_request *request)
 {
     char bytes[16 * 1024];
     if (!request->is_sent && (request->length || monotonic_now_ns() >= request->send_ns)) {
-        request->is_sent = send(request->fd, text, strlen(text), MSG_NOSIGNAL) > 0;
+        snprintf(bytes, sizeof(bytes), "GET %s HTTP/1.1\r\n" HEADERS, request->path);
+        request->is_sent = send(request->fd, bytes, strlen(bytes), MSG_NOSIGNAL) > 0;
         if (!request->is_sent && errno != EAGAIN)
             return end(request, -errno);
     }
@@ -80,11 +80,12 @@ int http_request_advance(struct http_request *request)
     return monotonic_now_ns() < request->deadline_ns ? -EINPROGRESS : end(request, -ETIMEDOUT);
 }
 
-int http_request_begin(struct http_request *request, const struct address *target,
+int http_request_begin(struct http_request *request, const struct address *target, const char *path,
                        uint64_t delay_ns, uint64_t deadline_ns)
 {
     *request =
         (struct http_request){.send_ns = monotonic_now_ns() + delay_ns, .deadline_ns = deadline_ns};
+    snprintf(request->path, sizeof(request->path), "%s", path);
     request->fd = socket(target->storage.ss_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
     if (request->fd < 0 ||
         (connect(request->fd, (const struct sockaddr *)&target->storage, target->length) < 0 &&
@@ -104,4 +105,22 @@ int http_request_finish(struct http_request *request, int abort_fd)
         code = fds[1].revents ? end(request, -ECANCELED) : http_request_advance(request);
     }
     return code;
+}
+
+bool http_request_find_redirect(const struct http_request *request, char path[HTTP_PATH_MAX])
+{
+    static const char name[] = "\r\nLocation:", origin[] = "http://" HOST;
+    const char *at = strcasestr(request->head, name), *body = strstr(request->head, "\r\n\r\n");
+    if (request->status / 100 != 3 || !at || (body && body < at))
+        return false;
+    at += strlen(name) + strspn(at + strlen(name), " \t");
+    at += strncmp(at, origin, strlen(origin)) == 0 ? strlen(origin) : 0;
+    size_t length = 0;
+    while (at[length] > ' ' && at[length] <= '~' && at[length] != '#')
+        length++;
+    if (at[0] != '/' || at[1] == '/' || length >= HTTP_PATH_MAX || !at[length] ||
+        !strchr("\r#", at[length]))
+        return false;
+    snprintf(path, HTTP_PATH_MAX, "%.*s", (int)length, at);
+    return true;
 }

@@ -269,6 +269,32 @@ static char *find_url(const struct experiment_words *words, const char *scheme)
     return NULL;
 }
 
+/* Returns the arguments with which the node's command or script calls a program, and the values of
+ * the variables that they mention. */
+static char *find_call(const struct node_settings *node, const char *program)
+{
+    const struct experiment_launch *launch = launch_of(node);
+    struct text all = {0}, call = {0};
+    char *script = node_settings_read_script(node);
+    text_append(&all, "%s\n", script ?: "");
+    for (size_t i = 0; launch->image && i < launch->image->entrypoint.count; i++)
+        text_append(&all, "%s ", launch->image->entrypoint.items[i]);
+    for (size_t i = 0; i < launch->command.count; i++)
+        text_append(&all, "%s ", launch->command.items[i]);
+    for (const char *at = all.data; (at = strstr(at, program));) {
+        const char *begin = at += strlen(program);
+        while (*at && (!strchr("\n;&|", *at) || at[-1] == '\\'))
+            at++;
+        text_append(&call, "%.*s ", (int)(at - begin), begin);
+    }
+    for (size_t i = 0; call.length && i < launch->settings.environment_count; i++)
+        if (strstr(call.data, launch->settings.environment[i].key))
+            text_append(&call, "%s ", launch->settings.environment[i].value);
+    free(script);
+    text_free(&all);
+    return call.data;
+}
+
 char *node_settings_find(const struct node_settings *node, const char *setting)
 {
     const struct experiment_launch *launch = launch_of(node);
@@ -276,6 +302,8 @@ char *node_settings_find(const struct node_settings *node, const char *setting)
         return find_variable(node, setting + 1);
     if (strstr(setting, "://"))
         return find_url(&launch->command, setting);
+    if (setting[0] != '-')
+        return find_call(node, setting);
     char *value = find_in_words(node, &launch->command, setting);
     if (!value && launch->image)
         value = find_in_words(node, &launch->image->entrypoint, setting);
@@ -285,11 +313,11 @@ char *node_settings_find(const struct node_settings *node, const char *setting)
 }
 
 /* Returns whether a shell would run the word after this one as a program. */
-static bool precedes_program(const char *word, const char *program)
+static bool precedes_program(const char *word, const char *earlier, const char *program)
 {
     const char *name = basename(word);
     return !*word || strchr(";&|", word[strlen(word) - 1]) || strcmp(word, "exec") == 0 ||
-           strcmp(name, program) == 0 || strstr(name, "entrypoint") ||
+           (strcmp(name, program) == 0 && earlier[0] != '-') || strstr(name, "entrypoint") ||
            (word[0] == '-' && word[1] != '-' && word[strlen(word) - 1] == 'c');
 }
 
@@ -301,9 +329,13 @@ bool node_settings_starts(const struct experiment_words *words, const char *prog
     for (size_t i = 0; i < words->count; i++)
         text_append(&all, "%s ", words->items[i]);
     for (char *lines = all.data, *line; (line = strsep(&lines, "\n"));) {
-        const char *before = "";
-        for (const char *word; (word = strsep(&line, " \t\"'[],")); before = *word ? word : before)
-            found |= strcmp(basename(word), program) == 0 && precedes_program(before, program);
+        const char *before = "", *earlier = "";
+        for (const char *word; (word = strsep(&line, " \t\"'[],"));) {
+            found |=
+                strcmp(basename(word), program) == 0 && precedes_program(before, earlier, program);
+            earlier = *word ? before : earlier;
+            before = *word ? word : before;
+        }
     }
     text_free(&all);
     return found;

@@ -5,17 +5,17 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "chaos/cluster/http_request.h"
 #include "chaos/cluster/internal.h"
 #include "chaos/driver/driver.h"
 #include "chaos/experiment/experiment.h"
+#include "chaos/experiment/format.h"
 
 #define GREETING_NS (100 * NS_PER_MS)
 #define RETRY_NS (250 * NS_PER_MS)
 /* An application may compile its first page, and a proxy may be waiting for its backend. */
 #define WARM_UP_NS (15 * NS_PER_S)
 #define LEAST_TIMEOUT_NS (2 * NS_PER_S)
-enum { PAUSE_MS = 10, SLOWDOWN_MAX = 4 };
+enum { PAUSE_MS = 10, SLOWDOWN_MAX = 4, REDIRECTS_MAX = 3 };
 enum { CLIENT_ERROR = 400, TOO_MANY_REQUESTS = 429, SERVER_ERROR = 500 };
 enum { BAD_GATEWAY = 502, GATEWAY_TIMEOUT = 504 };
 
@@ -38,6 +38,8 @@ static struct address locate(const struct real_cluster *cluster, size_t node, ui
 struct candidate {
     size_t node, port; /* `port` is an index into the cluster's ports. */
     struct http_request request;
+    char path[HTTP_PATH_MAX];
+    unsigned redirects;
     uint64_t due_ns, warm_ns;
     int status; /* that of the latest response, or 0 */
     uint64_t latency_ns;
@@ -68,7 +70,8 @@ static size_t list_candidates(const struct real_cluster *cluster, struct candida
         for (size_t i = 0, own = 0; i < section->port_count && own < PUBLISHED_PORTS_MAX; i++) {
             if (!(service->published >> i & 1) || has_other_protocol(section->ports[i].port))
                 continue;
-            candidates[count++] = (struct candidate){.node = node, .port = i, .request.fd = -1};
+            candidates[count++] =
+                (struct candidate){.node = node, .port = i, .request.fd = -1, .path = "/"};
             own++;
         }
     }
@@ -86,8 +89,8 @@ static int begin_request(struct real_cluster *cluster, struct candidate *candida
         return -ECONNREFUSED;
     }
     candidate->warm_ns = candidate->warm_ns ?: monotonic_now_ns() + WARM_UP_NS;
-    return http_request_begin(&candidate->request, &target, candidate->status ? 0 : GREETING_NS,
-                              monotonic_now_ns() + WARM_UP_NS);
+    return http_request_begin(&candidate->request, &target, candidate->path,
+                              candidate->status ? 0 : GREETING_NS, monotonic_now_ns() + WARM_UP_NS);
 }
 
 /* Two equal responses show the usual status, and the second shows the usual latency. A port that
@@ -102,6 +105,14 @@ static void examine(struct real_cluster *cluster, struct candidate *candidate)
         return;
     int status = code == 0 ? candidate->request.status : 0;
     bool serves = status && status < SERVER_ERROR;
+    /* An application can redirect without its stores, so the page behind that says more. */
+    if (status && format_has(cluster->experiment, FORMAT_FOLLOWS_REDIRECTS) &&
+        candidate->redirects < REDIRECTS_MAX &&
+        http_request_find_redirect(&candidate->request, candidate->path)) {
+        candidate->redirects++;
+        candidate->status = status;
+        return;
+    }
     /* The backend of a proxy may need as long as any node. */
     bool awaits_backend = status >= BAD_GATEWAY && status <= GATEWAY_TIMEOUT;
     uint64_t patience_ns = awaits_backend ? cluster->experiment->cluster.ready_within_ns / 2 : 0;
@@ -144,8 +155,10 @@ int published_discover(struct real_cluster *cluster, node_set *nodes, uint64_t *
         http_request_abandon(&candidate->request);
         if (!candidate->status)
             continue;
-        ports->items[ports->count++] = (struct published_port){
-            cluster->experiment->cluster.ports[candidate->port].port, candidate->status};
+        struct published_port *port = &ports->items[ports->count++];
+        port->number = cluster->experiment->cluster.ports[candidate->port].port;
+        port->status = candidate->status;
+        memcpy(port->path, candidate->path, sizeof(port->path));
         *nodes |= node_set_of(candidate->node);
         *timeout_ns += SLOWDOWN_MAX * candidate->latency_ns;
     }
@@ -209,7 +222,7 @@ static int send_probe(void *client, struct history_operation *operation, uint64_
          port++) {
         struct address target = locate(cluster, prober->endpoint.node, port->number);
         struct http_request request;
-        int code = http_request_begin(&request, &target, 0, deadline_ns);
+        int code = http_request_begin(&request, &target, port->path, 0, deadline_ns);
         if (code == -EINPROGRESS)
             code = http_request_finish(&request, prober->endpoint.abort_fd);
         busy_ns += request.latency_ns;

@@ -9,6 +9,7 @@
 #define SEVER_CHAOS_CLUSTER_PUBLISHED_H
 
 #include "chaos/cluster/cluster.h"
+#include "chaos/cluster/http_request.h"
 
 enum { PUBLISHED_PORTS_MAX = 8 };
 
@@ -16,6 +17,7 @@ struct published_ports { /* the ports of one node that have answered with HTTP *
     struct published_port {
         uint16_t number;
         int status;
+        char path[HTTP_PATH_MAX]; /* This is "/", or the page to which that redirects. */
     } items[PUBLISHED_PORTS_MAX];
     size_t count;
 };

@@ -31,6 +31,7 @@ static const struct {
     [FORMAT_PACES_HEALTH] = {8, "expensive health checks run as often as others"},
     [FORMAT_TERMINALS] = {8, "tty and stdin_open have no effect"},
     [FORMAT_SERVICE_NEEDS_REQUEST] = {9, "open ports are enough for 'serves again'"},
+    [FORMAT_FOLLOWS_REDIRECTS] = {9, "the probe GET / follows no redirect"},
 };
 
 bool format_has(const struct experiment *experiment, enum format_rule rule)
@@ -120,6 +121,7 @@ void format_describe(const struct experiment *experiment, struct text *out)
         [FORMAT_AWAITS_SERVICES] = has_services,
         [FORMAT_PACES_HEALTH] = experiment->probe_count && experiment->probes->is_health,
         [FORMAT_TERMINALS] = has_services,
+        [FORMAT_FOLLOWS_REDIRECTS] = has_services && format_has(experiment, FORMAT_PROBES_PORTS),
         [FORMAT_SERVICE_NEEDS_REQUEST] = experiment_asks_nothing(experiment) &&
                                          experiment_expects(experiment, EXPECT_SERVES_AGAIN),
     };

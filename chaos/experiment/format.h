@@ -36,6 +36,7 @@ enum format_rule {
     FORMAT_PACES_HEALTH,       /* An expensive health check runs less often. */
     FORMAT_TERMINALS,          /* The keys `tty` and `stdin_open` of a service apply. */
     FORMAT_SERVICE_NEEDS_REQUEST, /* Open ports alone do not test `serves again`. */
+    FORMAT_FOLLOWS_REDIRECTS,     /* The probe of a published port follows those at its start. */
     FORMAT_RULES,
 };
 

@@ -25,7 +25,9 @@ const char *nemesis_proof_word(const struct nemesis_record *record)
         return "was interrupted";
     if (record->proof != NEMESIS_UNPROVED && record->proof != NEMESIS_VIOLATED)
         return step_type_of(action)->family == STEP_COMMAND ? "succeeded" : "took effect";
-    return step_type_of(action)->on_failure == STEP_BLOCKS_PASS ? "FAILED" : "NO EFFECT";
+    return step_type_of(action)->on_failure == STEP_BLOCKS_PASS || action == EXPERIMENT_RESTART
+               ? "FAILED"
+               : "NO EFFECT";
 }
 
 /* The listed kinds are required. Without a list, partitions, kills and power losses show that

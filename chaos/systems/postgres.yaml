@@ -22,4 +22,4 @@ detect:
   images: [postgres, postgresql, postgresql-repmgr, example-postgres, postgis, pgvector,
            pgvecto-rs, timescaledb, timescaledb-ha, pgautoupgrade]
   programs: [postgres]
-  joins: [$POSTGRESQL_MASTER_HOST, $REPMGR_PRIMARY_HOST, --primary_conninfo]
+  joins: [$POSTGRESQL_MASTER_HOST, $REPMGR_PRIMARY_HOST, --primary_conninfo, pg_basebackup]

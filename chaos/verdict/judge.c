@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "chaos/check/data/collections.h"
 #include "chaos/check/log_search.h"
 #include "chaos/check/violation.h"
 #include "chaos/experiment/expect/optional.h"
@@ -383,14 +384,23 @@ static void warn_of_power_losses(const struct judge *judge)
         text_append(&judge->findings->warnings, "%s\n", text_get(&judge->observed->power_doubt));
 }
 
-/* Corrupt values fail every expectation about values, so they need a warning only if the experiment
- * has no such expectation. */
+/* Corrupt values and lost writes need a warning only if no expectation examines the values. */
 static void warn_of_data(const struct judge *judge)
 {
     const struct history_operation *garbage = check_find_garbage(judge->observed->history);
     if (judge->observed->audit && judge->observed->audit->warning[0])
         text_append(&judge->findings->warnings, "%s\n", judge->observed->audit->warning);
-    if (garbage && !expectation_any_examines(judge->experiment, INPUT_VALUES))
+    if (expectation_any_examines(judge->experiment, INPUT_VALUES))
+        return;
+    struct check_set set = {0};
+    if (judge->observed->history->final.read &&
+        workload_type_of(judge->experiment->workload.kind)->data == WORKLOAD_DATA_SET)
+        check_set(judge->observed->history, &set);
+    if (set.lost_write)
+        text_append(&judge->findings->warnings,
+                    "acknowledged writes were lost; to make this a failure, expect 'no "
+                    "acknowledged write lost'\n");
+    if (garbage)
         text_append(&judge->findings->warnings, "%s returned something that no client wrote: %s\n",
                     garbage->node, garbage->reason);
 }

@@ -88,7 +88,7 @@ static node_set find_dependencies(const struct generator *generator)
 }
 
 /* Later on, the application is rarely known to serve, so few kills are allowed. Consecutive seeds
- * take turns, and one of them leaves this fault out. */
+ * take turns, and one of them leaves this fault out. Seed 1, the default, has the first turn. */
 bool stuck_kill_dependency(struct generator *generator)
 {
     const struct nemesis_setup *setup = &generator->nemesis->setup;
@@ -96,7 +96,7 @@ bool stuck_kill_dependency(struct generator *generator)
     if (generator->service.has_begun || !generator->service.served)
         return false;
     generator->service.has_begun = true;
-    for (uint64_t skipped = setup->seed % (node_set_count(nodes) + 1); skipped > 0; skipped--)
+    for (uint64_t skipped = (setup->seed - 1) % (node_set_count(nodes) + 1); skipped > 0; skipped--)
         nodes &= nodes - 1;
     if (!nodes || !is_application(setup->experiment) || !generator_allows(generator, NEMESIS_KILL))
         return false;

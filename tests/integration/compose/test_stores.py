@@ -61,6 +61,19 @@ def test_a_store_may_be_built_or_started_by_a_script():
     assert sorted(files) == ["built", "cache", "inline", "mounted", "script"]
 
 
+def test_a_standby_is_found_by_its_script_and_a_backup_is_no_store():
+    Path("standby.sh").write_text('until pg_basebackup -R \\\n -h "$SOURCE"; do sleep 1; done\n'
+                                  "exec docker-entrypoint.sh postgres\n")
+    mount = {"type": "bind", "source": f"{os.getcwd()}/standby.sh", "target": "/standby.sh"}
+    _, files = init(
+        main={"image": "postgres"}, other={"image": "postgres"},
+        copy={"image": "postgres", "entrypoint": ["sh", "/standby.sh"], "volumes": [mount],
+              "environment": {"SOURCE": "main"}},
+        dump={"image": "postgres", "command": ["sh", "-c", "pg_dump -h main -U postgres postgres"]})
+    assert sorted(sorted(system_of(text)["nodes"]) for text in files.values()) == [
+        ["copy", "main"], ["other"]]
+
+
 def test_equal_images_are_replicas_only_if_their_settings_say_so():
     Path("second.conf").write_text("# replicaof queue 6379\nreplicaof primary.internal 6379\n")
     mount = {"type": "bind", "source": f"{os.getcwd()}/second.conf", "target": "/r.conf"}

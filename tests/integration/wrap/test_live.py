@@ -198,7 +198,7 @@ def test_a_failed_restart_names_the_node_that_has_ended():
         ctl('wait ready')
         ctl('kill n1,n2')
         request('POST', 'steps', {'restart': 'n1,n2'})
-        wait_until(lambda: 'NO EFFECT: n2 ended by itself' in Path('wrap.log').read_text())
+        wait_until(lambda: 'FAILED: n2 ended by itself' in Path('wrap.log').read_text())
 
 
 def test_a_recorded_module_is_found_in_another_checkout():

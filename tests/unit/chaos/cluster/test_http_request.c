@@ -4,6 +4,7 @@
 #include <stdarg.h>
 #include <stddef.h>
 #include <stdint.h>
+#include <stdio.h>
 #include <string.h>
 #include <unistd.h>
 
@@ -32,7 +33,7 @@ static int begin(uint64_t delay_ns, uint64_t timeout_ns)
 {
     int listener = listen_anywhere();
     assert_int_equal(
-        http_request_begin(&request, &address, delay_ns, monotonic_now_ns() + timeout_ns),
+        http_request_begin(&request, &address, "/", delay_ns, monotonic_now_ns() + timeout_ns),
         -EINPROGRESS);
     int server = accept(listener, NULL, NULL);
     close(listener);
@@ -92,7 +93,7 @@ static void silence_and_a_closed_port_are_told_apart(void **state)
     assert_int_equal(http_request_finish(&request, -1), -ETIMEDOUT);
     close(server);
     close(listen_anywhere());
-    int code = http_request_begin(&request, &address, 0, UINT64_MAX);
+    int code = http_request_begin(&request, &address, "/", 0, UINT64_MAX);
     assert_int_equal(code == -EINPROGRESS ? http_request_finish(&request, -1) : code,
                      -ECONNREFUSED);
 }
@@ -107,9 +108,33 @@ static void an_answer_must_not_get_worse(void **state)
         assert_int_equal(published_is_as_good(cases[i][1], cases[i][0]), cases[i][2]);
 }
 
+static void check_redirect(int status, const char *headers, const char *expected)
+{
+    struct http_request request = {.status = status};
+    char path[HTTP_PATH_MAX] = "";
+    snprintf(request.head, sizeof(request.head), "HTTP/1.1 %d X\r\n%s", status, headers);
+    assert_int_equal(http_request_find_redirect(&request, path), *expected != '\0');
+    assert_string_equal(path, expected);
+}
+
+static void only_a_redirect_to_the_same_server_is_followed(void **state)
+{
+    (void)state;
+    check_redirect(302, "A: b\r\nlocation:  /notes?a=1#top\r\n\r\n", "/notes?a=1");
+    check_redirect(301, "Location: http://localhost/notes/\r\n", "/notes/");
+    check_redirect(201, "Location: /notes\r\n", "");
+    check_redirect(302, "Location: http://localhost.example/\r\n", "");
+    check_redirect(302, "Location: https://localhost/\r\n", "");
+    check_redirect(302, "Location: //example/\r\n", "");
+    check_redirect(302, "Location: /a b\r\n", "");
+    check_redirect(302, "Location: /cut", "");
+    check_redirect(302, "A: b\r\n\r\nLocation: /body\r\n", "");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(only_a_redirect_to_the_same_server_is_followed),
         cmocka_unit_test(a_status_may_arrive_in_parts_and_its_body_need_not_end),
         cmocka_unit_test(a_server_that_greets_is_sent_nothing),
         cmocka_unit_test(other_protocols_have_no_status),
