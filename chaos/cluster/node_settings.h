@@ -10,8 +10,9 @@ struct node_settings {
     const char *directory; /* the experiment's */
 };
 
-/* Returns the value of $VARIABLE or --option, the argument that begins with SCHEME://, or NULL. An
- * option without a value gives "". The caller frees the result. */
+/* Returns the value of $VARIABLE or --option, the argument that begins with SCHEME://, the
+ * arguments of a program that is called, or NULL. An option without a value gives "". The caller
+ * frees the result. */
 char *node_settings_find(const struct node_settings *node, const char *setting);
 /* Returns the node's arguments, the values of its variables, and the texts of the files that it
  * mounts, also directly below a mounted directory. The caller frees them. */

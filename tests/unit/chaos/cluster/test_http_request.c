@@ -110,7 +110,7 @@ static void an_answer_must_not_get_worse(void **state)
 
 static void check_redirect(int status, const char *headers, const char *expected)
 {
-    struct http_request request = {.status = status};
+    request = (struct http_request){.status = status};
     char path[HTTP_PATH_MAX] = "";
     snprintf(request.head, sizeof(request.head), "HTTP/1.1 %d X\r\n%s", status, headers);
     assert_int_equal(http_request_find_redirect(&request, path), *expected != '\0');
