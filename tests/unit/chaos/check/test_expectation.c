@@ -158,7 +158,7 @@ static void a_second_fault_does_not_restart_the_deadline(void **state)
     at(&history, 1, HISTORY_OK, 12100, 12200);
     expect(&stops, &history, &timeline, CHECK_FAIL,
            "1 operation succeeded without a majority more than 2 s into the partition; the last "
-           "was on n1, at 7.10 s");
+           "was on n1, 7.10 s into it");
     history_free(&history);
 }
 
@@ -179,7 +179,7 @@ static void a_pause_does_not_restart_the_deadline(void **state)
     at(&history, 1, HISTORY_OK, 12100, 12200);
     expect(&stops, &history, &timeline, CHECK_FAIL,
            "1 operation succeeded without a majority more than 10 s into the partition; the last "
-           "was on n1, at 12.10 s");
+           "was on n1, 12.10 s into it");
     periods[1].partitioned = false; /* it healed, and was split anew */
     expect(&stops, &history, &timeline, CHECK_UNKNOWN,
            "not tested: no operation started on a side without a majority later than 10 s after "

@@ -194,7 +194,7 @@ static void a_control_run_says_what_it_has_tried(void **state)
     tainted.saw_leftovers = true;
     assert_int_equal(grade_after(check, passed, "does not happen"), SUITE_EXPECTED_FAIL);
     assert_int_equal(grade_after(check, make("."), "was not tried"), SUITE_EXPECTED_FAIL);
-    assert_int_equal(grade_after(check, other, "in another way"), SUITE_EXPECTED_FAIL);
+    assert_int_equal(grade_after(check, other, "in another way"), SUITE_UNKNOWN);
     assert_int_equal(grade_after(check, with(make("k"), check), "same failure"), SUITE_CANNOT_RUN);
     assert_int_equal(grade_after(check, (struct run_result){0}, "did not finish"), SUITE_UNKNOWN);
     assert_int_equal(grade_after(check, refused, "was not tried"), SUITE_UNKNOWN);
