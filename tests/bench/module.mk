@@ -51,3 +51,7 @@ bench-virtual: all virtual ## measure determinism and speed in virtual time; BEN
 .PHONY: bench-published
 bench-published: all virtual ## search real systems for their published bugs; BENCH_ARGS=--help lists the searches
 	@PATH="$(abspath $(BUILD))/bin:$$PATH" tests/bench/published.py $(BENCH_ARGS)
+
+.PHONY: bench-sweep
+bench-sweep: all ## measure what a point of a sweep with --server costs
+	@PATH="$(abspath $(BUILD))/bin:$$PATH" tests/bench/sweep.py
