@@ -25,7 +25,7 @@ const char *nemesis_proof_word(const struct nemesis_record *record)
         return "was interrupted";
     if (record->proof != NEMESIS_UNPROVED && record->proof != NEMESIS_VIOLATED)
         return step_type_of(action)->family == STEP_COMMAND ? "succeeded" : "took effect";
-    return step_type_of(action)->on_failure == STEP_BLOCKS_PASS || action == EXPERIMENT_RESTART
+    return step_type_of(action)->on_failure == STEP_BLOCKS_PASS || step_starts_nodes(action)
                ? "FAILED"
                : "NO EFFECT";
 }

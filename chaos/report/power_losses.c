@@ -181,8 +181,8 @@ static bool undid_change_near(const json_t *loss, const json_t *interval)
     return false;
 }
 
-/* A lost write is dated by the first fault that could have taken it. If no power loss up to then has
- * done damage, a later one may have undone that very write. */
+/* A lost write is dated by the first fault that could have taken it. If no power loss up to then
+ * has done damage, a later one may have undone that very write. */
 static json_t *find_later_loss(const json_t *losses, const char *node, const json_t *interval)
 {
     json_t *loss;

@@ -222,8 +222,9 @@ def test_init_leaves_out_side_services_and_each_verdict_says_so():
     assert "Left out logs" in sever(PASS, "init", "compose.yaml")
     text = Path("chaos.yaml").read_text()
     assert 'without: ["logs", "metrics"]' in text and "# - services.logs.pid: " in text
-    Path("chaos.yaml").write_text(text.replace("interval: 1s", "interval: 100ms\n  quiet: 1s")
-                                  + "duration: 2500ms\n")
+    # The first health check has to succeed before the first fault.
+    Path("chaos.yaml").write_text(text.replace("interval: 1s", "interval: 1s\n  quiet: 2s")
+                                  + "duration: 6s\n")
     for command in ["run"], ["test", "--seeds", "1"]:
         output = sever(PASS, *command, "chaos.yaml", "--out", command[0])
         assert "ran without logs, metrics" in " ".join(output.split())
