@@ -24,7 +24,8 @@ timeline: [%s]
 expect: [no node crashes]
 '''
 BREAK = '{at: 100ms, run: {node: n1, command: touch broken}}'
-UNTIL_BROKEN = SERVER + ' & until test -e broken; do sleep .02; done; '
+# The server's own lines must not come after the script's last words.
+UNTIL_BROKEN = SERVER + ' >/dev/null 2>&1 & until test -e broken; do sleep .02; done; '
 
 
 def run(script, policy, timeline=BREAK):
