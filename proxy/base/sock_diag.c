@@ -130,7 +130,12 @@ static int list(int fd, struct inet_diag_req_v2 body, sock_diag_fn fn, void *con
 int sock_diag_list_in(int fd, uint32_t states, sock_diag_fn fn, void *context)
 {
     struct inet_diag_req_v2 body = {.idiag_ext = 1 << (INET_DIAG_INFO - 1), .idiag_states = states};
-    return list(fd, body, fn, context);
+    int result = list(fd, body, fn, context);
+    /* The rest of a dump that was stopped early would make the next one fail with EBUSY. */
+    char rest[DATAGRAM_BYTES];
+    while (recv(fd, rest, sizeof(rest), MSG_DONTWAIT) > 0)
+        continue;
+    return result;
 }
 
 int sock_diag_list_servers(int fd, uint8_t family, uint8_t protocol, sock_diag_fn fn, void *context)

@@ -247,7 +247,8 @@ def test_a_load_gives_a_verdict_at_the_end():
         ctl('isolate n1')
         wait_until(lambda: count('refused'))
         ctl('heal')
-        ctl('wait ready')
+        served = count('served')
+        wait_until(lambda: count('served') > served + 3)
     assert 'verdict: pass' in Path('wrap.log').read_text()
     assert len(read_steps()) == 1
 

@@ -106,6 +106,30 @@ static void real_ipv4_sockets_are_listed_and_found(void **state)
     list_and_find("127.0.0.1:0", "127.0.0.1:0");
 }
 
+/* So many sockets do not fit into one datagram, and the kernel runs one dump at a time. */
+static void a_long_dump_may_be_stopped_early(void **state)
+{
+    (void)state;
+    enum { COUNT = 400 };
+    int listeners[COUNT], fd = socket(AF_NETLINK, SOCK_RAW, NETLINK_SOCK_DIAG);
+    struct address own;
+    for (size_t i = 0; i < COUNT; i++) {
+        assert_int_equal(address_parse("127.0.0.1:0", &own, NULL), 0);
+        listeners[i] = socket(AF_INET, SOCK_STREAM, 0);
+        assert_int_equal(bind(listeners[i], (struct sockaddr *)&own.storage, own.length), 0);
+        assert_int_equal(listen(listeners[i], 1), 0);
+    }
+    for (size_t i = 0; i < COUNT; i += 20) {
+        assert_int_equal(getsockname(listeners[i], (struct sockaddr *)&own.storage, &own.length),
+                         0);
+        struct seen seen = {.port = address_port(&own), .enough = 1};
+        assert_int_equal(sock_diag_list_in(fd, 1u << TCP_LISTEN, see, &seen), 0);
+    }
+    for (size_t i = 0; i < COUNT; i++)
+        close(listeners[i]);
+    close(fd);
+}
+
 static void real_ipv6_and_mapped_sockets_are_listed_and_found(void **state)
 {
     (void)state;
@@ -163,6 +187,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(messages_are_parsed_or_refused),
         cmocka_unit_test(threads_that_share_a_socket_get_their_own_results),
+        cmocka_unit_test(a_long_dump_may_be_stopped_early),
         cmocka_unit_test(real_ipv4_sockets_are_listed_and_found),
         cmocka_unit_test(real_ipv6_and_mapped_sockets_are_listed_and_found),
     };
