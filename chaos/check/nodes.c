@@ -41,7 +41,7 @@ static bool is_starting(const struct check_period *period, size_t node)
     return node_set_has(period->restarting, node) || period->exit[node] == CHECK_EXIT_RESTARTS;
 }
 
-/* A restart loop may end in a crash only after the last period. */
+/* The crash that ends a restart loop can come later than the last period. */
 const struct check_crash *checker_find_lasting_crash(const struct check_timeline *timeline,
                                                      node_set nodes)
 {

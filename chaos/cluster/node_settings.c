@@ -312,7 +312,8 @@ char *node_settings_find(const struct node_settings *node, const char *setting)
     return value ?: find_in_files(node, setting + strspn(setting, "-"));
 }
 
-/* Returns whether a shell would run the word after this one as a program. */
+/* Returns whether a shell would run the word after this one as a program. `earlier` is the word
+ * before this one, which tells `gosu postgres postgres` from `pg_dump -U postgres postgres`. */
 static bool precedes_program(const char *word, const char *earlier, const char *program)
 {
     const char *name = basename(word);

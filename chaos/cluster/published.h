@@ -1,7 +1,8 @@
 /* Asks an application through the ports that its Compose file publishes.
  *
  * Theory of operation. Before the faults, each such port is sent "GET /" once. Those that answer
- * with HTTP form one probe, and the others are left alone from then on. Sever does not know the
+ * with HTTP form one probe, and the others are left alone from then on. If "/" redirects to another
+ * page of the same server, the probe requests that page instead. Sever does not know the
  * application, so any status is an answer. The probe succeeds if no port answers worse than it did
  * at first. It is sent from the node's own network namespace, so a partition affects only the
  * requests that the application makes in turn. */

@@ -26,7 +26,7 @@ struct test_suspect {
     const char *log;              /* A check has this output. Only a run's own findings know it. */
     struct text message;          /* This is the digest of a program's output (message.h). */
     bool needs_fault;             /* A control run could not change what its failure means. */
-    bool may_be_broken; /* The control run has neither cleared it nor shown that it is broken. */
+    bool may_be_broken; /* There is a sign of a mistake in it, but no proof that it is broken. */
     bool is_broken;
     struct text reason; /* This becomes the run error if it is broken. */
 };

@@ -65,7 +65,7 @@ enum verdict_outcome verdict_of_check(enum check_verdict verdict);
 void verdict_discount_broken(struct run_result *result);
 /* Returns the parts of the test (enum test_part) about which only a control run can decide. */
 uint64_t verdict_open_suspects(const struct run_result *result);
-/* Returns the parts that are broken, or that a control run has failed to clear. */
+/* Returns the parts that are broken, or that may be. */
 uint64_t verdict_unproved_parts(const struct run_result *result);
 /* Returns whether an open suspect has failed in the same way in the control run. */
 bool verdict_control_fails(const struct run_result *result, const struct run_result *control);

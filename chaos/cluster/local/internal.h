@@ -62,7 +62,7 @@ struct local_node {
     char **environment;
     struct process_clock clock;
     _Atomic uint64_t restart_ns; /* when the restart policy will start it, or 0 */
-    bool is_returning;           /* The policy has started it, and it has not served since. */
+    bool is_returning;           /* Its latest start was a planned restart, and it has a disk. */
     pid_t init_pid;              /* the PID of the node init in a lab, and otherwise 0 */
     struct standby standby;
 };

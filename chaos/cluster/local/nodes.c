@@ -399,7 +399,7 @@ static int complete(struct real_cluster *cluster, size_t i, enum experiment_acti
                                                                                          : -ECHILD;
 }
 
-/* No step waits for a node that its policy has restarted, but its disk must know when it serves. */
+/* The disk of a node that its policy has restarted must learn when that node serves again. */
 static void follow_return(struct real_cluster *cluster, size_t i)
 {
     struct cluster_node *node = &cluster->nodes[i];
