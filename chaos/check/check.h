@@ -177,6 +177,8 @@ struct check_stall {
  * ends, such as damage to a file, lasts until HISTORY_NEVER. */
 struct check_fault {
     uint64_t begin_ns, end_ns;
+    uint64_t idle_ns;  /* A fault of the network had met no traffic until then. Else this is 0. */
+    uint64_t delay_ns; /* If the fault only delays traffic, it does so by at most this much. */
     unsigned line;
     bool stops_nodes;
 };

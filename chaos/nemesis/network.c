@@ -69,6 +69,8 @@ int nemesis_measure(struct nemesis *nemesis, struct nemesis_rule *rule, bool las
     int effect = nemesis->cluster->measure(nemesis->context, &rule->rule, &evidence, error);
     nemesis_note_stall(nemesis, requested_ns);
     bool is_stopping = nemesis->setup.stop && *nemesis->setup.stop;
+    if (effect == 0)
+        nemesis->records[rule->record].idle_ns = requested_ns;
     if (effect >= 0 && (last || (effect == CLUSTER_AVOIDED ? is_stopping : effect > 0)))
         nemesis_set_proof(nemesis, rule->record, effect ? NEMESIS_PROVED : NEMESIS_UNPROVED,
                           text_get(&evidence));

@@ -70,6 +70,7 @@ struct nemesis_record {
     bool awaits_load; /* The power loss has reached no data, so only the load can prove it. */
     enum nemesis_proof proof;
     uint64_t proved_ns;
+    uint64_t idle_ns; /* as in struct check_fault */
     char *evidence;   /* owned; NULL while there is none */
     char *output;     /* the log of a violated check, relative to the run's directory; owned */
     int status;       /* the exit status of a violated check, or -1 if it was killed */

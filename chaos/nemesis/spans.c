@@ -54,12 +54,25 @@ static uint64_t find_return(const struct periods *periods, size_t node, uint64_t
     return HISTORY_NEVER;
 }
 
+/* Only a uniform jitter has an upper bound. */
+static uint64_t find_longest_delay_ns(const struct experiment_step *step)
+{
+    const struct ruleset_fault *fault = &step->fault;
+    if (step->action != EXPERIMENT_FAULT || fault->type != RULESET_LATENCY ||
+        (fault->latency.jitter_ns && fault->latency.distribution != RULESET_UNIFORM))
+        return 0;
+    return fault->latency.delay_ns + fault->latency.jitter_ns;
+}
+
 static struct check_fault find_span(const struct nemesis_record *records, size_t count,
                                     size_t index, const struct periods *periods)
 {
     const struct nemesis_record *record = &records[index];
     const struct experiment_step *step = record->step;
-    struct check_fault fault = {.begin_ns = record->done_ns, .line = step->line};
+    struct check_fault fault = {.begin_ns = record->done_ns,
+                                .idle_ns = record->idle_ns,
+                                .delay_ns = find_longest_delay_ns(step),
+                                .line = step->line};
     if (step_replaces_pods(step->action))
         fault.begin_ns = record->played_ns;
     if (!step_lasts(step) || step_changes_network(step->action)) {

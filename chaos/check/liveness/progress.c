@@ -5,6 +5,8 @@
 #include "proxy/base/sorted.h"
 
 enum { OVERLOAD_STALLS = 3, OVERLOAD_PERCENT = 4 };
+/* A delay is negligible if it exceeds neither this time nor this share of the deadline. */
+enum { NEGLIGIBLE_DELAY_MS = 10, NEGLIGIBLE_DELAY_PERCENT = 1 };
 
 static bool has_only_lasting_faults(const struct progress_faults *faults,
                                     const struct check_period *period)
@@ -47,6 +49,40 @@ struct progress_faults progress_find_faults(const struct check_timeline *timelin
     struct progress_faults faults = find_faults(
         timeline, timeline->count ? timeline->periods[timeline->count - 1].initial_faults : 0);
     return faults.exist ? faults : progress_find_all_faults(timeline);
+}
+
+static uint64_t find_effect_ns(const struct check_fault *fault, uint64_t within_ns)
+{
+    if (fault->delay_ns && fault->delay_ns <= NEGLIGIBLE_DELAY_MS * NS_PER_MS &&
+        fault->delay_ns <= within_ns / 100 * NEGLIGIBLE_DELAY_PERCENT)
+        return HISTORY_NEVER;
+    return fault->idle_ns > fault->begin_ns ? fault->idle_ns : fault->begin_ns;
+}
+
+/* Random faults and those from severctl are not in the timeline's list, and count as harmful. */
+uint64_t progress_find_harm_ns(const struct check_timeline *timeline,
+                               const struct check_period *first, uint64_t within_ns)
+{
+    const struct progress_faults faults = progress_find_faults(timeline);
+    const struct check_period *before = first - 1, *end = timeline->periods + timeline->count;
+    uint64_t harm_ns = HISTORY_NEVER;
+    for (const struct check_period *period = first; period < end && period->begin_ns < harm_ns;
+         period++) {
+        bool is_explained = progress_is_quiet(&faults, period);
+        for (size_t i = 0; i < timeline->fault_count; i++) {
+            const struct check_fault *fault = &timeline->faults[i];
+            if (fault->begin_ns < before->begin_ns || fault->begin_ns >= period->end_ns ||
+                fault->end_ns <= period->begin_ns)
+                continue;
+            uint64_t effect_ns = find_effect_ns(fault, within_ns);
+            harm_ns = effect_ns < harm_ns ? effect_ns : harm_ns;
+            is_explained = true;
+        }
+        if (!is_explained ||
+            (period->alive | period->restarting) != (before->alive | before->restarting))
+            return period->begin_ns < harm_ns ? period->begin_ns : harm_ns;
+    }
+    return harm_ns;
 }
 
 bool progress_is_in_majority(const struct check_period *period, size_t node)

@@ -24,6 +24,11 @@ bool progress_has_fault(const struct progress_faults *faults, const struct check
 /* Returns whether all faults have ended, although restarted nodes may not respond yet. */
 bool progress_is_quiet(const struct progress_faults *faults, const struct check_period *period);
 
+/* Returns until when the faults from this period on cannot have held up a recovery that may take
+ * `within_ns`. Such faults have met no traffic yet, or add a negligible delay. */
+uint64_t progress_find_harm_ns(const struct check_timeline *timeline,
+                               const struct check_period *first, uint64_t within_ns);
+
 /* A window is a maximal sequence of periods with the same requirement. */
 struct progress_window {
     const struct check_period *first;

@@ -2,8 +2,8 @@
  *
  * After every heal that leaves no fault active, the cluster must provide each service as it did
  * before the faults (duty.h), without an outage that is longer than DURATION (outage.h). The last
- * heal decides whether the expectation was tested. An earlier one can only fail, and only if the
- * next fault came later than the deadline.
+ * heal decides whether the expectation was tested. An earlier one can only fail, and only if no
+ * later fault can have done harm before the deadline.
  *
  * If the result depends on something that the baseline does not show, it is unknown, and lists the
  * shortfalls that a control run can decide. */
@@ -27,7 +27,6 @@ struct recovery {
     struct check_shortfalls shortfalls;
     struct outage unclear; /* the worst of the outages behind the shortfalls */
     struct quiet_time unclear_time;
-    size_t brief_heals; /* The next fault followed these before their deadline. */
 };
 
 /* What has become of all servers of one or more services. */
@@ -419,6 +418,38 @@ static uint64_t first_service_ns(const struct recovery *recovery)
     return HISTORY_NEVER;
 }
 
+/* Does the same for a heal that the fault in the period `next` follows before the deadline. Unless
+ * that fault is harmless, either of the two may have caused an outage, which is then a warning. */
+static bool check_brief_heal(struct recovery *recovery, struct quiet_time quiet,
+                             const struct check_period *next)
+{
+    struct checker *checker = recovery->checker;
+    const struct check_timeline *timeline = checker->timeline;
+    uint64_t within_ns = checker->expectation->within_ns, deadline_ns = quiet.healed_ns + within_ns;
+    uint64_t harm_ns = progress_find_harm_ns(timeline, next, within_ns) - PROGRESS_MARGIN_NS;
+    uint64_t end_ns = timeline->periods[timeline->count - 1].end_ns;
+    quiet.end_ns = harm_ns < end_ns ? harm_ns : end_ns;
+    if (quiet.end_ns > deadline_ns && check_quiet_time(recovery, &quiet))
+        return true;
+    if (!timeline->fault_count || checker->expectation->has_default_deadline)
+        return false; /* The user has not chosen both the faults and the deadline. */
+    quiet.end_ns = deadline_ns + within_ns < end_ns ? deadline_ns + within_ns : end_ns;
+    struct recovery copy = *recovery; /* Shortfalls under a fault must not be kept. */
+    struct outage outage = examine_services(&copy, &quiet, find_live_nodes(timeline, &quiet)).worst;
+    if (outage.kind < OUTAGE_LATE)
+        return false;
+    struct text text = {0};
+    outage_describe(checker, &quiet, &outage, &text);
+    *checker->result = (struct check_result){.is_warning = true};
+    check_result_set(checker->result, CAUSE_NONE,
+                     "%s, but the next fault began at %.2f s and may be the cause; leave more than "
+                     "%.3g s between them to test that recovery",
+                     text_get(&text), checker_time(checker, next->begin_ns),
+                     checker_seconds(within_ns));
+    text_free(&text);
+    return true;
+}
+
 /* Sets *worst to the worst result of those with an outage, and stops at the first failure. Returns
  * how often the cluster had recovered in time until then. */
 static size_t check_earlier_heals(struct recovery *recovery, struct check_result *worst)
@@ -436,16 +467,14 @@ static size_t check_earlier_heals(struct recovery *recovery, struct check_result
             healed_ns = period->begin_ns;
         if (is_quiet || !was_quiet || healed_ns <= served_ns)
             continue;
-        if (period->begin_ns <= healed_ns + checker->expectation->within_ns + PROGRESS_MARGIN_NS) {
-            recovery->brief_heals++;
-            continue;
-        }
         struct quiet_time quiet = {healed_ns, period->begin_ns - PROGRESS_MARGIN_NS,
                                    .last = before};
         snprintf(quiet.name, sizeof(quiet.name), "the heal at %.2f s",
                  checker_time(checker, healed_ns));
-        if (!check_quiet_time(recovery, &quiet))
-            recoveries += checker->result->verdict == CHECK_PASS;
+        bool is_brief = quiet.end_ns <= healed_ns + checker->expectation->within_ns;
+        if (is_brief ? !check_brief_heal(recovery, quiet, period)
+                     : !check_quiet_time(recovery, &quiet))
+            recoveries += !is_brief && checker->result->verdict == CHECK_PASS;
         else if (checker->result->cause >= worst->cause)
             *worst = *checker->result;
     }
@@ -540,11 +569,6 @@ void checker_recovers(struct checker *checker)
     else if (result->verdict == CHECK_PASS && recoveries > 0)
         check_result_append(result, "; they also recovered after %zu earlier heal%s",
                             CHECK_PLURAL(recoveries));
-    if (result->verdict == CHECK_PASS && recovery->brief_heals)
-        check_result_append(result,
-                            "; after %zu earlier heal%s, the next fault came before the deadline, "
-                            "so that recovery was not checked",
-                            CHECK_PLURAL(recovery->brief_heals));
     if (result->verdict == CHECK_PASS && recovery->shortfalls.count)
         describe_shortfalls(recovery);
     if (result->verdict == CHECK_PASS && checker->expectation->has_default_deadline &&

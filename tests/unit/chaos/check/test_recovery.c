@@ -291,6 +291,52 @@ static void a_delay_that_lasts_the_whole_run_belongs_to_the_baseline(void **stat
     history_free(&run.history);
 }
 
+/* The deadline is at HEAL + 3000. A second fault lasts from HEAL + 1000 to HEAL + 6000. */
+static void only_a_harmful_fault_restarts_the_deadline(void **state)
+{
+    static const struct {
+        uint64_t outage_ms, idle_ms, delay_ms;
+        unsigned failing; /* of four requests */
+        bool kills;
+        enum check_verdict verdict;
+        const char *summary;
+    } cases[] = {
+        {5000, 0, 5, 4, false, CHECK_FAIL, "again 5.05 s after the heal at 8.00 s"},
+        {7000, 0, 5, 4, false, CHECK_FAIL, "after the heal at 8.00 s"},
+        {5500, 0, 5, 3, false, CHECK_FAIL, "n2 answered only"},
+        {5000, 4000, 0, 4, false, CHECK_FAIL, "after the heal at 8.00 s"},
+        {2500, 0, 5, 4, false, CHECK_PASS, "all 3"},
+        {2500, 0, 0, 4, false, CHECK_PASS, "all 3"},
+        {5000, 2000, 0, 4, false, CHECK_PASS, "the next fault began at 9.00 s"},
+        {5000, 0, 11, 4, false, CHECK_PASS, "the next fault began at 9.00 s"},
+        {5000, 0, 5, 4, true, CHECK_PASS, "the next fault began at 9.00 s"},
+    };
+    (void)state;
+    for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+        struct service_run run;
+        service_begin(&run, 4000, END_MS);
+        const struct check_fault fault = {.begin_ns = (HEAL + 1000) * NS_PER_MS,
+                                          .end_ns = (HEAL + 6000) * NS_PER_MS,
+                                          .idle_ns = (HEAL + cases[i].idle_ms) * NS_PER_MS,
+                                          .delay_ns = cases[i].delay_ms * NS_PER_MS};
+        struct check_period periods[] = {run.periods[0], run.periods[1], run.periods[2],
+                                         run.periods[2], run.periods[2]};
+        periods[2].end_ns = periods[3].begin_ns = fault.begin_ns;
+        periods[3].end_ns = periods[4].begin_ns = fault.end_ns;
+        periods[3].faulty = periods[3].degraded = true;
+        periods[3].alive = cases[i].kills ? N1 | N2 : ALL_NODES;
+        run.timeline.periods = periods;
+        run.timeline.count = sizeof(periods) / sizeof(periods[0]);
+        run.timeline.faults = &fault;
+        run.timeline.fault_count = 1;
+        service_fail(&run, N2, BOTH, HEAL, HEAL + cases[i].outage_ms, cases[i].failing, 4);
+        expect(&run, &recovers, cases[i].verdict, cases[i].summary);
+        assert_int_equal(run.result.is_warning,
+                         cases[i].verdict == CHECK_PASS && cases[i].outage_ms > 3000);
+        history_free(&run.history);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -304,6 +350,7 @@ int main(void)
         cmocka_unit_test(slowness_without_a_baseline_asks_for_a_control_run),
         cmocka_unit_test(two_lasting_leaders_have_not_recovered),
         cmocka_unit_test(a_delay_that_lasts_the_whole_run_belongs_to_the_baseline),
+        cmocka_unit_test(only_a_harmful_fault_restarts_the_deadline),
     };
     return cmocka_run_group_tests_name("recovery", tests, NULL, NULL);
 }
