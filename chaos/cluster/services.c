@@ -11,6 +11,7 @@
 
 #define LEAST_PATIENCE_NS (10 * NS_PER_S)
 #define NEXT_PORT_NS (5 * NS_PER_S) /* A server opens its ports in quick succession. */
+#define NOTABLE_HOLD_NS NS_PER_S    /* Docker itself takes about this long to start a container. */
 enum { PAUSE_MS = 20 };
 
 static const struct experiment_settings *settings_of(const struct real_cluster *cluster, size_t i)
@@ -146,6 +147,17 @@ bool services_have_ports_settled(struct real_cluster *cluster, size_t node)
                          (service->open_ports ? NEXT_PORT_NS : patience_ns(cluster));
 }
 
+static void note_hold(struct real_cluster *cluster, size_t node, size_t dependency)
+{
+    struct service_state *service = &cluster->nodes[node].service;
+    uint64_t opened_ns = cluster->nodes[dependency].service.ports_changed_ns;
+    service->due_ns = service->due_ns ?: monotonic_now_ns();
+    if (opened_ns > service->due_ns + service->held_ns) {
+        service->held_ns = opened_ns - service->due_ns;
+        service->held_by = dependency;
+    }
+}
+
 bool services_may_start(struct real_cluster *cluster, size_t node)
 {
     const struct experiment *experiment = cluster->experiment;
@@ -153,10 +165,14 @@ bool services_may_start(struct real_cluster *cluster, size_t node)
     bool may_start = true;
     if (!experiment->stack.text || !format_has(experiment, FORMAT_AWAITS_SERVICES))
         return true;
-    for (size_t i = 0; i < cluster->node_count; i++)
-        if (node_set_has(after[AFTER_STARTED] | after[AFTER_HEALTHY], i) &&
-            !cluster->nodes[i].was_skipped)
-            may_start &= services_have_ports_settled(cluster, i);
+    for (size_t i = 0; i < cluster->node_count; i++) {
+        if (!node_set_has(after[AFTER_STARTED] | after[AFTER_HEALTHY], i) ||
+            cluster->nodes[i].was_skipped)
+            continue;
+        may_start &= services_have_ports_settled(cluster, i);
+        if (!node_set_has(after[AFTER_HEALTHY], i))
+            note_hold(cluster, node, i);
+    }
     return may_start;
 }
 
@@ -191,12 +207,30 @@ uint64_t services_find_late_finish(const struct real_cluster *cluster, size_t no
     return service->has_outlasted_startup ? service->finished_ns : 0;
 }
 
+/* A restart policy would make up for a start that comes too early. The text has no times, so that
+ * the warnings of several seeds are equal. */
+static void warn_of_holds(const struct real_cluster *cluster, struct text *warnings)
+{
+    for (size_t i = 0; i < cluster->node_count + cluster->job_count; i++) {
+        const struct service_state *service = &cluster->nodes[i].service;
+        if (service->held_ns > NOTABLE_HOLD_NS &&
+            !experiment_restart_of(&cluster->experiment->cluster, i)->delay_ns)
+            text_append(
+                warnings,
+                "%s was started only after %s had opened its ports, which Compose does not "
+                "wait for: unless it retries its first connection, give it a restart policy "
+                "or 'condition: service_healthy'\n",
+                cluster_node_name(cluster, i), cluster_node_name(cluster, service->held_by));
+    }
+}
+
 void services_warn(const struct real_cluster *cluster, uint64_t start_ns, struct text *warnings)
 {
     const struct experiment_words *without = &cluster->experiment->stack.without;
     for (size_t i = 0; i < without->count; i++)
         text_append(warnings, "%s%s%s", i ? ", " : "the stack ran without ", without->items[i],
                     i + 1 < without->count ? "" : ", which the key 'without' leaves out\n");
+    warn_of_holds(cluster, warnings);
     for (size_t i = 0; i < cluster->node_count; i++) {
         uint64_t finished_ns = cluster->nodes[i].service.finished_ns;
         if (finished_ns)

@@ -21,6 +21,9 @@ struct service_state { /* All of this is zero for a node that is not from a Comp
     /* These two have one bit for each entry of the cluster's `ports`. */
     uint64_t published, open_ports;
     uint64_t ports_changed_ns; /* when `open_ports` last grew, or was first read */
+    uint64_t due_ns;           /* Compose would have started the service then. */
+    uint64_t held_ns;          /* A plain dependency, `held_by`, opened a port this much later. */
+    size_t held_by;
 };
 
 /* Call this once the nodes have their health checks. */
@@ -46,8 +49,8 @@ bool services_may_restart(struct real_cluster *cluster, size_t node);
 
 /* Returns when a service that outlasted the startup has last finished, or 0. */
 uint64_t services_find_late_finish(const struct real_cluster *cluster, size_t node);
-/* Names the services that were left out, and those that have finished. The load began at
- * `start_ns`, which is 0 if there was none. */
+/* Names the services that were left out, were started later than under Compose, or have finished.
+ * The load began at `start_ns`, which is 0 if there was none. */
 void services_warn(const struct real_cluster *cluster, uint64_t start_ns, struct text *warnings);
 /* Names the nodes of a stack to which nothing has sent a request. */
 void services_warn_of_unchecked(const struct real_cluster *cluster, struct text *warnings);

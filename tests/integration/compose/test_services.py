@@ -172,6 +172,16 @@ def test_a_dependent_waits_for_the_declared_port_and_restarts_after_its_dependen
     assert log("app") == "start\nstart\n"
 
 
+def test_a_wait_that_compose_would_not_make_is_a_warning():
+    write_stack({"db": database("mkdir /once && sleep 4; "),
+                 "app": service(IDLE, after={"db": "started"}),
+                 "patient": service(IDLE, after={"db": "healthy"}),
+                 "retrying": service(IDLE, after={"db": "started"}, restart="always")})
+    output = " ".join(run(PASS).split())
+    assert "app was started only after db had opened its ports" in output
+    assert output.count("was started only after") == 1
+
+
 def test_a_start_that_a_fault_disturbs_is_repeated_but_a_broken_one_is_a_crash():
     timeline = [{"at": "600ms", "cut": "app <-> db", "for": "2s"},
                 {"at": "700ms", "kill": "app", "for": "100ms"}]
