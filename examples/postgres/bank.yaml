@@ -27,7 +27,7 @@ cluster:
             -c, "config_file={dir}/postgresql.conf", -c, synchronous_standby_names=, -c, fsync=off,
             -c, deadlock_timeout=10ms]   # by default, a deadlock blocks clients for a second
   ports: {client: 5432}
-  ready: {within: 60s}
+  ready: {within: 3m}
 workload: {kind: bank, clients: 8, keys: 5, rate: 1000}
 expect:
   - balances add up

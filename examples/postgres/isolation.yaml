@@ -22,7 +22,7 @@ cluster:
   command: [postgres, -D, "{dir}/main",
             -c, "config_file={dir}/postgresql.conf", -c, synchronous_standby_names=, -c, fsync=off]
   ports: {client: 5432}
-  ready: {within: 60s}
+  ready: {within: 3m}
 workload: {kind: list-append, clients: 8, keys: 3, rate: 1000}
 expect:
   - transactions fit serializable

@@ -17,7 +17,7 @@ cluster:
   user: postgres                  # PostgreSQL does not run as root
   files: [postgresql.conf, pg_hba.conf]
   command: [postgres, -D, "{dir}/main", -c, "config_file={dir}/postgresql.conf"]
-  init: [pg_basebackup, --pgdata, "{dir}/main", --write-recovery-conf,
+  init: [pg_basebackup, --pgdata, "{dir}/main", --write-recovery-conf, --no-sync,
          --wal-method, stream, --checkpoint, fast,
          --dbname, "host={address.n1} port=5432 user=postgres application_name={name}"]
   overrides:
@@ -25,7 +25,7 @@ cluster:
   first: n1
   ports: {client: 5432}
   leader: "role:primary"
-  ready: {within: 60s}
+  ready: {within: 3m}
 workload:
   kind: set
   clients: 12                     # four for each node; standbys refuse writes
