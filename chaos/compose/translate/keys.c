@@ -49,9 +49,11 @@ static const struct rule {
     {SERVICE ".sysctls", IGNORED, .keys = "net.core.somaxconn net.ipv4.tcp_max_syn_backlog"},
     {SERVICE ".sysctls", REFUSED, "*", .reason = "Sever does not set kernel parameters"},
     {SERVICE, REFUSED,
-     "cap_add credential_spec device_cgroup_rules devices gpus privileged runtime use_api_socket "
+     "cap_add credential_spec device_cgroup_rules devices gpus privileged use_api_socket "
      "userns_mode",
      .reason = PRIVILEGES},
+    {SERVICE, REFUSED, "runtime",
+     .reason = "Sever starts services itself, without a container runtime"},
     {SERVICE, REFUSED, "cgroup ipc network_mode pid uts", .reason = SHARING},
     {SERVICE, REFUSED, "dns dns_search external_links models provider", .reason = OUTSIDE},
     {SERVICE, REFUSED, "post_start pre_stop", .reason = "Sever does not run lifecycle hooks"},

@@ -41,7 +41,8 @@ static void describe(const struct translation *all, const json_t *refusal, const
     for (size_t i = 0; i < count; i++)
         text_append(out, "%s%s", i ? ", " : "", json_text(json_array_get(services, i)));
     text_append(out, "]' in the experiment's 'compose'%s",
-                json_object_size(side) ? ", as 'sever init' does" : "");
+                json_object_size(side) ? ", as 'sever init' does"
+                                       : ", or with 'profiles: [unused]' in the Compose file");
 }
 
 int compose_report_refusals(struct translation *all, struct text *lines, struct error *error)
