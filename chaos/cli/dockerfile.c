@@ -7,13 +7,14 @@
 #include "proxy/base/array.h"
 
 #define BLANKS " \t\r"
+#define NAME_CHARACTERS "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789_"
 
 struct stage {
     const char *name, *base, *entrypoint, *command;
 };
 
 /* Returns NULL at the end of the line. */
-static const char *take_word(char **rest)
+static char *take_word(char **rest)
 {
     if (*rest)
         *rest += strspn(*rest, BLANKS);
@@ -43,9 +44,39 @@ static void join_continued_lines(char *text)
     }
 }
 
-struct dockerfile_stage dockerfile_find_stage(const char *text, const char *target)
+/* Returns the value of the last NAME=VALUE with this name, or NULL. */
+static const char *find_value(const struct experiment_words *list, const char *name, size_t length)
+{
+    for (size_t i = list->count; i-- > 0;)
+        if (strncmp(list->items[i], name, length) == 0 && list->items[i][length] == '=')
+            return list->items[i] + length + 1;
+    return NULL;
+}
+
+/* Replaces $NAME and ${NAME}, and removes quotes. Other forms stay as they are. */
+static char *substitute(const char *word, const struct experiment_words *arguments,
+                        const struct experiment_words *defaults)
+{
+    struct text out = {0};
+    text_append(&out, "%s", "");
+    for (const char *at = word; *at;) {
+        bool has_braces = *at == '$' && at[1] == '{';
+        const char *name = at + 1 + has_braces, *value = NULL;
+        size_t length = *at == '$' ? strspn(name, NAME_CHARACTERS) : 0;
+        if (length && (!has_braces || name[length] == '}'))
+            value = find_value(arguments, name, length) ?: find_value(defaults, name, length);
+        for (const char *part = value ?: (char[]){*at, '\0'}; *part; part++)
+            text_append_bytes(&out, part, *part != '"' && *part != '\'');
+        at = value ? name + length + has_braces : at + 1;
+    }
+    return out.data;
+}
+
+struct dockerfile_stage dockerfile_find_stage(const char *text, const char *target,
+                                              const struct experiment_words *arguments)
 {
     char *copy = memory_copy_text(text), *lines = copy;
+    struct experiment_words defaults = {0}; /* These point into the copy. */
     struct stage *stages = NULL;
     size_t count = 0;
     join_continued_lines(copy);
@@ -56,6 +87,9 @@ struct dockerfile_stage dockerfile_find_stage(const char *text, const char *targ
                 break;
             struct stage stage = read_from(&rest, stages, count);
             ARRAY_APPEND(stages, count, stage);
+        } else if (!count && strcasecmp(word, "ARG") == 0) {
+            for (char *argument; (argument = take_word(&rest));)
+                ARRAY_APPEND(defaults.items, defaults.count, argument);
         } else if (count && strcasecmp(word, "CMD") == 0) {
             stages[count - 1].command = rest;
         } else if (count && strcasecmp(word, "ENTRYPOINT") == 0) {
@@ -67,7 +101,9 @@ struct dockerfile_stage dockerfile_find_stage(const char *text, const char *targ
     if (last.entrypoint || last.command)
         text_append(&command, "%s%s%s", last.entrypoint ?: "", last.entrypoint ? "\n" : "",
                     last.command ?: "");
-    struct dockerfile_stage found = {last.base ? memory_copy_text(last.base) : NULL, command.data};
+    struct dockerfile_stage found = {last.base ? substitute(last.base, arguments, &defaults) : NULL,
+                                     command.data};
+    free(defaults.items);
     free(stages);
     free(copy);
     return found;

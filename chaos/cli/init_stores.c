@@ -59,6 +59,34 @@ static const char *default_port_of(const struct document_node *system)
     return port->count ? port->items[port->count - 1]->text : port->text;
 }
 
+static bool has_default_port(struct node_settings node, const struct document_node *system)
+{
+    for (size_t i = 0; i < node.cluster->port_count; i++)
+        if (experiment_node_has_port(node.cluster, node.node, i) &&
+            node.cluster->ports[i].port == strtoul(default_port_of(system), NULL, 10))
+            return true;
+    return false;
+}
+
+/* An image of the user's own has a name that says nothing. An application has the password too, but
+ * not the port. A connection pool has both, but no volume. */
+static bool looks_like_server(struct node_settings node, const struct document_node *system)
+{
+    const struct experiment_image *image = experiment_image_of(node.cluster, node.node);
+    const struct document_node *logins = document_get(system, "login");
+    bool has_volume = false, has_password = false;
+    for (size_t i = 0; i < image->volume_count; i++)
+        has_volume |= image->volumes[i].name != NULL;
+    for (size_t i = 0; logins && i < logins->count; i++) {
+        const struct document_node *password = document_get(logins->items[i], "password");
+        char *value =
+            password && password->text[0] == '$' ? node_settings_find(&node, password->text) : NULL;
+        has_password |= value != NULL;
+        free(value);
+    }
+    return has_volume && has_password && has_default_port(node, system);
+}
+
 /* The image of a store also runs its clients, backups and scripts. A script of the user's most
  * likely starts the server if the service has the server's port. */
 static bool runs_server(struct node_settings node, const struct document_node *system, char *built)
@@ -77,10 +105,7 @@ static bool runs_server(struct node_settings node, const struct document_node *s
                                      programs->items[i]->text) ||
                 node_settings_starts(&launch->image->entrypoint, programs->items[i]->text);
     free(script);
-    for (size_t i = 0; i < cluster->port_count; i++)
-        runs |= experiment_node_has_port(cluster, node.node, i) &&
-                cluster->ports[i].port == strtoul(default_port_of(system), NULL, 10);
-    return runs;
+    return runs || has_default_port(node, system);
 }
 
 static struct dockerfile_stage read_dockerfile(const char *directory,
@@ -92,7 +117,8 @@ static struct dockerfile_stage read_dockerfile(const char *directory,
         text_append(&path, "%s/%s/", build->context[0] == '/' ? "" : directory, build->context);
     text_append(&path, "%s", file);
     text_file_read(text_get(&path), EXPERIMENT_TEXT_MAX, &text, &(struct error){0});
-    struct dockerfile_stage stage = dockerfile_find_stage(text_get(&text), build->target);
+    struct dockerfile_stage stage =
+        dockerfile_find_stage(text_get(&text), build->target, &build->arguments);
     text_free(&text);
     text_free(&path);
     return stage;
@@ -125,6 +151,12 @@ static const struct system_bundle *recognize(struct init_stores *stores, size_t 
             text_append(&note, "Sever has no client for a server with %s.\n", setting);
         else
             text_append(&note, "its command does not seem to start the server.\n");
+    }
+    for (size_t i = 0; image && !found && !note.length && i < system_bundle_count; i++) {
+        *map = system_file_open(&system_bundles[i], document);
+        if (looks_like_server(settings_of(stores, node), *map) &&
+            !find_enabled(settings_of(stores, node), list_of(*map, "unless")))
+            found = &system_bundles[i];
     }
     text_append(&stores->notes, "%s", text_get(&note));
     text_free(&note);

@@ -22,9 +22,9 @@ EMBED(valkey);
 /* If several files fit a service, `sever init` takes the first. */
 const struct system_bundle system_bundles[] = {
     {"clickhouse", system_text_clickhouse}, {"etcd", system_text_etcd},
-    {"mariadb", system_text_mariadb},       {"galera", system_text_galera},
-    {"minio", system_text_minio},           {"mongodb", system_text_mongodb},
-    {"mysql", system_text_mysql},           {"postgres", system_text_postgres},
+    {"mysql", system_text_mysql},           {"mariadb", system_text_mariadb},
+    {"galera", system_text_galera},         {"minio", system_text_minio},
+    {"mongodb", system_text_mongodb},       {"postgres", system_text_postgres},
     {"rabbitmq", system_text_rabbitmq},     {"redis", system_text_redis},
     {"valkey", system_text_valkey},
 };

@@ -8,7 +8,7 @@ advice: >-
   The server keeps every acknowledged write through a power loss only with 'appendonly yes' and
   'appendfsync always', and a replica that takes over may lack the latest writes.
 detect:
-  images: [redis, redis-stack, redis-stack-server, redismod]
+  images: [redis, redis-cluster, redis-stack, redis-stack-server, redismod]
   programs: [redis-server]
   unless: [--sentinel, --cluster-enabled, $REDIS_NODES]
   joins: [--replicaof, --slaveof, $REDIS_MASTER_HOST]

@@ -10,7 +10,9 @@ static void the_base_is_that_of_the_stage_that_is_built(void **state)
     (void)state;
     static const char *const cases[][3] = {
         {"# FROM redis\r\nARG V=16\r\nfrom --platform=x postgres:$V\r\nCOPY a b\r\n", NULL,
-         "postgres:$V"},
+         "postgres:16"},
+        {"ARG BASE=debian TAG=\"7\"\nFROM ${BASE}:$TAG\nARG TAG=8\n", NULL, "redis:7"},
+        {"FROM ${OTHER:-x}$BASEMENT$", NULL, "${OTHER:-x}$BASEMENT$"},
         {"FROM postgres AS tools\nFROM debian\n", NULL, "debian"},
         {"FROM postgres AS db\nFROM debian AS app\nCMD x\n", "db", "postgres"},
         {"FROM postgres AS db\nFROM debian\nFROM DB\n", NULL, "postgres"},
@@ -21,7 +23,9 @@ static void the_base_is_that_of_the_stage_that_is_built(void **state)
         {"", "db", "none"},
     };
     for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
-        struct dockerfile_stage stage = dockerfile_find_stage(cases[i][0], cases[i][1]);
+        struct dockerfile_stage stage = dockerfile_find_stage(
+            cases[i][0], cases[i][1],
+            &(struct experiment_words){(char *[]){(char[]){"BASE=redis"}}, 1});
         struct text found = {0};
         text_append(&found, "%s%s%s", stage.base ?: "none", stage.command ? " " : "",
                     stage.command ?: "");
