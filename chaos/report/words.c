@@ -70,6 +70,7 @@ static void append_side(const char (*nodes)[RULESET_NAME_MAX], size_t count, con
 {
     static const char *const names[] = {"all nodes", "majority", "minority"};
     struct workload_counts sum = {0};
+    uint64_t most_failures = 0; /* The reason is that of the node with the most failures. */
     text_append(out, "%s%s", out->length ? "; " : "", names[which]);
     if (which != CHECK_SIDE_NONE)
         append_members(nodes, count, side, which, out);
@@ -83,8 +84,10 @@ static void append_side(const char (*nodes)[RULESET_NAME_MAX], size_t count, con
         sum.unsent += now[i].unsent - before[i].unsent;
         sum.refused += refused;
         sum.unknown += unknown;
-        if (refused || unknown)
+        if ((refused || unknown) && refused + unknown >= most_failures) {
+            most_failures = refused + unknown;
             memcpy(sum.reason, now[i].reason, sizeof(sum.reason));
+        }
     }
     text_append(out, ": %llu ok", (unsigned long long)sum.ok);
     if (sum.refused)

@@ -1,6 +1,7 @@
 /* The coverage conditions about the run as a whole. */
 #include "chaos/check/coverage/conditions.h"
 
+#include <stdio.h>
 #include <string.h>
 
 #include "chaos/check/liveness/share.h"
@@ -213,13 +214,18 @@ bool coverage_fault_was_exercised(struct coverage *coverage)
     for (at = 0; next_fault(checker->timeline, outage, &at, &fault);) {
         struct answers answers = count_answers(coverage, &fault);
         gap = find_gap(&answers, &fault, outage);
-        if (!gap)
-            return each_fault_was_met(coverage, false) &&
-                   coverage_met(
-                       coverage,
-                       "%zu operation%s answered before the fault, %zu during it and %zu after",
-                       answers.before, answers.before == 1 ? " was" : "s were", answers.during,
-                       answers.after);
+        if (gap)
+            continue;
+        char which[40] = "";
+        if (next_fault(checker->timeline, false, &(size_t){at}, &(struct fault){0}) ||
+            fault.begin_ns > checker->begin_ns)
+            snprintf(which, sizeof(which), " at %.2f s", checker_time(checker, fault.begin_ns));
+        return each_fault_was_met(coverage, false) &&
+               coverage_met(
+                   coverage,
+                   "%zu operation%s answered before the fault%s, %zu during it and %zu after",
+                   answers.before, answers.before == 1 ? " was" : "s were", which, answers.during,
+                   answers.after);
     }
     return coverage_missing(coverage, CAUSE_DRAWN_FAULTS, "%s", gap ? gap : "the run had no fault");
 }
