@@ -1,5 +1,6 @@
 /* Applies the audit's findings, and any garbage in the history, to the results of expectations. */
 #include "chaos/check/checker.h"
+#include "chaos/check/liveness/flapping.h"
 #include "chaos/check/violation.h"
 #include "chaos/experiment/expect/type.h"
 
@@ -16,6 +17,7 @@ void checker_serves_again(struct checker *checker)
         else
             checker_conclude(checker, CAUSE_NONE, "the cluster %s after the last fault",
                              checker->history->count ? "served requests" : "responded");
+        flapping_find(checker);
         break;
     case CHECK_SERVICE_LOST:
         checker_conclude(checker, CAUSE_VIOLATION, "%s%s", audit->outage,

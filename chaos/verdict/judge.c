@@ -367,9 +367,8 @@ static void evaluate(const struct judge *judge, size_t index, struct check_timel
     judge_qualify(judge, expectation, result);
     doubt_port_check(judge, expectation, result);
     if (result->is_warning && result->verdict == CHECK_PASS)
-        text_append(&judge->findings->warnings, "%s'%s' was missed: %s\n",
-                    expectation->has_default_deadline ? "the default " : "", expectation->text,
-                    result->summary);
+        text_append(&judge->findings->warnings, "the default '%s' was missed: %s\n",
+                    expectation->text, result->summary);
     log_search_free(&search);
 }
 

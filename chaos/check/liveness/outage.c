@@ -147,13 +147,7 @@ static void find_total_outage(const struct inquiry *inquiry, struct outage *outa
 
 /* ---- partial outages ------------------------------------------------------------------------- */
 
-struct streak {
-    size_t count;
-    uint64_t from_ns;
-};
-
-/* Adds a request, and returns whether the successes up to it show that the server is healthy. */
-static bool extend_streak(struct streak *streak, const struct account_request *request)
+bool outage_extend_streak(struct streak *streak, const struct account_request *request)
 {
     streak->count = request->is_answered ? streak->count + 1 : 0;
     if (streak->count == 1)
@@ -182,7 +176,7 @@ static bool sum_overdue_failures(const struct inquiry *inquiry, struct rate *sum
         sums[i + 1] = sums[i];
         if (!request->operation || !shows_rate(inquiry, request))
             continue;
-        outage->ends_well = extend_streak(&streak, request);
+        outage->ends_well = outage_extend_streak(&streak, request);
         outage->ends_failing = !request->is_answered;
         was_healthy |= outage->ends_well;
         if (outage->ends_well)
@@ -269,7 +263,7 @@ static void find_slowness(const struct inquiry *inquiry, struct outage *outage,
     struct streak streak = {0};
     uint64_t trouble_ns = inquiry->quiet->healed_ns, end_ns = inquiry->quiet->end_ns;
     for (size_t i = 0; i < server->count; i++)
-        if (extend_streak(&streak, server->requests[i]))
+        if (outage_extend_streak(&streak, server->requests[i]))
             trouble_ns = server->requests[i]->due_ns;
     uint64_t from_ns = trouble_ns + inquiry->within_ns;
     const struct rate usual = {server->baseline.answered,

@@ -65,6 +65,13 @@ struct outage {
     bool ends_failing; /* Its last request has failed. */
 };
 
+struct streak {
+    size_t count;
+    uint64_t from_ns;
+};
+/* Adds a request, and returns whether the successes up to it show that the server is healthy. */
+bool outage_extend_streak(struct streak *streak, const struct account_request *request);
+
 /* Returns the worst outage. *unclear gets one that needs a baseline, or has OUTAGE_NONE. */
 struct outage outage_find(const struct checker *checker, const struct quiet_time *quiet,
                           const struct server *server, struct outage *unclear);

@@ -13,6 +13,7 @@
 
 #include "chaos/check/data/collections.h"
 #include "chaos/check/liveness/duty.h"
+#include "chaos/check/liveness/flapping.h"
 #include "chaos/check/liveness/outage.h"
 #include "chaos/check/liveness/progress.h"
 #include "chaos/check/violation.h"
@@ -418,8 +419,24 @@ static uint64_t first_service_ns(const struct recovery *recovery)
     return HISTORY_NEVER;
 }
 
-/* Does the same for a heal that the fault in the period `next` follows before the deadline. Unless
- * that fault is harmless, either of the two may have caused an outage, which is then a warning. */
+/* Returns the nodes that are stopped or cut off at some time from `period` until `end_ns`. */
+static node_set find_victims(const struct check_timeline *timeline,
+                             const struct check_period *period, uint64_t end_ns)
+{
+    node_set victims = 0;
+    for (; period < timeline->periods + timeline->count && period->begin_ns < end_ns; period++)
+        for (size_t node = 0; node < timeline->node_count; node++)
+            if (period->membership[node] != CHECK_NO_MEMBER &&
+                (period->side[node] == CHECK_SIDE_MINORITY ||
+                 !node_set_has((period->alive | period->restarting) & ~period->incomplete, node)))
+                victims |= node_set_of(node);
+    return victims;
+}
+
+/* Does the same for a heal that the fault in the period `next` follows before the deadline.
+ *
+ * A harmless fault changes nothing. One that hits the failing node, or the same node as before,
+ * continues the outage. After any other, nobody knows which fault has caused a missed deadline. */
 static bool check_brief_heal(struct recovery *recovery, struct quiet_time quiet,
                              const struct check_period *next)
 {
@@ -434,16 +451,24 @@ static bool check_brief_heal(struct recovery *recovery, struct quiet_time quiet,
     if (!timeline->fault_count || checker->expectation->has_default_deadline)
         return false; /* The user has not chosen both the faults and the deadline. */
     quiet.end_ns = deadline_ns + within_ns < end_ns ? deadline_ns + within_ns : end_ns;
+    node_set victims = find_victims(timeline, next, deadline_ns + PROGRESS_MARGIN_NS);
+    const struct progress_faults faults = progress_find_faults(timeline);
+    const struct check_period *fault = quiet.last;
+    while (progress_is_quiet(&faults, fault))
+        fault--;
+    if (victims & find_victims(timeline, fault, fault->end_ns))
+        return false;
     struct recovery copy = *recovery; /* Shortfalls under a fault must not be kept. */
-    struct outage outage = examine_services(&copy, &quiet, find_live_nodes(timeline, &quiet)).worst;
+    node_set live = find_live_nodes(timeline, &quiet);
+    struct outage outage = examine_services(&copy, &quiet, live & ~victims).worst;
     if (outage.kind < OUTAGE_LATE)
         return false;
     struct text text = {0};
     outage_describe(checker, &quiet, &outage, &text);
-    *checker->result = (struct check_result){.is_warning = true};
-    check_result_set(checker->result, CAUSE_NONE,
+    *checker->result = (struct check_result){0};
+    checker_untested(checker, CAUSE_EXPERIMENT,
                      "%s, but the next fault began at %.2f s and may be the cause; leave more than "
-                     "%.3g s between them to test that recovery",
+                     "%.3g s between the faults, or let them overlap",
                      text_get(&text), checker_time(checker, next->begin_ns),
                      checker_seconds(within_ns));
     text_free(&text);
@@ -574,6 +599,7 @@ void checker_recovers(struct checker *checker)
     if (result->verdict == CHECK_PASS && checker->expectation->has_default_deadline &&
         checker->timeline->audit)
         check_shortfalls_merge(&result->shortfalls, &checker->timeline->audit->shortfalls);
+    flapping_find(checker);
     account_free(&recovery->account);
     free(recovery);
 }

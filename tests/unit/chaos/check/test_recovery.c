@@ -297,19 +297,21 @@ static void only_a_harmful_fault_restarts_the_deadline(void **state)
     static const struct {
         uint64_t outage_ms, idle_ms, delay_ms;
         unsigned failing; /* of four requests */
-        bool kills;
+        node_set killed;
         enum check_verdict verdict;
         const char *summary;
     } cases[] = {
-        {5000, 0, 5, 4, false, CHECK_FAIL, "again 5.05 s after the heal at 8.00 s"},
-        {7000, 0, 5, 4, false, CHECK_FAIL, "after the heal at 8.00 s"},
-        {5500, 0, 5, 3, false, CHECK_FAIL, "n2 answered only"},
-        {5000, 4000, 0, 4, false, CHECK_FAIL, "after the heal at 8.00 s"},
-        {2500, 0, 5, 4, false, CHECK_PASS, "all 3"},
-        {2500, 0, 0, 4, false, CHECK_PASS, "all 3"},
-        {5000, 2000, 0, 4, false, CHECK_PASS, "the next fault began at 9.00 s"},
-        {5000, 0, 11, 4, false, CHECK_PASS, "the next fault began at 9.00 s"},
-        {5000, 0, 5, 4, true, CHECK_PASS, "the next fault began at 9.00 s"},
+        {5000, 0, 5, 4, 0, CHECK_FAIL, "again 5.05 s after the heal at 8.00 s"},
+        {7000, 0, 5, 4, 0, CHECK_FAIL, "after the heal at 8.00 s"},
+        {5500, 0, 5, 3, 0, CHECK_FAIL, "n2 answered only"},
+        {5000, 4000, 0, 4, 0, CHECK_FAIL, "after the heal at 8.00 s"},
+        {2500, 0, 5, 4, 0, CHECK_PASS, "all 3"},
+        {2500, 0, 0, 4, 0, CHECK_PASS, "all 3"},
+        {5000, 2000, 0, 4, 0, CHECK_UNKNOWN, "the next fault began at 9.00 s"},
+        {5000, 0, 11, 4, 0, CHECK_UNKNOWN, "the next fault began at 9.00 s"},
+        {5000, 0, 5, 4, N3, CHECK_UNKNOWN, "the next fault began at 9.00 s"},
+        {5000, 0, 5, 4, N2, CHECK_PASS, "all 3"},
+        {5000, 0, 5, 4, N1, CHECK_PASS, "all 3"},
     };
     (void)state;
     for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
@@ -324,15 +326,40 @@ static void only_a_harmful_fault_restarts_the_deadline(void **state)
         periods[2].end_ns = periods[3].begin_ns = fault.begin_ns;
         periods[3].end_ns = periods[4].begin_ns = fault.end_ns;
         periods[3].faulty = periods[3].degraded = true;
-        periods[3].alive = cases[i].kills ? N1 | N2 : ALL_NODES;
+        periods[3].alive = ALL_NODES & ~cases[i].killed;
         run.timeline.periods = periods;
         run.timeline.count = sizeof(periods) / sizeof(periods[0]);
         run.timeline.faults = &fault;
         run.timeline.fault_count = 1;
         service_fail(&run, N2, BOTH, HEAL, HEAL + cases[i].outage_ms, cases[i].failing, 4);
         expect(&run, &recovers, cases[i].verdict, cases[i].summary);
-        assert_int_equal(run.result.is_warning,
-                         cases[i].verdict == CHECK_PASS && cases[i].outage_ms > 3000);
+        history_free(&run.history);
+    }
+}
+
+static void a_node_that_keeps_relapsing_is_compared_with_a_control_run(void **state)
+{
+    static const struct {
+        uint64_t from_ms, until_ms;
+        unsigned failing; /* of 35 requests */
+        size_t shortfalls;
+    } cases[] = {
+        {HEAL, FOREVER, 10, 1},      {HEAL, HEAL + 9000, 10, 0}, /* It relapses only twice. */
+        {HEAL, HEAL + 12000, 10, 0},                             /* It stops relapsing. */
+        {HEAL, FOREVER, 1, 0},       {100, FOREVER, 10, 0}, /* It did the same before the faults. */
+    };
+    const struct experiment_expectation serves_again = {.kind = EXPECT_SERVES_AGAIN};
+    (void)state;
+    for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+        struct service_run run;
+        service_begin(&run, 7500, HEAL + 20000);
+        service_fail(&run, N2, READS, cases[i].from_ms, cases[i].until_ms, cases[i].failing, 35);
+        for (size_t k = 0; k < 2; k++) {
+            expect(&run, k ? &recovers : &serves_again, CHECK_PASS, "");
+            assert_int_equal(run.result.shortfalls.count, cases[i].shortfalls);
+            assert_true(!cases[i].shortfalls ||
+                        strstr(run.result.shortfalls.summary, "n2 kept relapsing"));
+        }
         history_free(&run.history);
     }
 }
@@ -351,6 +378,7 @@ int main(void)
         cmocka_unit_test(two_lasting_leaders_have_not_recovered),
         cmocka_unit_test(a_delay_that_lasts_the_whole_run_belongs_to_the_baseline),
         cmocka_unit_test(only_a_harmful_fault_restarts_the_deadline),
+        cmocka_unit_test(a_node_that_keeps_relapsing_is_compared_with_a_control_run),
     };
     return cmocka_run_group_tests_name("recovery", tests, NULL, NULL);
 }

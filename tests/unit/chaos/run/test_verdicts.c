@@ -327,7 +327,7 @@ static void the_cluster_must_recover_after_every_heal(void **state)
     EXPECT(VERDICT_PASS, "after 1 earlier heal", TWICE "expect: [recovers within 1s]");
     EXPECT(VERDICT_FAIL, "no write in the 2.70 s after the heal at 1.20 s",
            TWICE "expect: [recovers within 1s]", .change = recover_late);
-    EXPECT(VERDICT_PASS, "but the next fault began at 4.00 s", TWICE "expect: [recovers within 3s]",
+    EXPECT(VERDICT_PASS, "(3 s allowed); ", TWICE "expect: [recovers within 3s]",
            .change = recover_late);
 }
 
