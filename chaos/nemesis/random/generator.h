@@ -208,6 +208,8 @@ void generator_await(struct generator *generator, enum pattern_trigger trigger, 
 
 /* Injects a fault of one of these kinds, none of which may be a request, on or around the node. */
 void pattern_inject_simple(struct generator *generator, unsigned kinds, size_t node);
+/* Kills all nodes of the generator's `target` at once. */
+void pattern_crash_targets(struct generator *generator);
 
 /* Returns true if the forced failover (pattern_failover.c) takes the place of the timer's fault.
  * It then sets the timer. */

@@ -217,6 +217,12 @@ void pattern_crash_briefly(struct generator *generator, size_t node)
     signal_nodes(generator, EXPERIMENT_KILL, node, 1, length_ns);
 }
 
+void pattern_crash_targets(struct generator *generator)
+{
+    signal_nodes(generator, EXPERIMENT_KILL, node_set_first(generator->target),
+                 node_set_count(generator->target), draw_length_ns(generator));
+}
+
 static void crash_one(struct generator *generator, size_t node)
 {
     signal_nodes(generator, EXPERIMENT_KILL, node, 1, draw_length_ns(generator));

@@ -78,30 +78,68 @@ bool stuck_forbids_restart(const struct generator *generator, node_set victims)
            victims & (stuck | find_possible_causes(generator));
 }
 
-static node_set find_dependencies(const struct generator *generator)
+static node_set find_needs(const struct experiment_cluster *cluster, size_t node)
 {
-    const struct experiment_cluster *cluster = &generator->nemesis->setup.experiment->cluster;
-    node_set nodes = 0;
-    for (size_t i = 0; cluster->is_stack && i < generator->node_count; i++)
-        nodes |= cluster->order.after[i][AFTER_STARTED] | cluster->order.after[i][AFTER_HEALTHY];
-    return cluster->clientless ?: nodes & generator->all ?: generator->all;
+    return cluster->order.after[node][AFTER_STARTED] | cluster->order.after[node][AFTER_HEALTHY];
 }
 
-/* Later on, the application is rarely known to serve, so few kills are allowed. Consecutive seeds
- * take turns, and one of them leaves this fault out. Seed 1, the default, has the first turn. */
-bool stuck_kill_dependency(struct generator *generator)
+/* Divides the dependencies of a stack into few groups, so that few seeds kill them all. No group has
+ * both a service and one that it needs, because the restart would reconnect that service. */
+static size_t group_services(const struct experiment_cluster *cluster, node_set nodes,
+                             node_set groups[EXPERIMENT_NODES_MAX])
+{
+    size_t count = 0;
+    for (size_t i = 0; i < experiment_launch_count(cluster); i++) {
+        size_t node = cluster->order.sequence[i], group = 0;
+        if (!node_set_has(nodes, node))
+            continue;
+        while (groups[group] & find_needs(cluster, node))
+            group++;
+        groups[group] |= node_set_of(node);
+        count += group == count;
+    }
+    /* Smaller groups make a failure easier to explain. */
+    while (count == 1 && node_set_count(groups[0]) > node_set_count(groups[1]) + 1) {
+        groups[1] |= node_set_of(node_set_first(groups[0]));
+        groups[0] &= ~groups[1];
+    }
+    return groups[1] && count == 1 ? 2 : count;
+}
+
+/* Returns the nodes that this seed kills first. Consecutive seeds take turns, and one of them kills
+ * none. Seed 1, the default, has the first turn. */
+static node_set choose_dependencies(const struct generator *generator)
 {
     const struct nemesis_setup *setup = &generator->nemesis->setup;
-    node_set nodes = find_dependencies(generator) & ~generator->options->spared;
+    const struct experiment_cluster *cluster = &setup->experiment->cluster;
+    node_set needed = 0, groups[EXPERIMENT_NODES_MAX + 1] = {0};
+    size_t count = 0;
+    for (size_t i = 0; cluster->is_stack && i < generator->node_count; i++)
+        needed |= find_needs(cluster, i) & generator->all;
+    node_set nodes = (cluster->clientless ?: needed ?: generator->all) & ~generator->options->spared;
+    if (node_set_count(nodes) > 2 && !(nodes & ~needed))
+        count = group_services(cluster, nodes, groups);
+    else
+        for (; nodes; nodes &= nodes - 1)
+            groups[count++] = node_set_of(node_set_first(nodes));
+    return groups[(setup->seed - 1) % (count + 1)];
+}
+
+/* Later on, the application is rarely known to serve, so few kills are allowed. */
+bool stuck_kill_dependency(struct generator *generator)
+{
     if (generator->service.has_begun || !generator->service.served)
         return false;
     generator->service.has_begun = true;
-    for (uint64_t skipped = (setup->seed - 1) % (node_set_count(nodes) + 1); skipped > 0; skipped--)
-        nodes &= nodes - 1;
-    if (!nodes || !is_application(setup->experiment) || !generator_allows(generator, NEMESIS_KILL))
+    node_set nodes = choose_dependencies(generator);
+    if (!nodes || !is_application(generator->nemesis->setup.experiment) ||
+        !generator_allows(generator, NEMESIS_KILL))
         return false;
-    generator->target = node_set_of(node_set_first(nodes));
-    pattern_inject_simple(generator, 1U << NEMESIS_KILL, node_set_first(nodes));
+    generator->target = nodes;
+    if (node_set_count(nodes) > 1)
+        pattern_crash_targets(generator);
+    else
+        pattern_inject_simple(generator, 1U << NEMESIS_KILL, node_set_first(nodes));
     generator->target = 0;
     return true;
 }

@@ -5,6 +5,7 @@ As in test_compose.py, a stand-in prints the file, which is written as Compose w
 
 import json
 import os
+import re
 import shutil
 from pathlib import Path
 
@@ -180,6 +181,21 @@ def test_a_wait_that_compose_would_not_make_is_a_warning():
     output = " ".join(run(PASS).split())
     assert "app was started only after db had opened its ports" in output
     assert output.count("was started only after") == 1
+
+
+def test_two_seeds_kill_all_dependencies_but_none_together_with_its_user():
+    stores = {name: database() for name in ("cache", "sessions", "db")}
+    write_stack({**stores,
+                 "app": {**database(), **service("exec nc -ll -p 7000 -e cat",
+                                                 after=dict.fromkeys(stores, "started"))},
+                 "proxy": service(IDLE, after={"app": "started"})})
+    Path("e.yaml").write_text(json.dumps({
+        "name": "test", "duration": "6s", "cluster": {"compose": "compose.yaml"},
+        "nemesis": {"faults": ["kill"], "interval": "300ms", "quiet": "2s"},
+        "expect": ["no node crashes"]}))
+    for seed, victims in (1, set(stores)), (2, {"app"}):
+        output = sever(None, "run", "e.yaml", "--seed", str(seed), "--out", f"out{seed}")
+        assert set(re.search(r"s  kill ([a-z,]+)", output)[1].split(",")) == victims
 
 
 def test_a_start_that_a_fault_disturbs_is_repeated_but_a_broken_one_is_a_crash():
