@@ -125,7 +125,7 @@ static void print_summary(const struct init_stores *stores, json_t *side,
         terminal_print_line(stderr, "%.*s", (int)(end - at), at);
     if (!stores->count)
         terminal_print_line(stderr, "Found no store that Sever knows, so no experiment checks "
-                                    "data. SYSTEMS.md explains how to describe one.");
+                                    "data. SYSTEMS.md explains how to name or describe one.");
     text_clear(&line);
     for (size_t i = 0; i <= stores->count; i++) {
         terminal_print_line(stdout, "%s", text_get(&files[i].shown));

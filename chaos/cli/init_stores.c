@@ -68,25 +68,6 @@ static bool has_default_port(struct node_settings node, const struct document_no
     return false;
 }
 
-/* An image of the user's own has a name that says nothing. An application has the password too, but
- * not the port. A connection pool has both, but no volume. */
-static bool looks_like_server(struct node_settings node, const struct document_node *system)
-{
-    const struct experiment_image *image = experiment_image_of(node.cluster, node.node);
-    const struct document_node *logins = document_get(system, "login");
-    bool has_volume = false, has_password = false;
-    for (size_t i = 0; i < image->volume_count; i++)
-        has_volume |= image->volumes[i].name != NULL;
-    for (size_t i = 0; logins && i < logins->count; i++) {
-        const struct document_node *password = document_get(logins->items[i], "password");
-        char *value =
-            password && password->text[0] == '$' ? node_settings_find(&node, password->text) : NULL;
-        has_password |= value != NULL;
-        free(value);
-    }
-    return has_volume && has_password && has_default_port(node, system);
-}
-
 /* The image of a store also runs its clients, backups and scripts. A script of the user's most
  * likely starts the server if the service has the server's port. */
 static bool runs_server(struct node_settings node, const struct document_node *system, char *built)
@@ -106,6 +87,39 @@ static bool runs_server(struct node_settings node, const struct document_node *s
                 node_settings_starts(&launch->image->entrypoint, programs->items[i]->text);
     free(script);
     return runs || has_default_port(node, system);
+}
+
+/* Returns whether a directory such as /var/lib/postgresql/data is named after the system. */
+static bool is_data_directory(const char *path, const struct document_node *system)
+{
+    const struct document_node *images = list_of(system, "images");
+    bool found = false;
+    for (size_t i = 0; i < images->count; i++) {
+        const char *at = strstr(path, images->items[i]->text);
+        found |= at && at > path && at[-1] == '/';
+    }
+    return found && !strstr(path, "/run/"); /* Clients share the directory of the socket. */
+}
+
+/* An image of the user's own has a name that says nothing. An application has the password too, but
+ * neither the port nor the data. A connection pool has the port too, but no volume. */
+static bool looks_like_server(struct node_settings node, const struct document_node *system)
+{
+    const struct experiment_image *image = experiment_image_of(node.cluster, node.node);
+    const struct document_node *logins = document_get(system, "login");
+    bool has_data = false, has_password = false;
+    for (size_t i = 0; i < image->volume_count; i++)
+        has_data |= image->volumes[i].name && (has_default_port(node, system) ||
+                                               (is_data_directory(image->volumes[i].path, system) &&
+                                                runs_server(node, system, NULL)));
+    for (size_t i = 0; logins && i < logins->count; i++) {
+        const struct document_node *password = document_get(logins->items[i], "password");
+        char *value =
+            password && password->text[0] == '$' ? node_settings_find(&node, password->text) : NULL;
+        has_password |= value != NULL;
+        free(value);
+    }
+    return has_data && has_password;
 }
 
 static struct dockerfile_stage read_dockerfile(const char *directory,

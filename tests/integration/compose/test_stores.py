@@ -62,17 +62,19 @@ def test_a_store_may_be_built_or_started_by_a_script():
 
 
 def test_an_image_of_another_name_is_a_store_if_it_has_the_port_the_password_and_a_volume():
-    def service(port, variable, volume=None):
+    def service(port, variable, volume=None, path="/d"):
         return {"image": "corp/own", "ports": [{"target": port}], "environment": {variable: "x"},
-                "volumes": [{"type": "volume", "source": volume, "target": "/d"}] if volume else []}
+                "volumes": [{"type": "volume", "source": volume, "target": path}] if volume else []}
 
     _, files = init(db=service(5432, "POSTGRES_PASSWORD", "a"),
                     pool=service(5432, "POSTGRES_PASSWORD"),
                     app=service(80, "POSTGRES_PASSWORD", "b"),
+                    inner=service(9187, "POSTGRES_PASSWORD", "e", "/var/lib/postgresql/data"),
+                    client=service(80, "POSTGRES_PASSWORD", "f", "/var/run/postgresql"),
                     one=service(3306, "MYSQL_ROOT_PASSWORD", "c"),
                     two=service(3306, "MARIADB_ROOT_PASSWORD", "d"))
     assert {name: system_of(text)["from"] for name, text in files.items()} == {
-        "db": "postgres", "one": "mysql", "two": "mariadb"}
+        "db": "postgres", "inner": "postgres", "one": "mysql", "two": "mariadb"}
 
 
 def test_a_standby_is_found_by_its_script_and_a_backup_is_no_store():
