@@ -441,6 +441,7 @@ uint64_t judge_subject(const struct experiment_expectation *expectation,
                        const struct observations *observed)
 {
     const struct expectation_type *type = expectation_type_of(expectation->kind);
-    bool serves = observed->audit && observed->audit->service == CHECK_SERVICE_RESUMED;
+    bool serves = observed->audit && observed->audit->service == CHECK_SERVICE_RESUMED &&
+                  !observed->audit->serves_in_part;
     return type->demand == DEMAND_RECOVERY && !serves ? SUBJECT_SERVICE : type->subject;
 }

@@ -6,11 +6,13 @@
 #include <unistd.h>
 
 #include "chaos/check/log_search.h"
+#include "chaos/experiment/expect/type.h"
 #include "chaos/process/log_file.h"
 #include "chaos/report/render.h"
 #include "chaos/run/node_logs.h"
 #include "chaos/run/sim/report.h"
 #include "chaos/run/verdicts.h"
+#include "chaos/verdict/judge.h"
 #include "tests/lib/files.h"
 
 #define FIXED RAFTKV "workload: {kind: register, clients: 3, keys: 2, rate: 100, timeout: 500ms}\n"
@@ -331,6 +333,18 @@ static void the_cluster_must_recover_after_every_heal(void **state)
            .change = recover_late);
 }
 
+/* `expected` accepts a lasting outage only if the known failure is about one. */
+static void a_node_that_never_recovers_is_no_dip(void **state)
+{
+    (void)state;
+    const struct experiment_expectation recovers = {.kind = EXPECT_RECOVERS};
+    struct check_audit audit = {.service = CHECK_SERVICE_RESUMED};
+    const struct observations observed = {.audit = &audit};
+    assert_int_equal(judge_subject(&recovers, &observed), SUBJECT_AVAILABILITY);
+    audit.serves_in_part = true;
+    assert_int_equal(judge_subject(&recovers, &observed), SUBJECT_SERVICE);
+}
+
 /* Refuses everything from the first second until the last 5 s, which are the quiet time. */
 static void recover_only_at_the_end(struct report *report)
 {
@@ -447,6 +461,7 @@ int main(void)
         cmocka_unit_test(liveness_is_checked_only_while_it_is_required),
         cmocka_unit_test(defects_are_found_while_liveness_is_required),
         cmocka_unit_test(the_cluster_must_recover_after_every_heal),
+        cmocka_unit_test(a_node_that_never_recovers_is_no_dip),
         cmocka_unit_test(random_faults_leave_time_to_recover),
         cmocka_unit_test(a_stall_explains_only_a_failure_at_its_time),
         cmocka_unit_test(repeated_stalls_explain_any_missed_deadline),
