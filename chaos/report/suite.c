@@ -193,6 +193,16 @@ static void append_other_failures(const struct suite_test *test, const char *ind
     json_decref(others);
 }
 
+/* The findings of a run that has failed name only its failures. */
+static void append_untested(const struct suite_test *test, const struct run_result *run,
+                            const char *indent, struct text *out)
+{
+    for (size_t i = 0; run_result_find_failure(run, NULL) && i < run->expectation_count; i++)
+        if (verdict_is_left_untested(&test->expected, &run->expectations[i]))
+            plain_append_line(out, "%s%s: %s", indent, text_get(&run->expectations[i].text),
+                              text_get(&run->expectations[i].summary));
+}
+
 /* Explains a test's result. Unless it has passed, returns the first run that decided it, if any. */
 static const struct run_result *append_reasons(const struct suite_test *test, const char *indent,
                                                struct text *out)
@@ -216,6 +226,7 @@ static const struct run_result *append_reasons(const struct suite_test *test, co
     if (test->run_count > 1)
         plain_append_line(out, "%s%zu of %zu seeds had this result", indent, count,
                           test->run_count);
+    append_untested(test, &first->result, indent, out);
     if (first->is_complete)
         return &first->result;
     struct verdict_group known = add_up(test).tested[SUITE_EXPECTED_FAIL];

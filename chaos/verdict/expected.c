@@ -63,6 +63,13 @@ bool verdict_is_unexpected(const struct run_result *result,
            (must_be_named || !is_covered(result, expected, item));
 }
 
+bool verdict_is_left_untested(const struct experiment_expected *expected,
+                              const struct result_expectation *item)
+{
+    return expected->is_list && item->verdict == CHECK_UNKNOWN && item->cause == CAUSE_EXPERIMENT &&
+           !experiment_expected_names(expected, text_get(&item->text));
+}
+
 /* A crash before the first fault counts too, although it is only a run error. A cluster that has
  * stopped for good may have lost data that nobody can look for. */
 static enum suite_result grade_failure(const struct run_result *result,
@@ -76,6 +83,7 @@ static enum suite_result grade_failure(const struct run_result *result,
             return SUITE_FAIL;
         is_broken |= item->cause == CAUSE_BROKEN_TEST;
         hides_data |= item->subject == SUBJECT_DATA && item->cause == CAUSE_NO_SERVICE;
+        is_unproved |= verdict_is_left_untested(expected, item);
         if (item->verdict != CHECK_FAIL)
             continue;
         is_unproved |= (item->dependencies & verdict_unproved_parts(result)) != 0;

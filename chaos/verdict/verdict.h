@@ -100,6 +100,10 @@ enum suite_result verdict_grade(const struct run_result *result,
 bool verdict_is_unexpected(const struct run_result *result,
                            const struct experiment_expected *expected,
                            const struct result_expectation *item);
+/* Returns whether the list form demands that this expectation holds, but the experiment has to be
+ * changed to test it. A known failure does not excuse that. */
+bool verdict_is_left_untested(const struct experiment_expected *expected,
+                              const struct result_expectation *item);
 /* Returns whether a run did not pass only because its random faults tested too little. */
 bool verdict_is_untested(const struct run_result *result);
 

@@ -98,6 +98,17 @@ static void a_known_failure_never_hides_a_graver_one(void **state)
     assert_int_equal(grade(broken, "c", false), SUITE_CANNOT_RUN);
 }
 
+static void a_listed_failure_does_not_excuse_an_untested_expectation(void **state)
+{
+    (void)state;
+    for (int is_list = 0; is_list < 2; is_list++) {
+        struct run_result result = make("a?");
+        result.expectations[1].cause = CAUSE_EXPERIMENT;
+        assert_int_equal(grade(result, "a", is_list),
+                         is_list ? SUITE_UNKNOWN : SUITE_EXPECTED_FAIL);
+    }
+}
+
 static void a_known_dip_never_covers_a_lasting_outage(void **state)
 {
     (void)state;
@@ -265,6 +276,7 @@ int main(void)
         cmocka_unit_test(a_known_failure_never_hides_a_graver_one),
         cmocka_unit_test(only_the_same_failure_in_the_control_breaks_a_test),
         cmocka_unit_test(a_missed_condition_must_be_met_by_another_seed),
+        cmocka_unit_test(a_listed_failure_does_not_excuse_an_untested_expectation),
         cmocka_unit_test(a_known_dip_never_covers_a_lasting_outage),
         cmocka_unit_test(a_known_crash_covers_the_service_that_it_ends),
         cmocka_unit_test(known_duplicates_never_cover_a_loss),
