@@ -106,9 +106,10 @@ static size_t group_services(const struct experiment_cluster *cluster, node_set 
     return groups[1] && count == 1 ? 2 : count;
 }
 
-/* Returns the nodes that this seed kills first. Consecutive seeds take turns, and one of them kills
- * none. Seed 1, the default, has the first turn. */
-static node_set choose_dependencies(const struct generator *generator)
+/* Returns the nodes that this seed kills first. Consecutive seeds take turns, and seed 1, the
+ * default, has the first. The last turn goes to the services that nothing depends on, because they
+ * too have to survive a crash. If those are not known, it kills none. */
+static node_set choose_first_victims(const struct generator *generator)
 {
     const struct nemesis_setup *setup = &generator->nemesis->setup;
     const struct experiment_cluster *cluster = &setup->experiment->cluster;
@@ -122,6 +123,8 @@ static node_set choose_dependencies(const struct generator *generator)
     else
         for (; nodes; nodes &= nodes - 1)
             groups[count++] = node_set_of(node_set_first(nodes));
+    if (needed && !cluster->clientless)
+        groups[count] = generator->all & ~needed & ~generator->options->spared;
     return groups[(setup->seed - 1) % (count + 1)];
 }
 
@@ -131,7 +134,7 @@ bool stuck_kill_dependency(struct generator *generator)
     if (generator->service.has_begun || !generator->service.served)
         return false;
     generator->service.has_begun = true;
-    node_set nodes = choose_dependencies(generator);
+    node_set nodes = choose_first_victims(generator);
     if (!nodes || !is_application(generator->nemesis->setup.experiment) ||
         !generator_allows(generator, NEMESIS_KILL))
         return false;
