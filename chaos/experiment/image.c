@@ -52,8 +52,9 @@ static int read_path(const struct reader *reader, const struct document_node *no
     for (size_t length = strlen(path); length > 1 && path[length - 1] == '/';)
         path[--length] = '\0';
     if (path[0] != '/' || strstr(path, "/../") || strcmp(strrchr(path, '/'), "/..") == 0)
-        return reader_refuse(reader, node, "%s must be absolute and without '..', such as /data",
-                             what);
+        return reader_refuse(
+            reader, node, "%s must be absolute and without '..', such as /data, but it is '%.80s'",
+            what, path);
     return 0;
 }
 
