@@ -176,6 +176,22 @@ bool services_may_start(struct real_cluster *cluster, size_t node)
     return may_start;
 }
 
+void services_explain_early_exit(struct real_cluster *cluster, size_t node, struct error *error)
+{
+    const struct experiment_cluster *section = &cluster->experiment->cluster;
+    const node_set *after = section->order.after[node];
+    for (size_t i = 0; section->is_stack && i < cluster->node_count; i++) {
+        if (!node_set_has(after[AFTER_STARTED] & ~after[AFTER_HEALTHY], i) ||
+            cluster->nodes[i].service.is_finished || cluster_listens(cluster, i, 0))
+            continue;
+        error_append_details(error,
+                             "; %s was not listening yet, and a plain 'depends_on' does not wait "
+                             "for that: use 'condition: service_healthy' or a restart policy",
+                             cluster_node_name(cluster, i));
+        return;
+    }
+}
+
 /* The dependency owes the ports that it had opened before. */
 static bool is_back(struct real_cluster *cluster, size_t i, bool must_be_healthy)
 {

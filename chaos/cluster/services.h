@@ -44,6 +44,8 @@ int services_pause(struct real_cluster *cluster, int pause_ms, struct error *err
 bool services_have_ports_settled(struct real_cluster *cluster, size_t node);
 /* Returns whether the ports of its dependencies allow the first start of a node or job. */
 bool services_may_start(struct real_cluster *cluster, size_t node);
+/* Adds advice to the error of a service that has exited before a plain dependency listened. */
+void services_explain_early_exit(struct real_cluster *cluster, size_t node, struct error *error);
 /* Returns false while a dependency of a service without a restart policy is not ready. */
 bool services_may_restart(struct real_cluster *cluster, size_t node);
 

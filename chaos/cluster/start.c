@@ -185,6 +185,7 @@ int cluster_check_alive(struct real_cluster *cluster, struct error *error)
     if (!cluster->type->adopts_nodes)
         error_append_details(error, " (its log: %s)", cluster->nodes[node].log_path);
     cluster_explain_busy_port(cluster, (size_t)node, error);
+    services_explain_early_exit(cluster, (size_t)node, error);
     return -ECHILD;
 }
 

@@ -55,6 +55,15 @@ static bool was_start_disturbed(const struct nemesis *nemesis, const struct clus
     return false;
 }
 
+/* Compose has no timer, so a periodic task does its work, sleeps, and lets the policy repeat it. */
+static bool is_periodic_task(const struct nemesis *nemesis, const struct cluster_exit *exit,
+                             uint64_t up_ns)
+{
+    const struct experiment_cluster *cluster = &nemesis->setup.experiment->cluster;
+    return cluster->is_stack && exit->status == 0 && up_ns >= NS_PER_S &&
+           !cluster->launches[exit->node].settings.ports;
+}
+
 enum nemesis_restart nemesis_apply_policy(struct nemesis *nemesis, const struct cluster_exit *exit)
 {
     const struct restart_policy *policy =
@@ -70,7 +79,7 @@ enum nemesis_restart nemesis_apply_policy(struct nemesis *nemesis, const struct 
         nemesis->state.membership[exit->node] == CHECK_NO_MEMBER)
         return RESTART_NONE;
     uint64_t up_ns = uptime_ns(nemesis, node, exit->at_ns);
-    bool was_stable = up_ns > policy->within_ns;
+    bool was_stable = up_ns > policy->within_ns || is_periodic_task(nemesis, exit, up_ns);
     if (!restart_policy_attempt(policy, up_ns, &node->restarts))
         return RESTART_GIVEN_UP;
     node->restart_ns = exit->at_ns + node->restarts.delay_ns;

@@ -183,7 +183,7 @@ def test_a_wait_that_compose_would_not_make_is_a_warning():
     assert output.count("was started only after") == 1
 
 
-def test_two_seeds_kill_all_dependencies_but_none_together_with_its_user():
+def test_three_seeds_kill_all_services_but_none_together_with_its_user():
     stores = {name: database() for name in ("cache", "sessions", "db")}
     write_stack({**stores,
                  "app": {**database(), **service("exec nc -ll -p 7000 -e cat",
@@ -193,9 +193,21 @@ def test_two_seeds_kill_all_dependencies_but_none_together_with_its_user():
         "name": "test", "duration": "6s", "cluster": {"compose": "compose.yaml"},
         "nemesis": {"faults": ["kill"], "interval": "300ms", "quiet": "2s"},
         "expect": ["no node crashes"]}))
-    for seed, victims in (1, set(stores)), (2, {"app"}):
+    for seed, victims in (1, set(stores)), (2, {"app"}), (3, {"proxy"}):
         output = sever(None, "run", "e.yaml", "--seed", str(seed), "--out", f"out{seed}")
         assert set(re.search(r"s  kill ([a-z,]+)", output)[1].split(",")) == victims
+
+
+def test_an_exit_before_a_dependency_listens_names_the_start_order():
+    write_stack({"db": service(IDLE), "app": service("exit 1", after={"db": "started"})})
+    assert "db was not listening yet" in " ".join(run(CANNOT_RUN).split())
+
+
+def test_a_periodic_task_is_not_in_a_restart_loop():
+    write_stack({"db": database(), "task": service("sleep 1.2", restart="always")})
+    restart = {"when": "always", "within": "3s"}
+    output = run(PASS, duration="7s", cluster={"overrides": {"task": {"restart": restart}}})
+    assert "task exited and was restarted" in output
 
 
 def test_a_start_that_a_fault_disturbs_is_repeated_but_a_broken_one_is_a_crash():
