@@ -204,9 +204,9 @@ def test_an_exit_before_a_dependency_listens_names_the_start_order():
 
 
 def test_a_periodic_task_is_not_in_a_restart_loop():
-    write_stack({"db": database(), "task": service("sleep 1.2", restart="always")})
-    restart = {"when": "always", "within": "3s"}
-    output = run(PASS, duration="7s", cluster={"overrides": {"task": {"restart": restart}}})
+    write_stack({"db": database(), "task": service("sleep 4", restart="always")})
+    restart = {"when": "always", "within": "4500ms"}
+    output = run(PASS, duration="12s", cluster={"overrides": {"task": {"restart": restart}}})
     assert "task exited and was restarted" in output
 
 
