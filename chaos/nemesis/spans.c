@@ -58,7 +58,7 @@ static uint64_t find_return(const struct periods *periods, size_t node, uint64_t
 static uint64_t find_longest_delay_ns(const struct experiment_step *step)
 {
     const struct ruleset_fault *fault = &step->fault;
-    if (step->action != EXPERIMENT_FAULT || fault->type != RULESET_LATENCY ||
+    if (!step_has_link_fault(step->action) || fault->type != RULESET_LATENCY ||
         (fault->latency.jitter_ns && fault->latency.distribution != RULESET_UNIFORM))
         return 0;
     return fault->latency.delay_ns + fault->latency.jitter_ns;

@@ -85,6 +85,35 @@ uint64_t progress_find_harm_ns(const struct check_timeline *timeline,
     return harm_ns;
 }
 
+static bool has_only_delays(const struct check_timeline *timeline,
+                            const struct check_period *period)
+{
+    size_t delays = 0, others = 0;
+    for (size_t i = 0; i < timeline->fault_count; i++) {
+        const struct check_fault *fault = &timeline->faults[i];
+        if (fault->begin_ns < period->end_ns && fault->end_ns > period->begin_ns)
+            ++*(fault->delay_ns ? &delays : &others);
+    }
+    return delays && !others;
+}
+
+uint64_t progress_add_calm_time(const struct check_timeline *timeline, uint64_t from_ns,
+                                uint64_t length_ns)
+{
+    const struct progress_faults faults = progress_find_faults(timeline);
+    for (size_t i = 0; i < timeline->count; i++) {
+        const struct check_period *period = &timeline->periods[i];
+        uint64_t begin_ns = period->begin_ns > from_ns ? period->begin_ns : from_ns;
+        if (period->end_ns <= from_ns ||
+            !(progress_is_quiet(&faults, period) || has_only_delays(timeline, period)))
+            continue;
+        if (begin_ns + length_ns <= period->end_ns)
+            return begin_ns + length_ns;
+        length_ns -= period->end_ns - begin_ns;
+    }
+    return HISTORY_NEVER;
+}
+
 bool progress_is_in_majority(const struct check_period *period, size_t node)
 {
     return period->undisturbed && node_set_has(period->alive, node) &&

@@ -29,6 +29,11 @@ bool progress_is_quiet(const struct progress_faults *faults, const struct check_
 uint64_t progress_find_harm_ns(const struct check_timeline *timeline,
                                const struct check_period *first, uint64_t within_ns);
 
+/* Returns when `length_ns` will have passed since `from_ns`, or HISTORY_NEVER. Times with a fault
+ * other than a delay do not count. */
+uint64_t progress_add_calm_time(const struct check_timeline *timeline, uint64_t from_ns,
+                                uint64_t length_ns);
+
 /* A window is a maximal sequence of periods with the same requirement. */
 struct progress_window {
     const struct check_period *first;

@@ -436,7 +436,8 @@ static node_set find_victims(const struct check_timeline *timeline,
 /* Does the same for a heal that the fault in the period `next` follows before the deadline.
  *
  * A harmless fault changes nothing. One that hits the failing node, or the same node as before,
- * continues the outage. After any other, nobody knows which fault has caused a missed deadline. */
+ * continues the outage. Any other stops the clock while it lasts. If the deadline is missed even so,
+ * nobody knows which fault has caused that. */
 static bool check_brief_heal(struct recovery *recovery, struct quiet_time quiet,
                              const struct check_period *next)
 {
@@ -450,8 +451,11 @@ static bool check_brief_heal(struct recovery *recovery, struct quiet_time quiet,
         return true;
     if (!timeline->fault_count || checker->expectation->has_default_deadline)
         return false; /* The user has not chosen both the faults and the deadline. */
-    quiet.end_ns = deadline_ns + within_ns < end_ns ? deadline_ns + within_ns : end_ns;
-    node_set victims = find_victims(timeline, next, deadline_ns + PROGRESS_MARGIN_NS);
+    quiet.end_ns =
+        progress_add_calm_time(timeline, quiet.healed_ns, within_ns + PROGRESS_MARGIN_NS);
+    if (quiet.end_ns == HISTORY_NEVER)
+        return false;
+    node_set victims = find_victims(timeline, next, quiet.end_ns);
     const struct progress_faults faults = progress_find_faults(timeline);
     const struct check_period *fault = quiet.last;
     while (progress_is_quiet(&faults, fault))
@@ -461,7 +465,7 @@ static bool check_brief_heal(struct recovery *recovery, struct quiet_time quiet,
     struct recovery copy = *recovery; /* Shortfalls under a fault must not be kept. */
     node_set live = find_live_nodes(timeline, &quiet);
     struct outage outage = examine_services(&copy, &quiet, live & ~victims).worst;
-    if (outage.kind < OUTAGE_LATE)
+    if (outage.kind != OUTAGE_TOTAL)
         return false;
     struct text text = {0};
     outage_describe(checker, &quiet, &outage, &text);

@@ -83,8 +83,8 @@ static node_set find_needs(const struct experiment_cluster *cluster, size_t node
     return cluster->order.after[node][AFTER_STARTED] | cluster->order.after[node][AFTER_HEALTHY];
 }
 
-/* Divides the dependencies of a stack into few groups, so that few seeds kill them all. No group has
- * both a service and one that it needs, because the restart would reconnect that service. */
+/* Divides the dependencies of a stack into few groups, so that few seeds kill them all. No group
+ * has both a service and one that it needs, because the restart would reconnect that service. */
 static size_t group_services(const struct experiment_cluster *cluster, node_set nodes,
                              node_set groups[EXPERIMENT_NODES_MAX])
 {

@@ -307,11 +307,12 @@ static void only_a_harmful_fault_restarts_the_deadline(void **state)
         {5000, 4000, 0, 4, 0, CHECK_FAIL, "after the heal at 8.00 s"},
         {2500, 0, 5, 4, 0, CHECK_PASS, "all 3"},
         {2500, 0, 0, 4, 0, CHECK_PASS, "all 3"},
-        {5000, 2000, 0, 4, 0, CHECK_UNKNOWN, "the next fault began at 9.00 s"},
+        {5000, 2000, 0, 4, 0, CHECK_PASS, "all 3"},
+        {8500, 2000, 0, 4, 0, CHECK_UNKNOWN, "the next fault began at 9.00 s"},
         {5000, 0, 11, 4, 0, CHECK_UNKNOWN, "the next fault began at 9.00 s"},
-        {5000, 0, 5, 4, N3, CHECK_UNKNOWN, "the next fault began at 9.00 s"},
-        {5000, 0, 5, 4, N2, CHECK_PASS, "all 3"},
-        {5000, 0, 5, 4, N1, CHECK_PASS, "all 3"},
+        {8500, 0, 0, 4, N3, CHECK_UNKNOWN, "the next fault began at 9.00 s"},
+        {8500, 0, 0, 4, N2, CHECK_PASS, "all 3"},
+        {8500, 0, 0, 4, N1, CHECK_PASS, "all 3"},
     };
     (void)state;
     for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
