@@ -11,7 +11,7 @@ struct observations {
     /* With the key `startup`, start_ns is when the first node started. The startup then had this
      * length, and the timeline halted at its end for readiness_ns more. */
     uint64_t startup_ns, readiness_ns;
-    bool startup_failed;    /* The cluster never became ready, although it does without faults. */
+    bool startup_failed;    /* The cluster never became ready after the faults of the startup. */
     bool started_late;      /* The cluster has needed the extra time that thread stalls allow. */
     uint64_t thread_stalls; /* the number of times that virtual time has stalled a thread */
     const struct nemesis_record *records;

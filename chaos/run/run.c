@@ -36,7 +36,6 @@
 #include "chaos/run/node_logs.h"
 #include "chaos/run/pod/kubernetes.h"
 #include "chaos/run/publish.h"
-#include "chaos/run/rehearsal.h"
 #include "chaos/run/timeline.h"
 #include "chaos/run/wrap.h"
 #include "chaos/terminal/signals.h"
@@ -291,6 +290,18 @@ static int start_under_faults(struct run *run, struct error *error)
     return code;
 }
 
+/* A cluster that fails to start under faults has a defect only if it starts in a control run. */
+static int start_first(struct run *run, uint64_t deadline_ns, struct error *error)
+{
+    bool has_faults = run->context->experiment.startup_ns > 0;
+    int code = has_faults ? start_under_faults(run, error) : start_cluster(run, deadline_ns, error);
+    if (code < 0 && code != -ECANCELED)
+        judge_suspect(&run->context->report.verdicts,
+                      (struct test_suspect){TEST_START, .needs_fault = !has_faults},
+                      "the cluster does not start without faults either");
+    return code;
+}
+
 static int create_cluster(struct run *run, struct error *error)
 {
     const struct experiment *experiment = &run->context->experiment;
@@ -354,8 +365,7 @@ static int bring_up(struct run *run, struct error *error)
 
     code = run_context_check(run->context, run->cluster, error);
     if (code == 0)
-        code = experiment->startup_ns ? start_under_faults(run, error)
-                                      : start_cluster(run, deadline_ns, error);
+        code = start_first(run, deadline_ns, error);
     if (code == 0) {
         uint64_t took_ns = monotonic_now_ns() - created_ns;
         run->context->report.observed.started_late =
@@ -641,13 +651,6 @@ static void bring_down(struct run *run)
     run->cluster = NULL;
 }
 
-static int rehearse(void *argument, struct error *error)
-{
-    int code = bring_up(argument, error);
-    bring_down(argument);
-    return code;
-}
-
 static void report_services(struct run *run)
 {
     struct observations *observed = &run->context->report.observed;
@@ -670,11 +673,7 @@ static void perform(struct run *run)
     struct error error = {0};
     const struct run_origin *origin = run->context->options.origin;
     const struct run_wrap *wrap = run->context->options.wrap;
-    int code = run->context->experiment.startup_ns
-                   ? rehearsal_run(run->context, rehearse, run, &error)
-                   : 0;
-    if (code == 0)
-        code = begin_stalls(&run->context->experiment, &error);
+    int code = begin_stalls(&run->context->experiment, &error);
     if (code == 0)
         code = wrap ? bring_up_wrapped(run, wrap, &error) : bring_up(run, &error);
     if (code == 0)

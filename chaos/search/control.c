@@ -26,9 +26,14 @@ static bool is_command(const struct experiment_step *step)
     return step_type_of(step->action)->family == STEP_COMMAND;
 }
 
-static const char *name_directory(const struct experiment_cluster *cluster)
+static const char *name_directory(const struct run_context *context)
 {
-    return nemesis_find_node(cluster, "control") < cluster->node_count ? "control+1" : "control";
+    const struct experiment_cluster *cluster = &context->experiment.cluster;
+    const char *name = "control";
+    for (size_t i = 0; i < context->result.suspect_count; i++)
+        if (context->result.suspects[i].part == TEST_START)
+            name = "rehearsal";
+    return nemesis_find_node(cluster, name) < cluster->node_count ? "control+1" : name;
 }
 
 void control_prepare(const struct run_context *context, struct verdict_plan *plan,
@@ -42,7 +47,7 @@ void control_prepare(const struct run_context *context, struct verdict_plan *pla
         plan->has_faults |= !is_command(step);
         plan->has_run_steps |= is_command(step) && !step_is_check(step->action);
     }
-    if (plan->has_faults || plan->has_run_steps)
+    if (plan->has_faults || plan->has_run_steps || experiment->startup_ns)
         project_view_prepare(experiment, text_get(&context->text), &context->options, view);
 }
 
@@ -137,8 +142,7 @@ struct run_result control_run(struct run_context *context, struct private_view *
                               const struct run_result *failed, bool is_bare)
 {
     struct control control = {context, view, failed, is_bare,
-                              is_bare ? BARE_DIRECTORY
-                                      : name_directory(&context->experiment.cluster)};
+                              is_bare ? BARE_DIRECTORY : name_directory(context)};
     struct run_result result = repeat_in_child(
         context,
         is_bare ? "running again without the faults and 'run' steps, to check the test itself"
@@ -153,5 +157,5 @@ void control_clean_up(const struct run_context *context)
 {
     const json_t *control = context->result.control;
     if (control && !json_is_string(json_object_get(control, "directory")))
-        repeat_discard(context, name_directory(&context->experiment.cluster));
+        repeat_discard(context, name_directory(context));
 }

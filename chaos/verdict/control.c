@@ -214,6 +214,15 @@ static void summarize(struct run_result *result, unsigned trials, const struct r
                     result->thread_stalls ? " and thread stalls" : "");
 }
 
+/* The faults may have hidden why the cluster cannot start, which the control run shows. */
+static void take_error(struct run_result *result, const struct run_result *control)
+{
+    text_clear(&result->run_error);
+    text_clear(&result->run_error_summary);
+    run_result_set_error(result, text_get(&control->run_error));
+    text_append(&result->run_error_summary, "%s", text_get(&control->run_error_summary));
+}
+
 bool verdict_apply_control(struct run_result *result, const struct run_result *control,
                            const struct run_result *bare)
 {
@@ -231,6 +240,8 @@ bool verdict_apply_control(struct run_result *result, const struct run_result *c
             trial == TRIAL_UNFINISHED ||
             (trial == TRIAL_OTHER_FAILURE && suspect->part & (TEST_COMMAND | TEST_CHECK));
         note_trial(result, suspect, trial, control);
+        if (suspect->is_broken && suspect->part == TEST_START)
+            take_error(result, control);
     }
     for (size_t i = 0; has_finished(control) && i < result->expectation_count; i++)
         if (result->expectations[i].needs_baseline)

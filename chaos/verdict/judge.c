@@ -274,9 +274,8 @@ void judge_qualify(const struct judge *judge, const struct experiment_expectatio
                (type->demand == DEMAND_EVENTUAL_SERVICE || type->demand == DEMAND_RECOVERY)) {
         result->violation = (struct check_violation){.kind = "never-ready"};
         date_outage(judge, result);
-        check_result_set(
-            result, CAUSE_VIOLATION,
-            "the cluster starts without faults, but never became ready after the startup faults");
+        check_result_set(result, CAUSE_VIOLATION,
+                         "the cluster never became ready after the startup faults");
     } else if (observed->data_is_elsewhere && type->concerns_data == EXPECTATION_YES &&
                result->cause <= CAUSE_DRAWN_FAULTS) {
         check_result_set(result, CAUSE_DATA_ELSEWHERE, "%s", text_get(&observed->power_doubt));

@@ -91,6 +91,8 @@ static struct run_result combine_before(const struct verdict_runs *runs, enum ru
 static bool needs_control(const struct verdict_plan *plan, const struct run_result *result)
 {
     uint64_t parts = verdict_open_suspects(result);
+    if (parts & TEST_START)
+        return true;
     return plan->has_faults ? parts || verdict_needs_baseline(result)
                             : plan->has_run_steps && parts & (TEST_CLIENT | TEST_COMMAND);
 }

@@ -38,7 +38,7 @@ uint64_t judge_dependencies(const struct experiment_expectation *expectation)
         [INPUT_COMMAND] = TEST_COMMAND,
         [INPUT_CHECKS] = TEST_CHECK | TEST_RUN_STEP | TEST_CLIENT | TEST_COMMAND,
     };
-    return TEST_HOST |
+    return TEST_HOST | TEST_START |
            (expectation->of_probes ? TEST_PROBE
                                    : parts[expectation_type_of(expectation->kind)->input]);
 }

@@ -15,7 +15,8 @@ enum test_part {
     TEST_CHECK = 1 << 3,
     TEST_RUN_STEP = 1 << 4,
     TEST_HOST = 1 << 5,
-    TEST_JOB = 1 << 6, /* a one-shot service that is not listed as one */
+    TEST_JOB = 1 << 6,   /* a one-shot service that is not listed as one */
+    TEST_START = 1 << 7, /* the first start of the cluster */
 };
 
 struct test_suspect {

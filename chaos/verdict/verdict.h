@@ -13,14 +13,13 @@
  *     conditions. chaos/experiment/policy.h says what differs under random faults. A crash after
  *     a fault, a vanished table and a command that stops working fail every experiment.
  *  2. A pass becomes unknown if the power losses missed the data, or if a trigger or the startup
- *     never got its random fault. A cluster that starts only without faults has not recovered.
- *     If the baseline cannot tell whether a lack of service is normal, the expectation is unknown
- *     until a control run decides it (shortfalls.h).
+ *     never got its random fault. If the baseline cannot tell whether a lack of service is normal,
+ *     the expectation is unknown until a control run decides it (shortfalls.h).
  *
  * A broken test (suspect.c, control.c)
- *  3. These are suspects: a failed check or command, an interrupted `run` step, an operation or
- *     probe that never succeeds, a user's client that never reads a write, and a service of a stack
- *     that exits with 0.
+ *  3. These are suspects: a failed start, check or command, an interrupted `run` step, an operation
+ *     or probe that never succeeds, a user's client that never reads a write, and a service of a
+ *     stack that exits with 0.
  *  4. A suspect is broken if it fails in the same way (message.h) without faults, which the time
  *     before the first fault or a control run shows. A full disk of the host breaks the whole test.
  *  5. Otherwise its failure stands. So does that of a part that needs a fault, or has passed

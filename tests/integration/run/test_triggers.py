@@ -7,7 +7,7 @@ from harness import CANNOT_RUN, FAIL, PASS, UNKNOWN, sever
 REQUIRES = ['namespaces']
 SERVER = ('exec raftkv --id {name} --bind {address} -p {port.client} --peer-port {port.peer} '
           '--peers {peers} --data {dir}/db')
-# Only the rehearsal completes this bootstrap, so a fault can't come too late for it.
+# Only the control run completes this bootstrap, so a fault cannot come too late for it.
 BOOTSTRAP = ('if [ -e begun ]; then %s; else touch begun; echo creating; '
              'pwd | grep -q /rehearsal/ || exec sleep 600; fi')
 INTERRUPT = {'when': '^creating$', 'kill': 'writer', 'for': '10ms'}
@@ -71,5 +71,20 @@ def test_a_cluster_that_hangs_after_an_interrupted_bootstrap_fails():
 
 def test_a_cluster_that_never_starts_is_not_a_finding():
     output = run(CANNOT_RUN, 'out', 'echo creating; exit 7', startup='300ms', timeline=[INTERRUPT])
-    assert 'FAIL' not in output, output
+    assert 'FAIL ' not in output, output
     assert Path('out/rehearsal/n1/log').read_text() == 'creating\n'
+
+
+def test_a_start_without_faults_neither_prepares_nor_changes_the_project():
+    script = ('echo start >>{experiment_dir}/starts; [ ! -e begun ] || exit 7; touch begun; '
+              'echo creating; pwd | grep -q /rehearsal/ || exec sleep 600')
+    output = run(FAIL, 'out', script, startup='300ms', timeline=[INTERRUPT])
+    assert 'this does not happen without the faults' in output, output
+    assert Path('starts').read_text() == 'start\n' * 2
+    assert not Path('out/rehearsal').exists()
+
+
+def test_the_error_of_a_start_comes_from_the_run_without_faults():
+    output = run(CANNOT_RUN, 'out', BOOTSTRAP % 'exit 7' + '; echo unknown option; exit 9',
+                 startup='300ms', timeline=[INTERRUPT])
+    assert 'unknown option' in output and 'FAIL ' not in output, output
