@@ -351,7 +351,7 @@ static void responses_are_summed_for_each_partition_side(void **state)
                                         "majority n2,n3: 120 ok, 2 unknown (timed out)");
     text_clear(&out);
     report_append_sides(nodes, 3, none, before, now, &out);
-    assert_string_equal(text_get(&out), "all nodes: 120 ok, 38 refused, 2 unknown (timed out)");
+    assert_string_equal(text_get(&out), "all nodes: 120 ok, 38 refused, 2 unknown (NOQUORUM)");
     text_free(&out);
 }
 
