@@ -20,6 +20,6 @@ advice: >-
   a tmpfs, or because a standby took over that was not in synchronous_standby_names.
 detect:
   images: [postgres, postgresql, postgresql-repmgr, example-postgres, postgis, pgvector,
-           pgvecto-rs, timescaledb, timescaledb-ha, pgautoupgrade]
+           pgvecto-rs, timescaledb, timescaledb-ha, pgautoupgrade, citus]
   programs: [postgres]
   joins: [$POSTGRESQL_MASTER_HOST, $REPMGR_PRIMARY_HOST, --primary_conninfo, pg_basebackup]
