@@ -32,6 +32,8 @@ static const struct option_row rows[] = {
     {"--client", "TYPE", "The client to start from.", option_read_text, AT(client)},
     {"--out", "DIR", "Write the files to this new or empty directory.", option_read_nonempty,
      AT(out)},
+    {"--without", "SERVICE", "Leave this service of a Compose file out. Can be repeated.",
+     option_read_list, AT(without), .count = offsetof(struct wrap_options, without_count)},
     /* These options of `sever wrap` are read only to explain that they do not apply. */
     {"--clients", "K", NULL, option_read_integer, AT(clients)},
     {"--subnet", "NETWORK", NULL, option_read_text, AT(subnet)},
@@ -40,7 +42,7 @@ static const struct option_row rows[] = {
 
 static const struct command_line line = {
     .usage = "usage: sever init SYSTEM [--out DIR]\n"
-             "       sever init COMPOSE-FILE [--out DIR]\n"
+             "       sever init COMPOSE-FILE [--without SERVICE]... [--out DIR]\n"
              "       sever init [OPTION]... -- COMMAND...\n\n"
              "Writes a first experiment into a new directory, ./SYSTEM or ./COMMAND.\n"
              "For a Compose file, it writes chaos.yaml beside that file, and an experiment\n"
@@ -255,6 +257,8 @@ static int check(const struct wrap_options *options, struct error *error)
         return error_set(error, -EINVAL,
                          "a client program reports the roles itself. Leave out --role, or choose "
                          "--client http or --client shell");
+    if (options->without_count && !(options->file && wrap_names_experiment(options->file)))
+        return error_set(error, -EINVAL, "--without applies only to a Compose file. Leave it out");
     if (options->file && (options->command_count || options->client))
         return error_set(error, -EINVAL,
                          "the example '%s' has its own command and client. Leave out %s",
@@ -280,7 +284,7 @@ int cli_init(int argc, char **argv)
     if (code == 0 && system)
         code = write_files(options.out, system->name, system->files, &error);
     else if (code == 0 && options.file && wrap_names_experiment(options.file))
-        code = init_compose(options.file, options.out, &error);
+        code = init_compose(&options, &error);
     else if (code == 0 && options.file)
         code = refuse_system(options.file, &error);
     else if (code == 0)

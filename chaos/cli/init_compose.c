@@ -19,9 +19,23 @@ struct new_file {
     struct text shown; /* its path from the working directory, quoted for a shell */
 };
 
-static int read_compose_file(const char *file, struct experiment *parsed, json_t **side,
-                             struct error *error)
+/* Returns a new map as compose_append_key takes it. */
+static json_t *choose_left_out(const struct wrap_options *options)
 {
+    struct experiment_words without = {0};
+    for (size_t i = 0; i < options->without_count; i++)
+        experiment_add_unique_word(&without, options->without[i]);
+    json_t *side = compose_load_side_services(options->file, &without) ?: json_object();
+    for (size_t i = 0; i < without.count; i++)
+        json_object_set_new_nocheck(side, without.items[i], json_null());
+    experiment_free_words(&without);
+    return side;
+}
+
+static int read_compose_file(const struct wrap_options *options, struct experiment *parsed,
+                             json_t **side, struct error *error)
+{
+    const char *file = options->file;
     struct text text = {0}, key = {0};
     char *real = realpath(file, NULL);
     int code = text_file_read(file, EXPERIMENT_TEXT_MAX, &text, error);
@@ -29,7 +43,7 @@ static int read_compose_file(const char *file, struct experiment *parsed, json_t
         code = error_set_at(error, -EINVAL, file,
                             "this is not a Compose file, because it has no 'services'");
     if (code == 0) {
-        *side = compose_load_side_services(file);
+        *side = choose_left_out(options);
         compose_append_key(real ?: file, basename(real ?: file), *side, &key);
         text_clear(&text);
         compose_append_experiment(text_get(&key), &text);
@@ -109,9 +123,10 @@ static void print_summary(const struct init_stores *stores, json_t *side,
 {
     struct text line = {0};
     for (void *at = json_object_iter(side); at; at = json_object_iter_next(side, at))
-        terminal_print_line(stderr, "Left out %s, which no other service needs. %s.",
-                            json_object_iter_key(at),
-                            json_string_value(json_object_iter_value(at)));
+        if (json_is_string(json_object_iter_value(at)))
+            terminal_print_line(stderr, "Left out %s, which no other service needs. %s.",
+                                json_object_iter_key(at),
+                                json_string_value(json_object_iter_value(at)));
     for (size_t i = 0; i < stores->count; i++) {
         text_clear(&line);
         init_stores_describe(stores, i, &line);
@@ -138,16 +153,17 @@ static void print_summary(const struct init_stores *stores, json_t *side,
     text_free(&line);
 }
 
-int init_compose(const char *file, const char *out, struct error *error)
+int init_compose(const struct wrap_options *options, struct error *error)
 {
+    const char *file = options->file;
     struct experiment parsed = {0};
     struct new_file files[1 + EXPERIMENT_NODES_MAX] = {0};
     struct init_stores stores = {.experiment = &parsed};
     json_t *side = NULL;
     char *home = NULL, *directory = NULL;
-    int fd = read_compose_file(file, &parsed, &side, error)
+    int fd = read_compose_file(options, &parsed, &side, error)
                  ?: directory_of_file(file, &home, error)
-                 ?: open_destination(out, file, &directory, error);
+                 ?: open_destination(options->out, file, &directory, error);
     int code = fd < 0 ? fd : 0;
     if (code == 0) {
         stores.directory = home;

@@ -2,10 +2,10 @@
 #ifndef SEVER_CHAOS_CLI_INIT_COMPOSE_H
 #define SEVER_CHAOS_CLI_INIT_COMPOSE_H
 
-#include "proxy/base/error.h"
+#include "chaos/cli/wrap_options.h"
 
-/* Writes chaos.yaml, and an experiment for each store, into the new directory `out`, or beside the
- * file if `out` is NULL. It writes nothing if one of them exists. */
-int init_compose(const char *file, const char *out, struct error *error);
+/* Writes chaos.yaml, and an experiment for each store, into the new directory of --out, or else
+ * beside the file. It writes nothing if one of them exists. */
+int init_compose(const struct wrap_options *options, struct error *error);
 
 #endif

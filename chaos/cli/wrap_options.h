@@ -29,8 +29,10 @@ struct wrap_options {                        /* points into argv */
     const char *role;                        /* a URL or a shell command, or NULL */
     bool privileged, one_by_one, json, disks, load;
     unsigned clients;
-    unsigned page_port; /* the web UI's port, or 0 */
-    const char *client; /* --client of `sever init` */
+    unsigned page_port;                        /* the web UI's port, or 0 */
+    const char *client;                        /* --client of `sever init` */
+    const char *without[EXPERIMENT_NODES_MAX]; /* --without of `sever init` */
+    size_t without_count;
     /* the words after "--": the command, or extra arguments for the file's command */
     char **command;
     size_t command_count;

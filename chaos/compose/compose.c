@@ -91,10 +91,14 @@ void compose_append_key(const char *file, const char *path, json_t *side, struct
         step_append_quoted(out, name);
         separator = ", ";
     }
-    text_append(out, "]}\n  # These services are left out, because they cannot run in a lab:");
+    text_append(out, "]}");
+    const char *heading = "\n  # These services are left out, because they cannot run in a lab:";
     json_object_foreach(side, name, reason)
     {
-        text_append(out, "\n  # - ");
+        if (json_is_null(reason))
+            continue;
+        text_append(out, "%s\n  # - ", heading);
+        heading = "";
         plain_append(out, json_text(reason), json_string_length(reason), PLAIN_LINE);
     }
 }
@@ -218,7 +222,7 @@ int compose_load(const struct experiment_stack *request, const char *directory, 
     return code;
 }
 
-json_t *compose_load_side_services(const char *file)
+json_t *compose_load_side_services(const char *file, const struct experiment_words *without)
 {
     struct experiment_stack request = {0};
     struct text source = {0}, warnings = {0};
@@ -231,7 +235,7 @@ json_t *compose_load_side_services(const char *file)
         experiment_add_unique_word(&request.files, find_override(directory));
     *strrchr(directory, '/') = '\0';
     struct compose_input input = {
-        .environment = environ, .directory = directory, .project = directory};
+        .environment = environ, .directory = directory, .project = directory, .without = without};
     if (read_model(&request, &input, &source, &warnings, &(struct error){0}) == 0)
         side = compose_find_side_services(&input);
     json_decref(input.model);

@@ -12,12 +12,13 @@
 bool compose_recognizes(const struct text *text);
 
 /* Returns a new map from the refused services that the stack can do without to the reasons. It is
- * empty or NULL if there are none, or if the file would still be refused. */
-json_t *compose_load_side_services(const char *file);
+ * empty or NULL if there are none, or if the file would still be refused. The user has already
+ * left out the services of `without`. */
+json_t *compose_load_side_services(const char *file, const struct experiment_words *without);
 
 /* Appends the value of the key `compose` for a file whose `path` is relative to the experiment.
  * `file` is the path by which Sever can open it now. The services of `side`, which may be NULL, are
- * left out, and lines of comments then follow the value. */
+ * left out. Each reason that is not null follows the value in a comment. */
 void compose_append_key(const char *file, const char *path, json_t *side, struct text *out);
 /* Appends the first experiment for a Compose file, with that value. */
 void compose_append_experiment(const char *key, struct text *out);

@@ -40,9 +40,15 @@ static void describe(const struct translation *all, const json_t *refusal, const
     text_append(out, "; or leave the service%s out with 'without: [", count == 1 ? "" : "s");
     for (size_t i = 0; i < count; i++)
         text_append(out, "%s%s", i ? ", " : "", json_text(json_array_get(services, i)));
-    text_append(out, "]' in the experiment's 'compose'%s",
-                json_object_size(side) ? ", as 'sever init' does"
-                                       : ", or with 'profiles: [unused]' in the Compose file");
+    text_append(out, "]' in the experiment's 'compose'");
+    if (json_object_size(side)) {
+        text_append(out, ", as 'sever init' does");
+        return;
+    }
+    text_append(out, ", or with 'sever init");
+    for (size_t i = 0; i < count; i++)
+        text_append(out, " --without %s", json_text(json_array_get(services, i)));
+    text_append(out, "'");
 }
 
 int compose_report_refusals(struct translation *all, struct text *lines, struct error *error)

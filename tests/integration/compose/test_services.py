@@ -266,3 +266,16 @@ def test_init_leaves_out_side_services_and_each_verdict_says_so():
     for command in ["run"], ["test", "--seeds", "1"]:
         output = sever(PASS, *command, "chaos.yaml", "--out", command[0])
         assert "ran without logs, metrics" in " ".join(output.split())
+
+
+def test_init_leaves_out_a_needed_service_on_request():
+    write_stack({"db": database(), "logs": service(IDLE, pid="host"),
+                 "metrics": service(IDLE, privileged=True),
+                 "app": service(IDLE, after={"logs": "started"})})
+    assert "'sever init --without logs'" in sever(CANNOT_RUN, "init", "compose.yaml")
+    output = sever(CANNOT_RUN, "init", "compose.yaml", "--without", "log")
+    assert "no active service 'log'" in output and not Path("chaos.yaml").exists()
+    assert "only to a Compose file" in sever(CANNOT_RUN, "init", "etcd", "--without", "logs")
+    assert "Left out metrics" in sever(PASS, "init", "compose.yaml", "--without", "logs")
+    assert 'without: ["metrics", "logs"]' in Path("chaos.yaml").read_text()
+    sever(PASS, "validate", "chaos.yaml")
