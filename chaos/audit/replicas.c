@@ -6,6 +6,7 @@
  * A set has its own checker, which counts the losses in the final read. That read comes from the
  * node that the workload names, or from the leader, or from the most complete node. The audit
  * tolerates as many losses as `lost at most N` does. */
+#include <assert.h>
 #include <errno.h>
 #include <inttypes.h>
 #include <stdio.h>
@@ -253,6 +254,7 @@ static node_set report_losses(struct audit *audit, const struct rules *rules,
     }
     if (round->behind) {
         size_t node = node_set_first(failed ? failed : round->behind);
+        assert(node < EXPERIMENT_NODES_MAX);
         describe_loss(
             audit, round, failed ? failed : round->behind, round->missing[node],
             round->example[node],
