@@ -13,6 +13,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "proxy/base/kernel.h"
 #include "proxy/base/kernel_file.h"
 #include "proxy/base/monotonic.h"
 #include "proxy/base/text.h"
@@ -55,10 +56,57 @@ struct entry64 { /* a record of getdents64(2) */
 
 typedef void (*process_fn)(void *context, const struct proc_stat *stat);
 
+struct listing { /* It starts zeroed, except for the directory's descriptor. */
+    int fd;
+    long at, length;
+    _Alignas(struct entry64) char buffer[4096];
+};
+
+/* Returns the next name that is the number of a process or thread, or NULL. */
+static const char *next_number(struct listing *listing)
+{
+    for (;;) {
+        if (listing->at >= listing->length) {
+            listing->at = 0;
+            listing->length =
+                syscall(SYS_getdents64, listing->fd, listing->buffer, sizeof(listing->buffer));
+        }
+        if (listing->length <= 0)
+            return NULL;
+        const struct entry64 *entry = (const void *)(listing->buffer + listing->at);
+        listing->at += entry->length;
+        if (entry->name[0] >= '1' && entry->name[0] <= '9')
+            return entry->name;
+    }
+}
+
+static bool has_exited(const struct proc_stat *stat)
+{
+    return stat->state == 'Z' || stat->state == 'X';
+}
+
+/* A process looks like a zombie once its first thread has exited, although the others may still run
+ * and keep its sockets open. */
+static void take_state_of_live_thread(struct proc_stat *stat)
+{
+    char tasks[32];
+    struct proc_stat thread;
+    snprintf(tasks, sizeof(tasks), "/proc/%d/task", stat->pid);
+    struct listing listing = {.fd = open(tasks, O_RDONLY | O_DIRECTORY | O_CLOEXEC)};
+    for (const char *name; has_exited(stat) && (name = next_number(&listing));)
+        if (read_stat(name, &thread))
+            stat->state = thread.state;
+    kernel_close(&listing.fd);
+}
+
 static void visit(const char *pid, process_fn fn, void *context)
 {
     struct proc_stat stat;
-    if (read_stat(pid, &stat) && stat.state != 'Z' && stat.state != 'X')
+    if (!read_stat(pid, &stat))
+        return;
+    if (has_exited(&stat))
+        take_state_of_live_thread(&stat);
+    if (!has_exited(&stat))
         fn(context, &stat);
 }
 
@@ -84,26 +132,18 @@ static bool visit_children(const char *tasks, const char *thread, process_fn fn,
  * false if it could not list the children, so that the caller has to look at every process. */
 static bool each_process(pid_t parent, process_fn fn, void *context)
 {
-    _Alignas(struct entry64) char buffer[8192];
     char tasks[32];
     snprintf(tasks, sizeof(tasks), "/proc/%d/task", parent);
-    int fd = open(parent ? tasks : "/proc", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    struct listing listing = {
+        .fd = open(parent ? tasks : "/proc", O_RDONLY | O_DIRECTORY | O_CLOEXEC)};
     bool complete = true;
-    for (long length;
-         fd >= 0 && (length = syscall(SYS_getdents64, fd, buffer, sizeof(buffer))) > 0;) {
-        for (long at = 0; complete && at < length;) {
-            const struct entry64 *entry = (const void *)(buffer + at);
-            at += entry->length;
-            if (entry->name[0] < '1' || entry->name[0] > '9')
-                continue;
-            if (parent)
-                complete = visit_children(tasks, entry->name, fn, context);
-            else
-                visit(entry->name, fn, context);
-        }
+    for (const char *name; complete && (name = next_number(&listing));) {
+        if (parent)
+            complete = visit_children(tasks, name, fn, context);
+        else
+            visit(name, fn, context);
     }
-    if (fd >= 0)
-        close(fd);
+    kernel_close(&listing.fd);
     return complete;
 }
 

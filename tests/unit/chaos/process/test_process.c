@@ -225,6 +225,26 @@ static void pause_and_resume_reach_all_descendants(void **state)
     }
 }
 
+static void a_process_whose_first_thread_has_exited_is_paused_and_killed(void **state)
+{
+    (void)state;
+    struct process process;
+    size_t count = 0;
+    unlink(log_path);
+    assert_int_equal(start("exec python3 -c 'import ctypes, threading, time; "
+                           "threading.Thread(target=time.sleep, args=[60]).start(); "
+                           "ctypes.CDLL(None).pthread_exit(0)'",
+                           &process, NULL),
+                     0);
+    pid_t pid = process.pid;
+    while (state_of(pid) != 'Z')
+        usleep(1000);
+    assert_int_equal(process_pause(&process, 5 * NS_PER_S, &count, NULL), 0);
+    assert_int_equal(count, 1);
+    process_kill(&process);
+    assert_false(is_alive(pid));
+}
+
 static void a_process_that_keeps_forking_can_be_paused(void **state)
 {
     (void)state;
@@ -376,6 +396,7 @@ int main(void)
         cmocka_unit_test(kill_ends_all_descendants),
         cmocka_unit_test(descendants_are_killed_when_the_process_exits),
         cmocka_unit_test(pause_and_resume_reach_all_descendants),
+        cmocka_unit_test(a_process_whose_first_thread_has_exited_is_paused_and_killed),
         cmocka_unit_test(a_process_that_keeps_forking_can_be_paused),
         cmocka_unit_test(end_sends_sigterm_and_then_sigkill),
         cmocka_unit_test(nothing_outlives_a_killed_parent),
