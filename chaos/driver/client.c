@@ -421,6 +421,7 @@ static int send_probe(void *client, struct history_operation *operation, uint64_
     const char *text = json_string_value(json_object_get(response, "text"));
     const char *reason = code < 0 ? error.message : text && *text ? text : "no output";
     operation->outcome = type && strcmp(type, "ready_ok") == 0 ? HISTORY_OK : HISTORY_FAIL;
+    operation->timed_out = json_is_true(json_object_get(response, ANSWER_TIMED_OUT));
     if (operation->outcome == HISTORY_FAIL)
         outcome_set_reason(operation, reason, strlen(reason));
     json_decref(response);
