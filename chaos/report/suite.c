@@ -227,6 +227,10 @@ static const struct run_result *append_reasons(const struct suite_test *test, co
         plain_append_line(out, "%s%zu of %zu seeds had this result", indent, count,
                           test->run_count);
     append_untested(test, &first->result, indent, out);
+    if (verdict_outlasts_known_dip(&first->result, &test->expected))
+        plain_append_line(
+            out, "%sthe outage lasted until the end, which the known failure does not cover",
+            indent);
     if (first->is_complete)
         return &first->result;
     struct verdict_group known = add_up(test).tested[SUITE_EXPECTED_FAIL];

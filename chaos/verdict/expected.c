@@ -70,13 +70,28 @@ bool verdict_is_left_untested(const struct experiment_expected *expected,
            !experiment_expected_names(expected, text_get(&item->text));
 }
 
+static bool allows_stop(const struct run_result *result, const struct experiment_expected *expected)
+{
+    return is_covered(result, expected, &(struct result_expectation){.subject = SUBJECT_CRASH});
+}
+
+bool verdict_outlasts_known_dip(const struct run_result *result,
+                                const struct experiment_expected *expected)
+{
+    bool has_dip = false;
+    for (size_t i = 0; i < result->expectation_count; i++)
+        has_dip |= result->expectations[i].verdict == CHECK_FAIL &&
+                   result->expectations[i].subject == SUBJECT_AVAILABILITY;
+    return expected->fails && has_dip && result->ends_in_outage && !allows_stop(result, expected);
+}
+
 /* A crash before the first fault counts too, although it is only a run error. A cluster that has
  * stopped for good may have lost data that nobody can look for. */
 static enum suite_result grade_failure(const struct run_result *result,
                                        const struct experiment_expected *expected)
 {
     bool is_broken = result->run_error_cause == CAUSE_BROKEN_TEST, hides_data = false;
-    bool is_unproved = false, has_dip = false;
+    bool is_unproved = false;
     for (size_t i = 0; i < result->expectation_count; i++) {
         const struct result_expectation *item = &result->expectations[i];
         if (verdict_is_unexpected(result, expected, item))
@@ -87,11 +102,9 @@ static enum suite_result grade_failure(const struct run_result *result,
         if (item->verdict != CHECK_FAIL)
             continue;
         is_unproved |= (item->dependencies & verdict_unproved_parts(result)) != 0;
-        has_dip |= item->subject == SUBJECT_AVAILABILITY;
     }
-    bool may_stop =
-        is_covered(result, expected, &(struct result_expectation){.subject = SUBJECT_CRASH});
-    if (!may_stop && (result->crashes || (has_dip && result->ends_in_outage)))
+    bool may_stop = allows_stop(result, expected);
+    if ((!may_stop && result->crashes) || verdict_outlasts_known_dip(result, expected))
         return SUITE_FAIL;
     if (is_broken)
         return SUITE_CANNOT_RUN;

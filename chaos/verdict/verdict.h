@@ -103,6 +103,9 @@ bool verdict_is_unexpected(const struct run_result *result,
  * changed to test it. A known failure does not excuse that. */
 bool verdict_is_left_untested(const struct experiment_expected *expected,
                               const struct result_expectation *item);
+/* Returns whether the file accepts a dip in availability, but the run has ended in an outage. */
+bool verdict_outlasts_known_dip(const struct run_result *result,
+                                const struct experiment_expected *expected);
 /* Returns whether a run did not pass only because its random faults tested too little. */
 bool verdict_is_untested(const struct run_result *result);
 

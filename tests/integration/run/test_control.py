@@ -158,6 +158,7 @@ def test_a_known_dip_does_not_cover_one_node_that_never_serves_again():
     write(KILL, probes={'up': probe}, cluster={'nodes': 2}, audit={'within': '1s'}, expect=[dip],
           expected=['fail ' + dip])
     assert 'n1 had answered the probe up' in str(result_of(FAIL, 'test'))
+    assert 'the outage lasted until the end' in Path('out/report.txt').read_text()
 
 
 def test_a_suite_keeps_the_data_of_one_passing_seed():
