@@ -98,9 +98,23 @@ static struct answers count_answers(const struct coverage *coverage, const struc
     return answers;
 }
 
-static const char *find_gap(const struct answers *answers, const struct fault *fault, bool outage)
+/* Each probe is sent once before the history begins, which may be all that random faults leave time
+ * for. That says nothing about data. */
+static bool has_answered_probe_earlier(const struct checker *checker)
 {
-    if (answers->before == 0 && (outage || answers->during == 0))
+    const struct check_audit *audit = checker->timeline->audit;
+    node_set nodes = 0;
+    for (size_t i = 0; audit && i < EXPERIMENT_PROBES_MAX; i++)
+        nodes |= audit->baseline.probes[i];
+    return nodes && fault_policy_of(checker->expectation)->seed_draws_faults &&
+           expectation_type_of(checker->expectation->kind)->input == INPUT_PROCESSES;
+}
+
+static const char *find_gap(const struct checker *checker, const struct answers *answers,
+                            const struct fault *fault, bool outage)
+{
+    if (answers->before == 0 && (outage || answers->during == 0) &&
+        !has_answered_probe_earlier(checker))
         return "no operation was answered before the fault; " START_LATER;
     if (answers->pending == 0 && !fault->node_down)
         return "no operation was sent during the fault; make the fault longer, or raise the "
@@ -213,7 +227,7 @@ bool coverage_fault_was_exercised(struct coverage *coverage)
     const char *gap = NULL;
     for (at = 0; next_fault(checker->timeline, outage, &at, &fault);) {
         struct answers answers = count_answers(coverage, &fault);
-        gap = find_gap(&answers, &fault, outage);
+        gap = find_gap(checker, &answers, &fault, outage);
         if (gap)
             continue;
         char which[40] = "";

@@ -388,6 +388,8 @@ void outage_describe(const struct checker *checker, const struct quiet_time *qui
             text_append(out, ", when the run ended; make the 'duration' longer");
         else
             text_append(out, " (%.3g s allowed)", allowed);
+        if (outage->kind == OUTAGE_PARTIAL && quiet->is_final && !outage->ends_well)
+            text_append(out, ", and was not healthy at the end");
         break;
     case OUTAGE_RUN_ENDED:
         text_append(out,
@@ -400,6 +402,11 @@ void outage_describe(const struct checker *checker, const struct quiet_time *qui
                     name, advice);
         break;
     case OUTAGE_NO_SUCCESS:
+        text_append(out,
+                    "no %s succeeded on %s after %s, but the run does not prove that it missed "
+                    "the %.3g s; make the 'duration' longer, or send more often",
+                    noun, name, quiet->name, allowed);
+        break;
     case OUTAGE_NOT_PENDING:
         text_append(out,
                     "%s may have recovered in time, but no %s was pending there when the %.3g s "

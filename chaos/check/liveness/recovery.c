@@ -251,8 +251,10 @@ static uint64_t clamp(uint64_t time_ns, const struct quiet_time *quiet)
                                       : time_ns;
 }
 
-/* Concludes and returns true if two nodes went on leading although one did before the faults. */
-static bool find_two_leaders(struct checker *checker, const struct quiet_time *quiet)
+/* Concludes and returns true if two nodes went on leading although one did before the faults.
+ * Otherwise the recovery in `finding` is complete only when one of them has resigned. */
+static bool find_two_leaders(struct checker *checker, const struct quiet_time *quiet,
+                             struct finding *finding)
 {
     const struct check_timeline *timeline = checker->timeline;
     const struct check_role_span *spans = timeline->role_spans;
@@ -270,6 +272,10 @@ static bool find_two_leaders(struct checker *checker, const struct quiet_time *q
                            !progress_stalls_explain(checker, from_ns, until_ns);
             bool lasts = quiet->is_final && until_ns + LAST_REPORT_NS > quiet->end_ns &&
                          until_ns - from_ns > LAST_REPORT_NS;
+            if (from_ns == quiet->healed_ns && until_ns > finding->slowest_ns) {
+                finding->slowest_ns = until_ns;
+                finding->slowest = spans[spans[i].end_ns < spans[k].end_ns ? i : k].node;
+            }
             if (!is_late && !lasts)
                 continue;
             checker_conclude(checker, is_late ? CAUSE_VIOLATION : CAUSE_NO_SERVICE,
@@ -367,7 +373,8 @@ static bool check_quiet_time(struct recovery *recovery, const struct quiet_time 
         date_outage(recovery, quiet, &finding.worst);
         reconsider_default(recovery, quiet, &finding.worst);
     }
-    if (checker->result->verdict == CHECK_FAIL || find_two_leaders(checker, quiet) || is_late)
+    if (checker->result->verdict == CHECK_FAIL || find_two_leaders(checker, quiet, &finding) ||
+        is_late)
         return is_late || checker->result->verdict == CHECK_FAIL;
     if (finding.worst.kind != OUTAGE_NONE)
         outage_conclude(checker, &recovery->account, quiet, &finding.worst);

@@ -278,8 +278,8 @@ static void every_live_node_must_recover_by_the_deadline(void **state)
            "raise the workload's 'rate' or shorten its 'timeout'");
     at(&history, 1, HISTORY_FAIL, 12500, 12600); /* Its client then sends nothing more. */
     expect(&heals, &history, &timeline, CHECK_UNKNOWN,
-           "not tested: n1 may have recovered in time, but no operation was pending there when the "
-           "5 s ran out; raise the workload's 'rate' or shorten its 'timeout'");
+           "not tested: no operation succeeded on n1 after the last heal, but the run does not "
+           "prove that it missed the 5 s; make the 'duration' longer, or send more often");
     at(&history, 1, HISTORY_FAIL, 17500, 17600);
     expect(&heals, &history, &timeline, CHECK_FAIL,
            "n1 served nothing in the 6.00 s after the last heal");

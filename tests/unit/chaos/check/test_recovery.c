@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "chaos/check/checker.h"
+#include "chaos/check/coverage/coverage.h"
 #include "tests/unit/chaos/check/lib_service.h"
 
 enum { END_MS = 18000, HEAL = HEAL_MS, FOREVER = 99000 };
@@ -31,6 +32,8 @@ static const struct scenario {
      .failures = {{N2, BOTH, HEAL, FOREVER, 3, 4}}},
     {"a pool with one broken connection", CHECK_FAIL, "reads (40 of 40 before the faults)",
      .failures = {{N2, READS, HEAL, FOREVER, 1, 2}}},
+    {"a pool that is broken until the end", CHECK_FAIL, "was not healthy at the end",
+     .failures = {{N2, BOTH, HEAL, FOREVER, 1, 2}}},
     {"a pool that heals in time", CHECK_PASS, "all 3",
      .failures = {{N2, BOTH, HEAL, HEAL + 2900, 3, 4}}},
     {"a pool that heals late", CHECK_FAIL, "n2 answered only",
@@ -263,13 +266,28 @@ static void two_lasting_leaders_have_not_recovered(void **state)
     run.timeline.role_spans = spans;
     run.timeline.role_span_count = 2;
     run.audit.baseline.has_single_leader = true;
-    expect(&run, &recovers, CHECK_PASS, "all 3");
+    expect(&run, &recovers, CHECK_PASS, "all 3 live nodes served again within 2.00 s, n2 last");
     spans[1].end_ns = END_MS * NS_PER_MS;
     expect(&run, &recovers, CHECK_FAIL, "n1 and n2 both led from 0.00 s to 10.00 s");
     spans[1].begin_ns = 16 * NS_PER_S;
     expect(&run, &recovers, CHECK_UNKNOWN, "make the 'duration' longer");
     run.audit.baseline.has_single_leader = false;
     expect(&run, &recovers, CHECK_PASS, "all 3");
+    history_free(&run.history);
+}
+
+static void the_first_probe_shows_service_before_an_early_random_fault(void **state)
+{
+    (void)state;
+    const struct experiment_expectation no_crash = {.kind = EXPECT_NO_CRASH, .random_faults = true};
+    const struct experiment_workload workload = {0};
+    struct service_run run;
+    service_begin(&run, 4000, END_MS);
+    service_fail(&run, ALL_NODES, BOTH, 0, HEAL, 1, 1);
+    const struct check_run checked = {&workload, &run.history, &run.timeline};
+    assert_false(check_is_covered(&no_crash, &checked));
+    run.audit.baseline.probes[0] = N1;
+    assert_true(check_is_covered(&no_crash, &checked));
     history_free(&run.history);
 }
 
@@ -377,6 +395,7 @@ int main(void)
         cmocka_unit_test(a_lasting_rise_of_the_latency_is_mentioned),
         cmocka_unit_test(slowness_without_a_baseline_asks_for_a_control_run),
         cmocka_unit_test(two_lasting_leaders_have_not_recovered),
+        cmocka_unit_test(the_first_probe_shows_service_before_an_early_random_fault),
         cmocka_unit_test(a_delay_that_lasts_the_whole_run_belongs_to_the_baseline),
         cmocka_unit_test(only_a_harmful_fault_restarts_the_deadline),
         cmocka_unit_test(a_node_that_keeps_relapsing_is_compared_with_a_control_run),
