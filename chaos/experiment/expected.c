@@ -30,13 +30,13 @@ int experiment_read_expected(const struct reader *reader, const struct document_
 {
     if (node->kind != DOCUMENT_LIST)
         return read_one(reader, node);
-    /* A variable cannot hold a list, so a matrix with a passing combination needs `[pass]`. */
-    if (node->count == 1 && strcmp(node->items[0]->text ?: "", "pass") == 0)
-        return read_one(reader, node->items[0]);
     reader->experiment->expected.is_list = true;
     int result = reader_check_list(reader, node, "expected", 1, EXPERIMENT_EXPECTATIONS_MAX);
+    /* A variable cannot hold a list, so a matrix sets each unused entry to `pass`. */
     for (size_t i = 0; !result && i < node->count; i++)
-        result = read_one(reader, node->items[i]);
+        if (strcmp(node->items[i]->text ?: "", "pass") != 0)
+            result = read_one(reader, node->items[i]);
+    reader->experiment->expected.is_list = reader->experiment->expected.fails;
     return result;
 }
 

@@ -13,7 +13,7 @@ name: duckdb, torn checkpoint
 duration: 3s
 seed: 3
 requires: [node -p 'require("@duckdb/node-api").version()' | grep -Fx v2.0.0]
-expected: fail no node crashes
+expected: [fail no node crashes]
 cluster:
   network: lab
   nodes: 1

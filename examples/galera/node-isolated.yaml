@@ -21,11 +21,14 @@
 name: galera, node isolated
 seed: 1
 duration: 30s
-vars: {ignore_quorum: "false", verdict: pass}
+vars: {ignore_quorum: "false", verdict: pass, minority: pass, availability: pass}
 matrix:
   - {}
-  - {ignore_quorum: "true", verdict: fail no acknowledged write lost}
-expected: "{var.verdict}"
+  - ignore_quorum: "true"
+    verdict: fail no acknowledged write lost
+    minority: fail minority stops within 1s
+    availability: fail availability of minority during faults at most 5%
+expected: ["{var.verdict}", "{var.minority}", "{var.availability}"]
 requires: [command -v mariadb, command -v rsync, test -e /usr/lib/galera/libgalera_smm.so]
 cluster:
   network: lab

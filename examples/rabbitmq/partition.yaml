@@ -24,11 +24,11 @@
 name: rabbitmq, partition
 seed: 1
 duration: 60s
-vars: {queue: quorum, verdict: pass}
+vars: {queue: quorum, verdict: pass, minority: pass}
 matrix:
   - {}
-  - {queue: classic, verdict: fail no acknowledged write lost}
-expected: "{var.verdict}"
+  - {queue: classic, verdict: fail no acknowledged write lost, minority: fail minority stops within 1s}
+expected: ["{var.verdict}", "{var.minority}"]
 requires: [test -x /usr/lib/rabbitmq/bin/rabbitmq-server]
 cluster:
   network: lab

@@ -116,7 +116,7 @@ static void only_the_named_failure_is_an_expected_one(void **state)
 static void a_matrix_chooses_between_a_pass_and_a_listed_failure(void **state)
 {
     (void)state;
-    expect_script("experiment a.yaml 'expected: [\"{var.verdict}\"]\n"
+    expect_script("experiment a.yaml 'expected: [\"{var.verdict}\", pass]\n"
                   "matrix: {verdict: [pass, fail availability at least 10%]}'\n"
                   "sever test a.yaml --sim",
                   FAIL, "1 unexpected pass\n1 pass");
