@@ -33,10 +33,15 @@ static void the_first_complete_login_of_the_systems_own_nodes_is_used(void **sta
 {
     (void)state;
     assert_login("postgres", "environment: {POSTGRES_USER: shop, POSTGRES_PASSWORD: 'a{{b}}'}",
-                 "shop/a{b}/");
+                 "shop/a{b}/shop");
     assert_login("postgres", "environment: {POSTGRES_USER: '', POSTGRES_PASSWORD: p}",
                  "postgres/p/");
-    assert_login("postgres", "environment: {POSTGRES_USER: shop}", "shop//");
+    assert_login("postgres", "environment: {POSTGRES_USER: shop}", "shop//shop");
+    assert_login("postgres", "environment: {POSTGRES_USER: shop, BITNAMI_APP_NAME: x}", "shop//");
+    assert_login("postgres",
+                 "environment: {POSTGRESQL_PASSWORD: p, POSTGRESQL_DATABASE: d, "
+                 "BITNAMI_APP_NAME: x}",
+                 "postgres/p/d");
     assert_login("postgres", "environment: {POSTGRES_PASSWORD: p, POSTGRES_DB: orders}",
                  "postgres/p/orders");
     assert_login("postgres",
@@ -126,7 +131,7 @@ static void the_environment_of_sever_takes_precedence(void **state)
     const char *keys = "environment: {POSTGRES_USER: shop, POSTGRES_PASSWORD: p}";
     setenv("SEVER_PASSWORD", "given", 1);
     driver_take_login();
-    assert_login("postgres", keys, "shop/given/");
+    assert_login("postgres", keys, "shop/given/shop");
     setenv("SEVER_USER", "me", 1);
     setenv("SEVER_DATABASE", "mine", 1);
     driver_take_login();
