@@ -161,10 +161,11 @@ static const struct system_bundle *recognize(struct init_stores *stores, size_t 
             break;
         }
         text_append(&note, "%s has the image of %s, but ", cluster->nodes[node], name_of(*map));
-        if (setting)
-            text_append(&note, "Sever has no client for a server with %s.\n", setting);
-        else
+        if (!setting) {
             text_append(&note, "its command does not seem to start the server.\n");
+            break; /* A later system with this image is only a variant of this one. */
+        }
+        text_append(&note, "Sever has no client for a server with %s.\n", setting);
     }
     for (size_t i = 0; image && !found && !note.length && i < system_bundle_count; i++) {
         *map = system_file_open(&system_bundles[i], document);
