@@ -353,7 +353,10 @@ static void evaluate(const struct judge *judge, size_t index, struct check_timel
         timeline.log_search = &search;
     }
     timeline.always_serving = judge->experiment->always_serving;
-    if (expectation->of_probes)
+    /* The workload's history does not show when the outage of a published port began. */
+    bool is_about_ports = timeline.audit && timeline.audit->lost_only_ports &&
+                          expectation_type_of(expectation->kind)->demand == DEMAND_EVENTUAL_SERVICE;
+    if (expectation->of_probes || is_about_ports)
         probe_verdicts_evaluate(judge, expectation, &timeline, settings, result);
     else
         check_evaluate(expectation, &run,

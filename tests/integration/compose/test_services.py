@@ -100,6 +100,8 @@ def test_published_ports_are_probed_beside_a_workload():
                  expect=["serves again", "no acknowledged write lost"])
     assert "HTTP 500 instead of 200" in output and "PASS no acknowledged write lost" in output
     assert "SECURITY ATTACK" not in log("db"), "the store must not be sent HTTP"
+    result = sever(FAIL, "run", "e.yaml", "--json", "--out", "again")
+    assert result["expectations"][0]["violation"]["node"] == "app"
 
 
 @also_as_nobody
