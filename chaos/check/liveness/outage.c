@@ -335,7 +335,8 @@ static void add_failures(struct checker *checker, const struct account *account,
     }
 }
 
-static void describe_rates(const struct outage *outage, const char *noun, struct text *out)
+static void describe_rates(const struct quiet_time *quiet, const struct outage *outage,
+                           const char *noun, double allowed_s, struct text *out)
 {
     const struct rate *sample = &outage->sample, *baseline = &outage->baseline;
     text_append(out, " answered only %" PRIu64 " of %" PRIu64 " %ss%s", sample->answered,
@@ -344,6 +345,15 @@ static void describe_rates(const struct outage *outage, const char *noun, struct
     if (baseline->answered)
         text_append(out, " (%" PRIu64 " of %" PRIu64 " before the faults)", baseline->answered,
                     baseline->answered + baseline->failed);
+    text_append(out, " from %.2f s to %.2f s after %s",
+                checker_seconds(outage->from_ns - quiet->healed_ns),
+                checker_seconds(outage->until_ns - quiet->healed_ns), quiet->name);
+    if (outage->kind == OUTAGE_ENDS_PARTIAL)
+        text_append(out, ", when the run ended; make the 'duration' longer");
+    else
+        text_append(out, " (%.3g s allowed)", allowed_s);
+    if (outage->kind == OUTAGE_PARTIAL && quiet->is_final && !outage->ends_well)
+        text_append(out, ", and was not healthy at the end");
 }
 
 void outage_describe(const struct checker *checker, const struct quiet_time *quiet,
@@ -382,14 +392,7 @@ void outage_describe(const struct checker *checker, const struct quiet_time *qui
     case OUTAGE_PARTIAL:
     case OUTAGE_ENDS_PARTIAL:
         text_append(out, "%s", name);
-        describe_rates(outage, noun, out);
-        text_append(out, " from %.2f s to %.2f s after %s", from, from + length, quiet->name);
-        if (outage->kind == OUTAGE_ENDS_PARTIAL)
-            text_append(out, ", when the run ended; make the 'duration' longer");
-        else
-            text_append(out, " (%.3g s allowed)", allowed);
-        if (outage->kind == OUTAGE_PARTIAL && quiet->is_final && !outage->ends_well)
-            text_append(out, ", and was not healthy at the end");
+        describe_rates(quiet, outage, noun, allowed, out);
         break;
     case OUTAGE_RUN_ENDED:
         text_append(out,

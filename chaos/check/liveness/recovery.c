@@ -443,8 +443,8 @@ static node_set find_victims(const struct check_timeline *timeline,
 /* Does the same for a heal that the fault in the period `next` follows before the deadline.
  *
  * A harmless fault changes nothing. One that hits the failing node, or the same node as before,
- * continues the outage. Any other stops the clock while it lasts. If the deadline is missed even so,
- * nobody knows which fault has caused that. */
+ * continues the outage. Any other stops the clock while it lasts. If the deadline is missed even
+ * so, nobody knows which fault has caused that. */
 static bool check_brief_heal(struct recovery *recovery, struct quiet_time quiet,
                              const struct check_period *next)
 {

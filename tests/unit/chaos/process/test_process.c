@@ -237,8 +237,9 @@ static void a_process_whose_first_thread_has_exited_is_paused_and_killed(void **
                            &process, NULL),
                      0);
     pid_t pid = process.pid;
+    uint64_t deadline_ns = monotonic_now_ns() + 20 * NS_PER_S;
     while (state_of(pid) != 'Z')
-        usleep(1000);
+        assert_compare(monotonic_now_ns(), <, deadline_ns);
     assert_int_equal(process_pause(&process, 5 * NS_PER_S, &count, NULL), 0);
     assert_int_equal(count, 1);
     process_kill(&process);
