@@ -18,17 +18,17 @@ from harness import NOBODY, UNKNOWN, run_sever, wait_until
 REQUIRES = ['root', 'namespaces', 'skopeo', 'umoci', 'busybox', 'newuidmap']
 HERE = Path(__file__).resolve().parent
 USER = {}  # These arguments of subprocess choose who runs Sever.
-LIST_OWNERS = 'stat -c "%u:%g:%a" /srv /srv/*; cat /srv/secret'
+LIST_OWNERS = 'stat -c "%u:%g:%a" /own /own/*; cat /own/secret'
 OWNERS = ['999:999:2750', '0:0:555', '999:999:644', '0:50:2755', '0:50:2755', '999:0:0', 'hidden']
 WRITE_AS_APP = ('mkdir /data; chown app /data; '
                 'su app -c "mkdir /data/a; touch /data/a/b; chmod 0 /data/a"')
 
 
 def add_owned_files(layer):
-    layer.directory('/srv', 0o2750, oci.APP).directory('/srv/closed', 0o555).file('/srv/closed/a')
-    layer.file('/srv/odd "é\n\\', owner=oci.APP).file('/srv/program', '', 0o2755, (0, 50))
-    layer.hard_link('/srv/program2', '/srv/program')
-    return layer.file('/srv/secret', 'hidden\n', 0, (999, 0))
+    layer.directory('/own', 0o2750, oci.APP).directory('/own/closed', 0o555).file('/own/closed/a')
+    layer.file('/own/odd "é\n\\', owner=oci.APP).file('/own/program', '', 0o2755, (0, 50))
+    layer.hard_link('/own/program2', '/own/program')
+    return layer.file('/own/secret', 'hidden\n', 0, (999, 0))
 
 
 def write_layout(*layers):
@@ -134,7 +134,7 @@ def setup_function():
 
 
 def test_a_cached_layout_needs_no_tool_and_a_replay_notices_another_image():
-    replaced = oci.Layer().directory('/srv/closed', owner=oci.APP)
+    replaced = oci.Layer().directory('/own/closed', owner=oci.APP)
     experiment(write_layout(replaced, oci.Layer(), add_owned_files(oci.Layer())), LIST_OWNERS)
     wait_until(lambda: time.time() > os.stat('layout/index.json').st_ctime + 1)
     assert 'install skopeo and umoci' in refusal(PATH='/nonexistent')
@@ -143,7 +143,7 @@ def test_a_cached_layout_needs_no_tool_and_a_replay_notices_another_image():
     check_owners(first)
     assert first['digests'] == {'n1': digest} and cached() == [digest]
     assert 'has changed' not in str(run(file='first/replay.yaml', PATH='/nonexistent'))
-    write_layout(oci.Layer().file('/srv/secret', 'new\n'))
+    write_layout(oci.Layer().file('/own/secret', 'new\n'))
     second = run(file='first/replay.yaml')
     assert f'n1 has changed since the recorded run, from {digest[:19]}' in str(second), second
     assert printed(second)[-1] == 'new'
@@ -325,7 +325,7 @@ def test_without_subordinate_ids_the_error_says_what_to_set_up():
     become_nobody('')
     os.environ.update(SEVER_IMAGE_CACHE='', XDG_CACHE_HOME='')
     image = write_layout(add_owned_files(oci.Layer()))
-    experiment(image, 'cat /srv/secret')
+    experiment(image, 'cat /own/secret')
     assert '/etc/subuid' not in str(run())
     experiment(image, WRITE_AS_APP)
     assert '/etc/subuid' in refusal()
