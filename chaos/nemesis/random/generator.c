@@ -350,6 +350,10 @@ static void inject_on_timer(struct generator *generator)
         generator->deferred = NULL;
         return;
     }
+    if (stuck_awaits_response(generator)) {
+        generator->next_fault_ns = generator->now_ns + NEMESIS_TICK_NS;
+        return;
+    }
     if (stuck_kill_dependency(generator)) {
         generator->next_fault_ns = generator->now_ns + draw_gap_ns(generator, missing);
         return;

@@ -138,6 +138,8 @@ node_set moment_find_busy_disks(struct generator *generator, const struct experi
  * one, which ends the turn. */
 bool moment_follow_end(struct generator *generator);
 
+/* Returns true while the timer's first fault has to wait for an application's first response. */
+bool stuck_awaits_response(const struct generator *generator);
 /* Returns true if the kill of a service that an application needs is the timer's first fault. */
 bool stuck_kill_dependency(struct generator *generator);
 /* Call this whenever a fault begins (stuck.c). */

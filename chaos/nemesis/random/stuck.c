@@ -128,6 +128,17 @@ static node_set choose_first_victims(const struct generator *generator)
     return groups[(setup->seed - 1) % (count + 1)];
 }
 
+/* A fault that comes before the first response finds no connection to break, and leaves the run
+ * without a baseline. An application that never responds still gets its faults. */
+bool stuck_awaits_response(const struct generator *generator)
+{
+    const struct experiment *experiment = generator->nemesis->setup.experiment;
+    bool is_asked =
+        experiment->probe_count || experiment_workload_has_clients(&experiment->workload);
+    return format_has(experiment, FORMAT_SPARES_STUCK_NODES) && is_application(experiment) &&
+           is_asked && !generator->service.ever_served && generator->now_ns < generator->end_ns / 3;
+}
+
 /* Later on, the application is rarely known to serve, so few kills are allowed. */
 bool stuck_kill_dependency(struct generator *generator)
 {

@@ -193,7 +193,7 @@ def test_three_seeds_kill_all_services_but_none_together_with_its_user():
                  "proxy": service(IDLE, after={"app": "started"})})
     Path("e.yaml").write_text(json.dumps({
         "name": "test", "duration": "6s", "cluster": {"compose": "compose.yaml"},
-        "nemesis": {"faults": ["kill"], "interval": "300ms", "quiet": "2s"},
+        "nemesis": {"faults": ["kill"], "interval": "300ms", "quiet": "1s"},
         "expect": ["no node crashes"]}))
     for seed, victims in (1, set(stores)), (2, {"app"}), (3, {"proxy"}):
         output = sever(None, "run", "e.yaml", "--seed", str(seed), "--out", f"out{seed}")

@@ -12,8 +12,8 @@ enum { DB = 1, APP = 2, PROXY = 4, SEEDS = 300, PROBE_MS = 200 };
 struct fake {
     bool reconnects, has_proxy;
     bool is_connected, is_broken;
-    uint64_t now_ms, probed_ms;
-    node_set down, paused, killed;
+    uint64_t now_ms, probed_ms, first_kill_ms;
+    node_set down, paused, killed, first_killed;
     struct nemesis *nemesis;
 };
 
@@ -59,6 +59,10 @@ static int send_signal(void *context, const struct experiment_step *step, node_s
     (void)error;
     fake->down = (fake->down & ~nodes) | killed;
     fake->paused = step->action == EXPERIMENT_PAUSE ? fake->paused | nodes : fake->paused & ~nodes;
+    if (!fake->killed) {
+        fake->first_killed = killed;
+        fake->first_kill_ms = fake->now_ms;
+    }
     fake->killed |= killed;
     fake->is_broken |= killed & DB && fake->is_connected && !fake->reconnects;
     if (killed & APP)
@@ -90,7 +94,7 @@ static void probe(void *context, uint64_t now_ns, const uint8_t *side)
         nemesis_note_requests(fake->nemesis, 0, 0);
 }
 
-static struct fake play(uint64_t seed, bool reconnects, bool has_proxy)
+static struct fake play(uint64_t seed, struct fake fake)
 {
     static const struct cluster_operations operations = {.now = now,
                                                          .wait = wait_until,
@@ -108,14 +112,13 @@ static struct fake play(uint64_t seed, bool reconnects, bool has_proxy)
         "cluster: {network: lab, nodes: [db, app, proxy], command: [server], ports: {client: 80}}\n"
         "probes: {up: {shell: check}}\n"
         "nemesis: {faults: [partition, kill, pause, delay]}\n";
-    const char *file = has_proxy ? stack : text;
-    struct fake fake = {.reconnects = reconnects, .has_proxy = has_proxy};
+    const char *file = fake.has_proxy ? stack : text;
     struct experiment experiment;
     struct error error = {0};
     if (experiment_parse(file, strlen(file), "test", &experiment, &error) < 0)
         fail_msg("%s", error.message);
-    experiment.cluster.is_stack = has_proxy;
-    if (has_proxy) {
+    experiment.cluster.is_stack = fake.has_proxy;
+    if (fake.has_proxy) {
         experiment.cluster.order.after[1][AFTER_HEALTHY] = DB;
         experiment.cluster.order.after[2][AFTER_HEALTHY] = APP;
     }
@@ -135,7 +138,7 @@ static void any_three_seeds_leave_a_stuck_application_stuck(void **state)
 {
     (void)state;
     for (uint64_t seed = 1, misses = 0; seed <= SEEDS; seed++) {
-        misses = play(seed, false, false).is_broken ? 0 : misses + 1;
+        misses = play(seed, (struct fake){0}).is_broken ? 0 : misses + 1;
         assert_compare(misses, <, 3);
     }
 }
@@ -144,7 +147,7 @@ static void an_application_behind_a_proxy_stays_stuck(void **state)
 {
     (void)state;
     for (uint64_t seed = 1, misses = 0; seed <= SEEDS; seed++) {
-        misses = play(seed, false, true).is_broken ? 0 : misses + 1;
+        misses = play(seed, (struct fake){.has_proxy = true}).is_broken ? 0 : misses + 1;
         assert_compare(misses, <, 3);
     }
 }
@@ -154,11 +157,29 @@ static void a_healthy_application_is_still_killed(void **state)
     size_t with_app = 0;
     (void)state;
     for (uint64_t seed = 1; seed <= SEEDS; seed++) {
-        node_set killed = play(seed, true, false).killed;
+        node_set killed = play(seed, (struct fake){.reconnects = true}).killed;
         assert_int_not_equal(killed, 0);
         with_app += (killed & APP) != 0;
     }
     assert_compare(with_app, >, SEEDS / 2);
+}
+
+static void the_first_kill_waits_for_a_slow_first_response(void **state)
+{
+    enum { SILENT_MS = 2000 };
+    (void)state;
+    for (uint64_t seed = 1; seed <= SEEDS; seed += 3) {
+        struct fake fake = play(seed, (struct fake){.has_proxy = true, .probed_ms = SILENT_MS});
+        assert_int_equal(fake.first_killed, DB);
+        assert_compare(fake.first_kill_ms, >=, SILENT_MS + PROBE_MS);
+    }
+}
+
+static void an_application_that_never_responds_still_gets_faults(void **state)
+{
+    (void)state;
+    for (uint64_t seed = 1; seed <= SEEDS; seed++)
+        assert_int_not_equal(play(seed, (struct fake){.probed_ms = UINT32_MAX}).killed, 0);
 }
 
 int main(void)
@@ -166,6 +187,8 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(any_three_seeds_leave_a_stuck_application_stuck),
         cmocka_unit_test(an_application_behind_a_proxy_stays_stuck),
+        cmocka_unit_test(the_first_kill_waits_for_a_slow_first_response),
+        cmocka_unit_test(an_application_that_never_responds_still_gets_faults),
         cmocka_unit_test(a_healthy_application_is_still_killed)};
     return cmocka_run_group_tests_name("stuck", tests, NULL, NULL);
 }
