@@ -78,7 +78,7 @@ class Trial:
         if verdict not in right:
             # If a stall excuses a failure, a fault without an effect decides the verdict instead.
             is_undecided = verdict == UNKNOWN or verdict == CANNOT_RUN and right == {FAIL}
-            kind = Overloaded if is_undecided and 'overload' in self.output else WrongVerdict
+            kind = Overloaded if is_undecided and 'overloaded' in self.output else WrongVerdict
             raise kind(f'{what} is {describe([verdict])}, but the record demands {describe(right)}')
 
     def check(self):
@@ -102,7 +102,7 @@ class Trial:
         self.check_violations()
         sentence = table.EXPECTATIONS[self.cell.expectation].sentence
         if way in table.WITH_KNOWN_LOG and own == {FAIL} and sentence not in self.output:
-            kind = Overloaded if 'overload' in self.output else WrongVerdict
+            kind = Overloaded if 'overloaded' in self.output else WrongVerdict
             raise kind(f'the suite does not report that "{sentence}" failed too')
         if any(run.work for run in runs):
             self.check_junit(status)

@@ -28,7 +28,7 @@ def verdict_of(directory, *arguments):
             note_repetition('an overload of the machine left the run without a verdict')
         shutil.rmtree(directory, ignore_errors=True)
         done = run_sever(*arguments, '--out', directory)
-        if done.returncode != UNKNOWN or 'overload' not in done.stdout:
+        if done.returncode != UNKNOWN or 'overloaded' not in done.stdout:
             break
     return done.returncode
 
