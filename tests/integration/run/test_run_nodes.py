@@ -99,6 +99,13 @@ def test_clients_probes_and_clocks_work_with_only_a_unix_socket():
     assert 'Could not connect' in probes.ends(PASS).read('history.jsonl')
 
 
+def test_a_probe_that_hangs_is_counted_as_timed_out():
+    cluster = {'nodes': 1, 'command': REDIS, 'ports': {'client': 6379}}
+    probe = {'shell': 'redis-cli -h {address} ping', 'timeout': '1s'}
+    Run(cluster, [{'at': '1s', 'pause': 'n1', 'for': '3s'}], ['serves again'],
+        probes={'p': probe}).ends(PASS, ' 0 refused', 'timed out without effect')
+
+
 def test_a_wildcard_address_on_routes_is_explained():
     cluster = {'network': 'routes', 'system': 'redis', 'nodes': 1, 'ports': {'client': 16391},
                'command': 'redis-server --dir {dir} --port {port.client}'}
