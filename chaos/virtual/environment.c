@@ -80,6 +80,9 @@ void guest_list_dropped_variables(const char *const *names, size_t count, struct
 
 /* ---- programs -------------------------------------------------------------------------------- */
 
+/* This entry among the programs is a link to the configuration of PATH's first virtualenv. */
+#define VIRTUALENV_LINK ".virtualenv"
+
 struct search_path {
     char **directories; /* Each is a real path, and occurs once. */
     size_t count;
@@ -186,6 +189,29 @@ static int link_program(const struct guest_view *view, const char *directory, co
     return code;
 }
 
+static int link_virtualenv(const struct guest_view *view, const char *directory, int directory_fd)
+{
+    if (!has_file(directory, "../pyvenv.cfg", R_OK))
+        return 0;
+    char file[PATH_MAX], *name = view_to_guest(view, directory);
+    snprintf(file, sizeof(file), "%s/../pyvenv.cfg", name);
+    free(name);
+    return symlinkat(file, directory_fd, VIRTUALENV_LINK) < 0 && errno != EEXIST ? -errno : 0;
+}
+
+void guest_hide_virtualenv_path(void)
+{
+    static const char path[] = GUEST_PATH "/" VIRTUALENV_LINK;
+    char text[4 * PATH_MAX];
+    char *line = strstr(kernel_file_read(path, text, sizeof(text)), "\ncommand = ");
+    if (!line)
+        return;
+    const char *rest = strchrnul(line + 1, '\n');
+    memmove(line, rest, strlen(rest) + 1);
+    if (truncate(path, 0) == 0)
+        kernel_file_write(path, text);
+}
+
 int guest_link_programs(const struct guest_view *view, const char *path, int directory_fd,
                         struct error *error)
 {
@@ -193,6 +219,7 @@ int guest_link_programs(const struct guest_view *view, const char *path, int dir
     int code = 0;
     for (size_t i = 0; i < user.count && code == 0; i++) {
         const char *directory = user.directories[i];
+        code = link_virtualenv(view, directory, directory_fd);
         DIR *listing = opendir(directory);
         for (const struct dirent *entry; listing && code == 0 && (entry = readdir(listing));)
             if (!reaches(&standard, directory, entry->d_name) &&

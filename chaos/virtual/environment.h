@@ -17,5 +17,9 @@ void guest_list_dropped_variables(const char *const *names, size_t count, struct
 /* Fills an empty directory with the programs of `path`, which is a list like PATH. */
 int guest_link_programs(const struct guest_view *view, const char *path, int directory_fd,
                         struct error *error);
+/* Python reads a virtualenv's configuration at every start, so the host's path in its `command`
+ * line would change the history. The guest's init removes that line, which has no effect, from
+ * the guest's copy. */
+void guest_hide_virtualenv_path(void);
 
 #endif

@@ -14,6 +14,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "chaos/virtual/environment.h"
 #include "chaos/virtual/guest.h"
 #include "chaos/virtual/layout.h"
 #include "chaos/virtual/mounts.h"
@@ -159,6 +160,7 @@ static int restart_in_new_root(int host, const char *entropy, struct error *erro
     int code = mounts_build_root(read_texts(host, GUEST_FD_HIDDEN), error);
     if (code < 0)
         return code;
+    guest_hide_virtualenv_path();
     code = guest_isolate_own_programs();
     monotonic_sleep_until(RESTART_NS);
     if (code == 0) {
