@@ -1,5 +1,6 @@
 """A guest never hangs, never outlives Sever, and never blames the cluster for its own limits."""
 import os
+import re
 import resource
 import signal
 from pathlib import Path
@@ -23,7 +24,8 @@ def is_alive(pid):
 
 def virtual_seconds(kernel):
     """Reads now_ns of the struct sever_status in GUEST_FD_STATUS."""
-    return int.from_bytes(Path(f"/proc/{kernel}/fd/12").read_bytes()[8:16], "little") / 1e9
+    fd = re.search(r"sever.status=/proc/self/fd/(\d+)", Path(f"/proc/{kernel}/cmdline").read_text())
+    return int.from_bytes(Path(f"/proc/{kernel}/fd/{fd[1]}").read_bytes()[8:16], "little") / 1e9
 
 
 class Endings(GuestTest):

@@ -90,7 +90,9 @@ class Inputs(GuestTest):
             subprocess.run([sys.executable, "-m", "venv", "--without-pip", venv], check=True)
             write(next(venv.glob("lib/*/site-packages")) / "only_here.py", "print('found')\n")
             write(venv / "bin/tool", f"#!{venv}/bin/python3\nimport only_here\n", 0o755)
+            configuration = (venv / "pyvenv.cfg").read_text()
             self.sever(env={"PATH": f"{venv}/bin:{PATH}"})
+            self.assertEqual((venv / "pyvenv.cfg").read_text(), configuration)
             self.assertEqual(self.result("run-1.log"), "found\nfound\n")
             results.append(self.result("history.jsonl"))
         self.assertTrue(results[0] == results[1])
@@ -174,7 +176,7 @@ class Inputs(GuestTest):
                 (PARTITION, {"command": "./missing"}), (PARTITION, crash):
             with self.subTest(step=step, cluster=cluster):
                 self.experiment(step, cluster=cluster, expect=["linearizable"])
-                output = self.sever(status=2)
+                output = self.sever(status=1 if cluster is crash else 2)
                 self.assertIn(f"files:   {self.out}\n", output)
                 self.assertIn("sever run test.yaml --seed 1 --virtual", output)
                 self.assertNotIn("\033", output)
