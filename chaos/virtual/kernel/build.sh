@@ -88,6 +88,7 @@ compile() { # DIRECTORY
     strip -o "$partial/sever-linux" "$work/linux/linux"
     $copy "$tarball" "$partial/upstream"
     cp "$work"/{sever.diff,linux/COPYING,linux/LICENSES/preferred/GPL-2.0} "$partial/source"
+    (cd "$partial" && sha256sum sever-linux source/* >sums)
     mv "$partial" "$1"
 }
 
@@ -98,13 +99,17 @@ key=$({
     getconf GNU_LIBC_VERSION || :
     cat "$here"/{build.sh,apply.py,config,pin,*.h,patches/*.txt}
 } | sha256sum | cut -c 1-16)
+mkdir -p "$cache" && exec 9>"$cache/lock" || die "cannot write to $cache; set LINUX_CACHE=DIRECTORY"
+flock -n 9 || { say "waiting for another build in $cache"; flock 9; }
+for entry in "$cache/$key"*/; do
+    [ ! -d "$entry" ] || (cd "$entry" && sha256sum --check --status sums 2>/dev/null) ||
+        { say "removing $entry, which is damaged"; rm -rf "$entry"; }
+done
 entry=$cache/$key${tarball:+-$(sha256sum <"$tarball" | cut -c 1-16)}
 # A kernel from the user's archive also serves later commands that do not name the archive.
 for other in "$cache/$key"-????????????????; do
     [ -n "$tarball" ] || [ -d "$cache/$key" ] || [ ! "$other" -nt "$entry" ] || entry=$other
 done
-mkdir -p "$cache" && exec 9>"$cache/lock" || die "cannot write to $cache; set LINUX_CACHE=DIRECTORY"
-flock -n 9 || { say "waiting for another build in $cache"; flock 9; }
 [ -d "$entry" ] || compile "$entry"
 
 source=$build/share/sever/linux

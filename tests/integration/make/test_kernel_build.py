@@ -97,6 +97,14 @@ def test_the_kernel_is_cached_until_an_input_changes():
     assert not os.listdir("scratch")
 
 
+def test_a_damaged_kernel_in_the_cache_is_built_again():
+    pack()
+    build()
+    os.truncate(next(Path("cache").glob("*/sever-linux")), 100)
+    assert "damaged" in build()
+    run("build/lib/sever-linux")
+
+
 def publish(site, version):
     """Puts a source package on a site, and returns its checksum."""
     pack(version)
