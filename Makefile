@@ -145,6 +145,7 @@ $(FIXTURES): ALL_CFLAGS += -fvisibility=hidden
 define tests
 $(1)_SRC_$(2) := $(wildcard tests/$(1)$(addprefix /,$(2))/test_*.c)
 $(1)_BIN_$(2) := $$(patsubst tests/%.c,$(BUILD)/tests/%,$$($(1)_SRC_$(2)))
+LINKED_tests/$(1)$(addprefix /,$(2))/ := $(3) proxy/base
 $(1)_ALL += $$($(1)_BIN_$(2))
 OBJECTS += $$(patsubst %.c,$(BUILD)/obj/%.o,$$($(1)_SRC_$(2)))
 $$(patsubst %.c,$(BUILD)/obj/%.o,$$($(1)_SRC_$(2))): \

@@ -80,6 +80,12 @@ asan: ## build with address and undefined-behaviour sanitizers in build/asan
 tsan: ## build with the thread sanitizer in build/tsan
 	@$(MAKE) --no-print-directory CONFIG=tsan all
 
+TEST_KINDS := sim platform unit conformance integration browser
+TEST_SOURCES := $(patsubst $(BUILD)/%,%.c,$(foreach kind,$(TEST_KINDS),$($(kind)_ALL)))
+# These files have tests, but not the name or the directory that would make them run.
+STRAY_TESTS = $(filter-out $(TEST_SOURCES),$(shell grep -rlE --include='*.c' --include='*.py' \
+    'cmocka_run_group_tests|^def test_' $(TEST_KINDS:%=tests/%)))
+
 # ThreadSanitizer runs only the tests of multithreaded code.
 ifeq ($(CONFIG)$(ONLY),tsan)
 THREADS := proxy/api/% proxy/capture/% proxy/clock/% proxy/daemon/% proxy/io/% proxy/lab/% proxy/wire/% \
@@ -99,13 +105,12 @@ endif
 # tests cover the same code under the sanitizer. A sanitizer build is never distributed,
 # so test_dist is omitted too, like the other tests of scripts. ONLY=integration runs them all.
 ifeq ($(CONFIG)$(ONLY),asan)
-RELEASE_ONLY := clusters clusters_postgres clusters_redis documents durability equivalence lessons truth dist kernel_build lint runner
+RELEASE_ONLY := clusters clusters_postgres clusters_redis documents durability equivalence lessons truth dist kernel_build lint runner selection
 integration_ALL := $(filter-out $(foreach name,$(RELEASE_ONLY),%/test_$(name) %/test_$(name).py),$(integration_ALL))
 endif
 
 # ONLY selects the tests whose source path contains one of its words.
 ifdef ONLY
-TEST_KINDS := sim platform unit conformance integration browser
 TESTS_THERE := $(foreach kind,$(TEST_KINDS),$($(kind)_ALL))
 having = $(strip $(foreach test,$(2),$(if $(findstring $(1),$(test:$(BUILD)/%=%.c)),$(test))))
 UNKNOWN := $(strip $(foreach part,$(ONLY),$(if $(call having,$(part),$(TESTS_THERE)),,$(part))))
@@ -119,8 +124,8 @@ $(foreach kind,$(TEST_KINDS),$(eval \
 endif
 
 # $(call run_tests,LABEL,PROGRAMS,OPTIONS) passes TIMES, JOBS and STRICT on to the runner.
-run_tests = $(RUN_ENV) tests/run.sh -l $(1) $(addprefix -n ,$(TIMES)) $(addprefix -j ,$(JOBS)) \
-    $(if $(filter 1,$(STRICT)),-s) $(3) $(2)
+run_tests = $(RUN_ENV) tests/run.sh -l $(1) $(3) $(addprefix -n ,$(TIMES)) \
+    $(addprefix -j ,$(JOBS)) $(if $(filter 1,$(STRICT)),-s) $(2)
 PROGRAM_TESTS = $(strip $(conformance_ALL) $(integration_ALL) $(browser_ALL))
 TESTS = $(strip $(sim_ALL) $(platform_ALL) $(unit_ALL) $(PROGRAM_TESTS))
 ifneq ($(and $(TEST_SINCE),$(filter asan tsan,$(CONFIG)$(ONLY))),)
@@ -130,7 +135,8 @@ endif
 .PHONY: build-tests
 build-tests: $(if $(PROGRAM_TESTS),$(PROGRAMS) $(EXTRA_OUTPUTS)) $(TESTS)
 check: build-tests ## run the unit, simulation, integration and browser tests of this CONFIG
-	$(if $(UNAFFECTED),@echo '$(CONFIG): $(words $(UNAFFECTED)) test files are left out. Their modules have not changed since $(TEST_SINCE).')
+	$(if $(STRAY_TESTS),$(error nothing runs the tests in $(STRAY_TESTS): see "Where things are" in .github/CONTRIBUTING.md))
+	$(if $(UNAFFECTED),@echo '$(CONFIG): $(words $(UNAFFECTED)) test files are left out. No change since $(TEST_SINCE) affects them.')
 	$(if $(TESTS),@$(call run_tests,$(CONFIG),$(TESTS),$(if $(ONLY),,-d $(BUILD)/durations.txt)))
 ifeq ($(CONFIG)$(ONLY),asan)
 	@$(MAKE) --no-print-directory check-fuzz

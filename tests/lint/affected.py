@@ -1,4 +1,4 @@
-"""Prints the C files that have changed since a commit, or that include such a file, directly or
+"""Prints the files that have changed since a commit, or that include such a file, directly or
 not. It prints all of them if the linters' settings have changed, or if the commit is unknown, as
 in a shallow clone.
 
@@ -18,6 +18,8 @@ def git(command: str, *words: str) -> set[str]:
 
 
 def includes(source: str) -> set[str]:
+    if not source.endswith((".c", ".h")):
+        return set()
     names = re.findall(r'^\s*#\s*include "(.*?)"', Path(source).read_text(), re.MULTILINE)
     return {*names, *(os.path.normpath(Path(source).parent / name) for name in names)}
 
