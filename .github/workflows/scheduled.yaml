@@ -25,9 +25,10 @@ jobs:
         with: {persist-credentials: false, fetch-depth: 0}
       - uses: ./.github/actions/debian
         with:
-          command: .ci/deps build test; export WERROR=1; make -j"$(nproc)"; make ${{ matrix.targets }}
+          command: .ci/deps build test; export WERROR=1 STRICT=1; make -j"$(nproc)"; make ${{ matrix.targets }}
           # One job builds the kernel, so that it fails if the source can no longer be downloaded.
-          cache-kernel: ${{ matrix.targets != 'test-virtual' }}
+          # Another needs no kernel, and would save an empty cache.
+          cache-kernel: ${{ matrix.targets != 'test-virtual' && matrix.targets != 'test-systems' }}
   # The test cluster needs cgroup v1, which GitHub's own runners lack. Set the repository variable
   # KUBERNETES_RUNNER to the label of a Debian 12 runner with cgroup v1, sudo, make and micromamba.
   kubernetes:

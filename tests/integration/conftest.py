@@ -5,9 +5,11 @@ running. A file's `setup_function` runs in that process too.
 
 A file's list REQUIRES says what all of its cases need. They are skipped on a machine that lacks
 `namespaces`, `fuse` or `root`. Any other word is a program that must be installed."""
+import inspect
 import os
 import pickle
 import shutil
+import signal
 import subprocess
 import sys
 import tempfile
@@ -32,6 +34,16 @@ os.environ.update(
 def pytest_generate_tests(metafunc):
     if hasattr(metafunc.function, 'users'):
         metafunc.parametrize('user', metafunc.function.users, indirect=True)
+
+
+def pytest_pycollect_makeitem(collector, name, obj):
+    """An unused function or class is probably a test whose name lacks the prefix."""
+    if isinstance(collector, pytest.Module) and (inspect.isfunction(obj) or inspect.isclass(obj)) \
+            and not name.startswith(('test_', 'Test', 'setup_', 'teardown_')) \
+            and not hasattr(obj, '_pytestfixturefunction') \
+            and obj.__module__ == collector.obj.__name__ \
+            and collector.path.read_text().count(name) == 1:
+        raise collector.CollectError(f'Nothing uses {name}. The name of a test begins with test_.')
 
 
 def become_nobody():
@@ -104,7 +116,10 @@ def run_case(item, directory):
         sys.stdout.flush()
         if (pid := os.fork()) == 0:
             run_in_child(item, directory, reports)
+        # This process outlives a case that is stopped, so that it can remove the directory.
+        handler = signal.signal(signal.SIGTERM, signal.default_int_handler)
         status = os.waitstatus_to_exitcode(os.waitpid(pid, 0)[1])
+        signal.signal(signal.SIGTERM, handler)
         if status != 0 or reports.seek(0, os.SEEK_END) == 0:
             return [pytest.TestReport(item.nodeid, item.location, {}, 'failed',
                                       f'The process ended early with status {status}.', 'call')]

@@ -1,18 +1,23 @@
 #!/bin/bash
-# Runs one short scenario for each command of the Sever in PATH, to show that it works on this
-# processor and kernel. The integration tests examine the commands in depth. These scenarios have no
-# tight deadline, so they also pass in an emulator. They need labs, /dev/fuse, BusyBox, skopeo,
-# umoci and Compose.
-#   usage: tests/platform/commands.sh [SCENARIO...]
-# shellcheck disable=SC2046
+# Runs one short scenario for each command of the Sever in SEVER_BIN_DIR, to show that it works on
+# this processor and kernel. The integration tests examine the commands in depth. These scenarios
+# have no tight deadline, so they also pass in an emulator. They need BusyBox, skopeo, umoci and
+# Compose. For tests/runner, this script behaves like a cmocka program.
 set -u
 script=$(realpath "$0")
 top=${script%/tests/platform/*}
 # shellcheck source=tests/platform/scenarios.sh
 . "$top/tests/platform/scenarios.sh"
+SKIPPED=77
+
+skip_because() {
+    set +x
+    echo "[  REASON  ] $1"
+    exit $SKIPPED
+}
 
 # Each scenario is process 1 of its own namespaces, so that it leaves nothing behind.
-if [ $$ = 1 ]; then
+if [ $$ = 1 ] && [ $# = 1 ]; then
     set -eo pipefail
     ip link set lo up
     export SEVER_IMAGE_CACHE=$PWD/cache SEVER_IMAGE_TOOL=skopeo
@@ -21,25 +26,28 @@ if [ $$ = 1 ]; then
     exit
 fi
 
-isolated=(unshare --net --pid --mount-proc --kill-child)
-[ "$(id -u)" = 0 ] || isolated+=(--map-root-user)
-[ $# -gt 0 ] || set -- $(sed -n 's/^test_\(.*\)() {$/\1/p' "$top/tests/platform/scenarios.sh")
+run_scenario() (
+    isolated=(unshare --net --pid --mount-proc --kill-child)
+    [ "$(id -u)" = 0 ] || isolated+=(--map-root-user)
+    "${isolated[@]}" true || skip_because 'this user cannot create PID and network namespaces'
+    mkdir "$work/$1" && cd "$work/$1" && "${isolated[@]}" "$script" "$1"
+)
+
+programs=${SEVER_BIN_DIR-$top/build/bin}
+PATH=$programs:${programs%/*}/compose/bin:$PATH:/usr/sbin:/sbin
 work=$(mktemp -d)
-trap 'chmod -R u+rwX "$work"; rm -rf "$work"' EXIT
+[ -n "${SEVER_KEEP-}" ] || trap 'chmod -R u+rwX "$work"; rm -rf "$work"' EXIT
 chmod 755 "$work"
-passed=0 failed=0
-for name in "$@"; do
-    mkdir "$work/$name"
-    SECONDS=0
-    if (cd "$work/$name" && timeout -s KILL 600 "${isolated[@]}" "$script" "$name") \
-        >"$work/log" 2>&1 </dev/null; then
-        echo "  ok    ${name//_/ } ($SECONDS s)"
-        passed=$((passed + 1))
-    else
-        tail -60 "$work/log" | sed 's/^/    | /'
-        echo "  FAIL  ${name//_/ }; to repeat it: make check-commands CASES=$name"
-        failed=$((failed + 1))
-    fi
+status=0
+for name in $(compgen -A function test_ | cut -d _ -f 2-); do
+    [ -z "${SEVER_LIST_TESTS-}" ] || { echo "[   CASE   ] $name"; continue; }
+    [ "${CMOCKA_TEST_FILTER-$name}" = "$name" ] || continue
+    echo "[ RUN      ] $name"
+    run_scenario "$name"
+    case $? in
+    0) echo "[       OK ] $name" ;;
+    "$SKIPPED") echo "[  SKIPPED ] $name" ;;
+    *) echo "[  FAILED  ] $name"; status=1 ;;
+    esac
 done
-echo "commands: $passed passed, $failed failed"
-[ $failed = 0 ]
+exit $status

@@ -75,7 +75,12 @@ expect: [no node crashes]
 END
 }
 
+require_fuse() {
+    [ -w /dev/fuse ] || skip_because 'this needs permission to open /dev/fuse'
+}
+
 test_doctor_finds_labs_and_disks() {
+    require_fuse
     exits_with 0 sever doctor --verbose
     says 'namespaces ok .* veth ok .* disk faults ok '
     if is_x86; then says 'replaced vDSO ok'; else says 'replaced vDSO: use an x86-64 machine'; fi
@@ -90,6 +95,7 @@ test_init_writes_what_validate_accepts() {
 }
 
 test_run_finds_the_writes_that_a_power_loss_discards() {
+    require_fuse
     write_experiment '{at: 1500ms, power-off: all, for: 100ms}'
     exits_with 0 sever run test.yaml
     exits_with 1 sever run test.yaml -- --bug ack-before-fsync

@@ -8,6 +8,7 @@ import sys
 import tempfile
 import time
 import traceback
+from pathlib import Path
 
 import namespaces
 
@@ -24,6 +25,17 @@ def can_enter_network():
             os._exit(0)
         os._exit(1)
     return os.waitpid(pid, 0)[1] == 0
+
+
+def open_descendants(pid: int) -> list[int]:
+    """Returns a pidfd for each descendant, including those that have left the process group."""
+    found = []
+    with contextlib.suppress(OSError):
+        for children in Path(f'/proc/{pid}/task').glob('*/children'):
+            for child in map(int, children.read_text().split()):
+                with contextlib.suppress(OSError):
+                    found += [os.pidfd_open(child), *open_descendants(child)]
+    return found
 
 
 class Job:
@@ -43,16 +55,18 @@ class Job:
     def __init__(self, program, case=None, is_listing=False):
         self.program, self.case, self.is_listing = program, case, is_listing
         self.is_python = program.endswith('.py')
-        self.program_name = re.sub(r'^(.*/)?tests/|\.py$', '', program)
+        self.is_script = program.endswith(('.py', '.sh'))
+        self.program_name = re.sub(r'^(.*/)?tests/|\.(py|sh)$', '', program)
         self.name = f'{self.program_name}::{case}' if case else self.program_name
         self.pid = self.status = self.log = self.began = self.stopped = None
         self.output, self.seconds, self.cpu_seconds = '', 0, 0
+        self.descendants: list[int] = []
 
     def variables(self, case):
         variables = {'SEVER_LIST_TESTS': '1'} if self.is_listing else {}
         if case and not self.is_python:
             variables['CMOCKA_TEST_FILTER'] = case
-        if self.program_name.startswith(('unit/', 'sim/', 'platform/')):
+        if self.program_name.startswith(('unit/', 'sim/', 'platform/')) and not self.is_script:
             # glibc fills new memory with garbage. AddressSanitizer fills only its first 4 KiB.
             variables['MALLOC_PERTURB_'] = '85'
         return variables
@@ -100,6 +114,7 @@ class Job:
         """Asks the job to end. Further calls kill it once the grace period is over."""
         if not self.stopped:
             self.stopped = time.monotonic()
+            self.descendants = open_descendants(self.pid)
             self.signal(signal.SIGTERM)
         elif time.monotonic() > self.stopped + GRACE_S:
             self.signal(signal.SIGKILL)
@@ -112,6 +127,10 @@ class Job:
         self.seconds = time.monotonic() - self.began
         self.cpu_seconds = usage.ru_utime + usage.ru_stime
         self.signal(signal.SIGKILL)  # A failed case may have left processes behind.
+        for pidfd in self.descendants:
+            with contextlib.suppress(OSError):
+                signal.pidfd_send_signal(pidfd, signal.SIGKILL)
+            os.close(pidfd)
         with self.log:
             self.log.seek(0)
             self.output = self.log.read().decode(errors='replace')

@@ -30,6 +30,8 @@ def parse_options():
                         help='run each job this often')
     parser.add_argument('-j', dest='jobs', type=positive,
                         help='run this many jobs at once (default: it depends on the idle time)')
+    parser.add_argument('-k', dest='parts', metavar='TEXT', action='append', default=[],
+                        help='run only the jobs whose name contains one of these texts')
     parser.add_argument('-t', dest='seconds', type=positive, default=600,
                         help='the time limit of a job')
     parser.add_argument('-l', dest='label', default='tests', help='the start of the last line')
@@ -41,6 +43,14 @@ def parse_options():
     return parser.parse_args()
 
 
+def select(jobs: list[Job], parts: list[str]) -> list[Job]:
+    for part in parts:
+        if not any(part in job.name for job in jobs):
+            print(*sorted(job.name for job in jobs), sep='\n')
+            sys.exit(f"none of the tests above has '{part}' in its name")
+    return [job for job in jobs if any(part in job.name for part in parts)]
+
+
 def find_jobs(options, summary):
     """Asks the programs for their cases. A program that names none has failed."""
     jobs = [Job(*program.split('::', 1)) for program in options.programs]
@@ -50,8 +60,13 @@ def find_jobs(options, summary):
         outcome = Outcome(listing)
         if listing.status == 0 and outcome.cases:
             jobs += [Job(listing.program, case) for case in outcome.cases]
+        elif outcome.is_good and not outcome.passed:  # The whole file is skipped.
+            summary.await_jobs([listing])
+            summary.add(listing, outcome)
         else:
             summary.add_failure(listing, outcome)
+    if options.parts:
+        jobs = [] if summary.failures else select(jobs, options.parts)
     return [Job(job.program, job.case) for _ in range(options.times) for job in jobs]
 
 

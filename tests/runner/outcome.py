@@ -17,12 +17,13 @@ class Outcome:
         self.cases, self.failed, self.passed, self.skipped = [], [], 0, 0
         self.notes = []  # Each is the word "skip" or "repeat", a name, and the reason.
         self.current = self.reason = None
+        self.has_group_failed = False
         for tag, text in LINE.findall(job.output):
             self.read_line(tag, text)
         if self.current:
             self.failed.append(self.current)  # The process ended during this case.
         self.is_good = job.status == 0 and not job.stopped and not self.failed and \
-            self.passed + self.skipped > 0
+            not self.has_group_failed and self.passed + self.skipped > 0
 
     def note(self, kind, reason):
         name = self.job.program_name
@@ -41,6 +42,8 @@ class Outcome:
             self.note('skip', f'in part, because {text}')
         elif tag == 'REPEAT':
             self.note('repeat', text)
+        elif tag == 'FAILED' and text.startswith('GROUP '):
+            self.has_group_failed = True  # After a failed teardown, cmocka still exits with 0.
         elif tag in ('OK', 'SKIPPED', 'FAILED') and text == self.current:
             self.end_case(tag)
 
@@ -64,7 +67,7 @@ class Outcome:
         lines = output.splitlines()[-LOG_LINES_MAX:]
         if self.job.stopped:
             lines.append(f'timed out after {self.job.stopped - self.job.began:.0f} s')
-        elif self.job.status == 0 and not self.failed:
+        elif self.job.status == 0 and not self.failed and not self.has_group_failed:
             lines.append('the program has run no test')
         case = self.job.case or (self.failed[0] if len(set(self.failed)) == 1 else None)
         arguments = ['', *re.findall(r'to repeat: \S+ (.*)', output)][-1].split()

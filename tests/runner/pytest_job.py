@@ -21,7 +21,17 @@ def case_name(node_id):
     return node_id.partition('::')[2]
 
 
+def skip_reason(report: pytest.CollectReport | pytest.TestReport) -> str:
+    return report.longrepr[2].removeprefix('Skipped: ')
+
+
 class Listing:
+    def pytest_collectreport(self, report: pytest.CollectReport) -> None:
+        if report.skipped:
+            say(' RUN      ', 'all')
+            say('  REASON  ', skip_reason(report))
+            say('  SKIPPED ', 'all')
+
     def pytest_collection_finish(self, session):
         for item in session.items:
             say('   CASE   ', case_name(item.nodeid))
@@ -38,7 +48,7 @@ class Results:
         elif report.skipped:
             self.result = '  SKIPPED '
             reason = getattr(report, 'wasxfail', None)
-            say('  REASON  ', report.longrepr[2].removeprefix('Skipped: ') if reason is None
+            say('  REASON  ', skip_reason(report) if reason is None
                 else f'a failure is expected: {reason}')
 
     def pytest_runtest_logfinish(self, nodeid):
@@ -56,6 +66,7 @@ def prepare(cache):
     def run(target, is_listing):
         sys.pycache_prefix, sys.dont_write_bytecode = cache, not is_listing
         if is_listing:
-            return int(pytest.main([*OPTIONS, '--collect-only', target], [Listing()]))
+            status = pytest.main([*OPTIONS, '--collect-only', target], [Listing()])
+            return 0 if status == pytest.ExitCode.NO_TESTS_COLLECTED else int(status)
         return int(pytest.main([*OPTIONS, '--capture=no', target], [Results()]))
     return run

@@ -24,7 +24,7 @@ def has_rule(word, job):
 
 def is_split(job):
     """The cases of a unit test are too short to be worth a process each."""
-    return (job.is_python or job.name.startswith(('integration/', 'conformance/', 'sim/'))) and \
+    return (job.is_script or job.name.startswith(('integration/', 'conformance/', 'sim/'))) and \
         not job.case and not has_rule('whole', job)
 
 

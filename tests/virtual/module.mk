@@ -2,9 +2,10 @@ HAS_VIRTUAL_TIME := $(filter x86_64,$(shell uname -m))
 
 .PHONY: test-virtual check-virtual check-guests guest-tools refuse-virtual
 test-virtual: virtual guest-tools ## build the kernel for --virtual, and test real guests: all tests, or CASES (parts of names)
+	@.ci/deps all-guests
 	@$(MAKE) --no-print-directory -j$(UNIT_JOBS) check-virtual
 check-virtual: all
-	@$(RUN_ENV) python3 -B -m unittest discover -v -s tests/virtual $(CASES:%=-k %)
+	@$(call run_tests,guests,$(wildcard tests/virtual/test_*.py),-j $(UNIT_JOBS) $(CASES:%=-k %))
 
 # This provides the packages, Compose and the kernel, which is built only if the cache lacks it.
 guest-tools: $(if $(HAS_VIRTUAL_TIME),virtual)

@@ -108,6 +108,14 @@ def test_each_job_is_repeated_on_request():
     assert ': 6 passed' in run(0, '-n3', write_program('integration/test_i', a=':', b=':'))
 
 
+def test_cases_are_selected_by_parts_of_their_names():
+    program = write_program('integration/test_i', apple=':', pear=':', plum=':')
+    run(0, '-j1', '-k', 'app', '-k', 'plum', program)
+    assert take_started() == ['apple', 'plum']
+    run(1, '-k', 'app', '-k', 'cherry', program)
+    assert not Path('started').exists()
+
+
 def test_the_printed_command_repeats_only_the_failed_case():
     for kind in 'unit', 'integration':
         output = run(1, write_program(f'{kind}/test_x', good=':', bad='echo why; false'))
@@ -125,12 +133,58 @@ def test_a_program_that_stops_early_or_hangs_fails():
     assert 'timed out' in run(1, '-t1', write_program('unit/test_hang', hangs='sleep 600'))
 
 
+def test_a_failed_teardown_of_a_group_is_a_failure():
+    program = write_program('unit/test_x', good='trap "echo \'[  FAILED  ] GROUP TEARDOWN\'" EXIT')
+    assert run(1, program).endswith(': 1 passed, 1 failed, 0 skipped\n')
+
+
 def test_an_interrupt_stops_the_jobs():
     program = write_program('unit/test_hang', hangs='echo $$ >new; mv new pid; sleep 600')
     with subprocess.Popen(['tests/run.sh', program]) as runner:
         wait_until(Path('pid').exists)
         runner.send_signal(signal.SIGTERM)
     assert runner.returncode == 130 and not Path('/proc', Path('pid').read_text().strip()).exists()
+
+
+def test_an_interrupted_python_case_leaves_no_directory_and_no_server():
+    Path('tests/integration/test_p.py').write_text(f'''
+import subprocess
+def test_hangs():
+    subprocess.run('exec 9>{os.getcwd()}/lock; flock 9; ln -s $PWD {os.getcwd()}/case; sleep 600',
+                   shell=True, start_new_session=True)
+''')
+    with subprocess.Popen(['tests/run.sh', 'tests/integration/test_p.py']) as runner:
+        wait_until(Path('case').exists)
+        runner.send_signal(signal.SIGTERM)
+    assert not Path('case').exists()
+    subprocess.run(['flock', '--wait', '20', 'lock', 'true'], check=True)
+
+
+def test_a_python_file_without_cases_says_why():
+    file = Path('tests/integration/test_p.py')
+    file.write_text('import pytest\npytest.importorskip("moon")\n')
+    assert "skipped: could not import 'moon'" in run(0, file)
+    assert 'does not list this' in run(1, '-s', file)
+    file.write_text('')
+    assert 'has run no test' in run(1, file)
+
+
+def test_a_python_case_without_the_prefix_is_refused():
+    Path('tests/integration/test_p.py').write_text('def test_a(): pass\ndef it_stalls(): pass\n')
+    assert 'Nothing uses it_stalls.' in run(1, 'tests/integration/test_p.py')
+
+
+def test_an_assertion_in_a_thread_fails_its_case():
+    Path('tests/integration/test_p.py').write_text('''
+import threading
+def check():
+    assert 1 == 2
+def test_thread():
+    thread = threading.Thread(target=check)
+    thread.start()
+    thread.join()
+''')
+    assert 'assert 1 == 2' in run(1, 'tests/integration/test_p.py')
 
 
 def test_skips_and_repetitions_are_listed_and_must_be_expected_in_ci():
