@@ -189,7 +189,10 @@ static int stage(struct private_view *view, size_t index, bool has_layers)
     const char *extra = has_layers ? choose_options() : NULL;
     if (!has_layers || (!extra && root->is_project) || would_hide_mount(view, root->path) ||
         !mount_overlay(root->path, name, extra ?: "")) {
-        int code = root->is_project ? tree_copy(root->path, name, view->results) : -ENOTSUP;
+        /* The user could not delete the files that we give away in a user namespace. */
+        bool keeps_owners = !subordinate_is_in_namespace();
+        int code =
+            root->is_project ? tree_copy(root->path, name, view->results, keeps_owners) : -ENOTSUP;
         if (code < 0)
             return code;
     }

@@ -37,7 +37,7 @@ static int copy_link(const char *from, const char *to)
 }
 
 /* The owner may write to every directory of the copy, so that the copy can be removed. */
-static int copy_entry(const FTSENT *entry, const char *to)
+static int copy_entry(const FTSENT *entry, const char *to, bool keeps_owner)
 {
     const struct stat *status = entry->fts_statp;
     int code = 0;
@@ -47,7 +47,8 @@ static int copy_entry(const FTSENT *entry, const char *to)
         code = copy_file(entry->fts_path, to, status->st_mode);
     else
         code = copy_link(entry->fts_path, to);
-    if (geteuid() == 0 && lchown(to, status->st_uid, status->st_gid) < 0 && errno == ENOSPC)
+    if (keeps_owner && geteuid() == 0 && lchown(to, status->st_uid, status->st_gid) < 0 &&
+        errno == ENOSPC)
         code = -ENOSPC; /* Otherwise the copy merely belongs to the caller. */
     utimensat(AT_FDCWD, to, (struct timespec[]){status->st_atim, status->st_mtim},
               AT_SYMLINK_NOFOLLOW);
@@ -67,7 +68,8 @@ static bool keep_existing(FTS *walk, FTSENT *entry, const char *to)
     return true;
 }
 
-static int copy_tree(const char *from, const char *to, const char *skipped, bool merges)
+static int copy_tree(const char *from, const char *to, const char *skipped, bool keeps_owners,
+                     bool merges)
 {
     FTS *walk =
         fts_open((char *[]){(char *)(uintptr_t)from, NULL}, FTS_PHYSICAL | FTS_NOCHDIR, NULL);
@@ -84,8 +86,9 @@ static int copy_tree(const char *from, const char *to, const char *skipped, bool
         if (merges && keep_existing(walk, entry, text_get(&path)))
             continue;
         bytes += (uint64_t)entry->fts_statp->st_size;
-        code = ++entries > ENTRIES_MAX || bytes > BYTES_MAX ? -EFBIG
-                                                            : copy_entry(entry, text_get(&path));
+        code = ++entries > ENTRIES_MAX || bytes > BYTES_MAX
+                   ? -EFBIG
+                   : copy_entry(entry, text_get(&path), keeps_owners);
     }
     if (walk)
         fts_close(walk);
@@ -93,12 +96,12 @@ static int copy_tree(const char *from, const char *to, const char *skipped, bool
     return code;
 }
 
-int tree_copy(const char *from, const char *to, const char *skipped)
+int tree_copy(const char *from, const char *to, const char *skipped, bool keeps_owners)
 {
-    return copy_tree(from, to, skipped, false);
+    return copy_tree(from, to, skipped, keeps_owners, false);
 }
 
 int tree_merge(const char *from, const char *to)
 {
-    return copy_tree(from, to, "", true);
+    return copy_tree(from, to, "", true, true);
 }

@@ -2,11 +2,13 @@
 #ifndef SEVER_CHAOS_PROCESS_TREE_COPY_H
 #define SEVER_CHAOS_PROCESS_TREE_COPY_H
 
+#include <stdbool.h>
+
 /* Copies the directories, regular files and symbolic links below `from` into the new directory
  * `to`, with their permissions and times. It leaves out what the caller may not read, and the
  * contents of the directory `skipped`. Returns 0 or -errno, which is -EFBIG for too large a
- * tree. */
-int tree_copy(const char *from, const char *to, const char *skipped);
+ * tree. Only root can keep the owners. */
+int tree_copy(const char *from, const char *to, const char *skipped, bool keeps_owners);
 /* Works like tree_copy, but `to` may exist, and keeps the files that it has. */
 int tree_merge(const char *from, const char *to);
 

@@ -86,6 +86,12 @@ bool subordinate_has_other_ids(void)
     return maps_several("/proc/self/uid_map") && maps_several("/proc/self/gid_map");
 }
 
+bool subordinate_is_in_namespace(void)
+{
+    char map[256];
+    return *kernel_file_read("/proc/self/uid_map", map, sizeof(map)) && !strstr(map, "4294967295");
+}
+
 static int map_id(const char *path, unsigned inside, unsigned outside)
 {
     char map[64];

@@ -22,5 +22,7 @@ int subordinate_enter_namespace(void);
 int subordinate_map_own_ids(unsigned uid, unsigned gid, bool is_root);
 /* Returns whether the caller's user namespace has more than one user and more than one group. */
 bool subordinate_has_other_ids(void);
+/* Returns false in the machine's own user namespace, which has all IDs. */
+bool subordinate_is_in_namespace(void);
 
 #endif

@@ -101,7 +101,7 @@ static int replace_directory(struct volume *volume, int top, const char *name)
     text_append(&to, "/proc/self/fd/%d/" TEMPORARY, top);
     bool is_copied = can_replace(volume) &&
                      can_copy(from.data, volume->origin == VOLUME_FROM_HOST) &&
-                     tree_copy(from.data, to.data, "") == 0;
+                     tree_copy(from.data, to.data, "", true) == 0;
     text_free(&from);
     text_free(&to);
     if (is_copied)

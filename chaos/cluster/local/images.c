@@ -18,7 +18,7 @@
 #include "proxy/base/file_tree.h"
 #include "proxy/base/json_text.h"
 #include "proxy/base/kernel.h"
-#include "proxy/base/kernel_file.h"
+#include "proxy/base/subordinate.h"
 
 #define DEFAULT_PATH "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"
 
@@ -90,9 +90,7 @@ static void complete_environment(struct local_node *node, const char *host_name,
 /* This is false in a user namespace, and in a guest, which alone has a read-only cache. */
 static bool sees_real_owners(void)
 {
-    char map[256];
-    return strstr(kernel_file_read("/proc/self/uid_map", map, sizeof(map)), "4294967295") &&
-           image_cache_is_writable();
+    return !subordinate_is_in_namespace() && image_cache_is_writable();
 }
 
 static int describe_process(const struct real_cluster *cluster, size_t i, struct error *error)

@@ -20,6 +20,7 @@
 #include "chaos/experiment/image.h"
 #include "chaos/experiment/type.h"
 #include "chaos/image/owners.h"
+#include "proxy/base/subordinate.h"
 #include "proxy/wire/lab.h"
 #include "proxy/wire/lab_entry.h"
 
@@ -238,7 +239,9 @@ static int build(struct real_cluster *cluster, struct error *error)
         code = wire_decode_lab(response, made, error);
     if (code == 0)
         code = record_nodes(cluster, made, error);
-    if (code == 0 && made->user_namespace && experiment_has_images(&cluster->experiment->cluster)) {
+    /* The user namespace may be the lab's own, or that of a control run's private view. */
+    if (code == 0 && (made->user_namespace || subordinate_is_in_namespace()) &&
+        experiment_has_images(&cluster->experiment->cluster)) {
         lab_of(cluster)->reclaims_files = true;
         reclaim_after_death(cluster->directory_fd, cluster->severd.process.reaper);
     }

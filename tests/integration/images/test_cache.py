@@ -309,6 +309,18 @@ def test_an_ordinary_user_has_other_users_and_can_delete_their_files():
     wait_until(lambda: subprocess.call(['rm', '-rf', 'killed', 'cache'], **USER) == 0)
 
 
+def test_an_ordinary_user_can_delete_the_files_of_a_control_run():
+    become_nobody('nobody:300000:65536\n')
+    experiment(write_layout(), WRITE_AS_APP)
+    keys = {'workload': {'command': ['/bin/sh', '-c', 'sleep 1; exit 3']},
+            'timeline': [{'at': '100ms', 'pause': 'n1', 'for': '100ms'}],
+            'expect': ['the command succeeds']}
+    Path('test.yaml').write_text(json.dumps(json.loads(Path('test.yaml').read_text()) | keys))
+    ask('run', 'test.yaml', '--out', 'out', status=2)
+    assert list(Path('out/control').rglob('data/a/b'))
+    subprocess.check_call(['rm', '-rf', 'out'], **USER)
+
+
 def test_many_owned_files_get_their_owners_in_the_cache_and_can_be_cleared():
     become_nobody(f'{NOBODY}:300000:65536\n')
     layer = add_owned_files(oci.Layer()).directory('/many', 0o700, oci.APP)

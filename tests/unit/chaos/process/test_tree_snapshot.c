@@ -36,7 +36,7 @@ static bool restores(const char *script, size_t entries, size_t bytes)
     assert_int_equal(chdir(root), 0);
     shell(script);
     assert_int_equal(chdir(work), 0);
-    assert_int_equal(tree_copy(root, "view", results), 0);
+    assert_int_equal(tree_copy(root, "view", results, true), 0);
     int fd = open("view", O_PATH | O_DIRECTORY | O_CLOEXEC);
     bool is_exact = tree_snapshot_restore(&snapshot, fd) &&
                     !tree_snapshot_misses_change(&snapshot, root, results);
