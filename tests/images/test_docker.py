@@ -24,7 +24,8 @@ def parse(read_log, services):
 
 def observe_docker(project, services, look=lambda: None):
     def read_log(service):
-        return project.compose("logs", "--no-log-prefix", service)
+        # Compose 2.26 clears each line, even if its output is not a terminal.
+        return project.compose("logs", "--no-log-prefix", service).replace("\033[2K", "")
     with project.under_docker():
         await_finished(read_log, services)
         look()
