@@ -78,7 +78,7 @@ compile() { # DIRECTORY
     trap 'rm -rf "$work"' EXIT
     if [ -z "$tarball" ]; then
         tarball=$cache/${package%_all.deb}.tar.xz copy=link_or_copy
-        [ -f "$tarball" ] || download "$tarball"
+        xz --test "$tarball" 2>/dev/null || download "$tarball"
     fi
     prepare_source
     say "compiling the kernel, which takes about seven CPU minutes"
@@ -88,7 +88,7 @@ compile() { # DIRECTORY
     strip -o "$partial/sever-linux" "$work/linux/linux"
     $copy "$tarball" "$partial/upstream"
     cp "$work"/{sever.diff,linux/COPYING,linux/LICENSES/preferred/GPL-2.0} "$partial/source"
-    (cd "$partial" && sha256sum sever-linux source/* >sums)
+    (cd "$partial" && sha256sum sever-linux source/* upstream/* >sums)
     mv "$partial" "$1"
 }
 

@@ -100,8 +100,9 @@ def test_the_kernel_is_cached_until_an_input_changes():
 def test_a_damaged_kernel_in_the_cache_is_built_again():
     pack()
     build()
-    os.truncate(next(Path("cache").glob("*/sever-linux")), 100)
-    assert "damaged" in build()
+    for pattern in "*/upstream/*", "*/sever-linux":
+        os.truncate(next(Path("cache").glob(pattern)), 100)
+        assert "damaged" in build()
     run("build/lib/sever-linux")
 
 
