@@ -18,7 +18,7 @@ def git(command: str, *words: str) -> set[str]:
 
 
 def includes(source: str) -> set[str]:
-    if not source.endswith((".c", ".h")):
+    if not source.endswith((".c", ".h")) or not os.path.exists(source):
         return set()
     names = re.findall(r'^\s*#\s*include "(.*?)"', Path(source).read_text(), re.MULTILINE)
     return {*names, *(os.path.normpath(Path(source).parent / name) for name in names)}

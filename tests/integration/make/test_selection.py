@@ -43,6 +43,9 @@ def test_a_change_selects_the_sanitized_tests_that_use_the_file():
     assert 'unit/chaos/run/' in output and 'unit/proxy/' not in output
     output = plan_after_change('chaos/doc/SEVER.md')
     assert 'unit/proxy/' in output and 'integration/' not in output
+    os.remove('examples/raftkv/core/raft.c')
+    output = plan('CONFIG=asan', 'TEST_SINCE=HEAD')
+    assert 'severd/test_routed' in output and 'severd/test_capture' not in output
 
 
 def test_a_test_in_the_wrong_place_is_refused():
