@@ -84,7 +84,7 @@ TEST_KINDS := sim platform unit conformance integration browser
 TEST_SOURCES := $(patsubst $(BUILD)/%,%.c,$(foreach kind,$(TEST_KINDS),$($(kind)_ALL)))
 # These files have tests, but not the name or the directory that would make them run.
 STRAY_TESTS = $(filter-out $(TEST_SOURCES),$(shell grep -rlE --include='*.c' --include='*.py' \
-    'cmocka_run_group_tests|^def test_' $(TEST_KINDS:%=tests/%)))
+    'cmocka_run_group_tests|^def test_|^class Test' $(TEST_KINDS:%=tests/%)))
 
 # ThreadSanitizer runs only the tests of multithreaded code.
 ifeq ($(CONFIG)$(ONLY),tsan)

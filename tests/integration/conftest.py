@@ -8,6 +8,7 @@ A file's list REQUIRES says what all of its cases need. They are skipped on a ma
 import inspect
 import os
 import pickle
+import re
 import shutil
 import signal
 import subprocess
@@ -36,13 +37,17 @@ def pytest_generate_tests(metafunc):
         metafunc.parametrize('user', metafunc.function.users, indirect=True)
 
 
+@pytest.hookimpl(hookwrapper=True)
 def pytest_pycollect_makeitem(collector, name, obj):
     """An unused function or class is probably a test whose name lacks the prefix."""
-    if isinstance(collector, pytest.Module) and (inspect.isfunction(obj) or inspect.isclass(obj)) \
-            and not name.startswith(('test_', 'Test', 'setup_', 'teardown_')) \
-            and not hasattr(obj, '_pytestfixturefunction') \
-            and obj.__module__ == collector.obj.__name__ \
-            and collector.path.read_text().count(name) == 1:
+    is_collected = (yield).get_result()
+    if is_collected or not isinstance(collector, pytest.Module) or \
+            not (inspect.isfunction(obj) or inspect.isclass(obj)):
+        return
+    is_for_pytest = name.startswith(('setup_', 'teardown_', 'pytest_')) or \
+        hasattr(obj, '_pytestfixturefunction')
+    if not is_for_pytest and obj.__module__ == collector.obj.__name__ and \
+            len(re.findall(rf'\b{name}\b', collector.path.read_text())) == 1:
         raise collector.CollectError(f'Nothing uses {name}. The name of a test begins with test_.')
 
 
@@ -96,6 +101,7 @@ def user(request):
 def run_in_child(item, directory, reports):
     """Writes the serialized reports of the case to a file, and never returns."""
     try:
+        signal.signal(signal.SIGTERM, signal.SIG_DFL)
         os.environ['TMPDIR'] = tempfile.tempdir = directory
         os.mkdir(f'{directory}/case')
         os.chdir(f'{directory}/case')
@@ -116,10 +122,7 @@ def run_case(item, directory):
         sys.stdout.flush()
         if (pid := os.fork()) == 0:
             run_in_child(item, directory, reports)
-        # This process outlives a case that is stopped, so that it can remove the directory.
-        handler = signal.signal(signal.SIGTERM, signal.default_int_handler)
         status = os.waitstatus_to_exitcode(os.waitpid(pid, 0)[1])
-        signal.signal(signal.SIGTERM, handler)
         if status != 0 or reports.seek(0, os.SEEK_END) == 0:
             return [pytest.TestReport(item.nodeid, item.location, {}, 'failed',
                                       f'The process ended early with status {status}.', 'call')]

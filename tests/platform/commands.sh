@@ -26,6 +26,9 @@ if [ $$ = 1 ] && [ $# = 1 ]; then
     exit
 fi
 
+[ $# = 0 ] || { echo 'To select scenarios, run: make check-commands CASES=NAME' >&2; exit 2; }
+trap 'exit 130' INT
+
 run_scenario() (
     isolated=(unshare --net --pid --mount-proc --kill-child)
     [ "$(id -u)" = 0 ] || isolated+=(--map-root-user)

@@ -2,6 +2,7 @@
 import gc
 import importlib
 import os
+import signal
 import sys
 
 import pytest
@@ -64,6 +65,7 @@ def prepare(cache):
     gc.freeze()
 
     def run(target, is_listing):
+        signal.signal(signal.SIGTERM, signal.default_int_handler)  # A stopped job still cleans up.
         sys.pycache_prefix, sys.dont_write_bytecode = cache, not is_listing
         if is_listing:
             status = pytest.main([*OPTIONS, '--collect-only', target], [Listing()])

@@ -50,6 +50,13 @@ def shell(script, at="100ms", **keys):
 
 
 class GuestTest(unittest.TestCase):
+    def run(self, result=None):
+        """unittest does not clean up after an interrupt."""
+        try:
+            return super().run(result)
+        finally:
+            self.doCleanups()
+
     def setUp(self):
         self.top = Path(tempfile.mkdtemp(prefix="sever-virtual-")).resolve()
         self.addCleanup(shutil.rmtree, self.top)

@@ -170,21 +170,21 @@ def test_a_python_file_without_cases_says_why():
 
 
 def test_a_python_case_without_the_prefix_is_refused():
-    Path('tests/integration/test_p.py').write_text('def test_a(): pass\ndef it_stalls(): pass\n')
-    assert 'Nothing uses it_stalls.' in run(1, 'tests/integration/test_p.py')
+    Path('tests/integration/test_p.py').write_text('def test_cuts(): pass\ndef cut(): pass\n')
+    assert 'Nothing uses cut.' in run(1, 'tests/integration/test_p.py')
 
 
-def test_an_assertion_in_a_thread_fails_its_case():
+def test_an_exception_in_a_thread_fails_its_case_unless_it_is_a_socket_error():
     Path('tests/integration/test_p.py').write_text('''
-import threading
-def check():
-    assert 1 == 2
-def test_thread():
-    thread = threading.Thread(target=check)
+import pytest, threading
+@pytest.mark.parametrize('code', ['assert 0', '1 / 0', 'raise ConnectionResetError'])
+def test_thread(code):
+    thread = threading.Thread(target=exec, args=[code])
     thread.start()
     thread.join()
 ''')
-    assert 'assert 1 == 2' in run(1, 'tests/integration/test_p.py')
+    output = run(1, 'tests/integration/test_p.py')
+    assert output.endswith(': 1 passed, 2 failed, 0 skipped\n') and 'Reset' not in output
 
 
 def test_skips_and_repetitions_are_listed_and_must_be_expected_in_ci():

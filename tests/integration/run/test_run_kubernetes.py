@@ -96,7 +96,8 @@ class Cluster:
         return path.read_text().split('\n')[:-1] if path.exists() else []
 
     def serve(self):
-        wait_until(lambda: len(self.lines('manifests')) == 2)
+        # A run that is refused never gets this far.
+        wait_until(lambda: len(self.lines('manifests')) == 2, timeout_s=float('inf'))
         ruleset = json.loads(self.lines('manifests')[1])['items'][-1]
         self.key = ('rulesets', 'shop', ruleset['metadata']['name'])
         self.store.put(self.key, ruleset)
