@@ -8,7 +8,7 @@ set -u
 # These commits have passed lint and the sanitized tests, so the slower of those checks cover only
 # what has changed since then. When CI gets slow, move them to later commits that have passed. ALL=1
 # checks everything, as the weekly workflow does, and so does a clone that lacks the commits.
-linted=c2391cf1 tested=d2e2fb17
+linted=0a8cc3cd tested=0a8cc3cd
 [ "${ALL-}" != 1 ] || linted='' tested=''
 export LINT_SINCE=${LINT_SINCE-$linted} TEST_SINCE=${TEST_SINCE-$tested} STRICT=${STRICT-1}
 jobs=$(nproc)
