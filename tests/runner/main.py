@@ -1,8 +1,8 @@
 """Runs test programs and Python test files, and prints a summary.
 
-The cases of an integration, conformance or simulation test run as separate jobs, and any other
-program is one job. schedule.py decides when a job starts. The summary shows the output of each
-failure, and lists each skip and each repetition with its reason. Its last line is
+The cases of a script and of an integration, conformance or simulation test run as separate jobs.
+Any other program is one job. schedule.py decides when a job starts. The summary shows the output of
+each failure, and lists each skip and each repetition with its reason. Its last line is
 "LABEL: N passed, N failed, N skipped"."""
 import argparse
 import os
