@@ -44,6 +44,26 @@ static void keep_worse(struct service_finding *kept, struct service_finding othe
     kept->slowest = slower.slowest;
 }
 
+/* However rare writes are, reads cannot show that they work again. */
+static void require_write(const struct recovery *recovery, const struct quiet_time *quiet,
+                          struct service_finding *finding)
+{
+    const struct account *account = &recovery->account;
+    if (finding->outage.kind || recovery->checker->expectation->has_default_deadline)
+        return;
+    for (size_t i = account_find(account, quiet->healed_ns + quiet->allowed_ns); i-- > 0;) {
+        const struct account_request *request = &account->requests[i];
+        if (request->is_answered && request->settled_ns >= quiet->healed_ns &&
+            account_tests(request, ACCOUNT_WRITES))
+            return;
+    }
+    finding->outage.kind = OUTAGE_UNPROVEN;
+    snprintf(finding->summary, sizeof(finding->summary),
+             "no write succeeded within %.3g s of %s, but too few were sent to blame the cluster; "
+             "raise the workload's 'rate' or shorten its 'timeout'",
+             checker_seconds(quiet->allowed_ns), quiet->name);
+}
+
 /* One kind of request may be rare, or held back by the other. So each node that owes all kinds must
  * answer something in time, and so must one that was never asked, unless it is a standby. */
 static struct service_finding examine_services(const struct recovery *recovery,
@@ -73,6 +93,8 @@ static struct service_finding examine_services(const struct recovery *recovery,
         recovery->checker, &recovery->account, &any, "", false, live, servers, servers};
     keep_worse(&finding, service_find_outages(&service, quiet, NULL));
     keep_worse(&finding, of_reads);
+    if (live & writes->asked)
+        require_write(recovery, quiet, &finding);
     finding.servers = most + unasked;
     return finding;
 }

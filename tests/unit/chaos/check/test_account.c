@@ -215,6 +215,24 @@ static void a_lost_success_never_makes_a_recovery_pass(void **state)
     assert_compare(changes, >, SEEDS / 2);
 }
 
+static void timely_reads_do_not_show_that_writes_have_recovered(void **state)
+{
+    (void)state;
+    struct experiment_expectation recovers = {.kind = EXPECT_RECOVERS, .within_ns = NS_PER_S};
+    struct service_run run;
+    service_begin(&run, 3000, 10000);
+    for (size_t i = 0; i < run.history.count; i++) {
+        struct history_operation *operation = &run.history.operations[i];
+        if (operation->invoke_ns / NS_PER_MS - HEAL_MS < 1500)
+            operation->function = HISTORY_READ;
+    }
+    assert_int_equal(service_check(&run, &recovers), CHECK_UNKNOWN);
+    assert_non_null(strstr(run.result.summary, "no write succeeded within 1 s"));
+    recovers.within_ns = 2 * NS_PER_S;
+    assert_int_equal(service_check(&run, &recovers), CHECK_PASS);
+    history_free(&run.history);
+}
+
 static const struct experiment_expectation nearly_all = {.kind = EXPECT_AVAILABILITY,
                                                          .share_ppb = 999000000};
 
@@ -301,6 +319,7 @@ int main(void)
         cmocka_unit_test(counted_and_omitted_requests_add_up),
         cmocka_unit_test(a_lost_success_never_improves_a_share),
         cmocka_unit_test(a_lost_success_never_makes_a_recovery_pass),
+        cmocka_unit_test(timely_reads_do_not_show_that_writes_have_recovered),
     };
     return cmocka_run_group_tests_name("account", tests, NULL, NULL);
 }
