@@ -127,6 +127,13 @@ bool coverage_check_followed_fault(struct coverage *coverage)
     size_t count = 0;
     if (!checker->faults)
         return coverage_met(coverage, "the run had no fault");
+    bool has_data = checker->history->count == 0;
+    for (size_t i = 0; i < checker->history->count && !has_data; i++)
+        has_data = history_is_answered(&checker->history->operations[i]);
+    if (!has_data)
+        return coverage_missing(coverage, CAUSE_NO_SERVICE,
+                                "no operation of the workload succeeded, so it left nothing to "
+                                "check; begin the faults later, or make the 'duration' longer");
     for (size_t i = 0; i < checker->timeline->check_count; i++)
         count += checker->timeline->checks[i].end_ns >= checker->begin_ns;
     return count ? coverage_met(coverage, "%zu ran during or after a fault", count)

@@ -73,7 +73,8 @@ coverage_condition coverage_roles_were_observed;
 /* A leader resigned during a fault, or the fault outlasted the tolerance. This is in
  * conditions_overlap.c. */
 coverage_condition coverage_overlap_could_grow;
-/* If the run had faults, a `check` step ran during or after one. This is in command.c. */
+/* If the run had faults, a `check` step ran during or after one, and the workload had a success if
+ * it sent anything. This is in command.c. */
 coverage_condition coverage_check_followed_fault;
 
 /* ---- conditions_lock.c ---- */

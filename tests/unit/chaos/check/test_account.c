@@ -4,6 +4,7 @@
 #include <inttypes.h>
 #include <string.h>
 
+#include "chaos/check/coverage/coverage.h"
 #include "chaos/check/liveness/share.h"
 #include "proxy/base/random.h"
 #include "tests/unit/chaos/check/lib_service.h"
@@ -233,6 +234,23 @@ static void timely_reads_do_not_show_that_writes_have_recovered(void **state)
     history_free(&run.history);
 }
 
+static void checks_show_nothing_if_every_operation_failed(void **state)
+{
+    (void)state;
+    const struct experiment_expectation checks = {.kind = EXPECT_CHECKS};
+    const struct experiment_workload workload = {0};
+    const struct check_step step = {.end_ns = 10 * NS_PER_S};
+    struct service_run run;
+    service_begin(&run, 3000, 10000);
+    run.timeline.checks = &step;
+    run.timeline.check_count = 1;
+    const struct check_run whole = {&workload, &run.history, &run.timeline};
+    assert_true(check_is_covered(&checks, &whole));
+    service_fail(&run, ALL_NODES, BOTH, 0, 10000, 1, 1);
+    assert_false(check_is_covered(&checks, &whole));
+    history_free(&run.history);
+}
+
 static const struct experiment_expectation nearly_all = {.kind = EXPECT_AVAILABILITY,
                                                          .share_ppb = 999000000};
 
@@ -319,6 +337,7 @@ int main(void)
         cmocka_unit_test(counted_and_omitted_requests_add_up),
         cmocka_unit_test(a_lost_success_never_improves_a_share),
         cmocka_unit_test(a_lost_success_never_makes_a_recovery_pass),
+        cmocka_unit_test(checks_show_nothing_if_every_operation_failed),
         cmocka_unit_test(timely_reads_do_not_show_that_writes_have_recovered),
     };
     return cmocka_run_group_tests_name("account", tests, NULL, NULL);
