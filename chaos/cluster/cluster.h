@@ -101,8 +101,6 @@ void cluster_forget_readiness(struct real_cluster *cluster, size_t node);
 /* Returns whether a node used to report its role, but does not do so now. If the role is the only
  * request that Sever can send, this tells a node that hangs from one that serves. */
 bool cluster_has_lost_role(struct real_cluster *cluster, size_t node);
-/* Asks once whether a node is ready, as cluster_wait_ready does. If it is not, *error says why. */
-int cluster_check_ready(struct real_cluster *cluster, size_t node, struct error *error);
 /* A client without `ready` may call a node ready that is still starting. This gives such nodes some
  * seconds to open a port. They need not, because they may be standbys. */
 void cluster_await_ports(struct real_cluster *cluster, node_set nodes);

@@ -150,19 +150,6 @@ bool health_follow(struct real_cluster *cluster, size_t node)
     return is_healthy(&cluster->nodes[node]);
 }
 
-int health_report_failure(const struct real_cluster *cluster, size_t node, struct error *error)
-{
-    const struct health *health = &cluster->nodes[node].health;
-    struct text tail = {0};
-    cluster_append_log_tail(cluster, health->log_path, &tail);
-    error_set(error, -ETIMEDOUT, "%s is not healthy: %s", cluster_node_name(cluster, node),
-              health->attempt.failure.code ? health->attempt.failure.message
-                                           : "the health check has not finished");
-    error_append_details(error, " (its log: %s)%s", health->log_path, text_get(&tail));
-    text_free(&tail);
-    return -ETIMEDOUT;
-}
-
 static int run_check(const struct real_cluster *cluster, size_t node, int abort_fd,
                      uint64_t *rest_ns, struct error *error)
 {

@@ -34,8 +34,6 @@ bool health_has_passed(struct real_cluster *cluster, size_t node);
 void health_doubt(struct health *health);
 /* Returns the latest result. As long as it is called, it also repeats a check that has passed. */
 bool health_follow(struct real_cluster *cluster, size_t node);
-/* Explains why health_has_passed returns false. Returns -ETIMEDOUT. */
-int health_report_failure(const struct real_cluster *cluster, size_t node, struct error *error);
 /* Runs the check once, and returns 0 if it passes or if there is none. Any thread may call this. */
 int health_check(const struct real_cluster *cluster, size_t node, int abort_fd,
                  struct error *error);

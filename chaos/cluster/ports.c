@@ -20,7 +20,8 @@ struct listeners {
     uint16_t port; /* 0 stands for any port. */
     uint32_t *inodes;
     size_t count;
-    bool held; /* An examined process has one of the sockets open. */
+    bool is_reachable; /* One of them is not merely on another loopback address, such as ::1. */
+    bool held;         /* An examined process has one of the sockets open. */
 };
 
 static bool look_at_listener(void *context, const struct sock_diag_socket *listener)
@@ -30,8 +31,11 @@ static bool look_at_listener(void *context, const struct sock_diag_socket *liste
     uint8_t ipv4[4];
     if ((!listeners->port || address_port(local) == listeners->port) &&
         (address_same_host(local, listeners->address) || address_is_any(local) ||
-         !address_get_ipv4(local, ipv4)))
+         !address_get_ipv4(local, ipv4))) {
         ARRAY_APPEND(listeners->inodes, listeners->count, listener->inode);
+        listeners->is_reachable |=
+            address_same_host(local, listeners->address) || !address_is_loopback(local);
+    }
     return true;
 }
 
@@ -72,9 +76,27 @@ uint64_t cluster_find_listening(struct real_cluster *cluster, size_t node, uint6
 uint16_t cluster_find_open_port(struct real_cluster *cluster, size_t node)
 {
     const struct experiment_cluster *section = &cluster->experiment->cluster;
+    for (size_t i = 0; i < section->port_count; i++) {
+        if (!experiment_node_has_port(section, node, i) ||
+            cluster_go_to_node(cluster, node, NULL) < 0)
+            continue;
+        struct listeners listeners =
+            find_listeners(cluster, node, experiment_port_of(section, node, i));
+        free(listeners.inodes);
+        if (listeners.is_reachable)
+            return listeners.port;
+    }
+    return 0;
+}
+
+uint16_t cluster_find_served_port(struct real_cluster *cluster, size_t node)
+{
+    const struct experiment_cluster *section = &cluster->experiment->cluster;
+    if (cluster_node_state(cluster, node) != CLUSTER_DOWN)
+        return cluster_find_open_port(cluster, node);
     for (size_t i = 0; i < section->port_count; i++)
         if (experiment_node_has_port(section, node, i) &&
-            cluster_find_listening(cluster, node, UINT64_C(1) << i))
+            atomic_load(&cluster->nodes[node].has_opened_tcp))
             return experiment_port_of(section, node, i);
     return 0;
 }
@@ -231,8 +253,8 @@ static bool add_stray_port(void *context, const struct sock_diag_socket *listene
     if (!address_is_any(&listener->local) &&
         !address_same_host(&listener->local, stray->sockets.address))
         address_format_host(&listener->local, host);
-    snprintf(word, sizeof(word), " %s%s%u,", host, *host ? ":" : "",
-             address_port(&listener->local));
+    snprintf(word, sizeof(word), strchr(host, ':') ? " [%s]%s%u," : " %s%s%u,", host,
+             *host ? ":" : "", address_port(&listener->local));
     if (stray->sockets.held && !strstr(text_get(&stray->list), word))
         text_append(&stray->list, "%s", word);
     return true;
@@ -244,7 +266,10 @@ void cluster_explain_closed_ports(struct real_cluster *cluster, size_t node, str
     struct proc_tree tree;
     bool was_ready =
         cluster->nodes[node].seen_ready_ns > atomic_load(&cluster->nodes[node].since_ns);
-    text_append(why, was_ready ? "no longer listens on its ports" : "has opened none of its ports");
+    text_append(why, was_ready ? "no longer listens on its ports"
+                     : experiment_node_has_ports(&cluster->experiment->cluster, node)
+                         ? "has opened none of its ports"
+                         : "has not opened a port yet");
     if (cluster->type->adopts_nodes || cluster_go_to_node(cluster, node, NULL) < 0)
         return;
     process_read_tree(&cluster->nodes[node].process, &tree);

@@ -1,5 +1,6 @@
 /* Decides when the nodes are ready. That does not depend on logs: each node must pass its health
- * check, and respond to a direct request, as clients need. */
+ * check, and respond to a direct request, as clients need. find_obstacle makes that decision for
+ * the start of a run, for `severctl wait ready` and for `severctl status`. */
 #include <errno.h>
 #include <stdio.h>
 #include <string.h>
@@ -17,6 +18,32 @@
 #define LISTEN_WAIT_NS (3 * NS_PER_S)
 #define QUERY_TIMEOUT_NS (500 * NS_PER_MS)
 enum { READY_PAUSE_MS = 20 };
+
+enum purpose {
+    FOR_START, /* The start of a run has its own time limits for ports and restarts. */
+    FOR_WAIT,
+    FOR_SURVEY, /* A wrap keeps asking, so it prefers what is known to a new request. */
+};
+
+struct inquiry {
+    struct real_cluster *cluster;
+    size_t node;
+    enum purpose purpose;
+    struct observer *observer; /* This may be NULL. */
+    bool was_ready;            /* the result of the previous inquiry */
+    struct text status;        /* the node's answer, if it was asked */
+};
+
+enum obstacle {
+    OBSTACLE_NONE,
+    OBSTACLE_RESTART,
+    OBSTACLE_HEALTH,
+    OBSTACLE_PORTS,
+    OBSTACLE_PING, /* From here on, the node has been asked. */
+    OBSTACLE_SILENCE,
+    OBSTACLE_STATUS, /* The server's status gives the reason. */
+    OBSTACLE_CLIENT, /* The user's client gives the reason. */
+};
 
 static bool status_has_line(struct real_cluster *cluster, size_t node, const char *line)
 {
@@ -170,35 +197,18 @@ static bool is_initializing(struct real_cluster *cluster, size_t index)
 
 /* A witness or a worker may never open a TCP port, so the wait for one is short, unless others wait
  * for it by name. A health check that has passed ends the wait too. */
-static bool has_listener_started(struct real_cluster *cluster, size_t index)
+static bool has_listener_started(struct real_cluster *cluster, size_t index, enum purpose purpose)
 {
     struct cluster_node *node = &cluster->nodes[index];
     bool listens = cluster_listens(cluster, index, QUERY_TIMEOUT_NS);
-    node->must_listen |= listens;
+    if (listens && purpose != FOR_SURVEY)
+        node->must_listen = true;
     if (listens || node->health.arguments || was_found_with_udp(cluster, index))
         return true;
-    node->must_listen |= node_set_has(cluster->experiment->cluster.order.must_listen, index);
+    if (node_set_has(cluster->experiment->cluster.order.must_listen, index))
+        node->must_listen = true;
     return !node->must_listen &&
            monotonic_now_ns() >= atomic_load(&node->since_ns) + LISTEN_WAIT_NS;
-}
-
-static bool is_ready(struct real_cluster *cluster, size_t node)
-{
-    if (cluster->nodes[node].service.is_finished)
-        return true;
-    /* A spare may be unable to respond to its clients before it is added. */
-    if (cluster->members &&
-        node >= cluster->node_count - cluster->experiment->cluster.membership.spares)
-        return cluster->nodes[node].is_on_standby ||
-               cluster_any_port_is_open(cluster, node, QUERY_TIMEOUT_NS);
-    if (is_initializing(cluster, node) || !health_has_passed(cluster, node))
-        return false;
-    if (cluster_is_watched_by_listener(cluster, node))
-        return has_listener_started(cluster, node) &&
-               (!cluster_is_sentinel(cluster, node) || status_has_line(cluster, node, "ready:1"));
-    return reports_ready(cluster) ? !is_closed_on_localhost(cluster, node, QUERY_TIMEOUT_NS) &&
-                                        status_has_line(cluster, node, "ready:1")
-                                  : cluster_node_serves(cluster, node, QUERY_TIMEOUT_NS);
 }
 
 static bool has_leader(struct real_cluster *cluster)
@@ -210,16 +220,22 @@ static bool has_leader(struct real_cluster *cluster)
     return false;
 }
 
-/* Returns whether the node has ports, none of which is open. It reads the list of sockets, except
- * that a privileged node may serve a port without one. */
+/* Reads the list of sockets, except that a privileged node may serve a port without one. */
+static bool has_listening_port(struct real_cluster *cluster, size_t node)
+{
+    return cluster_find_open_port(cluster, node) ||
+           (cluster->experiment->cluster.privileged &&
+            cluster_any_port_is_open(cluster, node, NS_PER_MS));
+}
+
+/* Returns whether the node has ports, none of which is open. */
 static bool has_only_closed_ports(struct real_cluster *cluster, size_t node)
 {
     const struct experiment_cluster *section = &cluster->experiment->cluster;
     if (cluster->type->adopts_nodes || !experiment_node_has_ports(section, node) ||
         cluster_is_watched_by_listener(cluster, node))
         return false;
-    return !cluster_find_open_port(cluster, node) && !cluster_any_udp_port_is_open(cluster, node) &&
-           !(section->privileged && cluster_any_port_is_open(cluster, node, NS_PER_MS));
+    return !has_listening_port(cluster, node) && !cluster_any_udp_port_is_open(cluster, node);
 }
 
 /* A client that only asks for the role calls every node ready, so the ports decide. A standby may
@@ -244,72 +260,195 @@ static bool is_awaited_by_port(struct real_cluster *cluster, size_t node)
     return is_new || leads || !state.role[0];
 }
 
-/* The request for its role is the only one that can show that such a node hangs. */
-static bool is_silent(struct real_cluster *cluster, size_t node)
+/* ---- the decision ---------------------------------------------------------------------------- */
+
+static bool has_open_port(const struct inquiry *self)
 {
-    return is_client_blind(cluster) && cluster_is_queried(cluster, node) &&
-           status_has_line(cluster, node, "silent:1");
+    bool is_open = self->purpose == FOR_SURVEY
+                       ? has_listening_port(self->cluster, self->node)
+                       : cluster_any_port_is_open(self->cluster, self->node, QUERY_TIMEOUT_NS);
+    if (is_open)
+        atomic_store(&self->cluster->nodes[self->node].has_opened_tcp, true);
+    return is_open;
 }
 
-/* Reports what node `i` is still waiting for, if that is known, and its log tail. */
-static int report_not_ready(struct real_cluster *cluster, size_t i, struct error *error)
+static bool has_line(const struct text *status, const char *line)
 {
-    char waiting[ERROR_MESSAGE_MAX / 2] = "";
-    struct text info = {0}, why = {0};
-    bool initializes = is_initializing(cluster, i);
-    if (!initializes && !health_has_passed(cluster, i))
-        return health_report_failure(cluster, i, error);
-    int code = cluster_query_info(cluster, i, QUERY_TIMEOUT_NS, &info);
-    if (resp_info_field(text_get(&info), info.length, "refused", waiting, sizeof(waiting)))
-        text_append(&why, "is not ready: it answers %s", waiting);
-    else if (cluster->nodes[i].early_restarts && cluster->nodes[i].status == 0)
+    return resp_info_has_line(text_get(status), status->length, line);
+}
+
+/* The observer keeps its connection, so it cannot show that a server accepts new clients. Its
+ * answer only spares a request to a node that hangs, or that was ready and has not changed. */
+static enum obstacle ask_server(struct inquiry *self)
+{
+    struct real_cluster *cluster = self->cluster;
+    if (self->purpose != FOR_START && has_only_closed_ports(cluster, self->node))
+        return OBSTACLE_PORTS;
+    int code = self->observer ? observer_read_status(self->observer, self->node, &self->status) : 0;
+    if (code == -ETIMEDOUT)
+        return OBSTACLE_SILENCE;
+    if (code == 0 && self->was_ready && !has_line(&self->status, "ready:0"))
+        return OBSTACLE_NONE;
+    text_clear(&self->status);
+    if (!reports_ready(cluster) && cluster_node_responds(cluster, self->node, QUERY_TIMEOUT_NS))
+        return OBSTACLE_NONE;
+    code = cluster_query_info(cluster, self->node, QUERY_TIMEOUT_NS, &self->status);
+    char refusal[CONDITION_TEXT_MAX];
+    if (code == 0 && reports_ready(cluster))
+        return has_line(&self->status, "ready:1") ? OBSTACLE_NONE : OBSTACLE_STATUS;
+    if (resp_info_field(text_get(&self->status), self->status.length, "refused", refusal,
+                        sizeof(refusal)))
+        return OBSTACLE_STATUS;
+    return reports_ready(cluster) ? OBSTACLE_SILENCE : OBSTACLE_PING;
+}
+
+/* A client remembers that its node was ready, so it is asked again when the ports close. If it only
+ * asks for the role, nothing but that request can show that the node hangs. */
+static enum obstacle ask_client(struct inquiry *self)
+{
+    struct real_cluster *cluster = self->cluster;
+    size_t node = self->node;
+    bool has_started = self->purpose != FOR_START, is_blind = is_client_blind(cluster);
+    if (self->purpose == FOR_SURVEY && !has_open_port(self) && !is_blind &&
+        atomic_exchange(&cluster->nodes[node].has_opened_tcp, false))
+        cluster_forget_readiness(cluster, node);
+    if (has_started && is_awaited_by_port(cluster, node))
+        return OBSTACLE_PORTS;
+    uint64_t timeout_ns = self->purpose == FOR_SURVEY ? 0 : QUERY_TIMEOUT_NS;
+    bool is_silent = cluster_query_info(cluster, node, timeout_ns, &self->status) < 0 ||
+                     (has_started && has_line(&self->status, "silent:1"));
+    if (!is_silent && has_line(&self->status, "ready:1"))
+        return OBSTACLE_NONE;
+    if (has_started && has_only_closed_ports(cluster, node))
+        return OBSTACLE_PORTS;
+    return is_silent ? OBSTACLE_SILENCE : OBSTACLE_CLIENT;
+}
+
+static enum obstacle find_obstacle(struct inquiry *self)
+{
+    struct real_cluster *cluster = self->cluster;
+    const struct experiment_cluster *section = &cluster->experiment->cluster;
+    size_t node = self->node;
+    if (is_idle_on_purpose(cluster, node))
+        return OBSTACLE_NONE;
+    if (self->purpose != FOR_START && cluster->nodes[node].restart_ns != 0)
+        return OBSTACLE_RESTART;
+    /* A spare may be unable to respond to its clients before it is added. */
+    if (cluster->members && node >= cluster->node_count - section->membership.spares)
+        return has_open_port(self) ? OBSTACLE_NONE : OBSTACLE_PORTS;
+    if (is_initializing(cluster, node))
+        return OBSTACLE_PORTS;
+    if (!(self->purpose == FOR_SURVEY ? health_follow : health_has_passed)(cluster, node))
+        return OBSTACLE_HEALTH;
+    if (cluster_is_watched_by_listener(cluster, node)) {
+        if (!has_listener_started(cluster, node, self->purpose))
+            return OBSTACLE_PORTS;
+        return cluster_is_sentinel(cluster, node) ? ask_server(self) : OBSTACLE_NONE;
+    }
+    if (lacks_system(cluster))
+        return has_open_port(self) || serves_only_udp(cluster, node) ? OBSTACLE_NONE
+                                                                     : OBSTACLE_PORTS;
+    if (section->localhost && experiment_node_has_ports(section, node) && !has_open_port(self) &&
+        !cluster_any_udp_port_is_open(cluster, node))
+        return OBSTACLE_PORTS;
+    return cluster->programs ? ask_client(self) : ask_server(self);
+}
+
+static bool is_ready(struct real_cluster *cluster, size_t node)
+{
+    struct inquiry inquiry = {.cluster = cluster, .node = node, .purpose = FOR_START};
+    enum obstacle obstacle = find_obstacle(&inquiry);
+    text_free(&inquiry.status);
+    return obstacle == OBSTACLE_NONE;
+}
+
+/* ---- the explanation ------------------------------------------------------------------------- */
+
+/* Appends a phrase that follows the node's name, or the client's own words for OBSTACLE_CLIENT. */
+static void explain(const struct inquiry *self, enum obstacle obstacle, struct text *why)
+{
+    struct real_cluster *cluster = self->cluster;
+    const struct error *failure = &cluster->nodes[self->node].health.attempt.failure;
+    const char *status = text_get(&self->status);
+    char reason[ERROR_MESSAGE_MAX / 2];
+    if (obstacle == OBSTACLE_RESTART)
+        text_append(why, "is waiting for its restart");
+    else if (obstacle == OBSTACLE_HEALTH)
+        text_append(why, "is not healthy: %s",
+                    failure->code ? failure->message : "the health check has not finished");
+    else if (obstacle == OBSTACLE_PORTS && !cluster->type->adopts_nodes &&
+             cluster_any_udp_port_is_open(cluster, self->node))
+        text_append(why, "has opened a UDP port, but no TCP port");
+    else if (obstacle == OBSTACLE_PORTS)
+        cluster_explain_closed_ports(cluster, self->node, why);
+    else if (obstacle == OBSTACLE_PING)
+        text_append(why, "does not answer PING");
+    else if (obstacle == OBSTACLE_SILENCE)
+        text_append(why, "does not answer");
+    else if (resp_info_field(status, self->status.length, "refused", reason, sizeof(reason)))
+        text_append(why, "answers %s", reason);
+    else if (resp_info_field(status, self->status.length, "waiting", reason, sizeof(reason)))
+        text_append(why, "%s%s", obstacle == OBSTACLE_CLIENT ? "" : "is waiting for ", reason);
+    else
+        text_append(why, "is still starting");
+}
+
+static void append_advice(const struct inquiry *self, enum obstacle obstacle, struct text *why)
+{
+    const struct real_cluster *cluster = self->cluster;
+    if (obstacle >= OBSTACLE_PING && !has_line(&self->status, "ready:0") &&
+        cluster->experiment->cluster.is_stack && !cluster->programs &&
+        !cluster_is_watched_by_listener(cluster, self->node))
+        text_append(why, "; if it runs another kind of server, list it in 'without_clients'");
+    if (cluster->type->adopts_nodes)
+        text_append(why,
+                    "; sever contacts it at %s (if it is not a server of the cluster, leave it out "
+                    "of '%s')",
+                    cluster_node_address(cluster, self->node), cluster->type->targets_key);
+}
+
+/* Turns the obstacle into an error, with advice and the end of the relevant log. */
+static int report(const struct inquiry *self, enum obstacle obstacle, struct error *error)
+{
+    struct real_cluster *cluster = self->cluster;
+    const struct cluster_node *node = &cluster->nodes[self->node];
+    bool is_unhealthy = obstacle == OBSTACLE_HEALTH;
+    const char *log_path = is_unhealthy ? node->health.log_path : node->log_path;
+    struct text why = {0};
+    if (!is_unhealthy && obstacle != OBSTACLE_STATUS && node->early_restarts && node->status == 0) {
         text_append(&why,
                     "keeps exiting with status 0, and its restart policy keeps starting it: "
                     "if it is a periodic job, list it in the cluster's 'jobs' to run it once");
-    else if (lacks_system(cluster) && !cluster->type->adopts_nodes &&
-             cluster_any_udp_port_is_open(cluster, i))
-        text_append(&why, "has opened a UDP port, but no TCP port");
-    else if (initializes || lacks_system(cluster) || is_awaited_by_port(cluster, i) ||
-             is_closed_on_localhost(cluster, i, QUERY_TIMEOUT_NS) ||
-             (cluster_is_watched_by_listener(cluster, i) && !cluster_is_sentinel(cluster, i)))
-        cluster_explain_closed_ports(cluster, i, &why);
-    else if (!reports_ready(cluster))
-        text_append(&why, "does not answer PING");
-    else if (code < 0 || is_silent(cluster, i))
-        text_append(&why, "is not ready: it does not answer");
-    else if (resp_info_field(text_get(&info), info.length, "waiting", waiting, sizeof(waiting)))
-        text_append(&why, "is not ready: %s%s", cluster->programs ? "" : "it is waiting for ",
-                    waiting);
-    else
-        text_append(&why, "is not ready");
-    if (code < 0 && !initializes && cluster->experiment->cluster.is_stack && !cluster->programs &&
-        !cluster_is_watched_by_listener(cluster, i))
-        text_append(&why, "; if it runs another kind of server, list it in 'without_clients'");
-    if (cluster->type->adopts_nodes)
-        text_append(&why,
-                    "; sever contacts it at %s (if it is not a server of the cluster, leave it out "
-                    "of '%s')",
-                    cluster_node_address(cluster, i), cluster->type->targets_key);
-    error_set(error, -ETIMEDOUT, "%s %s", cluster_node_name(cluster, i), text_get(&why));
+    } else {
+        if (obstacle >= OBSTACLE_SILENCE)
+            text_append(&why, "is not ready: %s", obstacle == OBSTACLE_CLIENT ? "" : "it ");
+        explain(self, obstacle, &why);
+    }
+    append_advice(self, obstacle, &why);
+    error_set(error, -ETIMEDOUT, "%s %s", cluster_node_name(cluster, self->node), text_get(&why));
     text_clear(&why);
     if (!cluster->type->adopts_nodes)
-        text_append(&why, " (its log: %s%s)", cluster->nodes[i].log_path,
-                    cluster->programs ? "; see also clients.log in the same directory" : "");
-    cluster_append_log_tail(cluster, cluster->nodes[i].log_path, &why);
+        text_append(&why, " (its log: %s%s)", log_path,
+                    cluster->programs && !is_unhealthy && !lacks_system(cluster)
+                        ? "; see also clients.log in the same directory"
+                        : "");
+    cluster_append_log_tail(cluster, log_path, &why);
     error_append_details(error, "%s", text_get(&why));
-    cluster_explain_busy_port(cluster, i, error);
-    text_free(&info);
+    if (!is_unhealthy)
+        cluster_explain_busy_port(cluster, self->node, error);
     text_free(&why);
     return -ETIMEDOUT;
 }
 
-int cluster_check_ready(struct real_cluster *cluster, size_t node, struct error *error)
+static int report_not_ready(struct real_cluster *cluster, size_t node, struct error *error)
 {
-    return is_ready(cluster, node) && !is_awaited_by_port(cluster, node) &&
-                   !is_silent(cluster, node)
-               ? 0
-               : report_not_ready(cluster, node, error);
+    struct inquiry inquiry = {.cluster = cluster, .node = node, .purpose = FOR_START};
+    int code = report(&inquiry, find_obstacle(&inquiry), error);
+    text_free(&inquiry.status);
+    return code;
 }
+
+/* ---- the start of a cluster ------------------------------------------------------------------ */
 
 /* Returns whether its ports show that a node is ready for others to join. A client's check of the
  * whole cluster cannot pass yet, and most servers open their port once they work. */
@@ -329,7 +468,7 @@ bool cluster_has_started(struct real_cluster *cluster, size_t node)
     if (cluster->nodes[node].health.arguments)
         return health_has_passed(cluster, node);
     if (cluster_is_watched_by_listener(cluster, node))
-        return has_listener_started(cluster, node);
+        return has_listener_started(cluster, node, FOR_START);
     return starts_by_port(cluster, node) ? cluster_ports_are_open(cluster, node, QUERY_TIMEOUT_NS)
                                          : cluster_node_serves(cluster, node, QUERY_TIMEOUT_NS);
 }
@@ -478,46 +617,39 @@ void cluster_find_role(struct real_cluster *cluster, struct observer *observer, 
     text_free(&info);
 }
 
-static void explain_status(struct real_cluster *cluster, struct observer *observer, size_t node,
-                           struct text *why)
+static enum obstacle update_condition(struct inquiry *self, struct cluster_condition *condition)
 {
-    char waiting[CONDITION_TEXT_MAX];
-    struct text info = {0};
-    int code = observer            ? observer_read_status(observer, node, &info)
-               : cluster->programs ? cluster_query_info(cluster, node, 0, &info)
-                                   : 0;
-    if (code < 0 || resp_info_has_line(text_get(&info), info.length, "silent:1"))
-        text_append(why, "does not answer");
-    else if (resp_info_field(text_get(&info), info.length, "refused", waiting, sizeof(waiting)))
-        text_append(why, "answers %s", waiting);
-    else if (resp_info_has_line(text_get(&info), info.length, "ready:0") &&
-             resp_info_field(text_get(&info), info.length, "waiting", waiting, sizeof(waiting)))
-        text_append(why, "%s %s", cluster->programs ? "does not serve:" : "is waiting for",
-                    waiting);
-    text_free(&info);
+    struct text why = {0};
+    condition->checked_ns = monotonic_now_ns();
+    enum obstacle obstacle = find_obstacle(self);
+    if (obstacle == OBSTACLE_NONE)
+        self->cluster->nodes[self->node].seen_ready_ns = monotonic_now_ns();
+    else
+        explain(self, obstacle, &why);
+    snprintf(condition->obstacle, CONDITION_TEXT_MAX, "%s%s",
+             obstacle == OBSTACLE_CLIENT ? "does not serve: " : "", text_get(&why));
+    text_free(&why);
+    return obstacle;
 }
 
-void cluster_find_obstacle(struct real_cluster *cluster, struct observer *observer, size_t node,
-                           struct cluster_condition *condition)
+void cluster_follow_readiness(struct real_cluster *cluster, struct observer *observer, size_t node,
+                              struct cluster_condition *condition)
 {
-    const struct cluster_node *subject = &cluster->nodes[node];
-    const struct error *failure = &subject->health.attempt.failure;
-    struct text why = {0};
-    condition->obstacle[0] = '\0';
-    if (is_idle_on_purpose(cluster, node))
-        return;
-    if (subject->restart_ns != 0)
-        text_append(&why, "is waiting for its restart");
-    else if (!health_follow(cluster, node))
-        text_append(&why, "is not healthy: %s",
-                    failure->code ? failure->message : "the health check has not finished");
-    else if (is_client_blind(cluster) ? is_awaited_by_port(cluster, node)
-                                      : has_only_closed_ports(cluster, node))
-        cluster_explain_closed_ports(cluster, node, &why);
-    else if (!lacks_system(cluster) && !cluster_is_watched_by_listener(cluster, node))
-        explain_status(cluster, observer, node, &why);
-    snprintf(condition->obstacle, CONDITION_TEXT_MAX, "%s", text_get(&why));
-    if (!why.length)
-        cluster->nodes[node].seen_ready_ns = monotonic_now_ns();
-    text_free(&why);
+    struct inquiry inquiry = {.cluster = cluster,
+                              .node = node,
+                              .purpose = FOR_SURVEY,
+                              .observer = observer,
+                              .was_ready = condition->checked_ns && !condition->obstacle[0]};
+    update_condition(&inquiry, condition);
+    text_free(&inquiry.status);
+}
+
+int cluster_check_readiness(struct real_cluster *cluster, size_t node,
+                            struct cluster_condition *condition, struct error *error)
+{
+    struct inquiry inquiry = {.cluster = cluster, .node = node, .purpose = FOR_WAIT};
+    enum obstacle obstacle = update_condition(&inquiry, condition);
+    int code = obstacle == OBSTACLE_NONE ? 0 : report(&inquiry, obstacle, error);
+    text_free(&inquiry.status);
+    return code;
 }

@@ -7,6 +7,7 @@
 
 #define SURVEY_NS (500 * NS_PER_MS)
 #define PATIENCE_NS (3 * NS_PER_S) /* A shorter problem is an ordinary part of a start. */
+enum { REST_FACTOR = 10 };         /* A slow node takes at most a tenth of the time. */
 
 static bool has_leader(const struct live *live)
 {
@@ -31,18 +32,6 @@ static void note_problem(const struct live *live, struct live_node *node)
     memmove(node->problem, problem, strlen(problem) + 1);
 }
 
-/* The observer keeps its connection, so it can miss that a server refuses new ones. */
-static void confirm_doubt(struct live *live, size_t index)
-{
-    struct live_node *node = &live->nodes[index];
-    node->is_doubted = node->is_doubted && !node->condition.obstacle[0] &&
-                       !cluster_programs(live->cluster) &&
-                       cluster_check_ready(live->cluster, index, &(struct error){0}) < 0;
-    if (node->is_doubted)
-        snprintf(node->condition.obstacle, CONDITION_TEXT_MAX,
-                 "does not serve new clients ('severctl wait ready' says why)");
-}
-
 /* An experiment must not be disturbed by additional checks, so only a wrap follows readiness. */
 void live_survey(struct live *live, node_set urgent)
 {
@@ -54,12 +43,12 @@ void live_survey(struct live *live, node_set urgent)
             continue;
         }
         cluster_find_role(live->cluster, live->setup.observer, i, &node->condition);
-        if (live->setup.is_wrapped &&
-            (node_set_has(urgent, i) || !node->surveyed_ns ||
-             monotonic_now_ns() >= node->surveyed_ns + (has_surveyed ? 4 : 1) * SURVEY_NS)) {
-            cluster_find_obstacle(live->cluster, live->setup.observer, i, &node->condition);
-            confirm_doubt(live, i);
-            node->surveyed_ns = monotonic_now_ns();
+        uint64_t now_ns = monotonic_now_ns(), checked_ns = node->condition.checked_ns;
+        bool is_due =
+            now_ns >= node->rested_ns && now_ns >= checked_ns + (has_surveyed ? 4 : 1) * SURVEY_NS;
+        if (live->setup.is_wrapped && (node_set_has(urgent, i) || !checked_ns || is_due)) {
+            cluster_follow_readiness(live->cluster, live->setup.observer, i, &node->condition);
+            node->rested_ns = now_ns + REST_FACTOR * (monotonic_now_ns() - now_ns);
             has_surveyed = true;
         }
         note_problem(live, node);
@@ -71,7 +60,7 @@ bool live_take_news(struct live *live, struct text *line)
     for (size_t i = 0; i < cluster_node_count(live->cluster); i++) {
         struct live_node *node = &live->nodes[i];
         if (node->problem[0]
-                ? !node->problem_ns || monotonic_now_ns() < node->problem_ns + PATIENCE_NS
+                ? !node->problem_ns || node->condition.checked_ns < node->problem_ns + PATIENCE_NS
                 : !node->was_reported)
             continue;
         node->problem_ns = 0;
@@ -137,7 +126,7 @@ void live_encode_condition(const struct live *live, size_t node, json_t *json)
         return;
     if (own->condition.role[0])
         json_object_set_new(json, "role", live_encode_text(own->condition.role));
-    if (own->surveyed_ns)
+    if (own->condition.checked_ns)
         json_object_set_new(json, "ready", json_boolean(!own->condition.obstacle[0]));
     if (own->problem[0])
         json_object_set_new(json, "problem", live_encode_text(own->problem));

@@ -46,9 +46,7 @@ struct live {
     bool has_counts, has_ended;
     struct live_node {
         struct cluster_condition condition;
-        bool is_doubted; /* A wait has found it not ready, perhaps only for new connections. */
-
-        uint64_t surveyed_ns;             /* This is 0 unless the condition has its obstacle. */
+        uint64_t rested_ns;               /* No survey is due before this time. */
         char problem[CONDITION_TEXT_MAX]; /* what is wrong with it, or "" */
         uint64_t problem_ns;              /* since when, or 0 once a wrap has printed it */
         bool is_obstacle, was_reported;

@@ -146,11 +146,18 @@ static int poll_ready(struct live *live, struct live_request *request, json_t **
             return error_set(error, -EEXIST, "%s %s", name, exit->what);
         if (stop)
             return error_set(error, -EAGAIN, "%s is under a fault: %s", name, stop->description);
-        live->nodes[i].is_doubted = cluster_check_ready(live->cluster, i, error) < 0;
-        if (live->nodes[i].is_doubted)
+        struct cluster_condition unused = {0}; /* Only a wrap keeps a condition up to date. */
+        if (cluster_check_readiness(live->cluster, i,
+                                    live->setup.is_wrapped ? &live->nodes[i].condition : &unused,
+                                    error) < 0)
             return -EAGAIN;
     }
-    live_survey(live, nodes);
+    /* A timeline or a launcher may still bring a node back. */
+    bool may_return = !live->setup.is_wrapped || live->setup.experiment->cluster.localhost;
+    if (!nodes)
+        return error_set(error, may_return ? -EAGAIN : -EEXIST,
+                         "every node is down or paused: use severctl restart or severctl resume");
+    live_survey(live, 0);
     *result = name_nodes(live, nodes);
     return 0;
 }
