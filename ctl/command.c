@@ -5,6 +5,7 @@
 #include "ctl/connect.h"
 #include "ctl/kubernetes.h"
 #include "ctl/lib/fault_words.h"
+#include "ctl/lib/screen.h"
 #include "ctl/words/synonyms.h"
 
 #include "proxy/base/plain.h"
@@ -282,7 +283,11 @@ int command_main(int argc, char **argv)
     if (code && session.error.message[0]) {
         char message[ERROR_MESSAGE_MAX + ERROR_PLACE_MAX];
         char *plain = plain_copy(error_text(&session.error, message, sizeof(message)), PLAIN_LINE);
-        fprintf(stderr, "severctl: %s\n", plain);
+        struct text lines = {0};
+        text_append(&lines, "severctl: %s", plain);
+        screen_end_line(&lines, strlen("severctl: "), screen_width(STDERR_FILENO));
+        fputs(text_get(&lines), stderr);
+        text_free(&lines);
         free(plain);
     }
     return code;

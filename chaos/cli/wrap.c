@@ -58,7 +58,7 @@ static int on_started(void *context, struct real_cluster *cluster, struct error 
     int code = wrap_print_lab(wrap, error);
     kernel_close(&wrap->json_fd);
     if (advice)
-        terminal_print_line(stderr, "sever: warning: %s", advice);
+        terminal_print_wrapped("sever: warning: ", "%s", advice);
     if (code < 0 || !localhost || !localhost->is_shell)
         return code;
     int terminal = wrap_terminal_open(wrap->run.directory_fd, &wrap->localhost.terminal, error);
@@ -229,8 +229,7 @@ static void create_record(struct wrap *wrap)
     struct error error = {0};
     text_append(&socket_path, "%s/severd.sock", wrap->run.absolute);
     if (wrap_record_create(text_get(&socket_path), &wrap->record, &error) < 0)
-        terminal_print_line(stdout, "warning: severctl will need SEVER_URL, because %s",
-                            error.message);
+        wrap_print_line("warning: ", "severctl will need SEVER_URL, because %s", error.message);
     text_free(&socket_path);
 }
 
@@ -250,15 +249,27 @@ static void warn_of_gaps(const struct wrap *wrap)
     bool has_led = !line;
     for (size_t i = 0; i < observed->role_span_count; i++)
         has_led |= observed->role_spans[i].leads;
-    if (!has_led && observed->role_span_count)
-        terminal_print_line(stdout,
-                            "warning: no node has reported %s, for which the test waits. Set its "
-                            "cluster's 'leader' to the leader's role, such as \"role:master\".",
-                            line);
+    if (wrap->hooks.leader_line[0])
+        wrap_print_line("", "In the test, the leader is the node that reports %s.",
+                        wrap->hooks.leader_line);
+    else if (!has_led && observed->role_span_count)
+        wrap_print_line("warning: ",
+                        "no node has reported %s, for which the test waits. Set its "
+                        "cluster's 'leader' to the leader's role, such as \"role:active\".",
+                        line);
     if (wrap->hooks.omitted_steps)
-        terminal_print_line(stdout,
-                            "warning: the test lacks %zu of your steps. Its comments list them.",
-                            wrap->hooks.omitted_steps);
+        wrap_print_line("warning: ", "the test lacks %zu of your steps. Its comments list them.",
+                        wrap->hooks.omitted_steps);
+}
+
+/* The command stays on one line, so that it can be copied. */
+static void print_test_command(const struct text *file)
+{
+    static const char advice[] = "To repeat the faults as a test, run:", command[] = " sever run ";
+    bool fits = !terminal_is_interactive(stdout) ||
+                strlen(advice) + strlen(command) + file->length <= terminal_width();
+    printf("%s%s", advice, fits ? "" : "\n ");
+    terminal_print_line(stdout, "%s%s", command, text_get(file));
 }
 
 static void print_test(const struct wrap *wrap, const char *file)
@@ -270,22 +281,21 @@ static void print_test(const struct wrap *wrap, const char *file)
     for (size_t i = 0; i < result->expectation_count; i++) {
         const struct result_expectation *item = &result->expectations[i];
         if (item->is_checked && item->verdict == CHECK_FAIL)
-            terminal_print_line(stdout, "The cluster has violated '%s': %s", text_get(&item->text),
-                                text_get(&item->summary));
+            wrap_print_line("", "The cluster has violated '%s': %s", text_get(&item->text),
+                            text_get(&item->summary));
     }
     if (result->has_page)
-        terminal_print_line(stdout, "The report is in %s/report.html.", wrap->run.directory);
+        wrap_print_line("", "The report is in %s/report.html.", wrap->run.directory);
     if (faccessat(wrap->run.directory_fd, "replay.yaml", F_OK, 0) == 0) {
-        terminal_print_line(stdout, "To repeat the faults as a test, run: sever run %s",
-                            text_get(&word));
+        print_test_command(&word);
         warn_of_gaps(wrap);
-        terminal_print_line(stdout, "You can copy that file into your project, and commit it.");
-        terminal_print_line(stdout, "Requests that you sent by hand are not replayed: %s.",
-                            wrap->hooks.probes.length
-                                ? "the test has a probe in their place"
-                                : "the test has only its probes and its workload");
+        wrap_print_line("", "You can copy that file into your project, and commit it.");
+        wrap_print_line("", "Requests that you sent by hand are not replayed: %s.",
+                        wrap->hooks.probes.length
+                            ? "the test has a probe in their place"
+                            : "the test has only its probes and its workload");
     } else {
-        terminal_print_line(stdout, "There is no test, because %s could not be written.", file);
+        wrap_print_line("", "There is no test, because %s could not be written.", file);
     }
     text_free(&word);
 }
@@ -316,10 +326,10 @@ static enum verdict_outcome perform(struct wrap *wrap, bool had_directory)
     run_wrap_adapt(run, wrap->options.clients);
     create_record(wrap);
     if (run->experiment.cluster.localhost)
-        printf("Starting a private localhost. Its files are in %s.\n", run->directory);
+        wrap_print_line("", "Starting a private localhost. Its files are in %s.", run->directory);
     else
-        printf("Starting %zu node%s. The logs and data are in %s.\n", nodes, nodes == 1 ? "" : "s",
-               run->directory);
+        wrap_print_line("", "Starting %zu node%s. The logs and data are in %s.", nodes,
+                        nodes == 1 ? "" : "s", run->directory);
     fflush(stdout);
     run_context_begin(run);
     text_append(&file, "%s/replay.yaml", run->directory);

@@ -52,6 +52,9 @@ int wrap_print_lab(struct wrap *wrap, struct error *error);
 /* Prints a warning about nodes that share a file or seem to run outside the lab, when it is due. */
 void wrap_survey(struct wrap *wrap);
 void wrap_print_warnings(const char *lines);
+/* Prints the label and a line on standard output, and wraps them if that is a terminal. */
+void wrap_print_line(const char *label, const char *format, ...)
+    __attribute__((format(printf, 2, 3)));
 
 /* These are only for a cluster on localhost, except for the last one, which frees its state. */
 void wrap_localhost_prepare(struct wrap *wrap);

@@ -9,7 +9,6 @@
 #include "chaos/cluster/local/discovery.h"
 #include "chaos/process/process.h"
 #include "chaos/run/directory.h"
-#include "chaos/terminal/terminal.h"
 #include "proxy/base/text_file.h"
 
 void wrap_localhost_prepare(struct wrap *wrap)
@@ -61,7 +60,7 @@ void wrap_localhost_print_nodes(struct wrap *wrap)
         struct text line = {0};
         bool is_settled = discovery_describe_node(wrap->cluster, i, &line);
         if (!own->lines[i].length || (is_settled && strcmp(line.data, own->lines[i].data) != 0)) {
-            terminal_print_line(stdout, "  %s", line.data);
+            wrap_print_line("  ", "%s", line.data);
             text_clear(&own->lines[i]);
             text_append(&own->lines[i], "%s", line.data);
         }

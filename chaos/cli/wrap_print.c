@@ -9,10 +9,28 @@
 #include "chaos/cli/wrap.h"
 #include "chaos/cli/wrap_json.h"
 #include "chaos/cluster/local/discovery.h"
+#include "chaos/terminal/terminal.h"
 #include "proxy/base/json_text.h"
 #include "proxy/wire/lab.h"
 
 enum { NODE_ROWS_MAX = 9 }; /* With more, the text would not fit into a terminal of 24 rows. */
+
+void wrap_print_line(const char *label, const char *format, ...)
+{
+    struct text message = {0}, lines = {0};
+    va_list arguments;
+    va_start(arguments, format);
+    text_append_va(&message, format, arguments);
+    va_end(arguments);
+    if (terminal_is_interactive(stdout))
+        terminal_append_wrapped(&lines, label, "%s", text_get(&message));
+    else
+        terminal_print_line(stdout, "%s%s", label, text_get(&message));
+    for (char *rest = lines.data; rest && *rest;)
+        terminal_print_line(stdout, "%s", strsep(&rest, "\n"));
+    text_free(&lines);
+    text_free(&message);
+}
 
 /* Prints the node's own port number only if it differs from the published one. */
 static void print_ports(const struct wire_lab *made, const char *node)
@@ -75,7 +93,7 @@ static void print_hints(const struct wrap *wrap, const char *where)
                                : "n1";
     struct text directory = {0};
     printf("\nRun these commands %s (severctl --help lists more):\n", where);
-    print_hint("show the state of each node, and the faults", "status");
+    print_hint("show the nodes and the active faults", "status");
     if (count != 1)
         print_hint("partition one node from the others", "isolate %s", node);
     print_hint("remove all partitions", "heal");

@@ -5,7 +5,6 @@
 
 #include "chaos/cli/wrap.h"
 #include "chaos/cluster/local/discovery.h"
-#include "chaos/terminal/terminal.h"
 #include "proxy/base/monotonic.h"
 
 #define FIRST_PAUSE_NS (NS_PER_S / 2)
@@ -15,7 +14,7 @@
 void wrap_print_warnings(const char *lines)
 {
     for (const char *end; (end = strchr(lines, '\n')); lines = end + 1)
-        terminal_print_line(stdout, "warning: %.*s", (int)(end - lines), lines);
+        wrap_print_line("warning: ", "%.*s", (int)(end - lines), lines);
     fflush(stdout);
 }
 

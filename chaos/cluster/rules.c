@@ -10,7 +10,9 @@
 #include "chaos/cluster/backend.h"
 #include "chaos/cluster/internal.h"
 #include "chaos/experiment/experiment.h"
+#include "chaos/experiment/step/link.h"
 #include "chaos/experiment/type.h"
+#include "chaos/nemesis/select.h"
 #include "proxy/base/array.h"
 #include "proxy/base/json_text.h"
 #include "proxy/base/monotonic.h"
@@ -174,6 +176,69 @@ static void expand_partition(const struct real_cluster *cluster, struct cluster_
         ruleset_partition_add_links(partition, added.items, added.count);
     free(added.items);
     json_decref(sides);
+}
+
+static bool has_gateway(const struct ruleset_link *link)
+{
+    return strcmp(link->from, STEP_GATEWAY) == 0 || strcmp(link->to, STEP_GATEWAY) == 0;
+}
+
+/* Adds a link, with each client in the place of the gateway. On localhost, the gateway also leads
+ * to the host's other services, so its own link remains. */
+static void add_client_links(const struct real_cluster *cluster, struct ruleset_link link,
+                             struct link_list *list)
+{
+    bool leaves = strcmp(link.from, STEP_GATEWAY) == 0;
+    if (!has_gateway(&link) || cluster->experiment->cluster.localhost)
+        add_link(list, link.from, link.to);
+    for (size_t i = 0; has_gateway(&link) && i < cluster->client_node_count; i++) {
+        char client[RULESET_NAME_MAX];
+        snprintf(client, sizeof(client), "client-%zu", i + 1);
+        add_link(list, leaves ? client : link.from, leaves ? link.to : client);
+    }
+}
+
+/* The faults of a rule differ only in their links and names. */
+static void replace_links(struct cluster_rule *rule, const struct link_list *list)
+{
+    if (!rule->fault_count) {
+        ruleset_partition_free(&rule->partition);
+        rule->partition = (struct ruleset_partition){0};
+        memcpy(rule->partition.name, rule->name, sizeof(rule->name));
+        ruleset_partition_add_links(&rule->partition, list->items, list->count);
+        return;
+    }
+    struct ruleset_fault fault = rule->faults[0];
+    rule->faults = memory_resize(rule->faults, list->count, sizeof(fault));
+    rule->fault_count = list->count;
+    for (size_t i = 0; i < list->count; i++) {
+        fault.link = list->items[i];
+        selection_fault_name(rule->name, i, fault.name);
+        rule->faults[i] = fault;
+    }
+}
+
+/* A step from outside means the gateway itself, and a node may have that name too. */
+static int expand_gateway(const struct real_cluster *cluster, struct cluster_rule *rule,
+                          struct error *error)
+{
+    struct link_list list = {0};
+    bool is_named = false;
+    if (rule->is_external || experiment_find_nodes(&cluster->experiment->cluster, STEP_GATEWAY))
+        return 0;
+    for (size_t i = 0; i < rule->fault_count + rule->partition.link_count; i++) {
+        struct ruleset_link link =
+            rule->fault_count ? rule->faults[i].link : ruleset_partition_link(&rule->partition, i);
+        is_named |= has_gateway(&link);
+        add_client_links(cluster, link, &list);
+    }
+    if (is_named && list.count)
+        replace_links(rule, &list);
+    free(list.items);
+    if (is_named && !list.count)
+        return error_set(error, -EINVAL,
+                         "'gateway' stands for the clients, but there are none: add a probe");
+    return 0;
 }
 
 static void add_counters(struct cluster_rule *rule)
@@ -437,6 +502,8 @@ int cluster_change_rules(struct real_cluster *cluster, const struct cluster_chan
     struct wire_client *client = cluster->client;
     for (size_t i = 0; i < change->added_count; i++) {
         struct cluster_rule *rule = change->added[i];
+        if (expand_gateway(cluster, rule, error) < 0)
+            return -EINVAL;
         expand_partition(cluster, rule);
         client = rule->is_external ? cluster->step_client : client;
         rule->is_strict = !rule->is_external &&

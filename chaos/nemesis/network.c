@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "chaos/experiment/experiment.h"
+#include "chaos/experiment/step/link.h"
 #include "chaos/experiment/step/step.h"
 #include "chaos/nemesis/internal.h"
 #include "chaos/nemesis/spans.h"
@@ -41,8 +42,16 @@ static bool is_total_loss(const struct ruleset_fault *fault)
            fault->loss.probability_ppb == RULESET_PROBABILITY_MAX;
 }
 
+/* In a rule for the gateway, an end without nodes is a client. */
+static void mark_lost_clients(struct periods_state *state, node_set from, node_set to)
+{
+    if (!from || !to)
+        state->unreachable |= from | to;
+}
+
 /* The end `*` of a link stands for the clients as well as for all nodes. */
-static void mark_total_loss(struct nemesis *nemesis, const struct ruleset_fault *fault)
+static void mark_total_loss(struct nemesis *nemesis, const struct ruleset_fault *fault,
+                            bool has_clients)
 {
     const struct experiment_cluster *cluster = &nemesis->setup.experiment->cluster;
     struct periods_state *state = &nemesis->state;
@@ -53,6 +62,8 @@ static void mark_total_loss(struct nemesis *nemesis, const struct ruleset_fault 
     mark_cuts(state, from, to);
     if (fault->both_ways)
         mark_cuts(state, to, from);
+    if (has_clients)
+        mark_lost_clients(state, from, to);
     if (!nemesis->setup.spares_clients)
         state->unreachable |= (from_all ? to : 0) | (to_all ? from : 0);
 }
@@ -73,20 +84,24 @@ void nemesis_derive_cuts(struct nemesis *nemesis)
         bool divides = false;
         if (nemesis->rules[i].stage != RULE_ACTIVE)
             continue;
+        const struct experiment_step *step = nemesis->records[nemesis->rules[i].record].step;
+        bool has_clients = !nemesis->rules[i].rule.is_external && step_link_has_gateway(step);
         node_set *nodes = memory_allocate_zeroed(partition->end_count, sizeof(*nodes));
         for (size_t k = 0; k < partition->end_count; k++)
             nodes[k] = experiment_find_nodes(cluster, partition->ends[k]);
         for (size_t k = 0; k < partition->link_count; k++)
             divides |=
                 mark_cuts(state, nodes[partition->links[k].from], nodes[partition->links[k].to]);
+        for (size_t k = 0; has_clients && k < partition->link_count; k++)
+            mark_lost_clients(state, nodes[partition->links[k].from],
+                              nodes[partition->links[k].to]);
         free(nodes);
         state->faults += !divides;
         state->has_only_losses &= !divides;
         state->unreachable |= nemesis->rules[i].rule.unreachable;
         for (size_t k = 0; k < nemesis->rules[i].rule.fault_count; k++)
             if (is_total_loss(&nemesis->rules[i].rule.faults[k]))
-                mark_total_loss(nemesis, &nemesis->rules[i].rule.faults[k]);
-        const struct experiment_step *step = nemesis->records[nemesis->rules[i].record].step;
+                mark_total_loss(nemesis, &nemesis->rules[i].rule.faults[k], has_clients);
         state->delays += spans_longest_delay_ns(step) > 0;
         state->delay_ns += spans_longest_delay_ns(step);
         state->initial_faults += nemesis->rules[i].rule.fault_count && !step_has_trigger(step) &&

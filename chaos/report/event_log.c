@@ -44,6 +44,18 @@ static void print_line(const struct event_log *event_log, enum event_log_kind ki
     fflush(event_log->out);
 }
 
+static void print_wrapped(const struct event_log *event_log, enum event_log_kind kind,
+                          const char *line)
+{
+    struct text wrapped = {0};
+    char time[TIME_COLUMNS + 1];
+    snprintf(time, sizeof(time), "%.*s", TIME_COLUMNS, line);
+    terminal_append_wrapped(&wrapped, time, "%s", line + strlen(time));
+    for (char *rest = wrapped.data; rest && *rest;)
+        print_line(event_log, kind, strsep(&rest, "\n"));
+    text_free(&wrapped);
+}
+
 static void print_briefly(const struct event_log *event_log, enum event_log_kind kind,
                           const char *line)
 {
@@ -56,21 +68,18 @@ static void print_briefly(const struct event_log *event_log, enum event_log_kind
         if (is_progress)
             return;
     }
-    struct text wrapped = {0};
-    char time[TIME_COLUMNS + 1];
-    snprintf(time, sizeof(time), "%.*s", TIME_COLUMNS, line);
-    terminal_append_wrapped(&wrapped, time, "%s", line + strlen(time));
-    for (char *rest = wrapped.data; rest && *rest;)
-        print_line(event_log, kind, strsep(&rest, "\n"));
-    text_free(&wrapped);
+    print_wrapped(event_log, kind, line);
 }
 
 /* The caller holds the lock. */
 static void add_line(struct event_log *event_log, enum event_log_kind kind, const char *line)
 {
     text_append(&event_log->lines, "%s\n", line);
-    if (event_log->out)
-        (event_log->is_brief ? print_briefly : print_line)(event_log, kind, line);
+    if (event_log->out && event_log->is_brief)
+        print_briefly(event_log, kind, line);
+    else if (event_log->out)
+        (terminal_is_interactive(event_log->out) ? print_wrapped : print_line)(event_log, kind,
+                                                                               line);
 }
 
 void event_log_relay(struct event_log *event_log, const char *printed)

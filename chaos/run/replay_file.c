@@ -14,7 +14,7 @@ int replay_file_write(const struct run_context *context, struct error *error)
 {
     const struct report *report = &context->report;
     struct experiment replay = context->experiment;
-    struct experiment_edit edits[LOCALHOST_EDITS] = {
+    struct experiment_edit edits[LOCALHOST_EDITS + 1] = {
         {"cluster", "network", experiment_network_name(replay.cluster.network)}};
     struct text text = {0}, values[LOCALHOST_EDITS] = {0};
     replay.failure = regression_record(&context->result, &context->experiment.failure);
@@ -30,6 +30,7 @@ int replay_file_write(const struct run_context *context, struct error *error)
     replay_timeline(report->observed.records, report->observed.record_count,
                     report->observed.start_ns,
                     cluster_mode_of(report->options.mode)->has_simulated_time, &replay);
+    bool renames_leader = context->options.wrap && run_wrap_choose_leader(context, &replay);
     if (!cluster_mode_of(report->options.mode)->is_model)
         roles_record(&report->observed, &replay);
     text_append(&text, FORMAT_REPLAY_HEADER "\n");
@@ -39,6 +40,8 @@ int replay_file_write(const struct run_context *context, struct error *error)
                    !cluster_type_of(replay.cluster.network)->adopts_nodes;
     if (replay.cluster.localhost && context->options.wrap)
         count = experiment_edit_localhost(&replay.cluster, values, edits);
+    if (renames_leader)
+        edits[count++] = (struct experiment_edit){"cluster", "leader", replay.cluster.leader_line};
     int code = experiment_write(text_get(&context->text), context->text.length, &replay, edits,
                                 count, &text, error);
     if (context->options.wrap)

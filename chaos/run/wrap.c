@@ -1,5 +1,6 @@
 #include "chaos/run/wrap.h"
 
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -135,6 +136,26 @@ bool run_wrap_is_full(const struct run_context *context, const struct nemesis *n
 }
 
 /* ---- the experiment that it leaves ----------------------------------------------------------- */
+
+bool run_wrap_choose_leader(const struct run_context *context, struct experiment *replay)
+{
+    static const char *const synonyms[] = {"leader", "master", "primary"};
+    const struct observations *observed = &context->report.observed;
+    struct run_wrap *wrap = context->options.wrap;
+    const char *chosen = NULL;
+    for (size_t i = 0; i < observed->role_count; i++) {
+        const char *role = observed->roles[i].role;
+        if (experiment_is_leader_role(&replay->cluster, role))
+            return false;
+        for (size_t k = 0; k < sizeof(synonyms) / sizeof(synonyms[0]); k++)
+            chosen = strcasecmp(role, synonyms[k]) == 0 ? role : chosen;
+    }
+    if (!chosen || strcmp(replay->cluster.leader_line ?: "", "role:leader") != 0)
+        return false;
+    snprintf(wrap->leader_line, sizeof(wrap->leader_line), "role:%s", chosen);
+    replay->cluster.leader_line = wrap->leader_line;
+    return true;
+}
 
 static void leave_out_steps(struct experiment *replay, struct text *comments)
 {

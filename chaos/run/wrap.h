@@ -25,6 +25,7 @@ struct run_wrap {
     void (*on_stopped)(void *context); /* This is called before the test is written. */
     bool has_begun;                    /* The directory has logs that are worth keeping. */
     struct text probes;                /* the section that run_wrap_choose_probes has written */
+    char leader_line[32];              /* what run_wrap_choose_leader has chosen, or "" */
     size_t omitted_steps;              /* A timeline cannot have these. */
     struct experiment written;         /* This shallow copy is the experiment as it was read. */
 };
@@ -43,6 +44,10 @@ bool run_wrap_is_full(const struct run_context *context, const struct nemesis *n
 /* Gives the test probes if its network faults would otherwise meet no traffic. Call it after the
  * faults have ended, while the nodes still run. */
 void run_wrap_choose_probes(struct run_context *context, struct real_cluster *cluster);
+
+/* A test waits for a leader. If the nodes called theirs "master" or "primary" instead, this gives
+ * the replay that role, and returns true. */
+bool run_wrap_choose_leader(const struct run_context *context, struct experiment *replay);
 
 /* Turns a replay with the played steps into an experiment that tests them: it gets the file's load
  * and expectations, and loses its idle time. Appends a comment about each step that it leaves out.

@@ -1,5 +1,5 @@
-/* A recorded test does not repeat the requests that the user sent by hand. If the nodes are silent
- * without them, its network faults would have no effect, so probes take their place. */
+/* A recorded test does not repeat the requests that the user sent by hand. A network fault that met
+ * only those would have no effect in the test, so probes take their place. */
 #include <poll.h>
 #include <string.h>
 
@@ -10,42 +10,91 @@
 
 enum { PAUSE_MS = 100, SILENT_PAUSES = 15 };
 
-static bool has_proved_network_fault(const struct observations *observed)
+static bool has_member(const struct experiment_group *group, const char *name)
 {
-    for (size_t i = 0; i < observed->record_count; i++)
-        if (observed->records[i].proof == NEMESIS_PROVED &&
-            step_changes_network(observed->records[i].step->action))
+    for (size_t i = 0; i < group->count; i++)
+        if (strcmp(group->members[i].name, name) == 0 || strcmp(group->members[i].name, "*") == 0)
             return true;
     return false;
 }
 
-static json_int_t count_peer_bytes(const struct experiment_cluster *section,
-                                   struct real_cluster *cluster)
+/* The step must name its nodes. One with a single group is an isolation or a shape. */
+static bool covers(const struct experiment_step *step, const struct ruleset_link *link)
 {
-    json_t *response = NULL;
-    json_int_t bytes = 0;
+    if (step->group_count == 1)
+        return has_member(step->groups, link->from) || has_member(step->groups, link->to);
+    for (size_t from = 0; from < step->group_count; from++)
+        for (size_t to = 0; to < step->group_count; to++)
+            if ((step->both_ways ? from != to : from < to) &&
+                has_member(&step->groups[from], link->from) &&
+                has_member(&step->groups[to], link->to))
+                return true;
+    return false;
+}
+
+/* Returns the bytes that each link has carried, by its name. */
+static json_t *count_bytes(struct real_cluster *cluster)
+{
+    json_t *response = NULL, *bytes = json_object(), *item;
+    size_t i;
     wire_client_request(cluster_client(cluster), "GET", "/v1/links", NULL, &response, NULL);
-    const json_t *links = json_object_get(response, "links");
-    for (size_t i = 0; i < json_array_size(links); i++) {
-        const json_t *item = json_array_get(links, i);
-        struct ruleset_link link;
-        if (ruleset_parse_link(json_text_at(item, "link"), &link, &(bool){false}, NULL) == 0 &&
-            nemesis_find_node(section, link.from) < section->node_count &&
-            nemesis_find_node(section, link.to) < section->node_count)
-            bytes += json_integer_value(json_object_get(item, "bytes"));
-    }
+    json_array_foreach(json_object_get(response, "links"), i, item)
+        json_object_set(bytes, json_text_at(item, "link"), json_object_get(item, "bytes"));
     json_decref(response);
     return bytes;
 }
 
-static bool are_nodes_silent(const struct run_context *context, struct real_cluster *cluster)
+/* Returns whether the nodes have used one of the step's links between the two counts. A fault that
+ * also met a client may select only the client's traffic, so the nodes' own is not enough. */
+static bool meets_peers(const struct experiment_cluster *section,
+                        const struct experiment_step *step, const json_t *before, json_t *now)
 {
-    json_int_t before = count_peer_bytes(&context->experiment.cluster, cluster);
-    for (int i = 0; before && i < SILENT_PAUSES; i++)
-        if (poll(&(struct pollfd){.fd = context->abort_fd, .events = POLLIN}, 1, PAUSE_MS) != 0 ||
-            count_peer_bytes(&context->experiment.cluster, cluster) != before)
+    const char *name;
+    json_t *bytes;
+    bool meets = false;
+    json_object_foreach(now, name, bytes)
+    {
+        struct ruleset_link link;
+        if (!json_integer_value(bytes) ||
+            ruleset_parse_link(name, &link, &(bool){false}, NULL) < 0 || !covers(step, &link))
+            continue;
+        if (experiment_find_nodes(section, link.from) && experiment_find_nodes(section, link.to))
+            meets |= !json_equal(bytes, json_object_get(before, name));
+        else if (step_has_link_fault(step->action))
             return false;
+    }
+    return meets;
+}
+
+static bool do_all_meet_peers(const struct run_context *context, const json_t *before, json_t *now)
+{
+    const struct observations *observed = &context->report.observed;
+    for (size_t i = 0; i < observed->record_count; i++) {
+        const struct experiment_step *step = observed->records[i].named;
+        if (observed->records[i].proof == NEMESIS_PROVED && step && step->group_count &&
+            step_changes_network(step->action) &&
+            !meets_peers(&context->experiment.cluster, step, before, now))
+            return false;
+    }
     return true;
+}
+
+/* Watches whether the nodes use the links of every fault by themselves. */
+static bool needs_requests(const struct run_context *context, struct real_cluster *cluster)
+{
+    if (do_all_meet_peers(context, NULL, NULL)) /* There is no such fault. */
+        return false;
+    struct pollfd interruption = {.fd = context->abort_fd, .events = POLLIN};
+    json_t *before = count_bytes(cluster);
+    bool were_used = do_all_meet_peers(context, NULL, before), are_used = false;
+    for (int i = 0; were_used && !are_used && i < SILENT_PAUSES; i++) {
+        bool is_interrupted = poll(&interruption, 1, PAUSE_MS) != 0;
+        json_t *now = count_bytes(cluster);
+        are_used = is_interrupted || do_all_meet_peers(context, before, now);
+        json_decref(now);
+    }
+    json_decref(before);
+    return !are_used;
 }
 
 /* A probe with `get` needs a status of 2xx. A server of another protocol gets an empty line. */
@@ -64,24 +113,23 @@ void run_wrap_choose_probes(struct run_context *context, struct real_cluster *cl
     const struct experiment_cluster *section = &context->experiment.cluster;
     struct run_wrap *wrap = context->options.wrap;
     uint16_t ports[EXPERIMENT_NODES_MAX] = {0};
-    node_set left = 0;
-    if (!wrap->written.workload.is_absent || wrap->written.probe_count ||
-        !has_proved_network_fault(&context->report.observed))
+    node_set left = 0, running = 0;
+    if (!wrap->written.workload.is_absent || wrap->written.probe_count)
         return;
     for (size_t i = 0; i < section->node_count; i++) {
-        if (cluster_node_state(cluster, i) == CLUSTER_RUNNING &&
-            !node_set_has(section->clientless, i))
-            ports[i] = cluster_find_open_port(cluster, i);
+        if (!node_set_has(section->clientless, i))
+            ports[i] = cluster_find_served_port(cluster, i);
         node_set_put(&left, i, ports[i] != 0);
+        node_set_put(&running, i, cluster_node_state(cluster, i) == CLUSTER_RUNNING);
     }
-    if (!left || !are_nodes_silent(context, cluster))
+    if (!left || !needs_requests(context, cluster))
         return;
     text_append(&wrap->probes,
                 "probes: # These take the place of the requests that were sent by hand.\n");
     for (size_t count = 0; left && count < EXPERIMENT_PROBES_MAX; count++) {
-        size_t first = node_set_first(left);
+        size_t first = node_set_first((left & running) ?: left);
         node_set nodes = 0;
-        for (size_t i = first; i < section->node_count; i++)
+        for (size_t i = 0; i < section->node_count; i++)
             node_set_put(&nodes, i, ports[i] == ports[first]);
         left &= ~nodes;
         text_append(&wrap->probes, "  port-%u: {", ports[first]);

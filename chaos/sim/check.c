@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "chaos/experiment/experiment.h"
+#include "chaos/experiment/step/link.h"
 #include "chaos/experiment/step/step.h"
 #include "chaos/experiment/type.h"
 #include "chaos/sim/sim.h"
@@ -92,6 +93,8 @@ static int check_step(const void *context, const struct experiment_step *step, s
     else if (is_fault && fault->type != RULESET_RESET_PEER &&
              !ruleset_fault_acts_on(fault->type, RULESET_UDP))
         why = "this fault acts on TCP streams, but the simulated network carries packets";
+    else if (step_link_has_gateway(step))
+        why = "simulated clients have no links, so there is no gateway";
     else if (step->process[0])
         why = "a simulated node has no separate processes";
     else if (fault->match[0])

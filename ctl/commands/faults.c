@@ -4,10 +4,12 @@
 #include "ctl/format/format.h"
 #include "ctl/format/legacy.h"
 #include "ctl/lib/fault_words.h"
+#include "ctl/lib/screen.h"
 #include "ctl/lib/target.h"
 
 #include <stdio.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "proxy/base/units.h"
 
@@ -46,25 +48,24 @@ static void append_round_trip(struct text *text, json_t *fault)
                 directions == 2 ? ", half in each direction" : "");
 }
 
-/* Prints a line such as "loss on n1<->n2: 5% as loss-1 (ruleset 9)". */
+/* Prints a line such as "loss n1<->n2 5% as loss-1 (ruleset 9)". */
 static void print_fault(struct session *session, json_t *fault, const char *place)
 {
-    struct text parameters = {0};
     session_path(session->expiring, "faults", json_text_at(fault, "name"));
     if (session->json) {
         session_print_json(session, fault);
         return;
     }
-    format_fault_parameters(&parameters, fault);
-    text_append(&session->out, "%s on %s%s%s as %s", json_text_at(fault, "type"), place,
-                parameters.length ? ": " : "", text_get(&parameters), json_text_at(fault, "name"));
+    format_fault(&session->out, fault, place);
+    text_append(&session->out, " as %s", json_text_at(fault, "name"));
     format_span(&session->out, fault);
     session_end_line(session);
     legacy_complete_fault(fault);
     append_round_trip(&session->out, fault);
-    if (json_is_true(json_object_get(fault, "noteworthy")))
-        text_append(&session->out, "applies to %s\n", json_text_at(fault, "applied"));
-    text_free(&parameters);
+    if (!json_is_true(json_object_get(fault, "noteworthy")))
+        return;
+    text_append(&session->out, "applies to %s", json_text_at(fault, "applied"));
+    screen_end_line(&session->out, 2, screen_width(STDOUT_FILENO));
 }
 
 /* Uploads the file's table, if any, and then the fault. If the fault is refused, a newly added

@@ -7,6 +7,7 @@
 #include <unistd.h>
 
 #include "ctl/format/format.h"
+#include "ctl/lib/screen.h"
 #include "proxy/base/monotonic.h"
 
 #define FOLLOW_PAUSE_NS (100 * NS_PER_MS)
@@ -67,12 +68,14 @@ static int play_and_print(struct session *session, const struct arguments *argum
     json_t *played = NULL;
     int code = steps_play(session, arguments, step, &played);
     const char *name = json_text_at(played, "name"), *evidence = json_text_at(played, "evidence");
-    if (!code && session->json)
+    if (!code && session->json) {
         session_print_json(session, played);
-    else if (!code)
-        text_append(&session->out, "%s%s%s%s%s%s%s\n", json_text_at(played, "description"),
+    } else if (!code) {
+        text_append(&session->out, "%s%s%s%s%s%s%s", json_text_at(played, "description"),
                     *name ? " as " : "", name, arguments->span ? " for " : "",
                     arguments->span ?: "", *evidence ? ": " : "", evidence);
+        screen_end_line(&session->out, 2, screen_width(STDOUT_FILENO));
+    }
     json_decref(played);
     return code;
 }

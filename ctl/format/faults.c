@@ -108,3 +108,16 @@ void format_fault_parameters(struct text *text, json_t *fault)
     for (size_t i = 0; i < ruleset_reach_count; i++)
         append_other(&formatting, &ruleset_reach[i]);
 }
+
+void format_fault(struct text *text, json_t *fault, const char *place)
+{
+    struct text parameters = {0};
+    enum ruleset_fault_type type;
+    const char *word = json_text_at(fault, "type");
+    if (fault_words_find(word, &type))
+        word = fault_type_of(type)->verb.word;
+    format_fault_parameters(&parameters, fault);
+    text_append(text, "%s %s%s%s", word, place, parameters.length ? " " : "",
+                text_get(&parameters));
+    text_free(&parameters);
+}

@@ -37,6 +37,8 @@ void format_tables(struct text *text, json_t *response, bool colour);
 void format_lab(struct text *text, json_t *response, bool colour);
 void format_lab_connections(struct text *text, json_t *response, bool colour);
 
+/* Appends the fault in the words of its command, such as "delay n1<->n2 80ms". */
+void format_fault(struct text *text, json_t *fault, const char *place);
 /* Appends text such as "80ms±20ms normal", "5% toxicity 50%" or "10mbit burst 64KiB". */
 void format_fault_parameters(struct text *text, json_t *fault);
 /* Appends the fault's link or route, such as "n1->n2" or "route n2 upstream". */

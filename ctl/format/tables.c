@@ -4,7 +4,9 @@
 #include <inttypes.h>
 #include <string.h>
 #include <time.h>
+#include <unistd.h>
 
+#include "ctl/lib/screen.h"
 #include "ctl/lib/table.h"
 #include "proxy/base/clock_rule.h"
 #include "proxy/base/monotonic.h"
@@ -125,6 +127,12 @@ static void format_kubernetes(struct text *text, json_t *status, json_t *kuberne
     }
 }
 
+static void end_labelled_line(struct text *text)
+{
+    enum { LABEL_COLUMNS = 13 };
+    screen_end_line(text, LABEL_COLUMNS, screen_width(STDOUT_FILENO));
+}
+
 static void append_node_faults(struct text *text, json_t *node)
 {
     static const char *const steps[][2] = {{"kill", "was killed"},
@@ -135,8 +143,10 @@ static void append_node_faults(struct text *text, json_t *node)
     for (size_t i = 0; i < sizeof(steps) / sizeof(steps[0]); i++)
         if (strcmp(json_text_at(node, "step"), steps[i][0]) == 0)
             state = steps[i][1];
-    if (strcmp(json_text_at(node, "state"), "running") != 0)
-        text_append(text, "node         %s %s\n", name, *state ? state : "is down");
+    if (strcmp(json_text_at(node, "state"), "running") != 0) {
+        text_append(text, "node         %s %s", name, *state ? state : "is down");
+        end_labelled_line(text);
+    }
     if (json_object_get(node, "disk"))
         text_append(text, "disk         %s: %s\n", name, json_text_at(node, "disk"));
 }
@@ -147,14 +157,13 @@ static void append_active(struct text *text, json_t *active)
     json_t *faults = json_object_get(active, "faults"), *item;
     size_t i;
     for (i = 0; i < json_array_size(faults) && i < FAULTS_SHOWN; i++) {
-        struct text parameters = {0};
+        struct text place = {0};
         item = json_array_get(faults, i);
-        format_fault_parameters(&parameters, item);
-        text_append(text, "fault        %s: %s on ", json_text_at(item, "name"),
-                    json_text_at(item, "type"));
-        format_fault_place(text, item);
-        text_append(text, "%s%s\n", parameters.length ? ", " : "", text_get(&parameters));
-        text_free(&parameters);
+        format_fault_place(&place, item);
+        text_append(text, "fault        %s: ", json_text_at(item, "name"));
+        format_fault(text, item, text_get(&place));
+        end_labelled_line(text);
+        text_free(&place);
     }
     if (i < json_array_size(faults))
         text_append(text, "fault        and %zu more (severctl faults)\n",
@@ -208,6 +217,7 @@ void format_cluster(struct text *text, json_t *nodes, bool colour)
     json_t *node;
     json_array_foreach(nodes, i, node) leaders += claims_to_lead(node);
     table_begin(&table, (const char *const[]){"NODE", "ROLE", "STATE", NULL});
+    table.width = screen_width(STDOUT_FILENO);
     json_array_foreach(nodes, i, node)
     {
         size_t rivals = claims_to_lead(node) ? leaders : 0;

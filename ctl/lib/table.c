@@ -78,6 +78,20 @@ static void trim_line(struct text *text)
     text->length = end + 1;
 }
 
+static void wrap_last_cell(const struct table *table, const size_t *widths, struct table_cell *cell)
+{
+    struct text lines = {0};
+    size_t indent = 0;
+    for (size_t i = 0; i + 1 < table->column_count; i++)
+        indent += widths[i] + 2;
+    text_append_wrapped(&lines, cell->content, indent, table->width);
+    if (!lines.length)
+        return;
+    lines.data[lines.length - 1] = '\0';
+    free(cell->content);
+    cell->content = lines.data;
+}
+
 void table_end(struct table *table, bool colour, struct text *text)
 {
     assert(table->cell_count % table->column_count == 0);
@@ -90,6 +104,8 @@ void table_end(struct table *table, bool colour, struct text *text)
     for (size_t i = 0; i < table->cell_count; i++) {
         size_t column = i % table->column_count;
         bool last = column + 1 == table->column_count;
+        if (last && table->width)
+            wrap_last_cell(table, widths, &table->cells[i]);
         append_cell(&table->cells[i], widths[column], table->right[column], last, colour, text);
         if (last)
             trim_line(text);

@@ -21,6 +21,7 @@ struct table {
     bool right[TABLE_COLUMNS_MAX]; /* whether each column is right-aligned */
     struct table_cell *cells;      /* the cells in row order, starting with the headings */
     size_t cell_count;
+    size_t width; /* Unless this is 0, the last column is wrapped so that the lines fit. */
 };
 
 /* `headings` ends with NULL. A heading that starts with '>' makes its column right-aligned. */

@@ -4,6 +4,7 @@
 #include "chaos/experiment/step/link.h"
 
 #include <stdio.h>
+#include <string.h>
 
 #include "chaos/experiment/step/syntax.h"
 #include "proxy/base/text.h"
@@ -322,3 +323,13 @@ const struct step_type step_type_clear = {
     .candidates = STEP_AMONG_MEMBERS,
     .memory = STEP_FORGOTTEN,
 };
+
+bool step_link_has_gateway(const struct experiment_step *step)
+{
+    for (size_t g = 0; g < step->group_count; g++)
+        for (size_t m = 0; m < step->groups[g].count; m++)
+            if (step->groups[g].members[m].kind == EXPERIMENT_NODE_OUTSIDE &&
+                strcmp(step->groups[g].members[m].name, STEP_GATEWAY) == 0)
+                return true;
+    return false;
+}

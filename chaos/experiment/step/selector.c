@@ -6,6 +6,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "chaos/experiment/step/link.h"
 #include "chaos/experiment/step/syntax.h"
 #include "proxy/base/text.h"
 #include "proxy/base/units.h"
@@ -63,6 +64,16 @@ static int read_more(const struct reader *reader, const struct document_node *no
     return 0;
 }
 
+/* The workload's `side` decides what a split or an isolation does to the clients. */
+static bool is_gateway(const struct reader *reader, const struct experiment_step *step,
+                       const char *word)
+{
+    return strcmp(word, STEP_GATEWAY) == 0 && !reader_adopts(reader) &&
+           !experiment_find_nodes(&reader->experiment->cluster, word) &&
+           (step_has_link_fault(step->action) ||
+            step_type_of(step->action)->operand == STEP_TAKES_SIDES);
+}
+
 static int read_member(const struct reader *reader, const struct document_node *node,
                        const char *text, size_t length, const struct experiment_step *step,
                        struct experiment_selector *selector)
@@ -88,7 +99,8 @@ static int read_member(const struct reader *reader, const struct document_node *
     }
     bool any = strcmp(word, "*") == 0;
     /* A node may be called "followers", and then the word means that node. */
-    if (reader_is_outside(reader, word) || (any && step_has_link_fault(step->action)))
+    if (reader_is_outside(reader, word) || is_gateway(reader, step, word) ||
+        (any && step_has_link_fault(step->action)))
         selector->kind = EXPERIMENT_NODE_OUTSIDE;
     else if (any || !reader_is_node(reader, word))
         selector->kind = step_selector_kind(any ? "all" : word);

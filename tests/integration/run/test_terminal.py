@@ -39,7 +39,8 @@ def on_terminal(command, status, **options):
     assert child.wait() == status, child.returncode
     for line in re.split('\n|\r\033\\[K', text):
         assert len(line) <= WIDTH or len(line.split()) == 1 or '--verbose' in command or \
-            line.startswith(('next: ', 'page: ', 'summary: ', 'again: ', '    sever ')), line
+            line.startswith(('next: ', 'page: ', 'summary: ', 'again: ', '    sever ',
+                             '  export ')), line
     return screen
 
 
@@ -230,3 +231,17 @@ def test_a_lesson_fits_and_its_suggested_command_works():
     assert 'minority n4,n5: 0 ok' in screen
     command = re.search('^ +(sever sim .*)', screen, re.M)[1]
     on_terminal(command, FAIL)
+
+
+def test_a_wrap_and_severctl_fit_a_crash_into_the_terminal():
+    Path('node.sh').write_text('test $1 = n1 && exec sleep 600; echo panic: $(seq 50); exit 3')
+    Path('session.sh').write_text("""
+        sever wrap --nodes 2 --port 8000 --out lab -- sh node.sh {name} &
+        export SEVER_URL=unix:lab/severd.sock
+        until severctl status 2>&1 | grep -q 'n2 ended'; do kill -0 $! || exit; sleep 0.05; done
+        severctl wait ready n1 --within 10ms
+        severctl status
+        severctl kill n1
+        kill $!; wait $!""")
+    screen = on_terminal('sh session.sh', PASS)
+    assert 'panic: 1 2 3' in screen and 'severctl: n1 has opened none' in screen

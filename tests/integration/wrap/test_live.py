@@ -100,7 +100,7 @@ def test_the_status_lists_every_kind_of_fault():
         for line in 'kill n1', 'pause n2', 'clock n3 -30s', 'delay n2 n3 80ms', 'cut n1 n2':
             ctl(line)
         status = ctl('status')
-        for part in 'n1 was killed', 'n2 is paused', 'n3: -30s', 'n2<->n3, 80ms', 'cut-1':
+        for part in 'n1 was killed', 'n2 is paused', 'n3: -30s', 'delay n2<->n3 80ms', 'cut-1':
             assert part in status
         assert status.startswith('NODE') and 'cut method' not in status
         assert 'cut method' in ctl('status --verbose')
@@ -133,6 +133,34 @@ def test_a_leader_whose_request_for_the_role_hangs_is_not_ready():
         wait_until(lambda: 'does not answer' in ctl('status'))
         assert 'does not answer' in ctl('wait ready --within 100ms', 1)
         ctl('wait leader --within 100ms', 1)
+
+
+def test_a_wait_fails_if_no_node_is_left():
+    with wrap('--nodes', '1', *IDLE):
+        ctl('kill n1')
+        assert 'every node is down' in ctl('wait ready', 1)
+
+
+def test_the_status_and_a_wait_agree_about_a_server_that_refuses_new_clients():
+    Path('full.py').write_text("""
+import os, socketserver
+class Handler(socketserver.BaseRequestHandler):
+    def handle(self):
+        is_full = os.path.exists('full')
+        while request := self.request.recv(999):
+            self.request.send(b'-ERR too many clients\\r\\n' if is_full else b'+PONG\\r\\n'
+                              if b'PING' in request else b'$13\\r\\nrole:leader\\r\\n\\r\\n')
+socketserver.ThreadingTCPServer(('', 6379), Handler).serve_forever()""")
+    Path('e.yaml').write_text(f"cluster: {{nodes: 1, command: python3 {Path.cwd()}/full.py, "
+                              "system: raftkv, ports: {client: 6379}, leader: 'role:leader'}")
+    with wrap('e.yaml'):
+        ctl('wait leader')
+        Path('lab/n1/data/full').touch()
+        assert 'it answers ERR too many' in ctl('wait ready --within 100ms', 1)
+        ctl('wait leader')  # This repeats the check that the status shows.
+        assert 'not ready: it answers ERR too many' in ctl('status')
+        Path('lab/n1/data/full').unlink()
+        wait_until(lambda: 'not ready' not in ctl('status'))
 
 
 def test_a_wait_repeats_the_health_check():
@@ -176,6 +204,25 @@ def test_a_probe_takes_the_place_of_requests_by_hand():
                 client.getresponse().read()
         ctl('faults clear')
     sever(PASS, 'run lab/replay.yaml')
+
+
+def test_a_recorded_test_has_the_faults_of_the_gateway_and_the_role_of_a_master():
+    Path('election.py').write_text(SERVER.replace("'leader'", "'master'"))
+    with wrap(*ELECTION):
+        ctl('wait ready')
+        wait_until(lambda: 'master' in ctl('status'))
+        ctl('delay gateway n1 50ms')
+        ctl('cut gateway n2')
+        for node, status in (1, 0), (2, 28):
+            assert subprocess.call(['curl', '-sm1', '--noproxy', '*',
+                                    f'http://127.77.0.{node}:8000/role']) == status
+        ctl('heal')
+        ctl('faults clear')
+    assert 'warning' not in Path('wrap.log').read_text()
+    output = sever(PASS, 'run lab/replay.yaml')
+    for fault in 'delay', 'cut':
+        assert any(fault in line and 'gateway' in line and 'took effect' in line
+                   for line in output.splitlines())
 
 
 def test_the_end_of_a_load_restarts_nodes_unless_they_have_crashed():
