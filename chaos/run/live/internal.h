@@ -44,6 +44,7 @@ struct live {
     struct text effects[EXPERIMENT_NODES_MAX]; /* the evidence of each node's last step */
     struct workload_counts counts[EXPERIMENT_NODES_MAX];
     bool has_counts, has_ended;
+    uint64_t ended_faults_ns; /* when DELETE /v1/steps was last answered */
     struct live_node {
         struct cluster_condition condition;
         uint64_t rested_ns;               /* No survey is due before this time. */

@@ -6,6 +6,7 @@
 #include "chaos/cluster/local/disks.h"
 #include "chaos/cluster/process_report.h"
 #include "chaos/experiment/step/external.h"
+#include "chaos/nemesis/spans.h"
 #include "chaos/run/live/internal.h"
 #include "proxy/base/monotonic.h"
 
@@ -112,6 +113,20 @@ static int poll_step(struct live *live, struct live_request *request, json_t **r
     return 0;
 }
 
+/* Lists the faults from outside that have ended without an effect since the last call. */
+static json_t *list_unproved(struct live *live)
+{
+    json_t *faults = json_array();
+    size_t count;
+    const struct nemesis_record *records = nemesis_records(live->setup.nemesis, &count);
+    for (const struct nemesis_record *record = records; record < records + count; record++)
+        if (record->is_external && spans_is_fault(record) && record->proof == NEMESIS_UNPROVED &&
+            record->done_ns > live->ended_faults_ns)
+            json_array_append_new(faults, live_encode_text(record->description));
+    live->ended_faults_ns = monotonic_now_ns();
+    return faults;
+}
+
 /* The ends are the records from `record` on. */
 static int end_faults(struct live *live, struct live_request *request, json_t **result,
                       struct error *error)
@@ -131,7 +146,8 @@ static int end_faults(struct live *live, struct live_request *request, json_t **
         if (end->is_refused)
             return error_set(error, -EEXIST, "%s: %s", end->description, end->evidence);
     }
-    *result = json_pack("{s:I}", "count", (json_int_t)request->record_count);
+    *result = json_pack("{s:I, s:o}", "count", (json_int_t)request->record_count, "without_effect",
+                        list_unproved(live));
     return 0;
 }
 

@@ -220,6 +220,99 @@ def test_the_failover_example_passes(runner):
     run(0, [*COMMANDS[runner][:-1], FIXTURES / example])
 
 
+SEEDED = '''import socket, pytest
+from sever_cluster import cluster_fixture
+cluster = cluster_fixture('cluster.yaml', strict=STRICT)
+@pytest.fixture(scope='session')
+def redis(cluster):
+    return lambda *words: cluster.exec('redis-cli', '-h', cluster.nodes['n1'], *words)
+@pytest.fixture(scope='module')
+def seeded(redis):
+    redis('incr', 'k')
+    yield
+    assert redis('get', 'k') == '1\\n'
+def test_idle(cluster, seeded):
+    cluster.isolate('n1')
+    cluster.pause('n1')
+def test_advice(cluster, seeded):
+    with socket.create_connection(tuple(cluster.address('n1', 6379).split(':')), 30) as link:
+        link.sendall(b'PING\\r\\n')
+        assert link.recv(99)
+        cluster.step('loss', '* n1 100%')
+        link.sendall(b'PING\\r\\n')
+        link.settimeout(1)
+        pytest.raises(TimeoutError, link.recv, 99)
+'''
+SUITE = '''import assert from 'node:assert/strict';
+import {useCluster} from './sever-cluster.mjs';
+describe('a suite', () => {
+  let cluster;
+  beforeAll(async () => { cluster = await useCluster(null, 'cluster.yaml'); });
+  afterEach(() => cluster.endTest());
+  afterAll(() => cluster.release());
+  test('idle', async () => { await cluster.isolate('n1'); await cluster.kill('n1'); });
+  test('next', async () => {
+    await cluster.exec('redis-cli', '-h', cluster.nodes.n1, 'ping');
+    await assert.rejects(cluster.kill('n1', {for: '1s'}), /no option 'for'/);
+    await assert.rejects(useCluster(null, 'cluster.yaml', {strikt: true}), /no option/);
+  });
+});
+'''
+STRICT_TEST = '''test('strict', async (t) => {
+  await (await useCluster(t, 'cluster.yaml', {strict: true})).isolate('n2');
+});
+'''
+
+
+def write_separate_servers():
+    write()
+    Path('cluster.yaml').write_text(json.dumps({'name': 'stores', 'cluster': {
+        'network': 'lab', 'nodes': 2, 'command': 'redis-server --protected-mode no',
+        'ports': {'client': 6379}}}))
+
+
+@pytest.mark.parametrize('strict', [False, True])
+def test_pytest_serves_wider_scopes_and_reports_a_fault_without_effect(strict):
+    write_separate_servers()
+    Path('test_it.py').write_text(SEEDED.replace('STRICT', str(strict)))
+    output = run(int(strict), COMMANDS['pytest'])
+    assert 'no effect: isolate n1' in output
+    assert f'2 passed, 1 {"error" if strict else "warning"} in' in output
+
+
+def install(runner):
+    source = FIXTURES.parents[1]
+    tools = source / 'build/test-runners'
+    subprocess.run(['flock', f'{tools}.lock', source / 'tests/npm-install.sh',
+                    source / 'tests/integration/run/runners', tools], check=True)
+    if (tools / 'skipped').exists():
+        pytest.skip((tools / 'skipped').read_text())
+    return tools / 'node_modules/.bin' / runner
+
+
+@pytest.mark.parametrize('runner', ['node', 'vitest', 'jest'])
+def test_a_javascript_suite_shares_a_cluster_and_reports_a_fault_without_effect(runner):
+    write_separate_servers()
+    text, command, summary = SUITE + STRICT_TEST, COMMANDS['node'], 'pass 2'
+    if runner == 'node':
+        text += ('import {before as beforeAll, after as afterAll, afterEach, describe, test} '
+                 "from 'node:test';")
+    elif runner == 'vitest':
+        command = [install(runner), 'run', '--globals', '--testTimeout=60000',
+                   '--hookTimeout=60000']
+        summary = '1 failed | 2 passed'
+    else:
+        command = ['node', '--experimental-vm-modules', install(runner), '--config', json.dumps(
+            {'testRegex': 'test.mjs', 'transform': {}, 'testTimeout': 60000})]
+        text, summary = SUITE, '2 passed, 2 total'
+    Path('it.test.mjs').write_text(text)
+    with start(['env', 'NO_COLOR=1', *command]) as process:
+        output = process.stdout.read()
+    assert summary in output and 'no effect: isolate n1' in output, output
+    assert process.returncode == ('no effect: isolate n2' in output) == (runner != 'jest'), output
+    wait_until(lambda: not leftovers())
+
+
 def test_the_commands_of_the_guide_work():
     require_virtual_time()
     script = FIXTURES.parents[1] / 'tests/integration/documents/documents.py'
