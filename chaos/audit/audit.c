@@ -246,6 +246,7 @@ int audit_run(const struct audit_setup *setup, struct check_audit *findings, str
     audit_probes(&audit);
     if (sends_requests || findings->service_is_expected)
         audit_compare_with_baseline(&audit);
+    audit_traffic(&audit);
     findings->ended_ns = audit_now_ns(&audit);
     if (!sends_requests && !findings->service_is_expected)
         audit_readiness(&audit);

@@ -7,7 +7,8 @@
  * The audit reads every written key from every running member, and compares the values with the
  * acknowledged writes. It repeats that until all nodes are complete or their time is over. It then
  * makes sure that writes and probes succeed again. Writing comes last, as it could hide a loss.
- * Finally it sends requests until no outage remains (service.c).
+ * Finally it sends requests until no outage remains (service.c), and until the links between
+ * the nodes are busy again (traffic.c).
  *
  * Its requests are not part of the history, except for the final read of a set or a queue. The
  * module is pure, so real and simulated runs share it. */
@@ -15,6 +16,7 @@
 #define SEVER_CHAOS_AUDIT_AUDIT_H
 
 #include "chaos/check/check.h"
+#include "chaos/check/liveness/silence.h"
 #include "chaos/experiment/experiment.h"
 #include "chaos/workload/workload.h"
 
@@ -36,6 +38,10 @@ struct audit_operations {
                  uint64_t deadline_ns);
     /* Returns whether the node responds as it must after a start. This function may be NULL. */
     bool (*responds)(void *context, size_t node, struct history_operation *outcome);
+    /* These two are used only with `traffic`. The first adds a sample to it, and returns the nodes
+     * that have finished their work. The second finds the peers for silence_has_moved. */
+    node_set (*sample_traffic)(void *context);
+    void (*find_peers)(void *context, node_set *peers);
 };
 
 struct audit_setup {
@@ -48,6 +54,7 @@ struct audit_setup {
     struct history *history;               /* The audit adds the final read to it. */
     const struct history *probes;          /* the history of the probes, if there are any */
     const struct check_baseline *baseline; /* what was measured before the load, or NULL */
+    const struct silence_network *traffic; /* NULL unless it was measured */
 };
 
 /* Sends one read to each node before the load, and returns the nodes that have answered. It needs

@@ -109,6 +109,10 @@ void audit_writes(struct audit *audit, bool has_read_data);
 void audit_probes(struct audit *audit);
 /* Waits until the cluster serves as in its baseline, and reports an outage that does not end. */
 void audit_compare_with_baseline(struct audit *audit);
+/* Returns the running members. */
+node_set audit_find_obliged(const struct audit *audit);
+/* Adds the busy links to the baseline, and waits until they are busy again. */
+void audit_traffic(struct audit *audit);
 
 /* Returns whether the operation began after the faults and just before the end of the load. */
 bool audit_is_recent(const struct audit *audit, const struct history_operation *operation);

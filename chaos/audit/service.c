@@ -100,7 +100,7 @@ void audit_probes(struct audit *audit)
 
 /* ---- as many nodes as before ----------------------------------------------------------------- */
 
-static node_set find_obliged(const struct audit *audit)
+node_set audit_find_obliged(const struct audit *audit)
 {
     const struct check_period *last = &audit->setup.periods[audit->setup.period_count - 1];
     node_set nodes = 0;
@@ -119,7 +119,7 @@ static void choose_nodes(const struct audit *audit, const struct audit_service *
     node_set able = own->index >= AUDIT_PROBES  ? ~own->workload->skipped_nodes
                     : own->index == AUDIT_READS ? audit->running & ~cluster->clientless
                                                 : audit->running;
-    service_set_nodes(service, find_obliged(audit) & (able | duty->serving));
+    service_set_nodes(service, audit_find_obliged(audit) & (able | duty->serving));
     service->least *= own->has_worked;
     size_t asked =
         node_set_count(service->nodes & duty->asked & ~audit->services[AUDIT_READS].duty.refusing);
@@ -259,10 +259,10 @@ static void await_services(struct audit *audit, const struct audit_service *serv
 static void await_responses(struct audit *audit)
 {
     struct text reason = {0};
-    node_set silent = find_obliged(audit);
+    node_set silent = audit_find_obliged(audit);
     while (audit->findings->service == CHECK_SERVICE_RESUMED) {
         struct history_operation example = {0}, other;
-        silent &= find_obliged(audit);
+        silent &= audit_find_obliged(audit);
         for (node_set left = silent; left; left &= left - 1)
             if (audit->setup.operations->responds(audit->setup.context, node_set_first(left),
                                                   example.reason[0] ? &other : &example))

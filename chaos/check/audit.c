@@ -133,8 +133,11 @@ void checker_apply_audit(const struct checker *checker, struct check_result *res
     own.result = result;
     if (type->input == INPUT_VALUES)
         report_violation(&own);
-    if (audit && (type->demand == DEMAND_RECOVERY || type->demand == DEMAND_EVENTUAL_SERVICE))
+    if (audit && (type->demand == DEMAND_RECOVERY || type->demand == DEMAND_EVENTUAL_SERVICE)) {
         report_dead_server(&own);
+        if (type->demand == DEMAND_EVENTUAL_SERVICE || !audit->service_is_expected)
+            check_shortfalls_merge(&result->shortfalls, &audit->silences);
+    }
     if (audit && audit->warning[0] && result->verdict == CHECK_PASS &&
         expectation_concerns_final_data(checker->expectation))
         check_result_append(result, "; warning: %s", audit->warning);

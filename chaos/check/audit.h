@@ -26,6 +26,7 @@ struct check_baseline {
     node_set probes[EXPERIMENT_PROBES_MAX];
     struct check_usual read_rates[EXPERIMENT_NODES_MAX], write_rates[EXPERIMENT_NODES_MAX];
     struct check_usual probe_rates[EXPERIMENT_PROBES_MAX][EXPERIMENT_NODES_MAX];
+    node_set sends_to[EXPERIMENT_NODES_MAX]; /* Each node steadily sent data to these. */
     node_set replaceable; /* A majority of the others can serve without these nodes. */
     bool has_leader, has_single_leader;
     bool reads_own_write;
@@ -51,6 +52,7 @@ struct check_audit {
      * probe, or empty. The owner of the findings frees them. */
     struct history requests;
     struct check_shortfalls shortfalls;
+    struct check_shortfalls silences; /* the links that have not recovered */
     /* Each of these sentences is empty if there is nothing to report. */
     char outage[CHECK_AUDIT_TEXT_MAX];    /* why the service has not fully resumed */
     char violation[CHECK_AUDIT_TEXT_MAX]; /* lost or damaged data that fails the run */

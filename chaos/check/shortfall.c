@@ -20,7 +20,7 @@ static bool asks_the_same(const struct check_shortfall *a, const struct check_sh
     return strcmp(a->probe, b->probe) == 0 && strcmp(a->command, b->command) == 0 &&
            a->writes == b->writes && a->is_pace == b->is_pace && a->servers == b->servers &&
            a->is_violation == b->is_violation && a->candidates == b->candidates &&
-           (a->candidates || a->node == b->node);
+           a->is_silent == b->is_silent && ((a->candidates && !a->is_silent) || a->node == b->node);
 }
 
 void check_shortfalls_add(struct check_shortfalls *all, const struct check_shortfall *shortfall)

@@ -31,5 +31,7 @@ uint16_t cluster_find_open_port(struct real_cluster *cluster, size_t node);
 uint16_t cluster_find_served_port(struct real_cluster *cluster, size_t node);
 /* Appends that the node's ports are closed, and where it listens instead. */
 void cluster_explain_closed_ports(struct real_cluster *cluster, size_t node, struct text *why);
+/* Returns the lowest TCP port on which other nodes can reach the node, or 0. */
+uint16_t cluster_find_lowest_port(struct real_cluster *cluster, size_t node);
 
 #endif

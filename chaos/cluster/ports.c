@@ -233,6 +233,7 @@ static bool owns_listener(struct real_cluster *cluster, size_t index, uint16_t p
 }
 
 struct stray_ports {
+    uint16_t lowest;
     struct listeners sockets; /* all sockets of the node's processes */
     struct text list;
 };
@@ -257,31 +258,49 @@ static bool add_stray_port(void *context, const struct sock_diag_socket *listene
              *host ? ":" : "", address_port(&listener->local));
     if (stray->sockets.held && !strstr(text_get(&stray->list), word))
         text_append(&stray->list, "%s", word);
+    uint16_t port = address_port(&listener->local);
+    if (stray->sockets.held && !*host && (!stray->lowest || port < stray->lowest))
+        stray->lowest = port;
     return true;
 }
 
-void cluster_explain_closed_ports(struct real_cluster *cluster, size_t node, struct text *why)
+/* The caller frees the list. */
+static struct stray_ports find_stray_ports(struct real_cluster *cluster, size_t node)
 {
     struct stray_ports stray = {.sockets.address = cluster_private_address(cluster, node)};
     struct proc_tree tree;
-    bool was_ready =
-        cluster->nodes[node].seen_ready_ns > atomic_load(&cluster->nodes[node].since_ns);
-    text_append(why, was_ready ? "no longer listens on its ports"
-                     : experiment_node_has_ports(&cluster->experiment->cluster, node)
-                         ? "has opened none of its ports"
-                         : "has not opened a port yet");
     if (cluster->type->adopts_nodes || cluster_go_to_node(cluster, node, NULL) < 0)
-        return;
+        return stray;
     process_read_tree(&cluster->nodes[node].process, &tree);
     for (size_t i = 0; i < tree.count; i++)
         proc_each_socket(tree.items[i].stat.pid, add_socket, &stray.sockets);
     proc_tree_free(&tree);
     if (stray.sockets.count)
         sock_diag_list(1u << TCP_LISTEN, add_stray_port, &stray);
+    free(stray.sockets.inodes);
+    stray.sockets.inodes = NULL;
+    return stray;
+}
+
+uint16_t cluster_find_lowest_port(struct real_cluster *cluster, size_t node)
+{
+    struct stray_ports stray = find_stray_ports(cluster, node);
+    text_free(&stray.list);
+    return stray.lowest;
+}
+
+void cluster_explain_closed_ports(struct real_cluster *cluster, size_t node, struct text *why)
+{
+    struct stray_ports stray = find_stray_ports(cluster, node);
+    bool was_ready =
+        cluster->nodes[node].seen_ready_ns > atomic_load(&cluster->nodes[node].since_ns);
+    text_append(why, was_ready ? "no longer listens on its ports"
+                     : experiment_node_has_ports(&cluster->experiment->cluster, node)
+                         ? "has opened none of its ports"
+                         : "has not opened a port yet");
     if (stray.list.length)
         text_append(why, ", but listens on%.*s", (int)stray.list.length - 1, stray.list.data);
     text_free(&stray.list);
-    free(stray.sockets.inodes);
 }
 
 bool cluster_listens(struct real_cluster *cluster, size_t node, uint64_t timeout_ns)

@@ -30,6 +30,7 @@ int experiment_read_audit(const struct reader *reader, const struct document_nod
         result = reader_flag(reader, node, "replicated", &audit->is_replicated);
     if (!result && (node = document_get(map, "read_back")))
         result = reader_flag(reader, node, "read_back", &audit->reads_back);
+    audit->states_limit = !result && document_get(map, "within");
     audit->has_default_limits =
         !result && !document_get(map, "within") && !document_get(map, "catch_up");
     audit->catch_up_ns =

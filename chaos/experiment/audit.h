@@ -12,6 +12,7 @@ struct experiment_audit {
     uint64_t within_ns;   /* how long the cluster may take to serve again after the load */
     uint64_t catch_up_ns; /* how long a replica may lack data */
     bool has_default_limits;
+    bool states_limit;  /* The file has the key `within`. */
     bool is_replicated; /* Every member has to serve all data. */
     bool
         reads_back; /* After a fault that can lose data, keys are read before they are overwritten. */

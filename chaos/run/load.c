@@ -258,6 +258,7 @@ void load_tick(struct load *load, struct workload_counts *counts)
 {
     size_t nodes = load->experiment->cluster.node_count;
     poll_command(load);
+    load_watch_links(load);
     for (size_t node = 0; node < nodes; node++)
         counts[node] = (struct workload_counts){0};
     if (load->clients)
@@ -367,6 +368,7 @@ static bool end_schedules(struct load *load)
 int load_drain(struct load *load, struct nemesis *nemesis, struct error *error)
 {
     int code = 0;
+    load->is_draining = true;
     while (code == 0 && !end_schedules(load))
         code = nemesis_supervise(nemesis, 2 * NS_PER_MS, error);
     return code;
@@ -402,6 +404,9 @@ void load_stop(struct load *load, bool abandon, struct report *report)
 
 void load_free(struct load *load)
 {
+    for (size_t i = 0; i < load->network.node_count * load->network.node_count; i++)
+        free(load->network.links[i].samples);
+    free(load->network.links);
     free(load->command.traffic_ns);
     history_free(&load->history);
     history_free(&load->probe_history);

@@ -2,6 +2,7 @@
 #ifndef SEVER_CHAOS_RUN_LOAD_H
 #define SEVER_CHAOS_RUN_LOAD_H
 
+#include "chaos/check/liveness/silence.h"
 #include "chaos/cluster/cluster.h"
 #include "chaos/cluster/rules.h"
 #include "chaos/driver/threads.h"
@@ -19,6 +20,8 @@ struct load_tally { /* the outcomes of one probe so far, for each node */
 struct load {
     struct check_baseline baseline; /* The audit completes it. */
     struct check_audit audit;
+    struct silence_network network; /* It has no links unless the audit will judge them. */
+    bool is_draining;
     const struct experiment *experiment;
     struct real_cluster *cluster;
     bool is_wrapped; /* The steps arrive from outside, and the user ends the load. */
@@ -63,6 +66,8 @@ void load_free(struct load *load);
 
 /* Measures the part of the baseline that comes before the load. */
 void load_measure_baseline(struct load *load, const struct driver_setup *setup);
+/* Samples the traffic between the nodes, if a sample is due. */
+void load_watch_links(struct load *load);
 /* Runs the audit after the nemesis has finished. Returns 0 or -ECANCELED. */
 int load_audit(struct load *load, const struct driver_setup *setup, struct nemesis *nemesis,
                struct error *error);

@@ -6,7 +6,10 @@
 #include "chaos/cluster/health.h"
 #include "chaos/cluster/load.h"
 #include "chaos/cluster/published.h"
+#include "chaos/cluster/services.h"
+#include "chaos/cluster/traffic.h"
 #include "chaos/driver/direct.h"
+#include "chaos/experiment/expect/type.h"
 #include "chaos/experiment/type.h"
 #include "chaos/run/load.h"
 #include "proxy/base/monotonic.h"
@@ -90,13 +93,62 @@ static bool responds(void *context, size_t node, struct history_operation *outco
     return false;
 }
 
+static uint64_t sample_links(const struct load *load)
+{
+    size_t count = load->network.node_count * load->network.node_count;
+    uint64_t *totals = memory_allocate_zeroed(count, sizeof(*totals));
+    traffic_read(load->cluster, totals);
+    uint64_t at_ns = monotonic_now_ns();
+    for (size_t i = 0; i < count; i++)
+        silence_note(&load->network.links[i], at_ns, totals[i]);
+    free(totals);
+    return at_ns;
+}
+
+void load_watch_links(struct load *load)
+{
+    if (load->network.links && !load->is_draining &&
+        monotonic_now_ns() >= load->network.end_ns + SILENCE_SAMPLE_NS)
+        load->network.end_ns = sample_links(load);
+}
+
+/* Only a control run can blame silence, and wraps and adopted nodes have none. */
+static void begin_watching_links(struct load *load)
+{
+    const struct experiment *experiment = load->experiment;
+    size_t count = experiment->cluster.node_count;
+    if (count < 2 || load->is_wrapped ||
+        cluster_type_of(experiment->cluster.network)->adopts_nodes ||
+        !(expectation_any_demands(experiment, DEMAND_EVENTUAL_SERVICE) ||
+          expectation_any_demands(experiment, DEMAND_RECOVERY)))
+        return;
+    load->network.node_count = count;
+    load->network.links = memory_allocate_zeroed(count * count, sizeof(*load->network.links));
+    load->network.begin_ns = load->network.end_ns = sample_links(load);
+}
+
+static node_set sample_traffic(void *context)
+{
+    const struct access *access = context;
+    sample_links(access->load);
+    return services_find_finished(access->load->cluster);
+}
+
+static void find_peers(void *context, node_set *peers)
+{
+    const struct access *access = context;
+    traffic_find_peers(access->load->cluster, peers);
+}
+
 static const struct audit_operations operations = {.now_ns = now_ns,
                                                    .wait = wait_until,
                                                    .find_exits = find_exits,
                                                    .find_leaders = find_leaders,
                                                    .send = send_request,
                                                    .probe = send_probe,
-                                                   .responds = responds};
+                                                   .responds = responds,
+                                                   .sample_traffic = sample_traffic,
+                                                   .find_peers = find_peers};
 
 void load_measure_baseline(struct load *load, const struct driver_setup *setup)
 {
@@ -125,6 +177,7 @@ void load_measure_baseline(struct load *load, const struct driver_setup *setup)
     for (size_t i = 0; i < experiment->probe_count; i++)
         if (experiment->probes[i].is_ports) /* It is sent only to nodes that have answered. */
             load->baseline.probes[i] = ~experiment->probes[i].workload.skipped_nodes;
+    begin_watching_links(load);
 }
 
 int load_audit(struct load *load, const struct driver_setup *setup, struct nemesis *nemesis,
@@ -144,7 +197,8 @@ int load_audit(struct load *load, const struct driver_setup *setup, struct nemes
                                 .startup = periods->startup,
                                 .history = &load->history,
                                 .probes = &load->probe_history,
-                                .baseline = &load->baseline};
+                                .baseline = &load->baseline,
+                                .traffic = load->network.links ? &load->network : NULL};
     direct_end_abandoned(setup, periods->items[periods->count - 1].alive);
     int code = audit_run(&audit, &load->audit, error);
     /* The time that a restart loop took to end has already passed for the other nodes too. */

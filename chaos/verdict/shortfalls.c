@@ -72,13 +72,13 @@ json_t *shortfalls_encode(const struct experiment *experiment, const struct chec
             if (node_set_has(item->candidates, node))
                 json_array_append_new(nodes, json_string(experiment->cluster.nodes[node]));
         json_array_append_new(
-            items,
-            json_pack("{s:s, s:b, s:b, s:s, s:I, s:s, s:b, s:b, s:o, s:I, s:f, s:s}", "node",
-                      experiment->cluster.nodes[item->node], "is_violation", item->is_violation,
-                      "finished", item->has_finished, "command", item->command, "at_ns",
-                      (json_int_t)item->command_at_ns, "probe", item->probe, "writes", item->writes,
-                      "is_pace", item->is_pace, "candidates", nodes, "servers",
-                      (json_int_t)item->servers, "excuse", item->excuse, "summary", item->summary));
+            items, json_pack("{s:s, s:b, s:b, s:s, s:I, s:s, s:b, s:b, s:o, s:I, s:f, s:s, s:b}",
+                             "node", experiment->cluster.nodes[item->node], "is_violation",
+                             item->is_violation, "finished", item->has_finished, "command",
+                             item->command, "at_ns", (json_int_t)item->command_at_ns, "probe",
+                             item->probe, "writes", item->writes, "is_pace", item->is_pace,
+                             "candidates", nodes, "servers", (json_int_t)item->servers, "excuse",
+                             item->excuse, "summary", item->summary, "silent", item->is_silent));
     }
     return json_pack("{s:o, s:b}", "items", items, "has_more", all->has_more);
 }
@@ -127,6 +127,16 @@ static enum check_verdict compare_service(const json_t *shortfall, const json_t 
                : CHECK_UNKNOWN;
 }
 
+static enum check_verdict compare_traffic(const json_t *shortfall, const json_t *node)
+{
+    const json_t *receivers = json_object_get(node, "sends_to");
+    for (size_t i = 0; i < json_array_size(receivers); i++)
+        if (json_equal(json_array_get(receivers, i),
+                       json_array_get(json_object_get(shortfall, "candidates"), 0)))
+            return CHECK_FAIL;
+    return CHECK_PASS;
+}
+
 static enum check_verdict compare(const json_t *shortfall, const json_t *baseline)
 {
     const char *command = json_text_at(shortfall, "command");
@@ -138,6 +148,8 @@ static enum check_verdict compare(const json_t *shortfall, const json_t *baselin
         return !repeats ? CHECK_UNKNOWN : json_is_true(repeats) ? CHECK_FAIL : CHECK_PASS;
     if (node && json_is_true(json_object_get(shortfall, "finished")))
         return json_is_true(json_object_get(node, "finished")) ? CHECK_PASS : CHECK_FAIL;
+    if (node && json_is_true(json_object_get(shortfall, "silent")))
+        return compare_traffic(shortfall, node);
     return node ? compare_service(shortfall, baseline) : CHECK_UNKNOWN;
 }
 
@@ -204,6 +216,10 @@ void shortfalls_decide(struct result_expectation *item, const json_t *baseline)
         describe_exit(verdict, json_text_at(worst, "node"), &item->summary);
     else if (*json_text_at(worst, "command"))
         describe_command(verdict, json_text_at(worst, "command"), &item->summary);
+    else if (verdict == CHECK_FAIL && json_is_true(json_object_get(worst, "silent")))
+        text_append(&item->summary,
+                    "%s; without faults that link stays busy, so check that the client reconnects",
+                    json_text_at(worst, "summary"));
     else
         describe_service(verdict, json_text_at(worst, "summary"), &item->summary);
     const json_t *violation = json_object_get(worst, "violation");

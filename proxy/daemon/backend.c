@@ -57,6 +57,7 @@ static void link_sum(const struct backend *backend, uint16_t from, uint16_t to,
         sum->connections += fault_counter_get(&link->connections);
         sum->refused += fault_counter_get(&link->refused);
         sum->significant += fault_counter_get(&link->significant);
+        sum->data += fault_counter_get(&link->data);
         sum->untold_reset += fault_counter_get(&link->untold[FAULT_REPLY_RESET]);
         sum->untold_unreachable += fault_counter_get(&link->untold[FAULT_REPLY_UNREACHABLE]);
     }
@@ -371,6 +372,7 @@ static void backend_link_state(void *context, const char *from, const char *to,
     out->connections -= base->connections;
     out->refused -= base->refused;
     out->significant -= base->significant;
+    out->data -= base->data;
     out->untold_reset -= base->untold_reset;
     out->untold_unreachable -= base->untold_unreachable;
 }

@@ -509,6 +509,7 @@ void datagram_flow_take(struct datagram_flow *flow, uint16_t port, struct datagr
     struct datagram_session *session = flow->session;
     datagram_session_touch(session);
     relaxed_add(&flow->counters->significant, count);
+    relaxed_add(&flow->counters->data, count);
     count = drop_cut(flow, views, count);
     if (count > 0 && !session->watch.loop)
         datagram_upstream_resolve(session);

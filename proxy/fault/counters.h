@@ -29,6 +29,7 @@ struct fault_link_counters {
     fault_counter connections;           /* connections opened in this direction */
     fault_counter refused;               /* failed attempts to connect to the upstream */
     fault_counter significant;           /* connection attempts and data, whatever their fate */
+    fault_counter data;                  /* the part of `significant` that is no handshake */
     fault_counter untold[FAULT_REPLIES]; /* Counts a lab's rate-limited reject replies. */
 };
 

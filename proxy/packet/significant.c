@@ -114,11 +114,13 @@ bool packet_link_count_arrival(struct packet_link *link, const struct packet_vie
     case IDENTIFY_DATAGRAM:
         if ((link->cut || link->piped) && !may_reach_socket(link, view, IPPROTO_UDP))
             return false;
+        relaxed_add(&link->counters->data, view->segments);
         break;
     case IDENTIFY_ACCEPTANCE:
         count_connection(link, view);
         break;
     case IDENTIFY_DATA:
+        relaxed_add(&link->counters->data, view->segments);
         break;
     case IDENTIFY_REFUSAL:
         relaxed_add(&opposite_counters(link)->refused, 1);

@@ -29,6 +29,7 @@ static void count_received(struct stream_flow *flow, const unsigned char *data, 
 {
     relaxed_add(&flow->route->received[flow->way], bytes);
     relaxed_add(&flow->counters->significant, 1);
+    relaxed_add(&flow->counters->data, 1);
     for (int i = 0; flow->connection->counts_requests && i < STREAM_FLOWS; i++)
         fault_pipeline_observe(flow->connection->flows[i].pipeline,
                                &(struct fault_read){data, bytes, flow->way == STREAM_UP});

@@ -62,7 +62,7 @@ static double find_rate(const struct silence_link *link, uint64_t from_ns, uint6
 }
 
 /* The members of a cluster choose whom they talk to, so it is enough that both still take part.
- * Otherwise a link between peers must be new, or such links must have gained a good part of the lost
+ * Otherwise a link between peers must be new, or such links must have gained half of the lost
  * traffic. A second worker that only goes on as before has taken nothing over. */
 bool silence_has_moved(const struct silence_network *network, const node_set *peers, size_t index,
                        uint64_t busy_ns, uint64_t now_ns)
@@ -78,9 +78,9 @@ bool silence_has_moved(const struct silence_network *network, const node_set *pe
         double before = find_rate(other, network->begin_ns, busy_ns);
         if (before <= 0)
             return true;
-        size_t end = count_until(other, now_ns);
+        size_t end = count_until(other, network->end_ns);
         gain += find_rate(other, other->samples[end > SAMPLES_MAX ? end - SAMPLES_MAX : 0].at_ns,
-                          other->samples[end - 1].at_ns) -
+                          find_last(other, network->end_ns).at_ns) -
                 before;
         senders |= node_set_of(i / count);
         receivers |= node_set_of(i % count);

@@ -272,11 +272,14 @@ int api_list_links(struct api_call *call, struct error *error)
 }
 
 static void print_row(const char *from, const char *to, bool is_open,
-                      const struct api_link_state *state, struct text *out)
+                      const struct api_link_state *state, bool has_data, struct text *out)
 {
-    text_append(out, "[\"%s->%s\",%s,%" PRIu64 ",%" PRIu64 ",%" PRIu64 ",%" PRIu64 ",%" PRIu64 "]",
+    text_append(out, "[\"%s->%s\",%s,%" PRIu64 ",%" PRIu64 ",%" PRIu64 ",%" PRIu64 ",%" PRIu64,
                 from, to, is_open ? "true" : "false", state->units, state->dropped_cut,
                 state->held_bytes, state->held_connections, state->significant);
+    if (has_data)
+        text_append(out, ",%" PRIu64, state->data);
+    text_append(out, "]");
 }
 
 /* The rows are printed directly, because node names never need escaping. */
@@ -291,8 +294,10 @@ int api_summarize_links(struct api_call *call, struct error *error)
     if (code < 0)
         return code;
     bool counts_drops = limited && strcmp(only, "blocked") == 0;
-    if (limited && !counts_drops && strcmp(only, "held") != 0)
-        return error_set_at(error, -EINVAL, "only", "expected only=held or only=blocked");
+    bool has_data = limited && strcmp(only, "data") == 0;
+    if (limited && !counts_drops && !has_data && strcmp(only, "held") != 0)
+        return error_set_at(error, -EINVAL, "only",
+                            "expected only=held, only=blocked or only=data");
     index_nodes(&index, ruleset);
     bool *cut = find_cut_links(ruleset, &index);
     text_append(&call->text, "{\"links\":[");
@@ -302,11 +307,12 @@ int api_summarize_links(struct api_call *call, struct error *error)
             struct api_link_state state = {0};
             if (f == t || !read_state(call, from, to, &state))
                 continue;
-            if (limited && !state.held_bytes && !state.held_connections &&
-                !(counts_drops && state.dropped_cut))
+            if (has_data ? !state.data
+                         : limited && !state.held_bytes && !state.held_connections &&
+                               !(counts_drops && state.dropped_cut))
                 continue;
             text_append_bytes(&call->text, ",", rows++ > 0);
-            print_row(from, to, !cut[f * index.count + t], &state, &call->text);
+            print_row(from, to, !cut[f * index.count + t], &state, has_data, &call->text);
         }
     text_append(&call->text, "]}");
     free(cut);

@@ -332,3 +332,22 @@ def test_init_leaves_out_a_needed_service_on_request():
     assert "Left out metrics" in sever(PASS, "init", "compose.yaml", "--without", "logs")
     assert 'without: ["metrics", "logs"]' in Path("chaos.yaml").read_text()
     sever(PASS, "validate", "chaos.yaml")
+
+
+JOBS = "while sleep 0.1; do echo job; done | nc db 7000; "
+LATE_KILL = {"timeline": [{"at": "1200ms", "kill": "db", "for": "100ms"}], "duration": "2s"}
+
+
+def write_worker(script):
+    write_stack({"db": database(),
+                 "worker": service(script, after={"db": "healthy"}, health="true")})
+
+
+def test_a_worker_that_connects_but_never_sends_again_fails():
+    write_worker(JOBS + "while sleep 0.2; do nc db 7000 </dev/null; done")
+    assert "steadily before the faults" in run(FAIL, audit={"within": "3s"}, **LATE_KILL)
+
+
+def test_the_audit_waits_for_a_worker_that_backs_off():
+    write_worker(f"while :; do {JOBS} sleep 3; done")
+    assert "control run" not in run(PASS, audit={}, **LATE_KILL)

@@ -259,7 +259,7 @@ static int parse(const char *sections, struct experiment *experiment, struct err
 static void audit_scenario(void **state)
 {
     static const struct audit_operations operations = {
-        now_ns, wait_until, find_exits, find_leaders, serve, serve_probe, responds};
+        now_ns, wait_until, find_exits, find_leaders, serve, serve_probe, responds, NULL, NULL};
     const struct scenario *scenario = *state;
     struct experiment experiment;
     struct error error = {0};
@@ -280,8 +280,8 @@ static void audit_scenario(void **state)
     struct check_period periods[] = {period, period, period};
     periods[1] = (struct check_period){
         .begin_ns = 100 * NS_PER_MS, .end_ns = 200 * NS_PER_MS, .faulty = true};
-    struct audit_setup setup = {&experiment, &operations, &model,  periods,  3,
-                                NULL,        &history,    &probes, &baseline};
+    struct audit_setup setup = {&experiment, &operations, &model,  periods,   3,
+                                NULL,        &history,    &probes, &baseline, NULL};
 
     assert_int_equal(audit_run(&setup, &findings, &error),
                      scenario->is_interrupted ? -ECANCELED : 0);
