@@ -1,6 +1,7 @@
 #include "chaos/cli/init_stores.h"
 
 #include <ctype.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <strings.h>
@@ -16,7 +17,8 @@
 
 static struct node_settings settings_of(const struct init_stores *stores, size_t node)
 {
-    return (struct node_settings){&stores->experiment->cluster, node, stores->directory};
+    return (struct node_settings){&stores->experiment->cluster, node, stores->directory,
+                                  stores->bases[node]};
 }
 
 static const struct document_node *list_of(const struct document_node *system, const char *key)
@@ -51,6 +53,17 @@ static const char *find_enabled(struct node_settings node, const struct document
         free(value);
     }
     return found;
+}
+
+/* An option overrides a variable, so the first setting that the node has decides. */
+static bool is_cache(struct node_settings node, const struct document_node *durable)
+{
+    char *value = NULL;
+    for (size_t i = 0; !value && i < durable->count; i++)
+        value = node_settings_find(&node, durable->items[i]->text);
+    bool loses_data = durable->count && (!value || is_off(value));
+    free(value);
+    return loses_data;
 }
 
 static const char *default_port_of(const struct document_node *system)
@@ -138,6 +151,30 @@ static struct dockerfile_stage read_dockerfile(const char *directory,
     return stage;
 }
 
+/* Returns whether the image is that of a well-known store without a bundled system. */
+static bool is_other_store(const char *image)
+{
+    static const char names[] =
+        " activemq activemq-artemis activemq-classic aerospike aerospike-server arangodb "
+        "azure-sql-edge cassandra ceph chroma cockroach confluent-local consul couchbase "
+        "couchbase/server couchdb cp-kafka cp-server cp-zookeeper crate db2 dgraph dragonfly "
+        "dynamodb-local eclipse-mosquitto elasticsearch elasticsearch-oss emqx eventstore ferretdb "
+        "firebird foundationdb garage hazelcast ignite influxdb kafka kafka-native keydb kvrocks "
+        "loki meilisearch memcached memgraph milvus mssql/server nats nats-streaming neo4j nsq "
+        "opensearch oracle-free oracle-xe prometheus pulsar qdrant questdb ravendb redpanda "
+        "rethinkdb rocketmq rqlite scylla seaweedfs solr surrealdb tidb tikv typesense vault "
+        "victoria-metrics weaviate yugabyte zookeeper ";
+    for (const char *at = image; at; at = strchr(at, '/')) {
+        char word[64];
+        at += *at == '/';
+        size_t length = strcspn(at, ":@");
+        snprintf(word, sizeof(word), " %.*s ", (int)length, at);
+        if (!strchr(at + length, '/') && strstr(names, word))
+            return true;
+    }
+    return false;
+}
+
 static const struct system_bundle *recognize(struct init_stores *stores, size_t node,
                                              struct document *document,
                                              const struct document_node **map)
@@ -149,6 +186,7 @@ static const struct system_bundle *recognize(struct init_stores *stores, size_t 
     struct dockerfile_stage stage = image && image->build.context
                                         ? read_dockerfile(stores->directory, &image->build)
                                         : (struct dockerfile_stage){0};
+    snprintf(stores->bases[node], sizeof(stores->bases[node]), "%s", stage.base ?: "");
     for (size_t i = 0; image && i < system_bundle_count; i++) {
         *map = system_file_open(&system_bundles[i], document);
         if (!system_file_has_image(*map, image->name ?: "") &&
@@ -165,7 +203,8 @@ static const struct system_bundle *recognize(struct init_stores *stores, size_t 
             text_append(&note, "its command does not seem to start the server.\n");
             break; /* A later system with this image is only a variant of this one. */
         }
-        text_append(&note, "Sever has no client for a server with %s.\n", setting);
+        text_append(&note, "Sever has no client for a server with %.*s.\n",
+                    (int)strcspn(setting, "@"), setting);
     }
     for (size_t i = 0; image && !found && !note.length && i < system_bundle_count; i++) {
         *map = system_file_open(&system_bundles[i], document);
@@ -173,6 +212,10 @@ static const struct system_bundle *recognize(struct init_stores *stores, size_t 
             !find_enabled(settings_of(stores, node), list_of(*map, "unless")))
             found = &system_bundles[i];
     }
+    if (image && !found && !note.length &&
+        (is_other_store(image->name) || is_other_store(stage.base)))
+        text_append(&note, "Nothing checks the data of %s, because Sever has no client for %s.\n",
+                    cluster->nodes[node], stage.base ?: image->name);
     text_append(&stores->notes, "%s", text_get(&note));
     text_free(&note);
     free(stage.base);
@@ -237,7 +280,7 @@ static void add_node(struct init_stores *stores, size_t node, const struct syste
 {
     const struct document_node *durable = list_of(map, "durable");
     struct init_store store = {system, node_set_of(node),
-                               durable->count && !find_enabled(settings_of(stores, node), durable)};
+                               is_cache(settings_of(stores, node), durable)};
     size_t kept = 0;
     for (size_t i = 0; i < stores->count; i++) {
         const struct init_store *other = &stores->items[i];

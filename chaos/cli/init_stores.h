@@ -16,6 +16,7 @@ struct init_stores {
     const char *directory; /* the experiment's */
     struct init_store items[EXPERIMENT_NODES_MAX];
     size_t count;
+    char bases[EXPERIMENT_NODES_MAX][128]; /* the image in the FROM line of each node */
     struct text notes; /* Each line says why a service with the image of a store was passed over. */
 };
 

@@ -16,15 +16,17 @@
 #include "chaos/cluster/environment.h"
 #include "chaos/cluster/internal.h"
 #include "chaos/cluster/load.h"
+#include "chaos/cluster/node_settings.h"
 #include "chaos/cluster/secrets.h"
 #include "chaos/driver/driver.h"
 #include "chaos/driver/external/answer.h"
 #include "chaos/experiment/experiment.h"
 #include "chaos/experiment/type.h"
 #include "chaos/process/log_tail.h"
+#include "proxy/base/monotonic.h"
 #include "proxy/wire/lab_image.h"
 
-enum { CLIENT_SETS = 1 + EXPERIMENT_PROBES_MAX };
+enum { CLIENT_SETS = 1 + EXPERIMENT_PROBES_MAX, LOGINS_MAX = 64 };
 
 struct cluster_clients {
     const struct experiment_client *client;
@@ -219,7 +221,8 @@ static int prepare_programs(struct real_cluster *cluster, const struct experimen
     /* An adopted node needs another entry after each restart, and a step can restart every node. */
     const struct experiment *experiment = cluster->experiment;
     size_t steps = experiment->nemesis.is_random ? EXPERIMENT_STEPS_MAX : experiment->step_count;
-    size_t entries = cluster->node_count * (cluster->type->adopts_nodes ? 1 + steps : 1);
+    size_t entries =
+        cluster->node_count * (cluster->type->adopts_nodes ? 1 + steps : 1 + LOGINS_MAX);
     clients->nodes = memory_allocate_zeroed(entries, sizeof(clients->nodes[0]));
     for (size_t i = 0; code == 0 && i < cluster->node_count; i++)
         code = prepare_node(cluster, client, i, &clients->nodes[i], error);
@@ -264,7 +267,7 @@ void cluster_set_up_probe(const struct real_cluster *cluster, size_t probe,
 int cluster_clients_move(struct real_cluster *cluster, size_t node, int network,
                          struct error *error)
 {
-    assert(cluster->type->adopts_nodes && node < cluster->node_count);
+    assert(node < cluster->node_count);
     for (size_t i = 0; cluster->clients && i < CLIENT_SETS; i++) {
         struct cluster_clients *clients = &cluster->clients[i];
         if (!clients->programs)
@@ -277,6 +280,49 @@ int cluster_clients_move(struct real_cluster *cluster, size_t node, int network,
         programs_move(clients->programs, node, now);
     }
     return 0;
+}
+
+static bool refuses_login(const struct real_cluster *cluster, size_t node)
+{
+    static const char *const words[] = {"auth",      "password",  "denied",        "access_refused",
+                                        "accesskey", "signature", "does not exist"};
+    char reason[ERROR_MESSAGE_MAX] = "";
+    struct text info = {0};
+    bool refuses = false;
+    cluster_query_info(cluster, node, NS_PER_S / 2, &info);
+    if (!resp_info_field(text_get(&info), info.length, "refused", reason, sizeof(reason)))
+        resp_info_field(text_get(&info), info.length, "waiting", reason, sizeof(reason));
+    for (size_t i = 0; i < sizeof(words) / sizeof(words[0]); i++)
+        refuses |= strcasestr(reason, words[i]) != NULL;
+    text_free(&info);
+    return refuses;
+}
+
+/* A server may refuse every login until it has created its users, so the likeliest login returns
+ * after the last one, and then stays. A login that a node has accepted stays too. */
+void cluster_try_next_login(struct real_cluster *cluster, size_t node)
+{
+    const struct experiment *experiment = cluster->experiment;
+    const char *directory = cluster->file_directory ?: ".";
+    bool is_settled = cluster->refused_logins == LOGINS_MAX || cluster->type->adopts_nodes ||
+                      !experiment->system_file.login_count;
+    for (size_t i = 0; i < cluster->node_count; i++)
+        is_settled |= cluster_is_queried(cluster, i) &&
+                      (cluster->nodes[i].start_ns || cluster->nodes[i].seen_ready_ns);
+    for (size_t i = 0; i < experiment->secrets.count; i++) /* Only the first one is masked. */
+        is_settled |= strcmp(experiment->secrets.items[i], "SEVER_PASSWORD") == 0;
+    if (is_settled || !refuses_login(cluster, node))
+        return;
+    if (++cluster->refused_logins == LOGINS_MAX ||
+        !node_settings_log_in(experiment, directory, cluster->refused_logins)) {
+        cluster->refused_logins = LOGINS_MAX;
+        node_settings_log_in(experiment, directory, 0);
+    }
+    for (size_t i = 0; i < cluster->node_count; i++) {
+        cluster_clients_move(cluster, i, 0, &(struct error){0});
+        if (cluster_is_queried(cluster, i) && atomic_load(&cluster->nodes[i].since_ns))
+            cluster_forget_readiness(cluster, i);
+    }
 }
 
 void cluster_append_client_log_tails(const struct real_cluster *cluster, struct text *out)

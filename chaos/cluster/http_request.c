@@ -3,13 +3,16 @@
  * client leaves early. */
 #include "chaos/cluster/http_request.h"
 
+#include <curl/curl.h>
 #include <errno.h>
 #include <poll.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/socket.h>
 
 #include "proxy/base/kernel.h"
+#include "proxy/base/memory.h"
 #include "proxy/base/monotonic.h"
 
 #define BODY_WAIT_NS (250 * NS_PER_MS)
@@ -83,8 +86,8 @@ int http_request_advance(struct http_request *request)
 int http_request_begin(struct http_request *request, const struct address *target, const char *path,
                        uint64_t delay_ns, uint64_t deadline_ns)
 {
-    *request =
-        (struct http_request){.send_ns = monotonic_now_ns() + delay_ns, .deadline_ns = deadline_ns};
+    *request = (struct http_request){
+        .send_ns = monotonic_now_ns() + delay_ns, .deadline_ns = deadline_ns, .target = *target};
     snprintf(request->path, sizeof(request->path), "%s", path);
     request->fd = socket(target->storage.ss_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
     if (request->fd < 0 ||
@@ -107,20 +110,58 @@ int http_request_finish(struct http_request *request, int abort_fd)
     return code;
 }
 
-bool http_request_find_redirect(const struct http_request *request, char path[HTTP_PATH_MAX])
+static bool has_part(CURLU *url, CURLUPart which, const char *wanted)
 {
-    static const char name[] = "\r\nLocation:", origin[] = "http://" HOST;
-    const char *at = strcasestr(request->head, name), *body = strstr(request->head, "\r\n\r\n");
+    char *part = NULL;
+    curl_url_get(url, which, &part, CURLU_DEFAULT_PORT);
+    bool is_equal = part && strcasecmp(part, wanted) == 0;
+    curl_free(part);
+    return is_equal;
+}
+
+static bool is_same_server(CURLU *url, const struct address *target, const char *name,
+                           uint16_t published_port)
+{
+    char address[ADDRESS_HOST_MAX] = "", port[sizeof("65535")];
+    const char *const hosts[] = {HOST, "127.0.0.1", "0.0.0.0", "[::1]", name, address};
+    const uint16_t ports[] = {80, address_port(target), published_port}; /* HEADERS implies 80. */
+    bool has_host = false, has_port = false;
+    address_format_host(target, address);
+    for (size_t i = 0; i < sizeof(hosts) / sizeof(hosts[0]); i++)
+        has_host |= has_part(url, CURLUPART_HOST, hosts[i]);
+    for (size_t i = 0; i < sizeof(ports) / sizeof(ports[0]); i++) {
+        snprintf(port, sizeof(port), "%u", ports[i]);
+        has_port |= has_part(url, CURLUPART_PORT, port);
+    }
+    return has_host && has_port && has_part(url, CURLUPART_SCHEME, "http");
+}
+
+bool http_request_find_redirect(const struct http_request *request, const char *name,
+                                uint16_t published_port, char path[HTTP_PATH_MAX])
+{
+    static const char header[] = "\r\nLocation:";
+    const char *at = strcasestr(request->head, header), *body = strstr(request->head, "\r\n\r\n");
     if (request->status / 100 != 3 || !at || (body && body < at))
         return false;
-    at += strlen(name) + strspn(at + strlen(name), " \t");
-    at += strncmp(at, origin, strlen(origin)) == 0 ? strlen(origin) : 0;
-    size_t length = 0;
-    while (at[length] > ' ' && at[length] <= '~' && at[length] != '#')
-        length++;
-    if (at[0] != '/' || at[1] == '/' || length >= HTTP_PATH_MAX || !at[length] ||
-        !strchr("\r#", at[length]))
+    at += strlen(header) + strspn(at + strlen(header), " \t");
+    size_t length = strcspn(at, " \r");
+    if (at[length] != '\r')
         return false;
-    snprintf(path, HTTP_PATH_MAX, "%.*s", (int)length, at);
-    return true;
+    char text[HTTP_HEAD_MAX], *page = NULL, *query = NULL;
+    CURLU *url = memory_must(curl_url());
+    snprintf(text, sizeof(text), "http://" HOST "%s", request->path);
+    curl_url_set(url, CURLUPART_URL, text, 0);
+    snprintf(text, sizeof(text), "%.*s", (int)length, at);
+    if (curl_url_set(url, CURLUPART_URL, text, 0) == CURLUE_OK &&
+        is_same_server(url, &request->target, name, published_port))
+        curl_url_get(url, CURLUPART_PATH, &page, 0);
+    curl_url_get(url, CURLUPART_QUERY, &query, 0);
+    bool follows = page && snprintf(text, sizeof(text), "%s%s%s", page, query ? "?" : "",
+                                    query ?: "") < HTTP_PATH_MAX;
+    if (follows)
+        memcpy(path, text, strlen(text) + 1);
+    curl_free(page);
+    curl_free(query);
+    curl_url_cleanup(url);
+    return follows;
 }

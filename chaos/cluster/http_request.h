@@ -12,6 +12,7 @@
 enum { HTTP_PATH_MAX = 200, HTTP_HEAD_MAX = 2048 };
 
 struct http_request {
+    struct address target;
     char path[HTTP_PATH_MAX];
     int fd; /* This is -1 once the request has ended. */
     uint64_t send_ns, deadline_ns;
@@ -32,8 +33,10 @@ int http_request_begin(struct http_request *request, const struct address *targe
 int http_request_advance(struct http_request *request);
 /* Waits until the request has ended. Returns -ECANCELED once `abort_fd` is readable. */
 int http_request_finish(struct http_request *request, int abort_fd);
-/* Returns whether the response redirects to the same server, and then stores the new path. */
-bool http_request_find_redirect(const struct http_request *request, char path[HTTP_PATH_MAX]);
+/* Returns whether the response redirects to the same server, and then stores the new path. The
+ * server may also call itself `name`, and may use the port at which it is published. */
+bool http_request_find_redirect(const struct http_request *request, const char *name,
+                                uint16_t published_port, char path[HTTP_PATH_MAX]);
 void http_request_abandon(struct http_request *request);
 
 #endif

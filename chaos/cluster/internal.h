@@ -149,6 +149,7 @@ struct real_cluster {
     struct address *public_addresses; /* one for each node */
     /* the client programs of `system: client`, then of each probe */
     struct cluster_clients *clients;
+    size_t refused_logins;
     struct process load;              /* the workload's command */
     struct programs *programs;        /* the client programs of `system: client`, or NULL */
     struct address *client_addresses; /* the source address of each client, or NULL */
@@ -246,6 +247,8 @@ int cluster_check_words_visible(const struct real_cluster *cluster, const char *
 
 /* Configures the client programs of `system: client` and of the probes, if there are any. */
 int cluster_clients_prepare(struct real_cluster *cluster, struct error *error);
+/* Moves on to the system's next login if a starting node refuses the current one. */
+void cluster_try_next_login(struct real_cluster *cluster, size_t node);
 /* Points the client programs to the node's new address and network namespace. This does nothing
  * before cluster_clients_prepare. */
 int cluster_clients_move(struct real_cluster *cluster, size_t node, int network,

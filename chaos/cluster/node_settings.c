@@ -98,6 +98,14 @@ static char *read_mounted_file(const struct node_settings *node, const char *pat
     return text;
 }
 
+static char *read_secret(const struct node_settings *node, const char *path)
+{
+    char *value = path ? read_mounted_file(node, path) : NULL;
+    for (size_t length = value ? strlen(value) : 0; length && value[length - 1] == '\n';)
+        value[--length] = '\0';
+    return value;
+}
+
 /* The official images accept NAME_FILE for a secret, and drop the line breaks at its end. MinIO's
  * image sets such variables to the plain names of secrets. */
 static char *find_variable(const struct node_settings *node, const char *name)
@@ -109,12 +117,45 @@ static char *find_variable(const struct node_settings *node, const char *name)
     text_append(&other, "%s_FILE", name);
     char *file = find_in_environment(node, text_get(&other));
     char *path = file ? join("/run/secrets", file, "") : NULL;
-    value = path ? read_mounted_file(node, path) : NULL;
-    for (size_t length = value ? strlen(value) : 0; length && value[length - 1] == '\n';)
-        value[--length] = '\0';
+    value = read_secret(node, path);
     free(path);
     free(file);
     text_free(&other);
+    return value;
+}
+
+/* A copy of an image may have any name, but keeps its directories. */
+static bool has_image_of(const struct node_settings *node, const char *maker)
+{
+    const struct experiment_image *image = launch_of(node)->image;
+    bool found = image && (strstr(image->name ?: "", maker) || strstr(node->base ?: "", maker));
+    for (size_t i = 0; image && i < image->volume_count; i++)
+        found |= strstr(image->volumes[i].path, maker) != NULL;
+    return found;
+}
+
+static bool is_mentioned(const struct node_settings *node, const char *name)
+{
+    const struct experiment_words *command = &launch_of(node)->command;
+    char *script = node_settings_read_script(node);
+    bool found = script && strstr(script, name);
+    for (size_t i = 0; i < command->count; i++)
+        found |= strstr(command->items[i], name) != NULL;
+    free(script);
+    return found;
+}
+
+/* Takes NAME, NAME@MAKER or NAME@MAKER=DEFAULT. A command of the user's replaces the script that
+ * applies the default. */
+static char *find_image_variable(const struct node_settings *node, const char *setting)
+{
+    char *copy = memory_copy_text(setting), *usual = copy, *value = NULL;
+    const char *name = strsep(&usual, "@"), *maker = strsep(&usual, "=");
+    if (!maker || has_image_of(node, maker) || is_mentioned(node, name))
+        value = find_variable(node, name);
+    if (!value && maker && usual && has_image_of(node, maker) && !launch_of(node)->command.count)
+        value = memory_copy_text(usual);
+    free(copy);
     return value;
 }
 
@@ -139,23 +180,51 @@ static char *take_value(const char *text)
     return memory_must(strndup(text + is_quoted, strncmp(text, "--", 2) == 0 ? 0 : length));
 }
 
+/* Returns what follows "$(cat" or one of its other spellings, or NULL. */
+static const char *skip_cat(const char *text)
+{
+    static const char *const forms[] = {"$(cat ", "$(<", "`cat "};
+    text += strspn(text, " \t=\"");
+    for (size_t i = 0; i < sizeof(forms) / sizeof(forms[0]); i++)
+        if (strncmp(text, forms[i], strlen(forms[i])) == 0)
+            return text + strlen(forms[i]);
+    return NULL;
+}
+
+/* Evaluates the word at `at`. It may read a file, or a variable that the script has set before. */
+static char *evaluate(const struct node_settings *node, const char *script, const char *at)
+{
+    const char *file = skip_cat(at);
+    char *value = take_value(file ?: at);
+    if (file)
+        value[strcspn(value, ")`")] = '\0';
+    if (value[0] == '$') {
+        char *word = value, *name = word + 1 + (word[1] == '{');
+        name[strcspn(name, ":-?}")] = '\0';
+        const char *set = strstr(script, name);
+        value = find_in_environment(node, name);
+        if (!value && set && set + strlen(name) < at && set[strlen(name)] == '=')
+            value = evaluate(node, script, set + strlen(name));
+        free(word);
+    }
+    if (!file)
+        return value;
+    char *secret = read_secret(node, value);
+    free(value);
+    return secret;
+}
+
 /* Searches a shell script, or a variable that holds further arguments. */
 static char *find_in_script(const struct node_settings *node, const char *template,
                             const char *option)
 {
     char *script = expand(template), *value = NULL;
     for (const char *at = script; *at && !value; at += strspn(at, BLANKS)) {
-        value = skip_name(at, option) ? take_value(skip_name(at, option)) : NULL;
+        value = skip_name(at, option) ? evaluate(node, script, skip_name(at, option)) : NULL;
         at += strcspn(at, BLANKS);
     }
     free(script);
-    if (!value || value[0] != '$')
-        return value;
-    char *name = value + 1 + (value[1] == '{');
-    name[strcspn(name, ":-?}")] = '\0';
-    char *found = find_in_environment(node, name);
-    free(value);
-    return found;
+    return value;
 }
 
 static char *find_in_words(const struct node_settings *node, const struct experiment_words *words,
@@ -299,7 +368,7 @@ char *node_settings_find(const struct node_settings *node, const char *setting)
 {
     const struct experiment_launch *launch = launch_of(node);
     if (setting[0] == '$')
-        return find_variable(node, setting + 1);
+        return find_image_variable(node, setting + 1);
     if (strstr(setting, "://"))
         return find_url(&launch->command, setting);
     if (setting[0] != '-')
@@ -396,7 +465,8 @@ struct experiment_words node_settings_list_texts(const struct node_settings *nod
 
 /* ---- logins ---------------------------------------------------------------------------------- */
 
-static bool try_login(const struct node_settings *node, const struct system_login *login)
+static bool try_login(const struct node_settings *node, const struct system_login *login,
+                      size_t *skipped)
 {
     char *values[LOGIN_PARTS] = {0};
     bool is_complete = true;
@@ -408,6 +478,7 @@ static bool try_login(const struct node_settings *node, const struct system_logi
             system_file_is_setting(part) ? node_settings_find(node, part) : memory_copy_text(part);
         is_complete &= (values[i] && *values[i]) != (i == LOGIN_UNLESS);
     }
+    is_complete = is_complete && (*skipped)-- == 0;
     if (is_complete)
         driver_set_login(values[LOGIN_USER], values[LOGIN_PASSWORD], values[LOGIN_DATABASE]);
     for (size_t i = 0; i < LOGIN_PARTS; i++)
@@ -415,15 +486,40 @@ static bool try_login(const struct node_settings *node, const struct system_logi
     return is_complete;
 }
 
+/* A script that Sever cannot follow may take the password from any of the node's secrets. */
+static bool try_secrets(const struct node_settings *node, size_t *skipped)
+{
+    static const char directory[] = "/run/secrets/";
+    const struct experiment_image *image = launch_of(node)->image;
+    bool found = false;
+    for (size_t i = 0; image && !found && i < image->volume_count; i++) {
+        const char *path = image->volumes[i].path;
+        char *value = strncmp(path, directory, strlen(directory)) ? NULL : read_secret(node, path);
+        found = value && !strchr(value, '\n') && (*skipped)-- == 0;
+        if (found)
+            driver_set_login(driver_user(), value, driver_database());
+        free(value);
+    }
+    return found;
+}
+
 /* A replica often gets its users from the primary, so one login serves all nodes. */
-void node_settings_log_in(const struct experiment *experiment, const char *directory)
+bool node_settings_log_in(const struct experiment *experiment, const char *directory, size_t number)
 {
     const struct experiment_cluster *cluster = &experiment->cluster;
-    driver_set_login(NULL, NULL, NULL);
-    for (size_t i = 0; i < experiment->system_file.login_count; i++)
-        for (size_t node = 0; node < cluster->node_count; node++)
-            if (!node_set_has(cluster->unqueried, node) &&
-                try_login(&(struct node_settings){cluster, node, directory},
-                          &experiment->system_file.logins[i]))
-                return;
+    size_t count = experiment->system_file.login_count, skipped = number;
+    struct node_settings node = {cluster, .directory = directory};
+    for (size_t i = 0; i < count; i++)
+        for (node.node = 0; node.node < cluster->node_count; node.node++)
+            if (!node_set_has(cluster->unqueried, node.node) &&
+                try_login(&node, &experiment->system_file.logins[i], &skipped))
+                return true;
+    if (skipped == number && skipped-- == 0) { /* Without settings, the first login is empty. */
+        driver_set_login(NULL, NULL, NULL);
+        return true;
+    }
+    for (node.node = 0; count && node.node < cluster->node_count; node.node++)
+        if (!node_set_has(cluster->unqueried, node.node) && try_secrets(&node, &skipped))
+            return true;
+    return false;
 }

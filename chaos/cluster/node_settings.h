@@ -8,6 +8,7 @@ struct node_settings {
     const struct experiment_cluster *cluster;
     size_t node;
     const char *directory; /* the experiment's */
+    const char *base;      /* Its Dockerfile begins with this image, if that is known. */
 };
 
 /* Returns the value of $VARIABLE or --option, the argument that begins with SCHEME://, the
@@ -22,7 +23,9 @@ struct experiment_words node_settings_list_texts(const struct node_settings *nod
 char *node_settings_read_script(const struct node_settings *node);
 /* Returns whether a command, which may be a shell script, starts this program. */
 bool node_settings_starts(const struct experiment_words *command, const char *program);
-/* Gives the drivers the first login of the system whose settings all exist on one of its nodes. */
-void node_settings_log_in(const struct experiment *experiment, const char *directory);
+/* Gives the drivers one of the system's logins whose settings all exist on one of its nodes. Those
+ * are numbered from 0. Returns false and changes nothing if there is none with this number. */
+bool node_settings_log_in(const struct experiment *experiment, const char *directory,
+                          size_t number);
 
 #endif

@@ -12,6 +12,7 @@
 #include "chaos/experiment/experiment.h"
 #include "chaos/experiment/format.h"
 #include "chaos/experiment/probes.h"
+#include "proxy/base/json_text.h"
 
 #define GREETING_NS (100 * NS_PER_MS)
 #define RETRY_NS (250 * NS_PER_MS)
@@ -188,6 +189,26 @@ static int begin_request(struct real_cluster *cluster, struct candidate *candida
                               candidate->status ? 0 : GREETING_NS, monotonic_now_ns() + WARM_UP_NS);
 }
 
+/* Returns the port of the host at which the Compose file publishes this one, or 0. */
+static uint16_t find_host_port(const struct real_cluster *cluster,
+                               const struct candidate *candidate)
+{
+    json_t *stack = json_loads(cluster->experiment->stack.text ?: "", 0, NULL), *entry;
+    struct address host;
+    uint16_t port = 0;
+    size_t i;
+    json_array_foreach(json_object_get(stack, "published"), i, entry)
+    {
+        if (!strcmp(json_text_at(entry, "node"), cluster_node_name(cluster, candidate->node)) &&
+            json_integer_value(json_object_get(entry, "port")) ==
+                cluster->experiment->cluster.ports[candidate->port].port &&
+            address_parse(json_text_at(entry, "listen"), &host, NULL) == 0)
+            port = address_port(&host);
+    }
+    json_decref(stack);
+    return port;
+}
+
 /* Two equal responses show the usual status, and the second shows the usual latency. A port that
  * has taken a request without ever answering with HTTP gets no other. */
 static void examine(struct real_cluster *cluster, struct candidate *candidate)
@@ -203,7 +224,8 @@ static void examine(struct real_cluster *cluster, struct candidate *candidate)
     /* An application can redirect without its stores, so the page behind that says more. */
     if (status && format_has(cluster->experiment, FORMAT_FOLLOWS_REDIRECTS) &&
         candidate->redirects < REDIRECTS_MAX &&
-        http_request_find_redirect(&candidate->request, candidate->path)) {
+        http_request_find_redirect(&candidate->request, cluster_node_name(cluster, candidate->node),
+                                   find_host_port(cluster, candidate), candidate->path)) {
         candidate->redirects++;
         candidate->status = status;
         return;

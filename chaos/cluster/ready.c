@@ -351,7 +351,10 @@ static enum obstacle find_obstacle(struct inquiry *self)
     if (section->localhost && experiment_node_has_ports(section, node) && !has_open_port(self) &&
         !cluster_any_udp_port_is_open(cluster, node))
         return OBSTACLE_PORTS;
-    return cluster->programs ? ask_client(self) : ask_server(self);
+    enum obstacle obstacle = cluster->programs ? ask_client(self) : ask_server(self);
+    if (obstacle == OBSTACLE_STATUS || obstacle == OBSTACLE_CLIENT)
+        cluster_try_next_login(cluster, node);
+    return obstacle;
 }
 
 static bool is_ready(struct real_cluster *cluster, size_t node)
@@ -469,6 +472,8 @@ bool cluster_has_started(struct real_cluster *cluster, size_t node)
         return health_has_passed(cluster, node);
     if (cluster_is_watched_by_listener(cluster, node))
         return has_listener_started(cluster, node, FOR_START);
+    if (!starts_by_port(cluster, node))
+        cluster_try_next_login(cluster, node);
     return starts_by_port(cluster, node) ? cluster_ports_are_open(cluster, node, QUERY_TIMEOUT_NS)
                                          : cluster_node_serves(cluster, node, QUERY_TIMEOUT_NS);
 }

@@ -6,11 +6,13 @@
 #include <string.h>
 
 #include "chaos/driver/responses.h"
+#include "proxy/base/array.h"
 #include "proxy/base/plain.h"
 #include "proxy/base/secret.h"
 
-static char *user, *password, *database;             /* from Sever's environment */
-static char *own_user, *own_password, *own_database; /* from the nodes' settings */
+static char *user, *password, *database; /* from Sever's environment */
+static char *_Atomic own_user, *_Atomic own_password,
+    *_Atomic own_database; /* from the nodes' settings */
 
 static void take_secret(const char *name, char **taken)
 {
@@ -27,10 +29,15 @@ void driver_take_login(void)
     take_secret("SEVER_DATABASE", &database);
 }
 
-static void replace(char **kept, const char *value)
+/* Another thread may still be using the old value, so all values are kept. */
+static void replace(char *_Atomic *kept, const char *value)
 {
-    free(*kept);
-    *kept = value && !user ? memory_copy_text(value) : NULL;
+    static char **values;
+    static size_t count;
+    char *copy = value && !user ? memory_copy_text(value) : NULL;
+    if (copy)
+        ARRAY_APPEND(values, count, copy);
+    *kept = copy;
 }
 
 void driver_set_login(const char *found_user, const char *found_password,

@@ -111,7 +111,7 @@ extern const struct driver driver_probe;
 /* Removes SEVER_USER, SEVER_PASSWORD and SEVER_DATABASE from the environment, so that no child
  * process inherits them. Call it at startup, before any thread is created. */
 void driver_take_login(void);
-/* Sets the login that a system file has found, before any client exists. Each part may be NULL.
+/* Sets the login that a system file has found. Each part may be NULL.
  * SEVER_USER replaces all of it, and the other two variables their parts. */
 void driver_set_login(const char *user, const char *password, const char *database);
 /* These return NULL if the login lacks that part. */

@@ -34,7 +34,7 @@ static int log_in(struct resp_client *self, struct resp_connection *connection,
     size_t skipped = words[1] ? 0 : 1; /* Without a user, the command is AUTH PASSWORD. */
     struct resp_reply reply;
     bool sent;
-    if (!driver_password())
+    if (!words[2])
         return 0;
     words[skipped] = "AUTH";
     int code = resp_call(connection, words + skipped, 3 - skipped, deadline_ns,

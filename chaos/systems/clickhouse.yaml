@@ -4,7 +4,7 @@
 # By default, the table is local to one server. To test a replicated table, set the client's
 # TABLE_CLUSTER to the name of a cluster that has one shard and defines the macro "replica".
 name: ClickHouse
-port: [$CLICKHOUSE_HTTP_PORT, 8123]
+port: [$CLICKHOUSE_HTTP_PORT@bitnami, 8123]
 login:
   - {user: $CLICKHOUSE_ADMIN_USER, password: $CLICKHOUSE_ADMIN_PASSWORD}
   - {user: default, password: $CLICKHOUSE_ADMIN_PASSWORD}

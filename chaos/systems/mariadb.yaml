@@ -1,6 +1,6 @@
 name: MariaDB
 from: mysql
-port: [--port, $MARIADB_PORT_NUMBER, $MYSQL_TCP_PORT, 3306]
+port: [--port, $MARIADB_PORT_NUMBER@bitnami, $MYSQL_TCP_PORT, 3306]
 login:
   - {user: $MARIADB_ROOT_USER, password: $MARIADB_ROOT_PASSWORD}
   - {user: root, password: $MARIADB_ROOT_PASSWORD, unless: $MARIADB_RANDOM_ROOT_PASSWORD}

@@ -1,7 +1,7 @@
 # Each element is an object. Not every image of MinIO has a client, so the requests come from the
 # host's curl, which can sign them from version 7.75 on.
 name: MinIO
-port: [--address, $MINIO_ADDRESS, $MINIO_API_PORT_NUMBER, 9000]
+port: [--address, $MINIO_ADDRESS, $MINIO_API_PORT_NUMBER@bitnami, 9000]
 login:
   - {user: $MINIO_ROOT_USER, password: $MINIO_ROOT_PASSWORD}
   - {user: $MINIO_ACCESS_KEY, password: $MINIO_SECRET_KEY}
@@ -52,4 +52,4 @@ advice: >-
 detect:
   images: [minio]
   programs: [server]
-  joins: ["http://", $MINIO_VOLUMES, $MINIO_DISTRIBUTED_NODES]
+  joins: ["http://", $MINIO_VOLUMES, $MINIO_DISTRIBUTED_NODES@bitnami]

@@ -1,7 +1,7 @@
 # The client is a long-lived program, because MongoDB's shell takes seconds to start. Its writes
 # wait for a majority of a replica set, or for the journal of a standalone server.
 name: MongoDB
-port: [--port, $MONGODB_PORT_NUMBER, 27017]
+port: [--port, $MONGODB_PORT_NUMBER@bitnami, 27017]
 login:
   - {user: $MONGO_INITDB_ROOT_USERNAME, password: $MONGO_INITDB_ROOT_PASSWORD}
   - {user: $MONGODB_INITDB_ROOT_USERNAME, password: $MONGODB_INITDB_ROOT_PASSWORD}

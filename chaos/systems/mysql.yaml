@@ -1,7 +1,7 @@
 # The clients write to the primary, and the audit also reads the replicas. They connect by TCP, so
 # they never meet the temporary server with which an image creates its users.
 name: MySQL
-port: [--port, $MYSQL_PORT_NUMBER, $MYSQL_TCP_PORT, 3306]
+port: [--port, $MYSQL_PORT_NUMBER@bitnami, $MYSQL_TCP_PORT, 3306]
 login:
   # Only the administrator may ask whether a server is a replica.
   - {user: $MYSQL_ROOT_USER, password: $MYSQL_ROOT_PASSWORD}
@@ -72,5 +72,5 @@ advice: >-
 detect:
   images: [mysql]
   programs: [mysqld]
-  joins: [$MYSQL_MASTER_HOST, --group-replication-group-name,
+  joins: [$MYSQL_MASTER_HOST@bitnami, --group-replication-group-name,
           --loose-group-replication-group-name]

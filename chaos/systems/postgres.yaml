@@ -1,6 +1,6 @@
 name: PostgreSQL
 driver: postgres
-port: [--port, -p, $PGPORT, $POSTGRESQL_PORT_NUMBER, 5432]
+port: [--port, -p, $PGPORT, $POSTGRESQL_PORT_NUMBER@bitnami, 5432]
 login:
   # The application's database may have settings of its own, such as synchronous_commit.
   # In Bitnami's image, only the user postgres may create tables in every database.
@@ -30,4 +30,4 @@ detect:
   images: [postgres, postgresql, postgresql-repmgr, example-postgres, postgis, pgvector,
            pgvecto-rs, timescaledb, timescaledb-ha, pgautoupgrade, citus]
   programs: [postgres]
-  joins: [$POSTGRESQL_MASTER_HOST, $REPMGR_PRIMARY_HOST, --primary_conninfo, pg_basebackup]
+  joins: [$POSTGRESQL_MASTER_HOST@bitnami, $REPMGR_PRIMARY_HOST, --primary_conninfo, pg_basebackup]

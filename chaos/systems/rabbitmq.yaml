@@ -2,7 +2,7 @@
 # persistent messages to a durable queue and waits for the confirmation. It acknowledges a message
 # only after receiving it, so a message may arrive twice, but must not be lost.
 name: RabbitMQ
-port: [--listeners.tcp.default, $RABBITMQ_NODE_PORT, $RABBITMQ_NODE_PORT_NUMBER, 5672]
+port: [--listeners.tcp.default, $RABBITMQ_NODE_PORT, $RABBITMQ_NODE_PORT_NUMBER@bitnami, 5672]
 login:
   # The database is the virtual host.
   - {user: $RABBITMQ_DEFAULT_USER, password: $RABBITMQ_DEFAULT_PASS,

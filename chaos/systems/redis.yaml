@@ -1,6 +1,6 @@
 name: Redis
 driver: redis
-port: [--port, $REDIS_PORT_NUMBER, 6379]
+port: [--port, $REDIS_PORT_NUMBER@bitnami, 6379]
 login:
   - {password: --requirepass}
   - {password: $REDIS_PASSWORD}
@@ -10,6 +10,6 @@ advice: >-
 detect:
   images: [redis, redis-cluster, redis-stack, redis-stack-server, redismod]
   programs: [redis-server]
-  unless: [--sentinel, --cluster-enabled, $REDIS_NODES]
-  joins: [--replicaof, --slaveof, $REDIS_MASTER_HOST]
-  durable: [--appendonly]
+  unless: [--sentinel, --cluster-enabled, $REDIS_NODES@bitnami]
+  joins: [--replicaof, --slaveof, $REDIS_MASTER_HOST@bitnami]
+  durable: [--appendonly, $REDIS_AOF_ENABLED@bitnami=yes]

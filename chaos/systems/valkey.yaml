@@ -1,11 +1,12 @@
 name: Valkey
 from: redis
-port: [--port, $VALKEY_PORT_NUMBER, 6379]
+port: [--port, $VALKEY_PORT_NUMBER@bitnami, 6379]
 login:
   - {password: --requirepass}
   - {password: $VALKEY_PASSWORD}
 detect:
   images: [valkey]
   programs: [valkey-server, redis-server]
-  unless: [--sentinel, --cluster-enabled, $VALKEY_NODES]
-  joins: [--replicaof, --slaveof, $VALKEY_PRIMARY_HOST, $VALKEY_MASTER_HOST]
+  unless: [--sentinel, --cluster-enabled, $VALKEY_NODES@bitnami]
+  joins: [--replicaof, --slaveof, $VALKEY_PRIMARY_HOST@bitnami, $VALKEY_MASTER_HOST@bitnami]
+  durable: [--appendonly, $VALKEY_AOF_ENABLED@bitnami=yes]

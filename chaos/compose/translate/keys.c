@@ -32,6 +32,7 @@ static const struct rule {
              "volumes working_dir"},
     {SERVICE, USED, "pull_policy", .values = "always never missing if_not_present build"},
     {SERVICE, IGNORED, "network_mode", .values = "bridge default"},
+    {SERVICE, IGNORED, "dns_search", .values = "."},
     {SERVICE, USED, "ipc cgroup", .values = "private shareable"},
     {SERVICE, IGNORED,
      .keys = "annotations attach blkio_config cap_drop cgroup_parent cpu_count cpu_percent "

@@ -164,3 +164,29 @@ def test_a_lost_write_names_the_setting_and_its_replay_has_no_password():
     assert any("appendfsync always" in warning for warning in result["warnings"]), result
     assert "driver: redis" in Path("run/replay.yaml").read_text()
     assert subprocess.call(["grep", "-rF", "--exclude-dir=data", SECRET, "run"]) == 1
+
+
+def test_the_variables_of_an_image_apply_only_to_it_and_other_stores_are_named():
+    shared = {"REDIS_AOF_ENABLED": "yes", "REDIS_PORT_NUMBER": "7000"}
+    output, files = init(
+        official={"image": "redis", "environment": shared}, usual={"image": "bitnami/redis"},
+        off={"image": "bitnami/redis", "environment": shared | {"REDIS_AOF_ENABLED": "no"}},
+        events={"image": "localhost:5000/apache/kafka:3"}, page={"image": "kafka-ui"})
+    assert {name: ("is a cache" in text, system_of(text).get("port"))
+            for name, text in files.items()} == {
+        "official": (True, None), "usual": (False, None), "off": (True, 7000)}
+    assert "Nothing checks the data of events" in output and "data of page" not in output
+
+
+def test_a_driver_and_a_client_try_the_logins_in_turn():
+    command = 'redis-cli -h {address} --no-auth-warning -e -a "$SEVER_PASSWORD" '
+    client = {"ready": command + "ping", "add": command + "sadd s {value}",
+              "final": command + "smembers s"}
+    logins = [{"password": word} for word in ("wrong", "right", "unused")]
+    for system in {"from": "redis"}, {"port": 6379, "client": client}:
+        Path("e.yaml").write_text(json.dumps({
+            "name": "logins", "duration": "500ms", "expect": ["serves again"],
+            "workload": {"kind": "set", "clients": 1, "rate": 10},
+            "cluster": {"network": "lab", "nodes": 1, "system": system | {"login": logins},
+                        "command": "redis-server --requirepass right"}}))
+        assert "and the cluster is empty" in sever(None, "run", "e.yaml")

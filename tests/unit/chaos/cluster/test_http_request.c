@@ -110,10 +110,11 @@ static void an_answer_must_not_get_worse(void **state)
 
 static void check_redirect(int status, const char *headers, const char *expected)
 {
-    request = (struct http_request){.status = status};
+    request = (struct http_request){.status = status, .path = "/app/start"};
+    assert_int_equal(address_parse("10.0.0.2:8080", &request.target, NULL), 0);
     char path[HTTP_PATH_MAX] = "";
     snprintf(request.head, sizeof(request.head), "HTTP/1.1 %d X\r\n%s", status, headers);
-    assert_int_equal(http_request_find_redirect(&request, path), *expected != '\0');
+    assert_int_equal(http_request_find_redirect(&request, "web", 9090, path), *expected != '\0');
     assert_string_equal(path, expected);
 }
 
@@ -122,6 +123,11 @@ static void only_a_redirect_to_the_same_server_is_followed(void **state)
     (void)state;
     check_redirect(302, "A: b\r\nlocation:  /notes?a=1#top\r\n\r\n", "/notes?a=1");
     check_redirect(301, "Location: http://localhost/notes/\r\n", "/notes/");
+    check_redirect(302, "Location: http://localhost:8080/login\r\n", "/login");
+    check_redirect(302, "Location: HTTP://127.0.0.1:9090\r\n", "/");
+    check_redirect(302, "Location: //web:8080/a/../b\r\n", "/b");
+    check_redirect(302, "Location: login?next=%2F\r\n", "/app/login?next=%2F");
+    check_redirect(302, "Location: http://localhost:7000/other\r\n", "");
     check_redirect(201, "Location: /notes\r\n", "");
     check_redirect(302, "Location: http://localhost.example/\r\n", "");
     check_redirect(302, "Location: https://localhost/\r\n", "");

@@ -20,7 +20,7 @@ static void assert_login(const char *system, const char *keys, const char *expec
                 system, keys);
     if (experiment_parse(text.data, text.length, "t.yaml", &experiment, &error) < 0)
         fail_msg("%s: %s", error.place, error.message);
-    node_settings_log_in(&experiment, "/nonexistent");
+    node_settings_log_in(&experiment, "/nonexistent", 0);
     text_append(&found, "%s/%s/%s", driver_user() ?: "", driver_password() ?: "",
                 driver_database() ?: "");
     assert_string_equal(text_get(&found), expected);
@@ -63,6 +63,10 @@ static void a_variable_may_be_in_a_mounted_file(void **state)
                  "volumes: [{path: /run/secrets/k, content: no}, "
                  "{path: /run/secrets/key, content: \"two words\\n\"}]}",
                  "postgres/two words/");
+    assert_login("redis",
+                 "command: [sh, -c, 'P=$(cat /key); redis-server --requirepass \"$P\"'], "
+                 "image: {name: x, volumes: [{path: /key, content: p}]}",
+                 "/p/");
     assert_login("minio",
                  "environment: {MINIO_ROOT_USER_FILE: user, MINIO_ROOT_PASSWORD_FILE: key}, "
                  "image: {name: x, volumes: [{path: /run/secrets/user, content: u}, "
@@ -117,10 +121,11 @@ static void a_scheme_finds_only_an_argument_of_the_command(void **state)
     struct error error = {0};
     if (experiment_parse(text, strlen(text), "t.yaml", &experiment, &error) < 0)
         fail_msg("%s: %s", error.place, error.message);
-    char *url = node_settings_find(&(struct node_settings){&experiment.cluster, 0, "/"}, "http://");
+    char *url =
+        node_settings_find(&(struct node_settings){&experiment.cluster, 0, "/", NULL}, "http://");
     assert_string_equal(url, "http://m{1...4}/data");
     assert_null(
-        node_settings_find(&(struct node_settings){&experiment.cluster, 1, "/"}, "http://"));
+        node_settings_find(&(struct node_settings){&experiment.cluster, 1, "/", NULL}, "http://"));
     free(url);
     experiment_free(&experiment);
 }
