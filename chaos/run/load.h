@@ -21,7 +21,6 @@ struct load {
     struct check_baseline baseline; /* The audit completes it. */
     struct check_audit audit;
     struct silence_network network; /* It has no links unless the audit will judge them. */
-    bool is_draining;
     const struct experiment *experiment;
     struct real_cluster *cluster;
     bool is_wrapped; /* The steps arrive from outside, and the user ends the load. */
@@ -39,7 +38,7 @@ struct load {
     bool needs_significant;
     node_set closed_nodes; /* Any traffic for these nodes counts, even a refused attempt. */
     size_t changes;        /* This counts the periods and the completed steps. */
-    bool faulty;
+    bool faulty, is_draining;
     bool met_step;               /* A step began before the command ended. */
     struct error broken_command; /* It says why the command's failure is not a finding. */
     uint64_t probe_traffic;      /* the traffic of the probes' clients before the probes started */

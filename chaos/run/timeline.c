@@ -3,6 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "chaos/cluster/services.h"
 #include "chaos/experiment/defaults.h"
 #include "chaos/experiment/format.h"
 #include "chaos/experiment/type.h"
@@ -147,6 +148,31 @@ void run_adjust_stalls(struct run *run)
     run->has_short_stalls = are_short;
 }
 
+/* A worker has no ports, and serves while it sends data as it did before the faults. The random
+ * nemesis must know that, because a restart would cure a worker that never reconnects. */
+static void note_workers(const struct run *run, node_set *served, node_set *failed)
+{
+    const struct experiment_cluster *cluster = &run->context->experiment.cluster;
+    const struct silence_network *network = &run->load.network;
+    const struct periods *periods = nemesis_periods(run->nemesis);
+    uint64_t fault_ns = periods->count > 1 ? periods->items[1].begin_ns : 0;
+    size_t count = cluster->is_stack && !run->load.clients ? network->node_count : 0;
+    for (size_t node = 0; node < count; node++) {
+        bool was_busy = false, sends = false, is_busy = false;
+        for (size_t to = 0; to < count && !experiment_node_has_ports(cluster, node); to++) {
+            const struct silence_link *link = &network->links[node * count + to];
+            was_busy |= silence_find_pause_ns(link, fault_ns ?: network->end_ns) > 0;
+            is_busy |= silence_find_pause_ns(link, network->end_ns) > 0;
+            sends |= link->count && link->samples[link->count - 1].at_ns == network->end_ns;
+        }
+        if (!was_busy)
+            continue;
+        sends |= node_set_has(services_find_finished(run->cluster), node);
+        node_set_put(served, node, sends);
+        *failed |= sends || is_busy ? 0 : node_set_of(node);
+    }
+}
+
 static void note_requests(struct run *run, const struct workload_counts *now)
 {
     node_set served = 0, failed = 0;
@@ -158,6 +184,7 @@ static void note_requests(struct run *run, const struct workload_counts *now)
         run->failures[i] = failures;
     }
     load_note_probes(&run->load, &served, &failed);
+    note_workers(run, &served, &failed);
     nemesis_note_requests(run->nemesis, served, failed);
 }
 

@@ -11,9 +11,12 @@
 #include "chaos/experiment/format.h"
 #include "chaos/experiment/type.h"
 #include "chaos/nemesis/random/generator.h"
+#include "proxy/base/monotonic.h"
 
 /* A response that is counted this soon after a fault may have been sent before it. */
 #define REPORTING_NS (2 * NEMESIS_TICK_NS)
+/* This shows the pace of a service that sends once a second (chaos/check/liveness/silence.h). */
+#define TRAFFIC_BASELINE_NS (2500 * NS_PER_MS)
 
 static bool is_application(const struct experiment *experiment)
 {
@@ -135,8 +138,13 @@ bool stuck_awaits_response(const struct generator *generator)
     const struct experiment *experiment = generator->nemesis->setup.experiment;
     bool is_asked =
         experiment->probe_count || experiment_workload_has_clients(&experiment->workload);
+    bool awaits_traffic = experiment->cluster.is_stack && generator->node_count > 1 &&
+                          !experiment->workload.command.count &&
+                          !experiment_workload_has_clients(&experiment->workload) &&
+                          generator->now_ns < TRAFFIC_BASELINE_NS;
     return format_has(experiment, FORMAT_SPARES_STUCK_NODES) && is_application(experiment) &&
-           is_asked && !generator->service.ever_served && generator->now_ns < generator->end_ns / 3;
+           (awaits_traffic || (is_asked && !generator->service.ever_served)) &&
+           generator->now_ns < generator->end_ns / 3;
 }
 
 /* Later on, the application is rarely known to serve, so few kills are allowed. */
