@@ -48,7 +48,8 @@ static void set_aim(const struct sweep_injection *injection, json_t *body)
     } else if (injection->aim == SWEEP_BY_CONTENT) {
         json_object_set_new(body, "from_now", json_true());
         set_number(body, "fingerprint", request->fingerprint);
-        set_number(body, "request", sweep_listing_count_similar(injection->listed, request));
+        set_number(body, "request",
+                   request->number ? sweep_listing_count_similar(injection->listed, request) : 1);
     } else if (injection->aim == SWEEP_BY_TURN) {
         json_object_set_new(body, "from_now", json_true());
         set_number(body, "request", request->number);
@@ -121,24 +122,20 @@ static json_t *describe_fault(const struct sweep_injection *injection)
     return body;
 }
 
-/* A warm pool has to lose its connections before it makes a new one. */
-static int break_pool(struct sweep_injection *injection, struct with_daemon *daemon,
-                      struct error *error)
+int sweep_inject_reset(struct sweep_injection *injection, struct with_daemon *daemon,
+                       size_t service, struct error *error)
 {
-    const char *service = injection->plan->services[injection->point.request->service].name;
-    json_t *body = json_pack("{s:s, s:s, s:o, s:b}", "name", "pool", "type", "reset_peer", "link",
-                             json_sprintf(WITH_APP "->%s", service), "open_now", true);
+    json_t *body = json_pack("{s:s, s:o, s:b}", "type", "reset_peer", "link",
+                             json_sprintf(WITH_APP "->%s", injection->plan->services[service].name),
+                             "open_now", true);
     injection->has_broken_pool = true;
     return with_daemon_send(daemon, "POST", "/v1/faults", body, NULL, error);
 }
 
-int sweep_inject_prepare(void *context, struct with_daemon *daemon, struct error *error)
+int sweep_inject_record(struct sweep_injection *injection, struct with_daemon *daemon,
+                        struct error *error)
 {
-    struct sweep_injection *injection = context;
     int code = 0;
-    injection->has_fired = injection->has_broken_pool = false;
-    injection->is_removed = !injection->point.request;
-    injection->hold.since_ns = injection->hold.until_ns = injection->hold.waited_ns = 0;
     for (size_t i = 0; code == 0 && i < injection->plan->service_count; i++) {
         json_t *body = json_pack(
             "{s:o, s:s, s:o, s:i, s:b}", "name", json_sprintf("requests-%zu", i), "type", "record",
@@ -147,11 +144,22 @@ int sweep_inject_prepare(void *context, struct with_daemon *daemon, struct error
             injection->has_server);
         code = with_daemon_send(daemon, "POST", "/v1/faults", body, NULL, error);
     }
+    return code;
+}
+
+int sweep_inject_prepare(void *context, struct with_daemon *daemon, struct error *error)
+{
+    struct sweep_injection *injection = context;
+    injection->has_fired = injection->has_broken_pool = false;
+    injection->is_removed = !injection->point.request;
+    injection->hold.since_ns = injection->hold.until_ns = injection->hold.waited_ns = 0;
+    int code = sweep_inject_record(injection, daemon, error);
     if (code < 0 || !injection->point.request)
         return code;
     code = with_daemon_send(daemon, "POST", "/v1/faults", describe_fault(injection), NULL, error);
+    /* A warm pool has to lose its connections before it makes a new one. */
     return code == 0 && injection->has_server && sweep_fault_is_on_connect(injection->point.fault)
-               ? break_pool(injection, daemon, error)
+               ? sweep_inject_reset(injection, daemon, injection->point.request->service, error)
                : code;
 }
 
@@ -206,6 +214,25 @@ static int read_listing(const struct sweep_injection *injection, struct with_dae
     }
     listing->count = kept;
     return 0;
+}
+
+int sweep_inject_end_recording(struct sweep_injection *injection, struct with_daemon *daemon,
+                               struct error *error)
+{
+    int code = 0;
+    injection->latest.count = 0;
+    for (size_t i = 0; code == 0 && i < injection->plan->service_count; i++)
+        code = read_requests(daemon, i, &injection->latest, error);
+    return code ?: sweep_inject_clear(injection, daemon, error);
+}
+
+int sweep_inject_count_connections(struct with_daemon *daemon, size_t *count, struct error *error)
+{
+    json_t *status = NULL;
+    int code = with_daemon_send(daemon, "GET", "/v1/status", NULL, &status, error);
+    *count = (size_t)number_at(json_object_get(status, "connections"), "open");
+    json_decref(status);
+    return code;
 }
 
 static int list_run(struct sweep_injection *injection, struct with_daemon *daemon,
@@ -368,12 +395,10 @@ static int await_last_request(struct sweep_injection *injection, struct with_dae
                               struct error *error)
 {
     for (uint64_t end_ns = monotonic_now_ns() + DRAIN_NS;; poll(NULL, 0, DRAIN_POLL_MS)) {
-        json_t *status = NULL;
-        int code = with_daemon_send(daemon, "GET", "/v1/status", NULL, &status, error)
+        size_t open;
+        int code = sweep_inject_count_connections(daemon, &open, error)
                        ?: sweep_inject_watch(injection, daemon, true, error);
-        bool is_open = number_at(json_object_get(status, "connections"), "open") > 0;
-        json_decref(status);
-        if (code < 0 || !is_open || injection->has_fired || monotonic_now_ns() >= end_ns)
+        if (code < 0 || !open || injection->has_fired || monotonic_now_ns() >= end_ns)
             return code;
     }
 }

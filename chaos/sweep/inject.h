@@ -7,7 +7,7 @@
 
 struct sweep_injection {
     const struct with_plan *plan;
-    const struct sweep_listing *listed; /* The point's request is one of these. */
+    const struct sweep_listing *listed; /* A point with a number is one of these. */
     struct sweep_point point;           /* Its request is NULL in a control run. */
     enum sweep_aim aim;
     bool wants_previews, has_lab, has_server;
@@ -45,6 +45,16 @@ int sweep_inject_read(struct sweep_injection *injection, struct with_daemon *dae
 /* Lists the requests and ends the fault. A late reply waits up to `hold_ns` for another request. */
 int sweep_inject_end(struct sweep_injection *injection, struct with_daemon *daemon,
                      uint64_t hold_ns, struct error *error);
+/* These start a recording without a fault, and end it. `latest` then holds the requests, and also
+ * what the services have sent of their own accord. */
+int sweep_inject_record(struct sweep_injection *injection, struct with_daemon *daemon,
+                        struct error *error);
+int sweep_inject_end_recording(struct sweep_injection *injection, struct with_daemon *daemon,
+                               struct error *error);
+/* Resets the open connections to a service. */
+int sweep_inject_reset(struct sweep_injection *injection, struct with_daemon *daemon,
+                       size_t service, struct error *error);
+int sweep_inject_count_connections(struct with_daemon *daemon, size_t *count, struct error *error);
 /* Removes all faults that are left. */
 int sweep_inject_clear(struct sweep_injection *injection, struct with_daemon *daemon,
                        struct error *error);

@@ -65,6 +65,7 @@ static void append_service(const struct with_service *service, struct text *out)
     text_free(&value);
 }
 
+/* If a new server would number its requests differently, the line repeats the whole sweep. */
 static void append_repeat(const struct sweep_result *result, size_t index, struct text *out)
 {
     static const char *const networks[] = {[WITH_LAB] = "lab", [WITH_ROUTES] = "routes"};
@@ -75,12 +76,18 @@ static void append_repeat(const struct sweep_result *result, size_t index, struc
     for (size_t i = 0; i < plan->service_count - plan->covers_all; i++)
         append_service(&plan->services[i], out);
     append_option("--network", networks[plan->network], out);
-    text_append(out, " --sweep --only ");
-    for (size_t i = 0; i < cell_at(result, index)->earlier_count; i++) {
-        sweep_point_append(plan, cell_at(result, index)->earlier[i], out);
-        text_append(out, "+");
+    text_append(out, " --sweep");
+    if (!result->warm_up_runs) {
+        text_append(out, " --only ");
+        for (size_t i = 0; i < cell_at(result, index)->earlier_count; i++) {
+            sweep_point_append(plan, cell_at(result, index)->earlier[i], out);
+            text_append(out, "+");
+        }
+        sweep_point_append(plan, point_at(result, index), out);
+    } else {
+        text_append(out, "%s", options->faults ? " --faults " : "");
+        sweep_faults_append(options->faults, out);
     }
-    sweep_point_append(plan, point_at(result, index), out);
     append_option("--server", options->server, out);
     append_option("--setup", options->setup, out);
     append_option("--check", options->check, out);
@@ -279,15 +286,27 @@ void sweep_render_text(const struct sweep_result *result, struct text *out)
     for (size_t i = 0; i < cell_count(result); i++)
         if (cell_at(result, i)->run)
             append_failures(result, i, out);
+    if (result->final.run) {
+        append_upper_case(sweep_outcome_name(result->final.outcome), out);
+        plain_append_line(out, ": %s%s", result->final.reason, result->final.tail);
+        text_append(out, "  %s (see %s)\n\n", result->final_test, result->final.log);
+    }
     append_upper_case(verdict_outcome_name(sweep_judge(result, &gaps)), out);
     text_append(out, ": of %zu point%s, %zu failed, %zu survived", totals.points,
                 totals.points == 1 ? "" : "s", totals.findings, totals.survived);
     for (unsigned outcome = SWEEP_LEFT_OUT; outcome <= SWEEP_UNCONFIRMED; outcome++)
         if (totals.of[outcome])
             text_append(out, ", %zu %s", totals.of[outcome], sweep_outcome_name(outcome));
+    if (result->final.run)
+        text_append(out, ", but a final test failed");
     text_append(out, " (%zu runs in %.1f s).\n", result->runs,
                 (double)result->duration_ns / NS_PER_S);
     plain_append(out, text_get(&gaps), gaps.length, PLAIN_LINES);
+    text_append(out, "%s", text_get(&result->notes));
+    if (result->has_given_up)
+        text_append(out, "Warning: the command seems to have given up by its own time limit, so a "
+                         "hang of the server\n"
+                         "cannot be seen. Remove that limit, and use --deadline instead.\n");
     if (!result->options->check)
         text_append(out, "Without --check, a sweep cannot see a lost or duplicate write.\n");
     if (result->later_requests)
@@ -362,6 +381,11 @@ void sweep_render_json(const struct sweep_result *result, struct text *out)
         "runs", (json_int_t)result->runs, "duration_ns", (json_int_t)result->duration_ns,
         "deadline_ns", (json_int_t)result->timeouts_ns[SWEEP_COMMAND], "totals", counts, "points",
         points);
+    if (result->final.run)
+        json_object_set_new(object, "final_test",
+                            json_pack("{s:s, s:s, s:s, s:s}", "when", result->final_test, "outcome",
+                                      sweep_outcome_name(result->final.outcome), "reason",
+                                      result->final.reason, "log", result->final.log));
     char *json = memory_must(json_dumps(object, JSON_COMPACT));
     text_append(out, "%s\n", json);
     free(json);
@@ -390,11 +414,12 @@ void sweep_render_junit(const struct sweep_result *result, struct text *out)
 {
     struct sweep_totals totals = sweep_count(result);
     struct text gaps = {0};
+    bool has_final = result->final.run != 0;
     sweep_judge(result, &gaps);
     text_append(out,
                 "<?xml version=\"1.0\" encoding=\"UTF-8\"?>\n<testsuite name=\"sweep\" "
                 "tests=\"%zu\" failures=\"%zu\" errors=\"%d\" skipped=\"%zu\" time=\"%.3f\">\n",
-                totals.points + 1, totals.findings, gaps.length > 0,
+                totals.points + 1 + has_final, totals.findings + has_final, gaps.length > 0,
                 totals.points - totals.findings - totals.survived,
                 (double)result->duration_ns / NS_PER_S);
     append_case("the sweep is conclusive", gaps.length ? "error" : NULL, text_get(&gaps), "", out);
@@ -412,6 +437,8 @@ void sweep_render_junit(const struct sweep_result *result, struct text *out)
         text_free(&name);
         text_free(&repeat);
     }
+    if (has_final)
+        append_case("the final tests", "failure", result->final.reason, result->final_test, out);
     text_append(out, "</testsuite>\n");
     text_free(&gaps);
 }

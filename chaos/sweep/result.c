@@ -8,7 +8,7 @@
 
 #include "proxy/base/units.h"
 
-enum { STATUS_TIMED_OUT = 124, STATUS_BY_SIGNAL = 128 };
+enum { STATUS_CURL_TIMED_OUT = 28, STATUS_TIMED_OUT = 124, STATUS_BY_SIGNAL = 128 };
 
 const char *sweep_phase_name(enum sweep_phase phase)
 {
@@ -47,6 +47,13 @@ int sweep_shell_status(const struct with_exit *ending)
         return STATUS_TIMED_OUT;
     return WIFSIGNALED(ending->status) ? STATUS_BY_SIGNAL + WTERMSIG(ending->status)
                                        : WEXITSTATUS(ending->status);
+}
+
+bool sweep_has_given_up(const struct with_exit *ending, const char *last_error)
+{
+    int status = ending->timed_out ? 0 : sweep_shell_status(ending);
+    return status == STATUS_TIMED_OUT || status == STATUS_CURL_TIMED_OUT ||
+           (status && (strcasestr(last_error, "timed out") || strstr(last_error, "TimeoutError")));
 }
 
 /* A shell or npm reports the signal that killed its child as 128 plus its number. SIGALRM is left
@@ -166,10 +173,10 @@ enum verdict_outcome sweep_judge(const struct sweep_result *result, struct text 
     if (result->write_error.code)
         text_append(gaps, "The result could not be saved: %s.\n",
                     error_text(&result->write_error, line, sizeof(line)));
-    return totals.findings            ? VERDICT_FAIL
-           : result->write_error.code ? VERDICT_CANNOT_RUN
-           : gaps->length             ? VERDICT_UNKNOWN
-                                      : VERDICT_PASS;
+    return totals.findings || result->final.run ? VERDICT_FAIL
+           : result->write_error.code           ? VERDICT_CANNOT_RUN
+           : gaps->length                       ? VERDICT_UNKNOWN
+                                                : VERDICT_PASS;
 }
 
 void sweep_cell_free(struct sweep_cell *cell)
@@ -182,7 +189,7 @@ void sweep_cell_free(struct sweep_cell *cell)
     *cell = (struct sweep_cell){0};
 }
 
-void sweep_result_free(struct sweep_result *result)
+void sweep_result_clear(struct sweep_result *result)
 {
     for (size_t i = 0; i < result->listing.count; i++)
         for (size_t fault = 0; fault < SWEEP_FAULTS; fault++)
@@ -191,6 +198,14 @@ void sweep_result_free(struct sweep_result *result)
         text_free(&result->errors[i].signature);
         text_free(&result->errors[i].text);
     }
+    result->error_count = 0;
+}
+
+void sweep_result_free(struct sweep_result *result)
+{
+    sweep_result_clear(result);
+    sweep_cell_free(&result->final);
+    text_free(&result->notes);
     free(result->errors);
     free(result->directory);
 }

@@ -57,6 +57,11 @@ struct sweep_result {
     struct error write_error; /* It is set if the files of the result could not be written. */
     bool has_lab;
     size_t later_requests; /* A server has sent these after the command had ended. */
+    size_t warm_up_runs; /* Unless this is 0, the listing is that of a server after so many runs. */
+    bool has_given_up;   /* The command seems to have ended by a time limit of its own. */
+    struct text notes;   /* These sentences say what the final tests could not show. */
+    struct sweep_cell final; /* It holds a finding of those tests (ending.h). */
+    const char *final_test;  /* such as "after the last point" */
     struct sweep_error *errors;
     size_t error_count;
     struct sweep_listing listing;
@@ -74,6 +79,8 @@ bool sweep_is_survival(enum sweep_outcome outcome);
 bool sweep_has_succeeded(const struct with_exit *ending);
 /* Returns the status as a shell reports it, or 124 for a hang, as timeout(1) does. */
 int sweep_shell_status(const struct with_exit *ending);
+/* Returns whether the status or the last error of a command looks like a timeout of its own. */
+bool sweep_has_given_up(const struct with_exit *ending, const char *last_error);
 enum sweep_outcome sweep_judge_run(const struct with_exit endings[SWEEP_PHASES], bool must_succeed);
 /* Appends a clause such as "the check exited with status 1". */
 void sweep_append_ending(const struct sweep_result *result, enum sweep_phase phase,
@@ -89,6 +96,8 @@ struct sweep_totals sweep_count(const struct sweep_result *result);
 /* Returns the verdict, and appends the sentences that say what would prevent a pass. */
 enum verdict_outcome sweep_judge(const struct sweep_result *result, struct text *gaps);
 void sweep_cell_free(struct sweep_cell *cell);
+/* Forgets the outcomes of all points. */
+void sweep_result_clear(struct sweep_result *result);
 void sweep_result_free(struct sweep_result *result);
 
 #endif

@@ -48,6 +48,7 @@ void sweep_runner_close(struct sweep_runner *runner)
     text_free(&runner->reason);
     text_free(&runner->tail);
     text_free(&runner->log);
+    sweep_tasks_free(&runner->tasks);
     free(runner->residents);
     free(runner->directory);
     free(runner->inherited.items);

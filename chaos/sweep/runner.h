@@ -4,7 +4,8 @@
 #define SEVER_CHAOS_SWEEP_RUNNER_H
 
 #include "chaos/sweep/lab.h"
-#include "chaos/sweep/result.h"
+#include "chaos/sweep/planner.h"
+#include "chaos/sweep/traffic.h"
 
 struct sweep_runner {
     const struct sweep_result *result; /* It provides the plan, the options and the deadlines. */
@@ -20,14 +21,25 @@ struct sweep_runner {
     int server_log;
     pid_t *residents; /* These processes of the server have outlived a run without faults. */
     size_t resident_count;
+    size_t workers;         /* the largest number of its processes that have the same parent */
     size_t age;             /* how often the command has run against this server */
     bool has_lost_worker;   /* One of the residents has ended in the latest run. */
-    bool has_relapsed;      /* During the latest recovery, a failure has followed a success. */
+    uint64_t started_ns;    /* when this server was started */
+    uint64_t waited_ns;     /* It grows by the time until the last failure of each recovery. */
     bool has_had_fault;     /* A fault has fired since the server was started. */
     bool has_reset_pool;    /* Sever has reset all of its connections at some time since then. */
     const char *log_prefix; /* The runs after a fault must not replace the logs of that run. */
 
+    /* These say what counts as a server's recovery. */
+    struct usual usual;
+    unsigned steady,
+        unsteady; /* In the baseline, these services always got their requests, or did not. */
+    struct sweep_tasks tasks;
+    size_t series_length; /* Unless this is 0, such a series follows every point. */
+
     /* These describe the latest run. */
+    bool has_given_up; /* See sweep_has_given_up. */
+    unsigned silent;   /* It has succeeded, but without the usual requests to these services. */
     struct with_exit endings[SWEEP_PHASES];
     enum sweep_outcome outcome;
     struct text reason; /* It is a clause such as "the check exited with status 1". */

@@ -18,7 +18,7 @@
 #define PAUSE_MAX_NS (250 * NS_PER_MS)
 #define AFTERMATH_NS (300 * NS_PER_MS)
 #define HOLD_NS (100 * NS_PER_MS)
-enum { POLL_MS = 5, HOLD_FACTOR = 3, STREAK_MAX = 8 };
+enum { POLL_MS = 5, HOLD_FACTOR = 3 };
 
 /* ---- the server's process -------------------------------------------------------------------- */
 
@@ -79,6 +79,20 @@ static int collect_exit(struct sweep_runner *runner, struct error *error)
     return code;
 }
 
+int sweep_server_notice_exit(struct sweep_runner *runner, int code, struct error *error)
+{
+    return has_exited(runner) ? collect_exit(runner, error) : code;
+}
+
+static int require_server(struct sweep_runner *runner, struct error *error)
+{
+    if (signals_count())
+        return error_set(error, -EINTR, "the sweep was interrupted");
+    return has_exited(runner)
+               ? error_set(error, -ECANCELED, "the server has exited (see server.log)")
+               : 0;
+}
+
 /* Forgets the residents that have ended, and returns whether there were any. */
 static bool lose_residents(struct sweep_runner *runner)
 {
@@ -101,8 +115,15 @@ static void list_residents(struct sweep_runner *runner)
     struct proc_tree tree;
     proc_read_tree(&runner->lab.child, 1, &tree);
     runner->resident_count = 0;
-    for (size_t i = 0; i < tree.count; i++)
+    runner->workers = 1;
+    for (size_t i = 0; i < tree.count; i++) {
+        pid_t parent = tree.items[i].stat.parent;
+        size_t siblings = 0;
+        for (size_t k = 0; parent != runner->lab.child && k < tree.count; k++)
+            siblings += tree.items[k].stat.parent == parent;
+        runner->workers = siblings > runner->workers ? siblings : runner->workers;
         ARRAY_APPEND(runner->residents, runner->resident_count, tree.items[i].stat.pid);
+    }
     proc_tree_free(&tree);
 }
 
@@ -116,13 +137,19 @@ static void blame_lost_worker(struct sweep_runner *runner)
 
 /* ---- runs ------------------------------------------------------------------------------------ */
 
+static void pause_for(struct sweep_runner *runner, uint64_t time_ns)
+{
+    for (uint64_t end_ns = monotonic_now_ns() + time_ns;
+         monotonic_now_ns() < end_ns && !signals_count();)
+        sweep_lab_poll(&runner->lab, runner->server_log, time_ns < HOLD_NS ? 1 : POLL_MS);
+    runner->on_wait(runner->context, SWEEP_COMMAND);
+}
+
 /* Waits for a tenth of the time that has been spent on the attempts so far. */
 static void pause_since(struct sweep_runner *runner, uint64_t start_ns)
 {
-    uint64_t now_ns = monotonic_now_ns(), pause_ns = (now_ns - start_ns) / 10;
-    uint64_t end_ns = now_ns + (pause_ns < PAUSE_MAX_NS ? pause_ns : PAUSE_MAX_NS);
-    while (monotonic_now_ns() < end_ns && !signals_count())
-        sweep_lab_poll(&runner->lab, runner->server_log, 1);
+    uint64_t pause_ns = (monotonic_now_ns() - start_ns) / 10;
+    pause_for(runner, pause_ns < PAUSE_MAX_NS ? pause_ns : PAUSE_MAX_NS);
 }
 
 /* A check may query the server, and meet a connection that the fault has broken. But a check that
@@ -162,33 +189,58 @@ static int try_once(struct sweep_runner *runner, enum sweep_phase *failed, struc
     return code;
 }
 
-/* Repeats runs without a fault until one succeeds, its check fails or the time is over. While a
- * late reply is held, a success does not count, because the next run may get that reply. Each
- * failure after a fault calls for more successes in a row, because only some of the server's
- * workers or connections may be broken. */
-static int await_success(struct sweep_runner *runner, uint64_t timeout_ns, enum sweep_phase *failed,
-                         struct error *error)
+static int end_recording(struct sweep_runner *runner, bool is_idle, struct error *error)
 {
     struct sweep_injection *injection = &runner->lab.shared->injection;
-    size_t streak = 0, needed = 1;
-    runner->has_relapsed = false;
-    for (uint64_t start_ns = monotonic_now_ns();;) {
-        bool was_held = !injection->is_removed;
-        int code = try_once(runner, failed, error);
-        bool has_failed = *failed != SWEEP_SERVER;
-        runner->has_relapsed |= has_failed && streak;
-        streak = has_failed || was_held ? 0 : streak + 1;
-        needed += has_failed && !was_held && runner->has_had_fault ? 2 : 0;
-        if (code == 0 && !injection->is_removed && !has_exited(runner))
-            code = sweep_inject_clear(injection, &runner->daemon, error);
-        if (code < 0 || has_exited(runner) || *failed == SWEEP_CHECK ||
-            streak >= (needed < STREAK_MAX ? needed : STREAK_MAX) ||
-            (!was_held && has_failed && monotonic_now_ns() >= start_ns + timeout_ns))
-            return code;
-        if (!streak)
-            pause_since(runner, start_ns);
-    }
+    int code = sweep_inject_end_recording(injection, &runner->daemon, error);
+    sweep_tasks_note(&runner->tasks, injection->listed, &injection->latest, is_idle,
+                     monotonic_now_ns());
+    return require_server(runner, error) ?: code;
 }
+
+/* Adds a run to the series. It has served only if the `expected` services got their requests. */
+static int sample(struct sweep_runner *runner, struct sweep_series *series, unsigned expected,
+                  enum sweep_phase *failed, struct error *error)
+{
+    struct sweep_injection *injection = &runner->lab.shared->injection;
+    uint64_t start_ns = monotonic_now_ns();
+    *failed = SWEEP_SERVER;
+    int code =
+        sweep_inject_record(injection, &runner->daemon, error) ?: try_once(runner, failed, error);
+    if (code == 0)
+        code = end_recording(runner, false, error);
+    runner->silent = *failed == SWEEP_SERVER
+                         ? sweep_traffic_find_missing(injection->listed, &injection->latest,
+                                                      expected ? &runner->tasks : NULL) &
+                               ~runner->unsteady
+                         : 0;
+    sweep_series_add(series, start_ns, monotonic_now_ns(),
+                     *failed == SWEEP_SERVER && !(runner->silent & expected));
+    return code;
+}
+
+int sweep_server_sample(struct sweep_runner *runner, struct sweep_series *series,
+                        struct error *error)
+{
+    enum sweep_phase failed;
+    return sample(runner, series, 0, &failed, error);
+}
+
+int sweep_server_idle(struct sweep_runner *runner, uint64_t time_ns, struct error *error)
+{
+    bool awaits = sweep_tasks_find_silent(&runner->tasks);
+    uint64_t end_ns = monotonic_now_ns() + time_ns;
+    int code = 0;
+    while (code == 0 && monotonic_now_ns() < end_ns &&
+           (!awaits || sweep_tasks_find_silent(&runner->tasks))) {
+        code = sweep_inject_record(&runner->lab.shared->injection, &runner->daemon, error);
+        pause_for(runner, SWEEP_IDLE_NS / 4);
+        code = code ?: end_recording(runner, true, error);
+    }
+    return code;
+}
+
+/* ---- recovery -------------------------------------------------------------------------------- */
 
 /* The command's own error, such as a status 500, rarely says what has happened. */
 static void quote_server(const struct sweep_runner *runner, struct text *out)
@@ -200,29 +252,159 @@ static void quote_server(const struct sweep_runner *runner, struct text *out)
     text_free(&line);
 }
 
-/* Replaces the outcome if the server does not work as before. */
+/* Once a server is known not to recover, the remaining points need not wait as long. */
+uint64_t sweep_server_find_patience_ns(const struct sweep_runner *runner)
+{
+    const struct sweep_result *result = runner->result;
+    uint64_t timeout_ns = result->timeouts_ns[SWEEP_COMMAND];
+    return result->options->timeout_ns || timeout_ns > SILENCE_PATIENCE_NS ||
+                   sweep_count(result).of[SWEEP_NO_RECOVERY]
+               ? timeout_ns
+               : SILENCE_PATIENCE_NS;
+}
+
+static void blame_recovery(struct sweep_runner *runner, const struct sweep_series *series,
+                           enum sweep_phase failed)
+{
+    char time[UNITS_TEXT_MAX];
+    sweep_runner_conclude(runner, SWEEP_NO_RECOVERY, failed);
+    if (failed == SWEEP_SERVER) {
+        text_clear(&runner->reason);
+        text_append(&runner->reason, "the server's %s traffic with '%s' was missing",
+                    series->streak ? "background" : "usual",
+                    runner->result->plan->services[__builtin_ctz(runner->silent)].name);
+    } else {
+        quote_server(runner, &runner->tail);
+    }
+    if (runner->endings[failed].timed_out)
+        text_append(&runner->reason, ", although the fault had ended");
+    else
+        text_append(&runner->reason, "%s for %s after the fault had ended",
+                    series->streak         ? ""
+                    : series->has_relapsed ? " again and again"
+                                           : " in every run",
+                    units_format_duration(sweep_server_find_patience_ns(runner), time));
+}
+
+/* Some tasks need load, and others run only while the server is idle, so the two alternate. */
+static int await_tasks(struct sweep_runner *runner, const struct sweep_series *series,
+                       struct error *error)
+{
+    struct sweep_series load = {0};
+    int code = 0;
+    uint64_t end_ns = monotonic_now_ns() + series->patience_ns;
+    while (code == 0 && sweep_tasks_find_silent(&runner->tasks) && monotonic_now_ns() < end_ns)
+        code = sweep_server_sample(runner, &load, error)
+                   ?: sweep_server_idle(runner, SWEEP_IDLE_NS, error);
+    free(load.runs);
+    runner->silent = sweep_tasks_find_silent(&runner->tasks);
+    if (code == 0 && runner->silent)
+        blame_recovery(runner, series, SWEEP_SERVER);
+    return code;
+}
+
+/* Replaces the outcome unless the server recovers. If `failed_check` is given, a check that fails
+ * ends the series and sets it. Otherwise, that is one failure like any other. */
+static int complete_series(struct sweep_runner *runner, struct sweep_series *series,
+                           unsigned expected, bool *failed_check, struct error *error)
+{
+    enum sweep_recovery recovery = SWEEP_PENDING;
+    enum sweep_phase failed = SWEEP_SERVER;
+    uint64_t waited_ns = 0;
+    int code = 0;
+    series->start_ns = monotonic_now_ns();
+    series->usual = runner->usual;
+    while (recovery == SWEEP_PENDING) {
+        code = sample(runner, series, expected, &failed, error);
+        if (code < 0 || (failed_check && (*failed_check = failed == SWEEP_CHECK)))
+            break;
+        if (runner->endings[failed].timed_out) /* A stale connection fails at once. */
+            series->stale = 0;
+        recovery = sweep_series_judge(series);
+        if (series->streak || !series->count)
+            continue;
+        waited_ns = monotonic_now_ns() - series->start_ns;
+        if (runner->silent & expected & ~runner->steady && waited_ns >= SWEEP_SUSPICION_NS)
+            recovery = SWEEP_BROKEN;
+        pause_since(runner, series->start_ns);
+    }
+    runner->waited_ns += waited_ns;
+    if (recovery == SWEEP_BROKEN)
+        blame_recovery(runner, series, failed);
+    free(series->runs);
+    return code;
+}
+
+int sweep_server_await_series(struct sweep_runner *runner, struct sweep_series series,
+                              struct error *error)
+{
+    runner->outcome = SWEEP_OK;
+    int code = complete_series(runner, &series, ~0U, NULL, error);
+    return code == 0 && runner->outcome == SWEEP_OK ? await_tasks(runner, &series, error) : code;
+}
+
+/* Replaces the outcome if the server does not work as before. While a late reply is held, a success
+ * does not count, because the next run may get that reply. */
 static int await_recovery(struct sweep_runner *runner, struct error *error)
 {
-    uint64_t timeout_ns = runner->result->timeouts_ns[SWEEP_COMMAND];
-    enum sweep_phase failed;
-    char time[UNITS_TEXT_MAX];
+    struct sweep_injection *injection = &runner->lab.shared->injection;
+    struct sweep_series brief = {.patience_ns = sweep_server_find_patience_ns(runner)},
+                        full = brief;
+    enum sweep_phase failed = SWEEP_SERVER;
     runner->log_prefix = "recovery-";
-    int code = await_success(runner, timeout_ns, &failed, error);
-    if (code == 0 && failed != SWEEP_SERVER) {
-        sweep_runner_conclude(
-            runner, failed == SWEEP_CHECK ? SWEEP_CHECK_FAILED : SWEEP_NO_RECOVERY, failed);
+    int code = injection->is_removed ? 0 : try_once(runner, &failed, error);
+    bool failed_check = failed == SWEEP_CHECK;
+    if (code == 0 && !failed_check)
+        code = sweep_inject_clear(injection, &runner->daemon, error)
+                   ?: complete_series(runner, &brief, runner->steady, &failed_check, error);
+    if (failed_check) {
+        sweep_runner_conclude(runner, SWEEP_CHECK_FAILED, SWEEP_CHECK);
         quote_server(runner, &runner->tail);
-        if (failed == SWEEP_CHECK)
-            text_append(&runner->reason, " in the next run, which had no fault");
-        else if (runner->endings[failed].timed_out)
-            text_append(&runner->reason, ", although the fault had ended");
-        else
-            text_append(&runner->reason, " %s for %s after the fault had ended",
-                        runner->has_relapsed ? "again and again" : "in every run",
-                        units_format_duration(timeout_ns, time));
+        text_append(&runner->reason, " in the next run, which had no fault");
     }
+    full.length = runner->series_length;
+    if (code == 0 && full.length && !sweep_is_finding(runner->outcome))
+        code = complete_series(runner, &full, runner->steady, NULL, error);
     runner->log_prefix = "";
     return code;
+}
+
+/* ---- faults ---------------------------------------------------------------------------------- */
+
+int sweep_server_inject(struct sweep_runner *runner, struct sweep_point point, struct error *error)
+{
+    struct sweep_injection *injection = &runner->lab.shared->injection;
+    bool is_of_task = !point.request->number;
+    /* A request may look different on a new connection, so a miss changes the aim. */
+    bool has_missed = !is_of_task && injection->point.request == point.request &&
+                      !injection->has_fired && injection->aim == SWEEP_BY_CONTENT;
+    injection->aim = point.request->fingerprint && !has_missed ? SWEEP_BY_CONTENT : SWEEP_BY_TURN;
+    injection->point = point;
+    runner->has_had_fault = true;
+    runner->age++;
+    int code = sweep_runner_perform(runner, SWEEP_SETUP, error)
+                   ?: sweep_inject_prepare(injection, &runner->daemon, error);
+    if (code == 0 && !is_of_task)
+        code = sweep_runner_perform(runner, SWEEP_COMMAND, error)
+                   ?: sweep_inject_read(injection, &runner->daemon, error);
+    for (uint64_t end_ns = monotonic_now_ns() + SWEEP_IDLE_NS;
+         code == 0 && is_of_task && !injection->has_fired && monotonic_now_ns() < end_ns;) {
+        pause_for(runner, POLL_MS * NS_PER_MS);
+        code =
+            require_server(runner, error) ?: sweep_inject_read(injection, &runner->daemon, error);
+    }
+    return code ?: sweep_inject_clear(injection, &runner->daemon, error);
+}
+
+int sweep_server_reset(struct sweep_runner *runner, size_t *count, struct error *error)
+{
+    struct sweep_injection *injection = &runner->lab.shared->injection;
+    runner->has_had_fault = runner->has_reset_pool = true;
+    int code = sweep_inject_count_connections(&runner->daemon, count, error);
+    for (size_t i = 0; code == 0 && i < injection->plan->service_count; i++)
+        code = sweep_inject_reset(injection, &runner->daemon, i, error);
+    pause_for(runner, HOLD_NS);
+    return code ?: sweep_inject_clear(injection, &runner->daemon, error);
 }
 
 /* A pool may find its broken connections only one by one, with an error for each. The command is
@@ -258,6 +440,8 @@ static int run_with_fault(struct sweep_runner *runner, struct error *error)
     if (code < 0 || (code = run_check(runner, error)) < 0)
         return code;
     sweep_runner_judge(runner);
+    runner->has_given_up =
+        sweep_has_given_up(&runner->endings[SWEEP_COMMAND], text_get(&runner->tail));
     quote_server(runner, &runner->tail);
     /* A pool may notice a connection that an earlier fault has broken only when it next uses it. */
     if (!sweep_inject_had_effect(injection) && runner->outcome == SWEEP_FAILED)
@@ -298,14 +482,12 @@ int sweep_server_count_later_requests(struct sweep_runner *runner, size_t *count
         code = sweep_runner_perform(runner, SWEEP_COMMAND, error)
                    ?: sweep_inject_end(injection, &runner->daemon, 0, error);
     size_t before = injection->listing.count;
-    for (uint64_t end_ns = monotonic_now_ns() + AFTERMATH_NS;
-         code == 0 && monotonic_now_ns() < end_ns;)
-        sweep_lab_poll(&runner->lab, runner->server_log, POLL_MS);
+    pause_for(runner, AFTERMATH_NS);
     if (code == 0)
         code = sweep_inject_end(injection, &runner->daemon, 0, error)
                    ?: sweep_inject_clear(injection, &runner->daemon, error);
     *count = injection->listing.count - before;
-    return code;
+    return code ?: sweep_server_idle(runner, SWEEP_IDLE_NS, error);
 }
 
 /* ---- the start ------------------------------------------------------------------------------- */
@@ -346,14 +528,29 @@ static int await_port(struct sweep_runner *runner, struct error *error)
     return code;
 }
 
+/* Repeats runs until one succeeds, its check fails or the time is over. */
+static int await_success(struct sweep_runner *runner, uint64_t timeout_ns, enum sweep_phase *failed,
+                         struct error *error)
+{
+    for (uint64_t start_ns = monotonic_now_ns();; pause_since(runner, start_ns)) {
+        int code = try_once(runner, failed, error);
+        if (code < 0 || *failed == SWEEP_SERVER || *failed == SWEEP_CHECK || has_exited(runner) ||
+            monotonic_now_ns() >= start_ns + timeout_ns)
+            return code;
+    }
+}
+
 static int warm_up(struct sweep_runner *runner, struct error *error)
 {
     uint64_t timeout_ns = runner->result->options->timeout_ns ?: WARM_UP_NS;
     enum sweep_phase failed;
     runner->age = 0;
+    runner->started_ns = monotonic_now_ns();
     int code = await_success(runner, timeout_ns, &failed, error);
     list_residents(runner); /* Those that only served the first run end during the second. */
-    if (code == 0 && failed == SWEEP_SERVER && !has_exited(runner))
+    for (size_t i = 0; code == 0 && failed == SWEEP_SERVER && !has_exited(runner) &&
+                       (i == 0 || runner->age < runner->result->warm_up_runs);
+         i++)
         code = await_success(runner, timeout_ns, &failed, error);
     lose_residents(runner);
     if (code == 0 && has_exited(runner))

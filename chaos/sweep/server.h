@@ -7,14 +7,36 @@
 
 #include "chaos/sweep/runner.h"
 
+#define SWEEP_SUSPICION_NS (3 * NS_PER_S) /* After this time, a baseline is worth its cost. */
+
 /* Starts the server, waits until it listens, and repeats the command until that succeeds, which
  * also fills its pool. It does nothing if the server is running. */
 int sweep_server_start(struct sweep_runner *runner, struct error *error);
 void sweep_server_stop(struct sweep_runner *runner);
 /* Works like sweep_runner_run. After a fault or an error, the outcome includes the recovery. */
 int sweep_server_run(struct sweep_runner *runner, struct error *error);
-/* Repeats a control run, and counts the requests that follow the command. */
+/* Repeats a control run, and counts the requests that follow the command. It then watches
+ * the idle server for background tasks. */
 int sweep_server_count_later_requests(struct sweep_runner *runner, size_t *count,
                                       struct error *error);
+
+/* ending.c builds its tests from these, which fail if the server exits. */
+
+/* Returns how long the server may take to recover. */
+uint64_t sweep_server_find_patience_ns(const struct sweep_runner *runner);
+/* Adds one run without faults to the series. */
+int sweep_server_sample(struct sweep_runner *runner, struct sweep_series *series,
+                        struct error *error);
+/* Notes the background tasks for this long, or until all awaited ones have been seen. */
+int sweep_server_idle(struct sweep_runner *runner, uint64_t time_ns, struct error *error);
+/* Completes an empty series, awaits the tasks, and sets the outcome to ok or no recovery. */
+int sweep_server_await_series(struct sweep_runner *runner, struct sweep_series series,
+                              struct error *error);
+/* Fails a request of the command or of a background task, without judging the result. */
+int sweep_server_inject(struct sweep_runner *runner, struct sweep_point point, struct error *error);
+/* Resets all connections to the services, and counts them. */
+int sweep_server_reset(struct sweep_runner *runner, size_t *count, struct error *error);
+/* Makes a crash the outcome if the server has exited, and otherwise returns `code`. */
+int sweep_server_notice_exit(struct sweep_runner *runner, int code, struct error *error);
 
 #endif

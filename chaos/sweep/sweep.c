@@ -7,6 +7,7 @@
 
 #include "chaos/report/report.h"
 #include "chaos/run/directory.h"
+#include "chaos/sweep/ending.h"
 #include "chaos/sweep/render.h"
 #include "chaos/sweep/server.h"
 #include "chaos/sweep/trial.h"
@@ -35,7 +36,11 @@ static void print_progress(void *context, enum sweep_phase phase)
     if (now_ns < sweep->progress_ns)
         return;
     sweep->progress_ns = now_ns + PROGRESS_NS;
-    if (sweep->point_count)
+    if (sweep->result.final_test)
+        terminal_print_line(
+            stderr, "sever: after %.0f s, the sweep is testing whether all of the server recovers.",
+            seconds);
+    else if (sweep->point_count)
         terminal_print_line(stderr, "sever: after %.0f s, the sweep has done %zu of %zu point%s.",
                             seconds, sweep->done, sweep->point_count,
                             sweep->point_count == 1 ? "" : "s");
@@ -245,7 +250,7 @@ static int choose_points(struct sweep *sweep, const struct only *only, struct er
     struct sweep_result *result = &sweep->result;
     for (size_t i = 0; i < SWEEP_PHASES; i++)
         result->timeouts_ns[i] = result->options->timeout_ns ?: FIRST_TIMEOUT_NS;
-    int code = list_requests(sweep, error);
+    int code = sweep->suspects_damage ? 0 : list_requests(sweep, error);
     if (code < 0 || (only->count && (code = choose_only(sweep, only, error)) < 0))
         return code;
     for (size_t i = 0; i < SWEEP_SERVER; i++) {
@@ -265,18 +270,12 @@ static int choose_points(struct sweep *sweep, const struct only *only, struct er
         sweep_cell_of(sweep, sweep->points[i])->outcome = SWEEP_LEFT_OUT;
     drop_impossible_points(sweep);
     print_estimate(sweep);
-    return result->options->server && !only->count
+    return result->options->server && !only->count && sweep->passes == 1
                ? sweep_server_count_later_requests(&sweep->runner, &result->later_requests, error)
                : 0;
 }
 
 /* ---- the sequence ---------------------------------------------------------------------------- */
-
-static bool has_time(const struct sweep *sweep)
-{
-    uint64_t time_ns = sweep->result.options->time_ns;
-    return !time_ns || monotonic_now_ns() - sweep->start_ns < time_ns;
-}
 
 /* Among many points, a flaky check may well fail twice at one of them. */
 static int repeat_lone_finding(struct sweep *sweep, struct error *error)
@@ -291,7 +290,7 @@ static int repeat_lone_finding(struct sweep *sweep, struct error *error)
 static int retry_pools(struct sweep *sweep, struct error *error)
 {
     int code = 0;
-    for (size_t i = 0; code == 0 && i < POOL_ROUNDS * sweep->done && has_time(sweep); i++) {
+    for (size_t i = 0; code == 0 && i < POOL_ROUNDS * sweep->done && sweep_has_time(sweep); i++) {
         struct sweep_point point = sweep->points[i % sweep->done];
         if (sweep_has_missed(&sweep->result, point) && !sweep_count(&sweep->result).findings &&
             sweep_listing_has_pool(&sweep->result.listing, point.request))
@@ -303,8 +302,15 @@ static int retry_pools(struct sweep *sweep, struct error *error)
 static int try_points(struct sweep *sweep, struct error *error)
 {
     int code = 0;
-    for (; code == 0 && sweep->done < sweep->point_count && has_time(sweep); sweep->done++)
-        code = sweep_try_point(sweep, sweep->points[sweep->done], error);
+    bool has_server = sweep->result.options->server != NULL;
+    for (; code == 0 && sweep->done < sweep->point_count && sweep_has_time(sweep); sweep->done++) {
+        struct sweep_point point = sweep->points[sweep->done];
+        code = sweep_try_point(sweep, point, error);
+        if (sweep->suspects_damage && sweep_cell_of(sweep, point)->outcome == SWEEP_NO_RECOVERY)
+            return code;
+        if (code == 0 && has_server && sweep_has_missed(&sweep->result, point))
+            code = sweep_explain_miss(sweep, error);
+    }
     if (code == 0)
         code = retry_pools(sweep, error);
     if (code == 0 && sweep->done > 1 && sweep_count(&sweep->result).findings == 1)
@@ -313,9 +319,28 @@ static int try_points(struct sweep *sweep, struct error *error)
         code = sweep_run_control(sweep, error);
     struct sweep_totals totals = sweep_count(&sweep->result);
     bool may_be_flaky = totals.findings && totals.of[SWEEP_UNCONFIRMED];
-    for (int i = 0; code == 0 && may_be_flaky && i < CONTROLS_IF_FLAKY && has_time(sweep); i++)
+    for (int i = 0; code == 0 && may_be_flaky && i < CONTROLS_IF_FLAKY && sweep_has_time(sweep);
+         i++)
         code = sweep_run_control(sweep, error);
-    return code;
+    return code == 0 && has_server && sweep->done ? sweep_end(sweep, error) : code;
+}
+
+static int run_passes(struct sweep *sweep, const struct only *only, struct error *error)
+{
+    for (;;) {
+        sweep->passes++;
+        int code = choose_points(sweep, only, error) ?: try_points(sweep, error);
+        if (code != SWEEP_AGAIN)
+            return code;
+        terminal_print_line(stderr, "sever: the sweep starts again, because %s.",
+                            sweep->suspects_damage ? "a fault may have done lasting damage"
+                                                   : "a warm server sends fewer requests");
+        sweep_result_clear(&sweep->result);
+        free(sweep->points);
+        sweep->points = NULL;
+        sweep->result.final_test = NULL;
+        sweep->result.usual_ns = sweep->point_count = sweep->done = 0;
+    }
 }
 
 static int perform(struct sweep *sweep, struct error *error)
@@ -334,10 +359,10 @@ static int perform(struct sweep *sweep, struct error *error)
         code = runner->directory_fd = directory_make(result->options->out, "sweep",
                                                      &result->directory, &runner->directory, error);
     if (code >= 0)
-        code = sweep_runner_open(runner, error) ?: choose_points(sweep, &only, error);
+        code = sweep_runner_open(runner, error) ?: run_passes(sweep, &only, error);
     free(only.requests);
     free(only.faults);
-    return code < 0 ? code : try_points(sweep, error);
+    return code;
 }
 
 static void write_file(struct sweep *sweep, const char *name,

@@ -21,7 +21,8 @@
  * With --server, the lab and the application in it outlive the runs, and the command runs outside
  * (server.h). Each run then ends with runs without faults, until the application has recovered. It
  * is restarted only after a finding, so a leak can add up over many points. A finding is therefore
- * confirmed first on its own, and then with all faults since the last start. */
+ * confirmed first on its own, and then with all faults since the last start. A point awaits
+ * only the first sign of recovery, because lasting damage still shows at the end (ending.h). */
 #ifndef SEVER_CHAOS_SWEEP_SWEEP_H
 #define SEVER_CHAOS_SWEEP_SWEEP_H
 

@@ -29,8 +29,13 @@ static bool has_server(const struct sweep *sweep)
 
 /* ---- runs ------------------------------------------------------------------------------------ */
 
-/* The next run gets a new server. */
-static void retire_server(struct sweep *sweep)
+bool sweep_has_time(const struct sweep *sweep)
+{
+    uint64_t time_ns = sweep->result.options->time_ns;
+    return !time_ns || monotonic_now_ns() - sweep->start_ns < time_ns;
+}
+
+void sweep_retire_server(struct sweep *sweep)
 {
     if (has_server(sweep))
         sweep_server_stop(&sweep->runner);
@@ -54,6 +59,7 @@ static int run_once(struct sweep *sweep, struct sweep_point point, enum sweep_ai
         code = (has_server(sweep) ? sweep_server_run : sweep_runner_run)(runner, error);
     if (code < 0)
         return code;
+    sweep->result.has_given_up |= injection->has_fired && runner->has_given_up;
     bool has_met_faults = sweep->history_count || sweep_inject_had_effect(injection);
     injection->has_fired |= point.request && has_met_faults && sweep_is_finding(runner->outcome);
     if (sweep_inject_had_effect(injection) && has_server(sweep) &&
@@ -197,7 +203,12 @@ static int attempt_after(struct sweep *sweep, const struct sweep_cell *cell,
         if (sweep_is_finding(found->outcome))
             return 0;
     }
-    return attempt(sweep, point, step, found, error);
+    size_t length = runner->series_length;
+    if (cell->outcome == SWEEP_NO_RECOVERY) /* A lucky success must not refute that finding. */
+        sweep->runner.series_length = SWEEP_SERIES;
+    int code = attempt(sweep, point, step, found, error);
+    sweep->runner.series_length = length;
+    return code;
 }
 
 /* Tries a finding again, with a new server if there is one. */
@@ -205,17 +216,17 @@ static int repeat(struct sweep *sweep, const struct sweep_cell *cell, struct swe
                   unsigned step, enum sweep_outcome *outcome, struct error *error)
 {
     struct sweep_cell found = {0};
-    retire_server(sweep);
+    sweep_retire_server(sweep);
     int code = attempt_after(sweep, cell, point, &step, &found, error);
     if (sweep_is_finding(found.outcome))
-        retire_server(sweep);
+        sweep_retire_server(sweep);
     *outcome = found.outcome;
     return code;
 }
 
 /* ---- findings -------------------------------------------------------------------------------- */
 
-static void note_failure(struct sweep *sweep, struct sweep_cell *cell)
+void sweep_note_failure(struct sweep *sweep, struct sweep_cell *cell)
 {
     const struct sweep_runner *runner = &sweep->runner;
     struct text log = {0};
@@ -246,10 +257,10 @@ int sweep_run_control(struct sweep *sweep, struct error *error)
         return code;
     struct sweep_cell *cell = sweep_cell_of(sweep, sweep->history[sweep->history_count - 1]);
     if (!sweep_is_finding(cell->outcome)) {
-        note_failure(sweep, cell);
+        sweep_note_failure(sweep, cell);
         cell->outcome = cell->is_proven ? SWEEP_CRASH : SWEEP_UNCONFIRMED;
     }
-    retire_server(sweep);
+    sweep_retire_server(sweep);
     return 0;
 }
 
@@ -268,19 +279,28 @@ static bool is_known(const struct sweep *sweep, const struct sweep_cell *cell,
     return false;
 }
 
-/* The start of a new server includes a control run. */
-static int confirm(struct sweep *sweep, struct sweep_cell *cell, struct sweep_point point,
-                   unsigned step, enum sweep_outcome first, enum sweep_outcome *outcome,
-                   struct error *error)
+/* Repeats a failure until the planner has decided. The start of a new server includes a control
+ * run. */
+static int confirm(struct sweep *sweep, struct sweep_point point, unsigned step,
+                   struct sweep_failure *failure, struct error *error)
 {
-    int code = has_server(sweep) ? 0 : sweep_run_control(sweep, error);
-    if (code == 0)
-        code = repeat(sweep, &(struct sweep_cell){0}, point, step, outcome, error);
-    /* A worker that ends only after many runs may have been retired on purpose. */
-    if (sweep_is_finding(*outcome) || (first == SWEEP_CRASH && !cell->is_proven))
-        cell->earlier_count = 0;
-    return code == 0 && cell->earlier_count ? repeat(sweep, cell, point, step, outcome, error)
-                                            : code;
+    struct sweep_cell *cell = sweep_cell_of(sweep, point);
+    enum sweep_step next;
+    int code = 0;
+    while (code == 0 && (next = sweep_plan_confirmation(failure)) < SWEEP_ACCEPT) {
+        struct sweep_cell wanted = {.outcome = failure->outcome, .earlier = cell->earlier};
+        enum sweep_outcome outcome = SWEEP_NOT_REACHED;
+        wanted.earlier_count = next == SWEEP_REPEAT_ALONE ? 0 : cell->earlier_count;
+        code = has_server(sweep) ? 0 : sweep_run_control(sweep, error);
+        if (code == 0)
+            code = repeat(sweep, &wanted, point, step, &outcome, error);
+        failure->repetitions++;
+        failure->has_repeated = sweep_is_finding(outcome);
+        if (next == SWEEP_REPEAT_ALONE &&
+            sweep_plan_confirmation(failure) != SWEEP_REPEAT_AFTER_EARLIER)
+            cell->earlier_count = 0;
+    }
+    return code;
 }
 
 /* A supervisor may replace its workers after some number of requests. If a worker's end has not
@@ -292,20 +312,20 @@ static int excuse_recycling(struct sweep *sweep, struct sweep_point point, size_
     struct sweep_cell *cell = sweep_cell_of(sweep, point), found;
     unsigned step = 0;
     int code = 0;
-    retire_server(sweep);
+    sweep_retire_server(sweep);
     for (size_t i = 0; code == 0 && !sweep->recycles_workers && i < 2 * age; i++) {
         code = run_once(sweep, (struct sweep_point){0}, SWEEP_BY_OFFSET, error);
         sweep->recycles_workers = code == 0 && sweep->runner.has_lost_worker;
     }
     if (code < 0 || !sweep->recycles_workers)
         return code;
-    retire_server(sweep);
+    sweep_retire_server(sweep);
     code = attempt(sweep, point, &step, &found, error);
     if (code == 0 && sweep_is_survival(found.outcome)) {
         sweep_cell_free(cell);
         *cell = found;
     } else {
-        retire_server(sweep);
+        sweep_retire_server(sweep);
     }
     return code;
 }
@@ -313,7 +333,6 @@ static int excuse_recycling(struct sweep *sweep, struct sweep_point point, size_
 int sweep_try_point(struct sweep *sweep, struct sweep_point point, struct error *error)
 {
     struct sweep_cell *cell = sweep_cell_of(sweep, point), first;
-    enum sweep_outcome second = SWEEP_NOT_REACHED;
     struct text name = {0};
     unsigned step = 0;
     int code = attempt_after(sweep, cell, point, &step, &first, error);
@@ -324,13 +343,22 @@ int sweep_try_point(struct sweep *sweep, struct sweep_point point, struct error 
         *cell = first;
         return 0;
     }
-    note_failure(sweep, cell);
-    size_t age = sweep->runner.has_lost_worker && !cell->is_proven ? sweep->runner.age : 0;
-    retire_server(sweep);
-    if (!sweep->result.options->only && !is_known(sweep, cell, first.outcome) &&
-        ((code = confirm(sweep, cell, point, step, first.outcome, &second, error)) < 0 ||
-         !(sweep_is_finding(second) || cell->is_proven)))
-        return code == 0 && age ? excuse_recycling(sweep, point, age, error) : code;
+    sweep_note_failure(sweep, cell);
+    size_t age = sweep->runner.age;
+    struct sweep_failure failure = {
+        .outcome = first.outcome,
+        .is_expected = sweep->result.options->only || is_known(sweep, cell, first.outcome) ||
+                       (sweep->suspects_damage && first.outcome == SWEEP_NO_RECOVERY),
+        .is_proven = cell->is_proven,
+        .has_lost_worker = sweep->runner.has_lost_worker,
+        .has_earlier_faults = cell->earlier_count > 0};
+    sweep_retire_server(sweep);
+    code = confirm(sweep, point, step, &failure, error);
+    enum sweep_step last = sweep_plan_confirmation(&failure);
+    if (code < 0 || last != SWEEP_ACCEPT)
+        return code == 0 && last == SWEEP_TEST_RECYCLING
+                   ? excuse_recycling(sweep, point, age, error)
+                   : code;
     cell->outcome = first.outcome;
     sweep_render_point(&sweep->result, point, &name);
     terminal_print_line(stderr, "sever: %s: %s.", text_get(&name), cell->reason);

@@ -13,10 +13,20 @@ struct sweep {
     size_t history_count;
     uint64_t hold_ns;      /* Unless this is 0, a late fault ends after this time. */
     bool recycles_workers; /* The server has replaced a worker without any fault. */
+    bool suspects_damage;  /* The points are tried again to find the one that has done it. */
+    bool wears_out;        /* After many runs, the command fails without faults. */
+    size_t passes;         /* how often the requests have been listed */
+    size_t reset_count;    /* The final tests have reset this many connections. */
     uint64_t start_ns, progress_ns;
 };
 
 struct sweep_cell *sweep_cell_of(struct sweep *sweep, struct sweep_point point);
+/* Returns whether --time allows more work. */
+bool sweep_has_time(const struct sweep *sweep);
+/* The next run gets a new server. */
+void sweep_retire_server(struct sweep *sweep);
+/* Makes the latest run the cell's unconfirmed failure, and keeps its logs. */
+void sweep_note_failure(struct sweep *sweep, struct sweep_cell *cell);
 /* Fails if the run goes wrong, unless earlier faults of a server may have caused that. */
 int sweep_run_control(struct sweep *sweep, struct error *error);
 /* Fills the point's cell. */

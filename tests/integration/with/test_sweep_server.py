@@ -8,6 +8,7 @@ import signal
 import socket
 import subprocess
 import sys
+import textwrap
 import time
 
 import pytest
@@ -32,6 +33,22 @@ class Handler(http.server.BaseHTTPRequestHandler):
         self.send_response(500 if (failures or 0) % 3 else 200)
         self.end_headers()
 http.server.HTTPServer(('', int(os.environ['PORT'])), Handler).serve_forever()
+'''
+PAGE_SERVER = '''
+import contextlib, http.server, os, socket, threading, time
+def connect():
+    return socket.create_connection(('127.0.0.1', int(os.environ['BANK_PORT'])))
+def ask(request, link=None):
+    link = link or connect()
+    link.sendall(request.encode() + b'\\n')
+    link.recv(64)
+{}
+class Handler(http.server.BaseHTTPRequestHandler):
+    def do_GET(self):
+        page()
+        self.send_response(200)
+        self.end_headers()
+http.server.ThreadingHTTPServer(('127.0.0.1', int(os.environ['PORT'])), Handler).serve_forever()
 '''
 
 
@@ -187,3 +204,55 @@ def test_an_interrupt_ends_the_server():
         assert json.loads(sever.communicate(timeout=60)[0])['verdict'] == 'unknown'
     assert sever.returncode == -signal.SIGINT and time.monotonic() - start < 10
     assert not os.path.exists('/proc/' + pathlib.Path('pid').read_text().strip())
+
+
+def sweep_page(status, source, *options, curl=()):
+    """Sweeps a server whose function `page` is defined in the source, and returns the output."""
+    with shop(f'{sys.executable} page.py', '--deadline', '2s',
+              *(options or ('--faults', 'request-lost'))) as words:
+        pathlib.Path('page.py').write_text(PAGE_SERVER.format(textwrap.dedent(source)))
+        del words[words.index('--setup'):words.index('--check') + 2]
+        return run(status, [*words, *curl]).stdout
+
+
+def test_the_requests_of_cold_workers_are_not_swept():
+    assert 'PASS: of 1 point,' in sweep_page(0, '''
+        cold = iter(range(5))
+        def page():
+            if next(cold, None) is not None:
+                ask('charge 1')
+            ask('price')''')
+
+
+def test_a_server_that_answers_without_its_service_has_not_recovered():
+    assert "usual traffic with 'bank' was missing" in sweep_page(1, '''
+        link = connect()
+        def page():
+            with contextlib.suppress(OSError):
+                ask('price', link)''')
+
+
+def test_a_leak_from_a_pool_of_twenty_is_found():
+    result = json.loads(sweep_page(1, '''
+        pool = [None] * 20
+        def page():
+            pool.pop()
+            ask('price')
+            pool.append(None)''', '--faults', 'request-lost', '--json'))
+    assert 'leak' in result['final_test']['when'], result
+
+
+def test_a_poller_that_dies_is_found():
+    assert "background traffic with 'bank' was missing" in sweep_page(1, '''
+        def poll():
+            while True:
+                ask('charge 1')
+                time.sleep(0.7)
+        threading.Thread(target=poll).start()
+        def page():
+            ask('price')''')
+
+
+def test_a_command_with_its_own_time_limit_gets_a_warning():
+    assert 'given up by its own time limit' in sweep_page(
+        0, 'page = lambda: ask("price")', '--faults', 'no-reply', curl=('-m', '1'))

@@ -1,0 +1,240 @@
+#include "chaos/sweep/ending.h"
+
+#include <errno.h>
+#include <stdlib.h>
+
+#include "chaos/sweep/server.h"
+#include "chaos/terminal/terminal.h"
+#include "proxy/base/array.h"
+
+enum { IDLE_TIMES = 3, PASSES_MAX = 4, BASELINE_RUNS_MAX = 10 * SWEEP_SERIES };
+
+static bool has_failed(const struct sweep *sweep)
+{
+    return sweep_is_finding(sweep->runner.outcome);
+}
+
+/* ---- the baseline ---------------------------------------------------------------------------- */
+
+/* A new server gets as many runs as the old one. If traffic is in question, it also becomes as old,
+ * because a cache may fill or a background job may end with time. */
+static int age_new_server(struct sweep *sweep, int idle_times, struct sweep_series *series,
+                          struct error *error)
+{
+    struct sweep_runner *runner = &sweep->runner;
+    size_t age = runner->age < BASELINE_RUNS_MAX ? runner->age : BASELINE_RUNS_MAX;
+    uint64_t age_ns = runner->silent ? monotonic_now_ns() - runner->started_ns : 0;
+    sweep_retire_server(sweep);
+    int code = sweep_server_start(runner, error);
+    series->start_ns = monotonic_now_ns();
+    uint64_t end_ns =
+        runner->started_ns + (age_ns < SILENCE_PATIENCE_NS ? age_ns : SILENCE_PATIENCE_NS);
+    while (code == 0 &&
+           !sweep_has_enough_runs(series->count, monotonic_now_ns() - series->start_ns, age)) {
+        code = sweep_server_sample(runner, series, error);
+        runner->unsteady |= runner->silent;
+    }
+    for (int i = 0; code == 0 && (i < idle_times || monotonic_now_ns() < end_ns); i++)
+        code = sweep_server_sample(runner, series, error)
+                   ?: sweep_server_idle(runner, SWEEP_IDLE_NS, error);
+    return code;
+}
+
+static int measure_baseline(struct sweep *sweep, bool renews_tasks, struct error *error)
+{
+    struct sweep_runner *runner = &sweep->runner;
+    struct sweep_series series = {0};
+    terminal_print_line(
+        stderr, "sever: the server behaves differently now, so it is compared with a new one.");
+    runner->steady = runner->unsteady = 0;
+    if (renews_tasks)
+        sweep_tasks_free(&runner->tasks);
+    int code = age_new_server(sweep, renews_tasks ? IDLE_TIMES : 0, &series, error);
+    uint64_t start_ns = monotonic_now_ns();
+    for (size_t i = 0;
+         code == 0 && !sweep_has_enough_runs(i, monotonic_now_ns() - start_ns, SWEEP_SERIES / 2);
+         i++) {
+        code = sweep_server_sample(runner, &series, error);
+        runner->unsteady |= runner->silent;
+    }
+    runner->steady = ~runner->unsteady;
+    if (renews_tasks)
+        sweep_tasks_keep_steady(&runner->tasks, start_ns, monotonic_now_ns());
+    if (series.failures)
+        runner->usual = (struct usual){.share = (double)series.failures / (double)series.count,
+                                       .requests = (double)series.count};
+    /* The runs may have used up a stock or a rate limit, which can also outlast the server. */
+    bool is_used_up = code == -ECANCELED && runner->outcome == SWEEP_FAILED;
+    sweep->wears_out = is_used_up || sweep_series_find_outage(&series).kind >= OUTAGE_TOTAL;
+    if (sweep->wears_out)
+        text_append(&sweep->result.notes, "After many runs, the command also fails without faults, "
+                                          "so the final tests were left out.\n");
+    free(series.runs);
+    return is_used_up ? 0 : code;
+}
+
+int sweep_explain_miss(struct sweep *sweep, struct error *error)
+{
+    struct sweep_runner *runner = &sweep->runner;
+    struct sweep_result *result = &sweep->result;
+    const struct sweep_injection *injection = &runner->lab.shared->injection;
+    struct sweep_totals totals = sweep_count(result);
+    unsigned missing =
+        sweep_traffic_find_missing(&result->listing, &injection->listing, NULL) & ~runner->unsteady;
+    if (!missing || totals.findings || totals.of[SWEEP_UNCONFIRMED] || sweep->suspects_damage ||
+        sweep->passes >= PASSES_MAX)
+        return 0;
+    runner->silent = missing;
+    int code = measure_baseline(sweep, false, error);
+    if (code < 0 || sweep->wears_out)
+        return code;
+    sweep->suspects_damage = missing & runner->steady;
+    if (sweep->suspects_damage)
+        return SWEEP_AGAIN;
+    if (!injection->latest.count || result->options->only)
+        return 0;
+    result->warm_up_runs = runner->age;
+    runner->unsteady = 0;
+    return SWEEP_AGAIN;
+}
+
+/* ---- the final tests ------------------------------------------------------------------------- */
+
+/* A task that borrows its connection from a pool might not notice a reset between its requests.
+ * Each worker may run a copy of the task, and the others would hide the end of one. */
+static int fail_tasks(struct sweep_runner *runner, struct error *error)
+{
+    const struct sweep_task *previous = NULL;
+    uint64_t end_ns = monotonic_now_ns() + 2 * SWEEP_IDLE_NS;
+    int code = 0;
+    for (size_t i = 0; code == 0 && i < runner->tasks.count && monotonic_now_ns() < end_ns; i++) {
+        const struct sweep_task *task = &runner->tasks.items[i];
+        if (!task->runs_when_idle || !task->request.fingerprint ||
+            (previous && previous->sightings.samples[0].at_ns == task->sightings.samples[0].at_ns &&
+             previous->request.service == task->request.service &&
+             previous->request.connection == task->request.connection))
+            continue;
+        const struct sweep_point point = {&task->request, SWEEP_REQUEST_LOST};
+        for (size_t k = 0; code == 0 && k < runner->workers &&
+                           (k == 0 || runner->lab.shared->injection.has_fired);
+             k++)
+            code = sweep_server_inject(runner, point, error);
+        previous = task;
+    }
+    return code;
+}
+
+static int reset_connections(struct sweep *sweep, struct sweep_series series, struct error *error)
+{
+    struct sweep_runner *runner = &sweep->runner;
+    sweep->result.final_test = "after a reset of all connections";
+    int code = fail_tasks(runner, error) ?: sweep_server_reset(runner, &series.stale, error);
+    sweep->reset_count = series.stale;
+    /* A task may need one period to notice the reset, and another to connect. */
+    series.patience_ns += sweep_tasks_await(&runner->tasks);
+    return code ?: sweep_server_await_series(runner, series, error);
+}
+
+static int search_for_leak(struct sweep *sweep, struct sweep_series series, struct error *error)
+{
+    struct sweep_runner *runner = &sweep->runner;
+    const struct sweep_series brief = {.patience_ns = series.patience_ns, .stale = 1};
+    size_t least = 0, misses = 0;
+    int code = 0;
+    sweep->result.final_test = "after repeated faults, which suggests a leak";
+    runner->waited_ns = 0;
+    while (code == 0 && !has_failed(sweep)) {
+        struct sweep_point point = sweep_plan_repetition(
+            &sweep->result, sweep->history, sweep->history_count, runner->waited_ns, &least);
+        if (!point.request || misses >= SWEEP_POOL || !sweep_has_time(sweep))
+            break;
+        code = sweep_server_inject(runner, point, error);
+        misses = runner->lab.shared->injection.has_fired ? 0 : misses + 1;
+        if (!misses)
+            ARRAY_APPEND(sweep->history, sweep->history_count, point);
+        if (code == 0)
+            code = sweep_server_await_series(runner, brief, error);
+    }
+    if (code == 0 && !has_failed(sweep) && least)
+        code = sweep_server_await_series(runner, series, error);
+    if (code == 0 && !has_failed(sweep) && least < SWEEP_POOL)
+        text_append(&sweep->result.notes,
+                    "Some requests got only %zu of %d repeated faults, so a leak may have gone "
+                    "unnoticed.\n",
+                    least, SWEEP_POOL);
+    return code;
+}
+
+static int stress(struct sweep *sweep, size_t length, uint64_t patience_ns, struct error *error)
+{
+    const struct sweep_series series = {.length = length, .patience_ns = patience_ns};
+    size_t open = 0;
+    int code = reset_connections(sweep, series, error);
+    if (code == 0 && !has_failed(sweep))
+        code = search_for_leak(sweep, series, error);
+    if (code < 0 || has_failed(sweep))
+        return code;
+    code = sweep_inject_count_connections(&sweep->runner.daemon, &open, error);
+    if (code == 0 && open < sweep->reset_count)
+        text_append(&sweep->result.notes,
+                    "After a reset, the server reopened %zu of %zu connections. If one was a "
+                    "subscriber's or a\n"
+                    "slow poller's, let --check wait for its work.\n",
+                    open, sweep->reset_count);
+    return code;
+}
+
+/* Leaves a finding in the runner. */
+static int run_final_tests(struct sweep *sweep, struct error *error)
+{
+    struct sweep_runner *runner = &sweep->runner;
+    uint64_t patience_ns = sweep_server_find_patience_ns(runner);
+    const struct sweep_series series = {.length = SWEEP_SERIES, .patience_ns = patience_ns};
+    sweep->result.final_test = "after the last point";
+    int code = sweep_server_await_series(runner, series, error);
+    if (code == 0 && has_failed(sweep)) {
+        unsigned silent = runner->silent;
+        if (runner->series_length && (!silent || silent & runner->steady))
+            return 0;
+        code = measure_baseline(sweep, false, error);
+        if (code == 0 && !sweep->wears_out && (!silent || silent & runner->steady)) {
+            sweep->suspects_damage = true;
+            runner->series_length = SWEEP_SERIES;
+            return SWEEP_AGAIN;
+        }
+        runner->outcome = SWEEP_OK;
+    }
+    if (code < 0 || sweep->wears_out || sweep->result.options->only)
+        return code;
+    code = stress(sweep, SWEEP_SERIES / 2,
+                  patience_ns < SWEEP_SUSPICION_NS ? patience_ns : SWEEP_SUSPICION_NS, error);
+    if (code < 0 || !has_failed(sweep))
+        return code;
+    code = measure_baseline(sweep, true, error);
+    runner->outcome = SWEEP_OK;
+    return code < 0 || sweep->wears_out ? code : stress(sweep, SWEEP_SERIES, patience_ns, error);
+}
+
+int sweep_end(struct sweep *sweep, struct error *error)
+{
+    struct sweep_runner *runner = &sweep->runner;
+    if (sweep_count(&sweep->result).findings || sweep->wears_out)
+        return 0;
+    if (!sweep_has_time(sweep)) {
+        text_append(&sweep->result.notes,
+                    "The final tests of the server were left out (--time).\n");
+        return 0;
+    }
+    int code = sweep_server_start(runner, error);
+    if (code < 0)
+        return code;
+    code = run_final_tests(sweep, error);
+    if (code != -EINTR && runner->has_had_fault)
+        code = sweep_server_notice_exit(runner, code, error);
+    if (code == 0 && has_failed(sweep)) {
+        sweep->result.runs++;
+        sweep_note_failure(sweep, &sweep->result.final);
+        sweep->result.final.outcome = runner->outcome;
+    }
+    return code;
+}
