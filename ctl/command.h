@@ -72,6 +72,7 @@ int ctl_run_exec(struct session *session, const struct arguments *arguments);
 /* lab.c */
 int ctl_run_lab(struct session *session, const struct arguments *arguments);
 /* steps.c */
+int ctl_run_cpu(struct session *session, const struct arguments *arguments);
 int ctl_run_signal(struct session *session, const struct arguments *arguments);
 int ctl_run_wait(struct session *session, const struct arguments *arguments);
 int ctl_run_logs(struct session *session, const struct arguments *arguments);

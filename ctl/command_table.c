@@ -153,8 +153,13 @@ static const struct command others[] = {
      RULESET_NODES_MAX, ctl_run_signal},
     {"restart", "NODE...", "start nodes again, after killing those that run",
      "The command returns when the processes have started, and severctl wait ready waits until "
-     "they serve. " NODES_OF_WRAP,
-     "severctl restart n3", 0, 1, RULESET_NODES_MAX, ctl_run_signal},
+     "they serve. With --new-address, a node returns as a replaced container does: its name "
+     "follows, and its old address is silent. " NODES_OF_WRAP,
+     "severctl restart n3", OPTION_NEW_ADDRESS, 1, RULESET_NODES_MAX, ctl_run_signal},
+    {"cpu", "NODE... PERCENT", "slow the processes of nodes",
+     "A node runs for only this share of every 100 ms, and is paused for the rest. 100% restores "
+     "its speed. " NODES_OF_WRAP,
+     "severctl cpu n1 10% --for 20s", OPTION_FOR | OPTION_WAIT, 2, RULESET_NODES_MAX, ctl_run_cpu},
     {"wait", "leader|ready|log PATTERN [NODE...]",
      "wait for a leader, for ready nodes or for a log line",
      "This needs a cluster that sever wrap has started. The command prints the names of the nodes, "
@@ -178,13 +183,15 @@ static const struct command others[] = {
     {"disk", "[NODES FAULT [AMOUNT]]", "make disks slow, full or faulty, or damage a file",
      "This works in a cluster that sever wrap --disks has started. NODES is all, or names with "
      "commas between them. Without arguments, the command lists the active faults. A disk has one "
-     "lasting fault at a time.\n\n"
+     "lasting fault at a time. An error takes a share of the operations, as in read-error 10%.\n\n"
      "  slow-read DELAY    delay each read\n"
      "  slow-write DELAY   delay each write\n"
      "  slow-fsync DELAY   delay each fsync\n"
      "  full               fail with ENOSPC whatever needs more space\n"
      "  write-error        fail each write with EIO\n"
      "  fsync-error        fail each fsync with EIO\n"
+     "  read-error         fail each read with EIO\n"
+     "  read-only          fail each change with EROFS\n"
      "  none               end the active fault\n"
      "  corrupt [BYTES]    invert bytes of one file of a stopped node\n"
      "  truncate [BYTES]   remove the end of one file of a stopped node",

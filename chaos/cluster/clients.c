@@ -23,6 +23,7 @@
 #include "chaos/experiment/experiment.h"
 #include "chaos/experiment/type.h"
 #include "chaos/process/log_tail.h"
+#include "proxy/base/array.h"
 #include "proxy/base/monotonic.h"
 #include "proxy/wire/lab_image.h"
 
@@ -31,8 +32,10 @@ enum { CLIENT_SETS = 1 + EXPERIMENT_PROBES_MAX, LOGINS_MAX = 64 };
 struct cluster_clients {
     const struct experiment_client *client;
     struct programs *programs;   /* NULL if there is no such client */
-    struct programs_node *nodes; /* one for each node, then one for each move */
+    struct programs_node *nodes; /* one for each node */
     size_t node_count;
+    struct programs_node **moves; /* Other threads may still use the earlier ones. */
+    size_t move_count;
 };
 
 static char *join(const char *a, const char *between, const char *b)
@@ -218,12 +221,8 @@ static int prepare_programs(struct real_cluster *cluster, const struct experimen
     int code = 0;
     clients->client = client;
     clients->node_count = cluster->node_count;
-    /* An adopted node needs another entry after each restart, and a step can restart every node. */
     const struct experiment *experiment = cluster->experiment;
-    size_t steps = experiment->nemesis.is_random ? EXPERIMENT_STEPS_MAX : experiment->step_count;
-    size_t entries =
-        cluster->node_count * (cluster->type->adopts_nodes ? 1 + steps : 1 + LOGINS_MAX);
-    clients->nodes = memory_allocate_zeroed(entries, sizeof(clients->nodes[0]));
+    clients->nodes = memory_allocate_zeroed(cluster->node_count, sizeof(clients->nodes[0]));
     for (size_t i = 0; code == 0 && i < cluster->node_count; i++)
         code = prepare_node(cluster, client, i, &clients->nodes[i], error);
     if (code < 0)
@@ -272,7 +271,8 @@ int cluster_clients_move(struct real_cluster *cluster, size_t node, int network,
         struct cluster_clients *clients = &cluster->clients[i];
         if (!clients->programs)
             continue;
-        struct programs_node *now = &clients->nodes[clients->node_count++];
+        struct programs_node *now = memory_allocate_zeroed(1, sizeof(*now));
+        ARRAY_APPEND(clients->moves, clients->move_count, now);
         int code = prepare_node(cluster, clients->client, node, now, error);
         if (code < 0)
             return code;
@@ -356,6 +356,12 @@ void cluster_clients_free(struct real_cluster *cluster)
             free_place(&clients->nodes[i].inside);
             free_place(&clients->nodes[i].outside);
         }
+        for (size_t i = 0; i < clients->move_count; i++) {
+            free_place(&clients->moves[i]->inside);
+            free_place(&clients->moves[i]->outside);
+            free(clients->moves[i]);
+        }
+        free(clients->moves);
         free(clients->nodes);
     }
     free(cluster->clients);

@@ -183,8 +183,10 @@ static int check(void *context, struct error *error)
     uint64_t now_ns = monotonic_now_ns();
     note_logs(control);
     int code = cluster_check_severd(control->cluster, error);
-    if (code == 0 && owned_of(context))
+    if (code == 0 && owned_of(context)) {
+        owned_of(context)->renew_faults(control->cluster);
         code = owned_of(context)->advance_membership(control->cluster, error);
+    }
     if (code == 0 && now_ns >= control->next_interception_ns) {
         control->next_interception_ns = now_ns + INTERCEPTION_INTERVAL_NS;
         code = cluster_check_interception(control->cluster, control->was_faulty, error);
@@ -247,6 +249,20 @@ static bool uses_clock(void *context, size_t node, const struct experiment_step 
            owned_of(context)->reads_clock(cluster_of(context), node, &step->except, evidence);
 }
 
+static int set_cpu(void *context, size_t node, uint32_t share_ppb, struct error *error)
+{
+    return owned_of(context)->set_cpu(cluster_of(context), node, share_ppb, error);
+}
+
+static bool measure_cpu(void *context, size_t node, struct text *evidence)
+{
+    bool has_effect = owned_of(context)->measure_cpu(cluster_of(context), node, evidence);
+    if (has_effect && ((const struct cluster_control *)context)->has_virtual_time)
+        text_append(evidence, " (in virtual time, computing takes no time, so the fault is only "
+                              "these periodic pauses)");
+    return has_effect;
+}
+
 static int set_disk(void *context, size_t node, const struct disk_fault *fault,
                     struct text *evidence, struct error *error)
 {
@@ -302,6 +318,7 @@ static int confirm(void *context, const struct experiment_step *step, size_t nod
 static int signal_process(void *context, size_t node, enum experiment_action action,
                           const char *name, struct text *evidence, struct error *error)
 {
+    owned_of(context)->release_cpu(cluster_of(context), node_set_of(node));
     return owned_of(context)->signal_process(cluster_of(context), node, action, name, evidence,
                                              error);
 }
@@ -397,6 +414,8 @@ struct nemesis_cluster cluster_control_open(struct cluster_control *control,
         .measure = measure,
         .set_clock = set_clock,
         .uses_clock = uses_clock,
+        .set_cpu = set_cpu,
+        .measure_cpu = measure_cpu,
         .set_disk = set_disk,
         .count_disk = count_disk,
         .aim_disk = aim_disk,

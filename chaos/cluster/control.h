@@ -21,6 +21,7 @@ struct cluster_control {
     struct status_client status_clients[EXPERIMENT_NODES_MAX];
     bool wakes_for_steps; /* A message from severd ends a wait. */
     node_set leaders;     /* These nodes claimed to lead when they were last asked. */
+    bool has_virtual_time;
 };
 
 struct nemesis_cluster cluster_control_open(struct cluster_control *control,

@@ -97,7 +97,7 @@ static void scan_nodes(struct real_cluster *cluster)
             continue;
         }
         owners[count] = i;
-        roots[count++] = location ? location->pid : node->process.reaper;
+        roots[count++] = location && location->pid ? location->pid : node->process.reaper;
         owners[count] = i;
         roots[count++] = node->init_pid;
         for (size_t k = 0; k < node->sidecar_count; k++) {

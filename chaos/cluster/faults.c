@@ -126,6 +126,8 @@ int cluster_signal(struct real_cluster *cluster, const struct experiment_step *s
                    struct error *error)
 {
     int code = 0;
+    if (cluster->owned)
+        cluster->owned->release_cpu(cluster, nodes);
     if (step->action == EXPERIMENT_KILL && step->disk.aim.during) {
         cluster->owned->begin_aimed_kill(cluster, nodes);
         return 0;
@@ -139,6 +141,18 @@ int cluster_signal(struct real_cluster *cluster, const struct experiment_step *s
     }
     for (size_t i = 0; code == 0 && i < cluster->node_count; i++)
         code = node_set_has(nodes, i) ? signal_node(cluster, step, i, error) : 0;
+    return code;
+}
+
+/* Changes the data or the address of a node between its kill and its restart. */
+static int alter_node(struct real_cluster *cluster, const struct experiment_step *step, size_t i,
+                      struct error *error)
+{
+    int code = cluster->backend->nodes->complete(cluster, i, EXPERIMENT_KILL, error);
+    if (code == 0 && step->wipes)
+        code = cluster->owned->wipe(cluster, i, error);
+    if (code == 0 && step->changes_address)
+        code = cluster->owned->change_address(cluster, i, error);
     return code;
 }
 
@@ -160,9 +174,8 @@ int cluster_confirm(struct real_cluster *cluster, const struct experiment_step *
     }
     if (step_starts_nodes(step->action))
         node->service.is_restart_scripted = stack_is_restart_scripted(cluster->experiment, step);
-    if (step->wipes &&
-        (code = cluster->backend->nodes->complete(cluster, i, EXPERIMENT_KILL, error)) == 0)
-        code = cluster->owned->wipe(cluster, i, error);
+    if (step->wipes || step->changes_address)
+        code = alter_node(cluster, step, i, error);
     if (code == 0 && !node->silence_test.cluster)
         code = cluster->backend->nodes->complete(cluster, i, step->action, error);
     if (code == 0 && step->action == EXPERIMENT_PAUSE && !node->silence_test.cluster)

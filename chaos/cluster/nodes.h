@@ -40,6 +40,14 @@ struct owned_nodes {
     bool (*reads_clock)(const struct real_cluster *cluster, size_t index,
                         const struct experiment_programs *except, struct text *evidence);
     void (*update_names)(struct real_cluster *cluster, node_set starting);
+    int (*change_address)(struct real_cluster *cluster, size_t node, struct error *error);
+
+    int (*set_cpu)(struct real_cluster *cluster, size_t node, uint32_t share_ppb,
+                   struct error *error);
+    bool (*measure_cpu)(struct real_cluster *cluster, size_t node, struct text *evidence);
+    void (*release_cpu)(struct real_cluster *cluster, node_set nodes);
+    /* Extends the active faults to new processes and newly cached pages. Call it regularly. */
+    void (*renew_faults)(struct real_cluster *cluster);
 
     int (*check_disks)(struct real_cluster *cluster, struct error *error);
     void (*note_serving)(struct real_cluster *cluster, size_t node, bool serves);

@@ -113,6 +113,8 @@ void compose_append_experiment(const char *key, struct text *out)
                 "  compose: %s\n"
                 "nemesis:\n"
                 "  interval: 1s   # Use about the time that your system needs to fail over.\n"
+                "  # To find services that resolve a name only once, also change addresses:\n"
+                "  # faults: [kill, pause, new-address]\n"
                 "# A service has at least 100s to recover. A lower limit speeds up shrinking.\n"
                 "# audit: {within: 15s}\n"
                 "expect:\n"

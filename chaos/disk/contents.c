@@ -236,8 +236,9 @@ static int write_page(struct disk *disk, struct disk_file *file, const char *byt
 int disk_write(struct disk *disk, struct disk_file *file, const void *bytes, size_t length,
                uint64_t offset)
 {
-    int code = disk_affects(disk, DISK_WRITE_ERROR, file)
-                   ? -EIO
+    int code = disk_affects(disk, DISK_WRITE_ERROR, file) ? -EIO
+               : disk_affects(disk, DISK_READ_ONLY, file)
+                   ? -EROFS
                    : disk_reserve(disk, file, offset + length);
     bool overwrites = offset < file->valid_size;
     size_t done = 0, stored = 0;

@@ -10,8 +10,8 @@
 #include "proxy/base/units.h"
 
 static const char *const names[DISK_FAULT_KINDS] = {
-    "none",        "slow-read",   "slow-write", "slow-fsync", "full",
-    "write-error", "fsync-error", "corrupt",    "truncate",   "power-off"};
+    "none",        "slow-read",  "slow-write", "slow-fsync", "full",     "write-error",
+    "fsync-error", "read-error", "read-only",  "corrupt",    "truncate", "power-off"};
 
 const char *const disk_operation_names[DISK_OPERATIONS] = {"", "sync", "rename", "write"};
 
@@ -47,10 +47,11 @@ static int set_kind(struct disk_fault *fault, const char *value, struct error *e
         if (strcmp(value, names[fault->kind]) == 0)
             return 0;
     fault->kind = DISK_HEALTHY;
-    return error_set(error, -EINVAL,
-                     "unknown disk fault '%.60s': write one of slow-read, slow-write, slow-fsync, "
-                     "full, write-error, fsync-error, corrupt, truncate, none",
-                     value);
+    return error_set(
+        error, -EINVAL,
+        "unknown disk fault '%.60s': write one of slow-read, slow-write, slow-fsync, "
+        "full, write-error, fsync-error, read-error, read-only, corrupt, truncate, none",
+        value);
 }
 
 static bool is_plain_pattern(const char *value)
@@ -100,9 +101,16 @@ int disk_fault_set(struct disk_fault *fault, const char *key, const char *value,
         int code = units_parse_size(value, &fault->bytes, error);
         return code || fault->bytes ? code : error_set(error, -EINVAL, "bytes must be at least 1");
     }
+    if (strcmp(key, "probability") == 0) {
+        int code = units_parse_probability(value, &fault->probability_ppb, error);
+        return code || fault->probability_ppb
+                   ? code
+                   : error_set(error, -EINVAL, "the probability must be above 0%%");
+    }
     if (strcmp(key, "torn") != 0)
-        return error_set(error, -EINVAL,
-                         "unknown key '%.60s': write one of path, delay, bytes, seed, torn", key);
+        return error_set(
+            error, -EINVAL,
+            "unknown key '%.60s': write one of path, delay, bytes, probability, seed, torn", key);
     fault->torn = strcmp(value, "true") == 0;
     return fault->torn || strcmp(value, "false") == 0
                ? 0
@@ -113,14 +121,17 @@ int disk_fault_check(const struct disk_fault *fault, struct error *error)
 {
     bool is_slow = disk_fault_is_slow(fault->kind), damages = disk_fault_damages(fault->kind);
     bool can_wait = fault->kind && !is_slow && !damages;
+    bool fails = can_wait && disk_fault_lasts(fault->kind);
+    bool is_random = fault->probability_ppb || !disk_fault_lasts(fault->kind);
     const char *name = names[fault->kind];
-    if (can_wait && fault->kind != DISK_POWER_OFF && fault->aim.during > DISK_SYNC)
+    if (fails && fault->aim.during > DISK_SYNC)
         return error_set(error, -EINVAL, "%s can wait only for a sync: write during: sync", name);
     const char *extra = fault->delay_ns && !is_slow                     ? "delay"
                         : fault->bytes && !damages                      ? "bytes"
                         : fault->aim.during && !can_wait                ? "during"
                         : fault->torn && fault->kind != DISK_POWER_OFF  ? "torn"
-                        : fault->seed && disk_fault_lasts(fault->kind)  ? "seed"
+                        : fault->probability_ppb && !fails              ? "probability"
+                        : fault->seed && !is_random                     ? "seed"
                         : fault->path[0] && fault->kind == DISK_HEALTHY ? "path"
                                                                         : NULL;
     if (extra)
@@ -132,11 +143,14 @@ int disk_fault_check(const struct disk_fault *fault, struct error *error)
 
 void disk_fault_format(const struct disk_fault *fault, struct text *out)
 {
-    char delay[UNITS_TEXT_MAX];
+    char number[UNITS_TEXT_MAX];
     if (fault->delay_ns)
-        text_append(out, ", delay: %s", units_format_duration(fault->delay_ns, delay));
+        text_append(out, ", delay: %s", units_format_duration(fault->delay_ns, number));
     if (fault->bytes)
         text_append(out, ", bytes: %" PRIu64, fault->bytes);
+    if (fault->probability_ppb)
+        text_append(out, ", probability: %s",
+                    units_format_probability(fault->probability_ppb, number));
     if (fault->torn)
         text_append(out, ", torn: true");
     if (fault->aim.during)
@@ -146,7 +160,7 @@ void disk_fault_format(const struct disk_fault *fault, struct text *out)
     if (fault->aim.skip)
         text_append(out, ", skip: %" PRIu64, fault->aim.skip);
     if (fault->aim.within_ns)
-        text_append(out, ", within: %s", units_format_duration(fault->aim.within_ns, delay));
+        text_append(out, ", within: %s", units_format_duration(fault->aim.within_ns, number));
     if (fault->seed)
         text_append(out, ", seed: %" PRIu64, fault->seed);
     if (fault->path[0])

@@ -21,6 +21,8 @@ enum disk_fault_kind {
     DISK_FULL,        /* Whatever needs more space fails with ENOSPC. */
     DISK_WRITE_ERROR, /* EIO */
     DISK_FSYNC_ERROR, /* EIO */
+    DISK_READ_ERROR,  /* EIO */
+    DISK_READ_ONLY,   /* Every change fails with EROFS. */
     /* These happen once, while the node is down, and leave the active fault as it is. */
     DISK_CORRUPT,  /* inverts `bytes` bytes of one file, at an offset that the seed chooses */
     DISK_TRUNCATE, /* removes the last `bytes` bytes of one file */
@@ -56,7 +58,8 @@ struct disk_fault {
     char path[DISK_PATTERN_MAX]; /* The fault is limited to these files, unless this is "". */
     uint64_t delay_ns;           /* the delay of each slow operation */
     uint64_t bytes;              /* the number of bytes to damage; 0 lets the seed choose */
-    uint64_t seed;               /* chooses the torn sectors, and the file and bytes to damage */
+    uint64_t seed;               /* chooses the torn sectors, the damage and the failures */
+    uint32_t probability_ppb;    /* the share of the operations that fail, or 0 for all */
     bool torn;                   /* Some unsynced sectors and names survive the power loss. */
     struct disk_aim aim;
 };
@@ -81,7 +84,8 @@ bool disk_fault_damages(enum disk_fault_kind kind);
  * without a slash is compared with the file's name, and any other one with the whole path. */
 bool disk_fault_matches(const struct disk_fault *fault, const char *path);
 
-/* Sets one of the keys fault, path, delay, bytes, seed and torn. Returns 0 or -EINVAL. */
+/* Sets one of the keys fault, path, delay, bytes, probability, seed and torn. Returns 0 or
+ * -EINVAL. */
 int disk_fault_set(struct disk_fault *fault, const char *key, const char *value,
                    struct error *error);
 /* Sets the pattern for the class of a sync. Returns 0 or -EINVAL. */

@@ -24,6 +24,9 @@ static bool selects(const struct disk *disk, const struct disk_fault *fault,
 bool disk_affects(struct disk *disk, enum disk_fault_kind kind, const struct disk_file *file)
 {
     bool affects = disk->fault.kind == kind && selects(disk, &disk->fault, file);
+    if (affects && disk->fault.probability_ppb)
+        affects = random_below(random_draw(disk->fault.seed, disk->draws++, 0), RANDOM_PPB_ONE) <
+                  disk->fault.probability_ppb;
     disk->counters.affected += affects;
     disk->exposed |= 1U << kind;
     return affects;
@@ -165,7 +168,7 @@ int disk_inject(struct disk *disk, const struct disk_fault *fault, struct disk_e
     if (!disk_fault_lasts(fault->kind))
         return (fault->kind == DISK_POWER_OFF ? power_off : damage)(disk, fault, effect);
     disk->fault = *fault;
-    disk->counters.affected = 0;
+    disk->counters.affected = disk->draws = 0;
     return 0;
 }
 

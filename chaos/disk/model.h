@@ -74,6 +74,7 @@ struct disk {
     struct disk_options options;
     const struct disk_medium *medium;
     struct disk_fault fault; /* This is the active lasting fault. */
+    uint64_t draws;          /* the number of operations that its probability has decided */
     struct disk_counters counters;
     unsigned exposed; /* disk_affects sets the bit of its kind here. Callers may clear it. */
     struct disk_file *root;

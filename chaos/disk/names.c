@@ -144,6 +144,8 @@ int disk_link(struct disk *disk, struct disk_file *directory, const char *name,
 {
     if (disk_lookup(directory, name))
         return -EEXIST;
+    if (disk_affects(disk, DISK_READ_ONLY, file))
+        return -EROFS;
     set_name(disk, directory, name, file, disk_begin_group(disk));
     disk_trace_names(disk, NULL, NULL, directory, name);
     return 0;
@@ -156,9 +158,13 @@ int disk_make(struct disk *disk, struct disk_file *directory, const char *name, 
         return -EEXIST;
     struct disk_file *file = create_file(disk, mode);
     set_name(disk, directory, name, file, disk_begin_group(disk));
-    if (disk_affects(disk, DISK_FULL, file)) { /* The pattern needs the new file's path. */
+    /* The pattern needs the new file's path. */
+    int code = disk_affects(disk, DISK_FULL, file)        ? -ENOSPC
+               : disk_affects(disk, DISK_READ_ONLY, file) ? -EROFS
+                                                          : 0;
+    if (code) {
         set_name(disk, directory, name, NULL, disk_begin_group(disk));
-        return -ENOSPC;
+        return code;
     }
     disk_trace_names(disk, NULL, NULL, directory, name);
     *made = file;
@@ -170,6 +176,8 @@ int disk_unlink(struct disk *disk, struct disk_file *directory, const char *name
     const struct disk_file *file = disk_lookup(directory, name);
     if (!file || file->name_count)
         return file ? -ENOTEMPTY : -ENOENT;
+    if (disk_affects(disk, DISK_READ_ONLY, file))
+        return -EROFS;
     set_name(disk, directory, name, NULL, disk_begin_group(disk));
     disk_trace_names(disk, directory, name, NULL, NULL);
     return 0;
@@ -183,6 +191,9 @@ int disk_rename(struct disk *disk, struct disk_file *from, const char *old_name,
         return file ? 0 : -ENOENT;
     if (other && !exchange && other->name_count)
         return -ENOTEMPTY;
+    if (disk_affects(disk, DISK_READ_ONLY, file) ||
+        (other && disk->fault.path[0] && disk_affects(disk, DISK_READ_ONLY, other)))
+        return -EROFS;
     /* ext4 writes a file's data before it commits a rename over another file (auto_da_alloc). */
     int code = other && !disk->options.strict_names ? disk_write_back(disk, file) : 0;
     if (code)

@@ -21,6 +21,7 @@ static const struct cluster_type routes = {
     .network = "routes",
     .key = "cluster.network",
     .relays_streams = true,
+    .address_refusal = "routes have fixed addresses and no host names, so use 'network: lab'",
 };
 
 static const struct cluster_type lab = {
@@ -34,6 +35,10 @@ static const struct cluster_type adopt = {
     .key = "cluster.adopt",
     .targets_key = "adopt",
     .adopts_nodes = true,
+    .cpu_refusal =
+        "an adopted node would stay stopped if sever were killed, so let sever start the cluster",
+    .address_refusal =
+        "sever does not assign the addresses of adopted nodes, so let it start the cluster",
     .sim_refusal = "sever sim can't simulate adopted nodes: use sever run",
     .wrap_refusal = "this experiment adopts a cluster that is already running, so there is "
                     "nothing to start. To inject faults by hand, start severd and run "
@@ -48,6 +53,9 @@ static const struct cluster_type kubernetes = {
     .runs_in_pod = true,
     .replaces_pods = true,
     .restarts_slowly = true, /* The kubelet doubles its delay with each restart. */
+    .cpu_refusal = "sever can't signal a pod ten times a second, so lower its CPU limit instead",
+    .address_refusal =
+        "Kubernetes assigns the addresses, so replace the pod with the step 'delete'",
     .sim_refusal = "sever sim can't simulate pods: use sever run",
     .wrap_refusal = "this experiment tests pods that are already running: to inject faults "
                     "by hand, use 'severctl --kube'",
@@ -60,6 +68,7 @@ static const struct cluster_type localhost = {
     .key = "cluster.network",
     .creates_namespaces = true,
     .runs_in_project = true,
+    .address_refusal = "the servers on localhost share one address, so use 'network: lab'",
     .sim_refusal = "sever sim can't simulate a cluster on localhost: use sever run",
 };
 

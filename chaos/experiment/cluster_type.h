@@ -40,6 +40,8 @@ struct cluster_type {
 
     /* Each is the error message of `sever sim`, `sever wrap` or --hold, or NULL if that works. */
     const char *sim_refusal, *wrap_refusal, *hold_refusal;
+    /* These say why a node cannot be slowed or get a new address, or are NULL if it can. */
+    const char *cpu_refusal, *address_refusal;
 };
 
 const struct cluster_type *cluster_type_of(enum experiment_network kind);

@@ -52,6 +52,12 @@ static const struct {
                             RULESET_RESET_PEER},
     [NEMESIS_SILENCE] = {"silence", NEMESIS_NEEDS_CONNECTIONS, .action = EXPERIMENT_FAULT,
                          RULESET_RESET_PEER},
+    [NEMESIS_READ_ERROR] = {"read-error", NEMESIS_NEEDS_DISKS, EXPERIMENT_DISK,
+                            .disk = DISK_READ_ERROR, DISK_READ_ERROR},
+    [NEMESIS_READ_ONLY] = {"read-only", NEMESIS_NEEDS_DISKS, EXPERIMENT_DISK,
+                           .disk = DISK_READ_ONLY, DISK_READ_ONLY},
+    [NEMESIS_CPU] = {"cpu", NEMESIS_NEEDS_MACHINES, .action = EXPERIMENT_CPU},
+    [NEMESIS_NEW_ADDRESS] = {"new-address", NEMESIS_NEEDS_MACHINES, .action = EXPERIMENT_RESTART},
 };
 
 const char *experiment_nemesis_kind_name(enum nemesis_kind kind)
@@ -79,6 +85,7 @@ unsigned experiment_nemesis_kinds_needing(enum nemesis_need need)
 unsigned experiment_nemesis_optional_kinds(void)
 {
     return experiment_nemesis_kinds_needing(NEMESIS_NEEDS_DISKS) |
+           experiment_nemesis_kinds_needing(NEMESIS_NEEDS_MACHINES) |
            experiment_nemesis_kinds_needing(NEMESIS_NEEDS_REQUESTS) |
            experiment_nemesis_kinds_needing(NEMESIS_NEEDS_CONNECTIONS);
 }
@@ -95,6 +102,10 @@ const char *experiment_nemesis_kind_advice(enum nemesis_kind kind)
         return "accept the requests in the cluster's 'membership'";
     if (kinds[kind].need == NEMESIS_NEEDS_CONNECTIONS)
         return "use TCP between each other (only a timeline can disturb the clients' links)";
+    if (kinds[kind].need == NEMESIS_NEEDS_MACHINES)
+        return "keep running, and respond again after a restart";
+    if (kind == NEMESIS_READ_ERROR)
+        return "read files in {dir} (if they do so only when they start, add the fault kill)";
     return kinds[kind].need == NEMESIS_NEEDS_DISKS
                ? "keep their data in {dir}"
                : "talk to each other (only a timeline can disturb the clients' links)";
@@ -106,6 +117,8 @@ enum nemesis_kind experiment_nemesis_kind_of(const struct experiment_step *step)
         return step->fault.reset_peer.wait_for_data ? NEMESIS_LOST_REPLY
                : step->fault.reset_peer.timeout_ns  ? NEMESIS_SILENCE
                                                     : NEMESIS_RESET;
+    if (step->changes_address)
+        return NEMESIS_NEW_ADDRESS;
     bool changes_members = step_type_of(step->action)->change == STEP_CHANGES_MEMBERS;
     enum experiment_action action = step_is_partition(step->action) ? EXPERIMENT_SPLIT
                                     : changes_members               ? EXPERIMENT_ADD
@@ -171,6 +184,7 @@ int experiment_nemesis_check_kinds(struct experiment *experiment, nemesis_check_
         struct experiment_step step = {.action = kinds[kind].action,
                                        .fault.type = kinds[kind].type,
                                        .disk.kind = kinds[kind].disk,
+                                       .changes_address = kind == NEMESIS_NEW_ADDRESS,
                                        .text = text,
                                        .groups = &group,
                                        .group_count = 1,
@@ -203,6 +217,10 @@ static const char *why_unavailable(const struct reader *reader, unsigned kind)
                "connections, use a timeline step with the link 'n1<->*'";
     if (kind == NEMESIS_CLOCK && reader_adopts(reader))
         return "the processes of adopted nodes are already running";
+    if (kind == NEMESIS_CPU)
+        return cluster_type_of(reader->experiment->cluster.network)->cpu_refusal;
+    if (kind == NEMESIS_NEW_ADDRESS)
+        return cluster_type_of(reader->experiment->cluster.network)->address_refusal;
     if (kind == NEMESIS_POWER_OFF && !reader->experiment->cluster.has_disks)
         return "the cluster has no key 'disk'";
     return NULL;
@@ -416,6 +434,7 @@ int experiment_read_nemesis(const struct reader *reader, const struct document_n
     experiment->always_serving = find_always_serving(experiment);
     for (unsigned kind = 0; !nemesis->kinds_are_listed && kind < NEMESIS_KINDS; kind++)
         if (step_type_of(kinds[kind].action)->family != STEP_DISK &&
+            kinds[kind].need != NEMESIS_NEEDS_MACHINES &&
             kinds[kind].need != NEMESIS_NEEDS_CONNECTIONS && !why_unavailable(reader, kind))
             nemesis->kinds |= 1U << kind;
     if (!nemesis->kinds_are_listed && cluster_type_of(experiment->cluster.network)->restarts_slowly)

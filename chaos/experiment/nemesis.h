@@ -35,6 +35,10 @@ enum nemesis_kind {
     NEMESIS_RESET,
     NEMESIS_LOST_REPLY,
     NEMESIS_SILENCE,
+    NEMESIS_READ_ERROR,
+    NEMESIS_READ_ONLY,
+    NEMESIS_CPU,
+    NEMESIS_NEW_ADDRESS,
     NEMESIS_KINDS
 };
 
@@ -53,6 +57,7 @@ enum nemesis_need {
     NEMESIS_NEEDS_DISKS,
     NEMESIS_NEEDS_REQUESTS,
     NEMESIS_NEEDS_CONNECTIONS, /* links that carry TCP */
+    NEMESIS_NEEDS_MACHINES,    /* the speed and the addresses of real nodes */
 };
 
 struct experiment_nemesis {
@@ -79,7 +84,7 @@ enum nemesis_kind experiment_nemesis_find_kind(const char *name, size_t length);
 unsigned experiment_nemesis_network_kinds(void);
 /* Returns the kinds that have this need, with one bit for each. */
 unsigned experiment_nemesis_kinds_needing(enum nemesis_need need);
-/* Returns the kinds that need disks, requests or connections, which only some clusters have. */
+/* Returns the kinds that need disks, requests, connections or machines. */
 unsigned experiment_nemesis_optional_kinds(void);
 /* Returns what the nodes must do for the kind to have an effect. It follows "check that they". */
 const char *experiment_nemesis_kind_advice(enum nemesis_kind kind);

@@ -178,6 +178,13 @@ struct cluster_operations {
      * UINT64_MAX if there was none since the node began to serve. */
     uint64_t (*disk_idle_ns)(void *context, size_t node, enum disk_fault_kind kind);
 
+    /* Lets the node run for only this share of the time, or at full speed with 0. The fault
+     * outlives restarts. */
+    int (*set_cpu)(void *context, size_t node, uint32_t share_ppb, struct error *error);
+    /* Returns whether that fault has had an effect, and describes it. It is required together with
+     * set_cpu. */
+    bool (*measure_cpu)(void *context, size_t node, struct text *evidence);
+
     /* Begins to kill, power off, stop, pause, resume or restart nodes, as step->action says, and
      * does not wait for them. The nemesis has checked that their states allow it. A restart first
      * kills a node that is not down, and uses step->command from then on if there is one. A node

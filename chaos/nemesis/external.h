@@ -51,4 +51,7 @@ const struct nemesis_record *external_find_disk_fault(const struct nemesis *neme
  * indexes of records change. Returns false, and does nothing, while a step is incomplete. */
 bool external_forget_past(struct nemesis *nemesis);
 
+/* Returns the share of the time in which a slow node runs, or 0 if it is not slow. */
+uint32_t external_find_cpu_share(const struct nemesis *nemesis, size_t node);
+
 #endif

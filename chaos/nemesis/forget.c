@@ -13,6 +13,7 @@ static void mark_active(const struct nemesis *nemesis, bool *is_kept)
         is_kept[node->process_record] |=
             external_find_stop(nemesis, i) || node_set_has(nemesis->state.restarting, i);
         is_kept[node->clock_record] |= node_set_has(nemesis->state.shifted, i);
+        is_kept[node->cpu_record] |= node->is_slow;
         is_kept[node->disk_record] |= node->disk != DISK_HEALTHY;
     }
     for (size_t i = 0; i < nemesis->played; i++)
@@ -77,6 +78,7 @@ bool external_forget_past(struct nemesis *nemesis)
         struct nemesis_node *node = &nemesis->nodes[i];
         node->process_record = node->previous_record = places[node->process_record];
         node->clock_record = places[node->clock_record];
+        node->cpu_record = places[node->cpu_record];
         node->disk_record = places[node->disk_record];
     }
     free(is_kept);

@@ -29,6 +29,8 @@ struct nemesis_node {
     struct clock_shift clock;
     enum disk_fault_kind disk; /* the lasting fault that the step of disk_record has set */
     size_t disk_record;
+    bool is_slow; /* The step of cpu_record has slowed it. */
+    size_t cpu_record;
     bool had_disk_error; /* An earlier fault has failed an operation since the node's last start. */
     bool had_disk_error_at_signal;
     bool is_damaged;      /* One of its files was corrupted or truncated. */
@@ -181,6 +183,11 @@ void nemesis_note_clock(struct nemesis *nemesis, size_t node, const struct clock
 void nemesis_poll_commands(struct nemesis *nemesis, bool last);
 /* Returns whether a check is still running. The timeline does not end before it has a result. */
 bool nemesis_is_checking(const struct nemesis *nemesis);
+
+/* ---- step/cpu.c ------------------------------------------------------------------------------ */
+
+/* Settles the proof of a slow node and restores its speed. It does nothing for any other node. */
+int nemesis_restore_cpu(struct nemesis *nemesis, size_t node, struct error *error);
 
 /* ---- step/disk.c ----------------------------------------------------------------------------- */
 

@@ -191,7 +191,8 @@ void nemesis_state_changed(struct nemesis *nemesis, uint64_t at_ns)
     /* A rollout is a fault throughout, but it does not stop the deadlines of a starting node. */
     nemesis->state.faults += nemesis->replacement_count && !nemesis->state.restarting;
     for (size_t i = 0; i < nemesis->state.count; i++)
-        nemesis->state.faults += nemesis->nodes[i].disk != DISK_HEALTHY;
+        nemesis->state.faults +=
+            nemesis->nodes[i].disk != DISK_HEALTHY || nemesis->nodes[i].is_slow;
     periods_change(&nemesis->periods, at_ns, &nemesis->state);
     for (size_t i = 0; i < nemesis->state.count; i++) {
         if (nemesis->side[i] == CHECK_SIDE_MINORITY)
@@ -482,7 +483,8 @@ void nemesis_note_response(struct nemesis *nemesis, size_t node)
             return;
     }
     if (nemesis->records[record].proof == NEMESIS_PENDING)
-        nemesis_set_proof(nemesis, record, NEMESIS_PROVED, "the node responds again");
+        (nemesis->records[record].step->changes_address ? nemesis_add_evidence : nemesis_set_proof)(
+            nemesis, record, NEMESIS_PROVED, "the node responds again");
 }
 
 /* A process that has started since the clock was shifted has to use that clock, too. */
@@ -504,7 +506,7 @@ static void check_starvation(struct nemesis *nemesis, size_t node)
 {
     const struct cluster_operations *cluster = nemesis->cluster;
     uint64_t starved_ns = cluster->starved ? cluster->starved(nemesis->context, node) : 0;
-    if (starved_ns >= NODES_INTERVAL_NS / 2)
+    if (starved_ns >= NODES_INTERVAL_NS / 2 && !nemesis->nodes[node].is_slow)
         nemesis_note_stall(nemesis,
                            nemesis_now(nemesis) -
                                (starved_ns < NODES_INTERVAL_NS ? starved_ns : NODES_INTERVAL_NS));
@@ -566,6 +568,7 @@ int nemesis_finish(struct nemesis *nemesis, struct error *error)
         code = nemesis_stage_end(nemesis, NULL, false, "", error);
     for (size_t i = 0; i < nemesis->state.count; i++) {
         nemesis_note_clock(nemesis, i, &(struct clock_rule){0});
+        code = code ?: nemesis_restore_cpu(nemesis, i, error);
         if (code == 0 && nemesis->nodes[i].disk)
             code = nemesis_set_disk(nemesis, 0, i, &(struct disk_fault){0}, error);
         if (node_set_has(nemesis->state.restarting, i))

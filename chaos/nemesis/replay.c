@@ -61,7 +61,7 @@ static bool merge_node_end(struct replay *replay, size_t end)
         if (!(nodes & replay->records[i].nodes) || !is_signal(steps[i].action))
             continue;
         if (!step_can_end(steps[end].action, steps[i].action) ||
-            nodes != replay->records[i].nodes || steps[end].command.count || steps[end].wipes ||
+            nodes != replay->records[i].nodes || step_alters_nodes(&steps[end]) ||
             steps[end].process[0] || steps[i].process[0] || !may_come_first(replay, end))
             return false;
         steps[i].for_ns = steps[end].at_ns - steps[i].at_ns;

@@ -9,7 +9,7 @@ bool suspects_is_fault(const struct experiment_step *step)
 {
     return step_type_of(step->action)->family == STEP_COMMAND
                ? step_is_named_command(step) && !step->is_final
-               : !step_ends_fault(step);
+               : !step_ends_fault(step) || step->changes_address;
 }
 
 static bool may_share_node(const struct experiment_group *a, const struct experiment_group *b)

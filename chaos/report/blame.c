@@ -41,7 +41,7 @@ static bool is_fault(const struct observations *observed, size_t index)
         return false;
     if (!step_starts_nodes(step->action))
         return !step_ends_fault(step);
-    if (step->wipes || step->command.count || !record->nodes)
+    if (step_alters_nodes(step) || !record->nodes)
         return true;
     for (size_t i = index; i-- > 0;) {
         const struct nemesis_record *earlier = &observed->records[i];

@@ -9,9 +9,9 @@
 static const char *kind_of(const struct experiment_step *step)
 {
     static const char *const kinds[] = {
-        [STEP_PARTITION] = "partition", [STEP_LINK] = "link",  [STEP_CLOCK] = "clock",
-        [STEP_PROCESS] = "process",     [STEP_DISK] = "disk",  [STEP_MEMBERSHIP] = "membership",
-        [STEP_COMMAND] = "command",     [STEP_POD] = "process"};
+        [STEP_PARTITION] = "partition", [STEP_LINK] = "link",   [STEP_CLOCK] = "clock",
+        [STEP_PROCESS] = "process",     [STEP_DISK] = "disk",   [STEP_MEMBERSHIP] = "membership",
+        [STEP_COMMAND] = "command",     [STEP_POD] = "process", [STEP_CPU] = "cpu"};
     bool pauses = step_stops_nodes(step->action) && !step_can_lose_data(step);
     return pauses ? "pause" : kinds[step_type_of(step->action)->family];
 }

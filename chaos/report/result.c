@@ -155,8 +155,8 @@ static json_t *count_faults(const struct report *report)
     json_t *faults = json_object();
     for (size_t i = 0; i < report->observed.record_count; i++) {
         const struct experiment_step *step = report->observed.records[i].step;
-        if (!report->observed.records[i].done_ns || step_ends_fault(step) ||
-            step_is_check(step->action))
+        if (!report->observed.records[i].done_ns ||
+            (step_ends_fault(step) && !step->changes_address) || step_is_check(step->action))
             continue;
         const char *name = kind_name(&report->observed.records[i]);
         json_int_t count = json_integer_value(json_object_get(faults, name));

@@ -69,7 +69,7 @@ void events_print_role(const struct event_printer *printer, const char *before,
 void events_print_step(const struct event_printer *printer, const struct nemesis_record *record,
                        const char *evidence)
 {
-    bool ends = step_ends_fault(record->step);
+    bool ends = step_ends_fault(record->step) && !record->step->changes_address;
     bool named = record->step->name[0] && !ends;
     struct text description = {0};
     if (printer->event_log->is_brief)

@@ -130,6 +130,7 @@ static int on_adoption(void *argument, const struct experiment_adoption *adoptio
 static void fill_workload_setup(struct run *run)
 {
     const struct experiment *experiment = &run->context->experiment;
+    const struct cluster_type *type = cluster_type_of(experiment->cluster.network);
     run->driver_setup = (struct driver_setup){
         .system = experiment->cluster.system,
         .workload = &experiment->workload,
@@ -145,7 +146,7 @@ static void fill_workload_setup(struct run *run)
         .direct = run->direct,
         .go_to_client = go_to_client,
         .go_to_node = go_to_node,
-        .locate = cluster_type_of(experiment->cluster.network)->adopts_nodes ? locate : NULL,
+        .locate = type->adopts_nodes || !type->address_refusal ? locate : NULL,
         .prefix = experiment->cluster.prefix,
         .context = run->cluster,
         .programs = cluster_programs(run->cluster),
@@ -791,6 +792,7 @@ void run_perform(struct run_context *context)
         return;
     }
     struct run *run = context->state = memory_allocate_zeroed(1, sizeof(*run));
+    run->control.has_virtual_time = cluster_mode_of(context->options.mode)->runs_in_guest;
     context->release = release;
     run->context = context;
     run->printer = (struct event_printer){.event_log = &context->event_log,

@@ -175,9 +175,7 @@ static void leave_out_steps(struct experiment *replay, struct text *comments)
 static const struct nemesis_record *find_futile_record(const struct observations *observed,
                                                        const struct experiment_step *step)
 {
-    enum step_family family = step_type_of(step->action)->family;
-    if (!step->groups ||
-        !(step_changes_network(step->action) || family == STEP_CLOCK || family == STEP_DISK))
+    if (!step->groups || !(step_changes_network(step->action) || step_is_setting(step->action)))
         return NULL;
     for (size_t i = 0; i < observed->record_count; i++) {
         const struct nemesis_record *record = &observed->records[i];

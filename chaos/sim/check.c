@@ -73,6 +73,8 @@ static const char *refuse_disk_fault(const struct sim_system *system, enum disk_
         return "only raftkv has files in the simulator";
     if (disk_fault_is_slow(kind))
         return "the operations of a simulated disk take no time";
+    if (kind == DISK_READ_ERROR || kind == DISK_READ_ONLY)
+        return "a simulated disk can fail only writes and syncs";
     return disk_fault_damages(kind) ? "the simulator assumes that synced data stays intact" : NULL;
 }
 
@@ -84,6 +86,10 @@ static int check_step(const void *context, const struct experiment_step *step, s
     bool is_fault = step_has_link_fault(step->action);
     if (step_type_of(step->action)->family == STEP_COMMAND)
         why = "the simulator starts no programs";
+    else if (step_type_of(step->action)->family == STEP_CPU)
+        why = "a simulated node computes in no time";
+    else if (step->changes_address)
+        why = "simulated nodes resolve no names, so their addresses are fixed";
     else if (step->disk.aim.during)
         why = "'during' needs a real disk, and 'torn: true' alone interrupts a simulated sync";
     else if (step->disk.kind || step_type_of(step->action)->family == STEP_DISK)

@@ -21,8 +21,10 @@ static int inject(struct session *session, const struct arguments *arguments, si
     json_t *played = NULL;
     json_t *step = json_pack("{s:{s:o, s:s*, s:s*, s:s*, s:s*, s:s*}}", arguments->words[0], "node",
                              steps_join_nodes(arguments, 1, end), "fault", fault,
-                             fault && strncmp(fault, "slow", 4) == 0 ? "delay" : "bytes", amount,
-                             "path", arguments->path, "seed", arguments->seed, "torn",
+                             fault && strncmp(fault, "slow", 4) == 0 ? "delay"
+                             : amount && strchr(amount, '%')         ? "probability"
+                                                                     : "bytes",
+                             amount, "path", arguments->path, "seed", arguments->seed, "torn",
                              arguments->given & OPTION_TORN ? "true" : NULL);
     if (!step)
         return session_usage(session, "the command line is not UTF-8 text");

@@ -24,7 +24,8 @@ static json_t *list_active(struct session *session, json_t *cluster)
             json_array_remove(clocks, i);
     for (size_t i = json_array_size(nodes); i-- > 0;)
         if (strcmp(json_text_at(json_array_get(nodes, i), "state"), "running") == 0 &&
-            !json_object_get(json_array_get(nodes, i), "disk"))
+            !json_object_get(json_array_get(nodes, i), "disk") &&
+            !json_object_get(json_array_get(nodes, i), "cpu"))
             json_array_remove(nodes, i);
     return json_pack("{s:o, s:o, s:o}", "faults", get_list(session, "/v1/faults", "faults"),
                      "clocks", clocks, "nodes", nodes);

@@ -1,4 +1,4 @@
-/* Implements the commands that need sever: kill, stop, pause, resume, restart, wait and logs. */
+/* Implements the commands that need sever: the signals, cpu, wait and logs. */
 #include "ctl/commands/steps.h"
 
 #include <errno.h>
@@ -82,9 +82,19 @@ static int play_and_print(struct session *session, const struct arguments *argum
 
 int ctl_run_signal(struct session *session, const struct arguments *arguments)
 {
+    json_t *value = steps_join_nodes(arguments, 1, arguments->word_count);
+    if (arguments->given & OPTION_NEW_ADDRESS)
+        value = json_pack("{s:o, s:b}", "node", value, "new_address", true);
+    return play_and_print(session, arguments, json_pack("{s:o}", arguments->words[0], value));
+}
+
+int ctl_run_cpu(struct session *session, const struct arguments *arguments)
+{
+    size_t last = arguments->word_count - 1;
     return play_and_print(session, arguments,
-                          json_pack("{s:o}", arguments->words[0],
-                                    steps_join_nodes(arguments, 1, arguments->word_count)));
+                          json_pack("{s:{s:o, s:s}}", "cpu", "node",
+                                    steps_join_nodes(arguments, 1, last), "share",
+                                    arguments->words[last]));
 }
 
 /* ---- partitions and faults with selectors ---------------------------------------------------- */

@@ -149,6 +149,8 @@ static void append_node_faults(struct text *text, json_t *node)
     }
     if (json_object_get(node, "disk"))
         text_append(text, "disk         %s: %s\n", name, json_text_at(node, "disk"));
+    if (json_object_get(node, "cpu"))
+        text_append(text, "cpu          %s: %s\n", name, json_text_at(node, "cpu"));
 }
 
 static void append_active(struct text *text, json_t *active)

@@ -76,7 +76,8 @@
         "keep this much of each packet, at least 14 bytes")                                        \
     ROW(TORN, torn, "--torn", NULL, "let some sectors of unsynced writes survive")                 \
     ROW(PATH, path, "--path", "PATTERN", "affect only matching files, such as '*.wal'")            \
-    ROW(SEED, seed, "--seed", "N", "choose the torn sectors or the damage by this seed")           \
+    ROW(SEED, seed, "--seed", "N", "choose torn sectors, damage or errors by this seed")           \
+    ROW(NEW_ADDRESS, new_address, "--new-address", NULL, "give each node a new IP address")        \
     ROW(WITHIN, within, "--within", "DURATION", "give up after this time (default: 60s)")          \
     ROW(FOLLOW, follow, "--follow", NULL, "keep printing new lines")                               \
     ROW(VERBOSE, verbose, "--verbose", NULL, "also show severd's details for a wrapped cluster")   \

@@ -88,6 +88,7 @@ enum api_lab_verb {
     API_LAB_DOWN,
     API_LAB_ADD_NODE,
     API_LAB_REMOVE_NODE,
+    API_LAB_MOVE_NODE,
     API_LAB_ADD_PORT,
     API_LAB_REMOVE_PORT,
 };
@@ -97,7 +98,7 @@ struct api_lab_change {
     enum api_lab_verb verb;
     struct wire_lab_wanted wanted; /* the argument of API_LAB_UP */
     struct wire_lab_member member; /* the argument of API_LAB_ADD_NODE */
-    char name[RULESET_NAME_MAX];   /* the argument of API_LAB_REMOVE_NODE */
+    char name[RULESET_NAME_MAX];   /* the argument of API_LAB_REMOVE_NODE and API_LAB_MOVE_NODE */
     /* API_LAB_ADD_PORT sets `listen` to the bound address. API_LAB_REMOVE_PORT reads only
      * `listen`. */
     struct wire_lab_port port;

@@ -219,6 +219,7 @@ int api_put_lab(struct api_call *call, struct error *error);
 int api_remove_lab(struct api_call *call, struct error *error);
 int api_add_lab_node(struct api_call *call, struct error *error);
 int api_remove_lab_node(struct api_call *call, struct error *error);
+int api_move_lab_node(struct api_call *call, struct error *error);
 int api_list_processes(struct api_call *call, struct error *error);
 int api_put_process(struct api_call *call, struct error *error);
 int api_put_lab_process(struct api_call *call, struct error *error);

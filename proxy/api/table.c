@@ -67,6 +67,7 @@ const struct api_path api_paths[] = {
     {"DELETE", "/v1/lab", api_remove_lab, NULL, &changing},
     {"POST", "/v1/lab/nodes", api_add_lab_node, NULL, &changing},
     {"DELETE", "/v1/lab/nodes/{name}", api_remove_lab_node, NULL, &changing},
+    {"POST", "/v1/lab/nodes/{name}/address", api_move_lab_node, NULL, &changing},
     {"PUT", "/v1/lab/nodes/{name}/process", api_put_lab_process, NULL, &changing},
     {"POST", "/v1/lab/nodes/{name}/restart", api_restart_lab_process, NULL, &changing},
     {"POST", "/v1/lab/ports", api_add_lab_port, NULL, &changing},

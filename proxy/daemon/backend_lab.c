@@ -75,6 +75,18 @@ static void step_describe_node(void *context)
     lab_state_describe_node(backend->lab, change->member.name, &change->node);
 }
 
+static void step_move(void *context)
+{
+    struct backend *backend = context;
+    struct api_lab_change *change = &backend->lab_change;
+    struct ruleset next;
+    ruleset_copy(&next, &backend->ruleset);
+    change->result = lab_state_record_move(backend->lab, change->name, &next, &change->error)
+                         ?: backend_change(backend, &next, change->by, &change->error);
+    ruleset_free(&next);
+    lab_state_describe_node(backend->lab, change->name, &change->node);
+}
+
 /* Checks whether the gateway is running. One that has exited is removed, so that it can be
  * replaced. */
 static void step_look_for_gateway(void *context)
@@ -251,6 +263,11 @@ static void work_change(void *context)
         break;
     case API_LAB_REMOVE_NODE:
         run_step(backend, step_remove);
+        break;
+    case API_LAB_MOVE_NODE:
+        change->result = lab_state_move(backend->lab, change->name, &change->error);
+        if (!change->result)
+            run_step(backend, step_move);
         break;
     case API_LAB_ADD_PORT:
         work_add_port(backend);

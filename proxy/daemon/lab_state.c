@@ -286,6 +286,28 @@ int lab_state_leave(struct lab_state *state, const char *name, struct error *err
     return 0;
 }
 
+int lab_state_move(struct lab_state *state, const char *name, struct error *error)
+{
+    if (!state->up)
+        return lab_state_no_lab(error);
+    if (state->lost)
+        return lab_state_has_ended(error);
+    if (state->options.shares_loopback)
+        return error_set(error, -EINVAL, "the servers on localhost share one address");
+    return lab_move_node(state->lab, name, state->moved, error);
+}
+
+int lab_state_record_move(struct lab_state *state, const char *name, struct ruleset *next,
+                          struct error *error)
+{
+    struct lab_entry *entry = lab_state_find(state, name);
+    if (!entry)
+        return no_node(name, error);
+    lab_ruleset_leave(next, &entry->node, true); /* The node keeps its faults. */
+    memcpy(entry->node.addresses, state->moved, sizeof(state->moved));
+    return lab_ruleset_join(next, &entry->node, entry->kind, &(bool){0}, error);
+}
+
 /* --- the resulting ruleset --- */
 
 /* Rejects a new node that has the number of an exited one. The lab reuses such a number when no

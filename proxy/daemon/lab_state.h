@@ -45,6 +45,8 @@ int lab_state_start(struct lab_state *state, const struct wire_lab_wanted *wante
 /* Creates one more node. Call lab_state_release after a failure. */
 int lab_state_make(struct lab_state *state, const struct wire_lab_member *member,
                    struct error *error);
+/* Gives a node new addresses. lab_state_record_move must follow. */
+int lab_state_move(struct lab_state *state, const char *name, struct error *error);
 /* Frees the nodes that never became active or are no longer active, and the lab if it is not up. */
 void lab_state_release(struct lab_state *state);
 /* Opens a forwarded port, and sets port->listen to the bound address. The node LAB_GATEWAY must
@@ -94,6 +96,10 @@ struct packet_port_spec *lab_state_fill(const struct lab_state *state,
 /* Step 4 completes the change or rolls it back. */
 void lab_state_commit(struct lab_state *state);
 void lab_state_abandon(struct lab_state *state);
+
+/* Puts the addresses from lab_state_move into the node's entry and into a ruleset. */
+int lab_state_record_move(struct lab_state *state, const char *name, struct ruleset *next,
+                          struct error *error);
 
 /* Fills in the rest of the port that has this `listen`, if there is one. */
 void lab_state_look_up_port(const struct lab_state *state, struct wire_lab_port *port);

@@ -26,6 +26,7 @@ struct lab_state {
     size_t made_count;
     struct lab_entry *gone[LAB_NODES_MAX]; /* These are no longer active, and await release. */
     size_t gone_count;
+    struct address moved[LAB_NODE_ADDRESSES]; /* the result of lab_state_move */
     /* The control thread owns the remaining members. The lab's thread also reads `up` and `lost`,
      * which change only while it waits. */
     bool up, user_namespace;

@@ -497,6 +497,45 @@ void devices_restore(struct devices *devices, const struct device_spec *spec, in
     nl_socket_free(socket);
 }
 
+/* A failure is ignored, because the node may have removed the address itself. */
+static void remove_address(struct nl_sock *socket, int index, const struct address *old,
+                           unsigned prefix)
+{
+    char host[ADDRESS_HOST_MAX];
+    struct rtnl_addr *address = rtnl_addr_alloc();
+    struct nl_addr *local = NULL;
+    if (address &&
+        nl_addr_parse(address_format_host(old, host), old->storage.ss_family, &local) == 0) {
+        nl_addr_set_prefixlen(local, (int)prefix);
+        rtnl_addr_set_ifindex(address, index);
+        rtnl_addr_set_local(address, local);
+        rtnl_addr_delete(socket, address, 0);
+    }
+    nl_addr_put(local);
+    rtnl_addr_put(address);
+}
+
+int devices_move(struct devices *devices, struct device_spec *spec,
+                 const struct address addresses[LAB_NODE_ADDRESSES], int pidfd,
+                 const struct device_watch *watch, struct error *error)
+{
+    if (setns(pidfd, CLONE_NEWNET))
+        return error_set(error, -errno, "cannot access the node's network namespace: %s",
+                         strerror(errno));
+    struct nl_sock *socket = connect_socket(error);
+    if (setns(devices->namespace, CLONE_NEWNET))
+        abort();
+    if (!socket)
+        return error->code;
+    for (size_t i = 0; i < spec->address_count; i++)
+        remove_address(socket, watch->index, &spec->addresses[i], spec->prefixes[i]);
+    memcpy(spec->addresses, addresses, sizeof(spec->addresses));
+    /* The kernel has removed the routes together with the last IPv4 address. */
+    int result = add_addresses(socket, watch->index, spec) ?: add_routes(socket, watch->index);
+    nl_socket_free(socket);
+    return result ? fail(result, "cannot change the node's addresses", error) : 0;
+}
+
 int devices_listen(struct devices *devices, const struct device_spec *spec, int pidfd,
                    const struct address *address, struct error *error)
 {

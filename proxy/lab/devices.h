@@ -63,6 +63,10 @@ int devices_configure(struct devices *devices, const struct device_spec *spec, i
  * the IPv6 addresses and the routes, which the kernel removed when the device went down. */
 void devices_restore(struct devices *devices, const struct device_spec *spec, int pidfd,
                      const struct device_watch *watch);
+/* Replaces the addresses of the node's device, and those in *spec. */
+int devices_move(struct devices *devices, struct device_spec *spec,
+                 const struct address addresses[LAB_NODE_ADDRESSES], int pidfd,
+                 const struct device_watch *watch, struct error *error);
 /* Returns a TCP socket that listens on an address of the node, or -errno. It is bound to the node's
  * device, so the host's other networks cannot reach it. */
 int devices_listen(struct devices *devices, const struct device_spec *spec, int pidfd,

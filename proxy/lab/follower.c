@@ -93,6 +93,15 @@ void follower_add(struct follower **follower, unsigned slot, const struct follow
     destroy(follower);
 }
 
+void follower_move(struct follower *follower, unsigned slot, const struct address *server)
+{
+    if (!follower)
+        return;
+    pthread_mutex_lock(&follower->lock);
+    follower->slots[slot].port.server = *server;
+    pthread_mutex_unlock(&follower->lock);
+}
+
 void follower_remove(struct follower **follower, unsigned slot)
 {
     struct follower *self = *follower;

@@ -21,6 +21,8 @@ struct follower_port {
 /* Follows a port, and creates *follower if that is NULL. `slot` is below LAB_PORTS_MAX. A port that
  * cannot be followed, such as one that is not on IPv4 loopback, accepts every client. */
 void follower_add(struct follower **follower, unsigned slot, const struct follower_port *port);
+/* Sets the address of the server behind a slot. `follower` may be NULL. */
+void follower_move(struct follower *follower, unsigned slot, const struct address *server);
 /* Does nothing if the slot is not followed. The last port takes *follower with it. */
 void follower_remove(struct follower **follower, unsigned slot);
 

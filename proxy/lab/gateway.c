@@ -8,6 +8,7 @@
 
 #include <assert.h>
 #include <errno.h>
+#include <fcntl.h>
 #include <sched.h>
 #include <signal.h>
 #include <stdlib.h>
@@ -92,6 +93,10 @@ static void serve(struct gateway *gateway, const struct gateway_request *request
         change_table(gateway, request->is_udp, request->slot, NULL);
         return;
     }
+    const struct route_table *table = &gateway->tcp.tables[gateway->tcp.current];
+    for (size_t i = 0; request->keeps_listener && i < table->route_count; i++)
+        if (table->routes[i].slot == request->slot)
+            fd = fcntl(table->routes[i].fd, F_DUPFD_CLOEXEC, 0);
     if (fd < 0) {
         reply->result = error_set(&reply->error, -EMFILE, "the gateway is out of file descriptors");
         return;

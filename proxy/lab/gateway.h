@@ -20,6 +20,7 @@ struct gateway_request {
     uint16_t slot; /* The caller chooses this, below GATEWAY_SLOTS. */
     /* This is used to add a port. The message then also carries the listening socket. */
     struct address upstream;
+    bool keeps_listener; /* The TCP port exists, and only gets a new upstream address. */
     bool is_udp;
     /* If this is set, the request only asks for a listening socket in the receiver's network. */
     struct address listen;

@@ -20,7 +20,8 @@ struct lab_port {
     bool used;
     char node[LAB_NAME_MAX];
     struct address bound;
-    uint16_t out; /* An outbound port has this port of the gateway instead of `bound`. */
+    uint16_t node_port; /* An inbound port leads to this port of the node. */
+    uint16_t out;       /* An outbound port has this port of the gateway instead of `bound`. */
 };
 
 struct lab_supervisor {
@@ -41,7 +42,8 @@ struct lab {
     uint32_t mtu;
     uint64_t ring_bytes;
     uint64_t serials;
-    unsigned numbers;                         /* the highest usable node number */
+    unsigned numbers;   /* the highest usable node number */
+    unsigned last_host; /* the position in the subnets of the latest new address */
     struct lab_member members[LAB_NODES_MAX]; /* Node number k has the index k - 1. */
     struct address ipv4[LAB_NODES_MAX];       /* the address of each number; all are different */
     struct lab_port ports[LAB_PORTS_MAX];     /* indexed by slot */
@@ -64,6 +66,8 @@ int lab_request(struct lab *lab, const struct supervisor_request *request,
                 struct supervisor_reply *reply, int *fds, size_t fd_count, struct error *error);
 /* Removes the forwarded ports of a node that is gone, or all ports if it was the gateway. */
 void lab_ports_forget_node(struct lab *lab, const char *name);
+/* Points the forwarded ports of a member to its new address. */
+int lab_ports_follow_node(struct lab *lab, const struct lab_member *member, struct error *error);
 /* Returns whether the gateway's process or the outlet has exited. */
 bool lab_ports_have_ended(const struct lab *lab);
 /* Adds `fd` to the epoll set of lab_poll_fd. */

@@ -352,6 +352,55 @@ int lab_remove_node(struct lab *lab, const char *name, struct error *error)
     return result;
 }
 
+static bool is_taken(const struct lab *lab, const struct address *address)
+{
+    for (size_t i = 0; i < lab->numbers; i++)
+        if (address_same_host(&lab->ipv4[i], address))
+            return true;
+    return false;
+}
+
+/* New addresses lie beyond those of the node numbers, so that a later node never needs one. */
+static bool find_new_addresses(struct lab *lab, struct address addresses[LAB_NODE_ADDRESSES])
+{
+    for (unsigned attempt = 0; attempt <= 2 * LAB_NODES_MAX; attempt++) {
+        bool is_free = true;
+        lab->last_host = (lab->last_host ?: LAB_NODES_MAX) + 1;
+        for (size_t i = 0; is_free && i < lab->subnet_count; i++) {
+            if (subnet_address(&lab->subnets[i], lab->last_host, &addresses[i]) < 0)
+                lab->last_host = 0;
+            is_free = lab->last_host && !is_taken(lab, &addresses[i]);
+        }
+        if (is_free)
+            return true;
+    }
+    return false;
+}
+
+int lab_move_node(struct lab *lab, const char *name, struct address addresses[LAB_NODE_ADDRESSES],
+                  struct error *error)
+{
+    struct supervisor_request request = {.verb = SUPERVISOR_MOVE};
+    struct supervisor_reply reply;
+    struct lab_member *member = lab_find_member(lab, name);
+    if (!member)
+        return error_set_at(error, -ENOENT, "name", "the lab has no node '%.100s'", name);
+    if (strcmp(name, LAB_GATEWAY) == 0)
+        return error_set(error, -EINVAL,
+                         "the gateway must keep its address for the forwarded ports");
+    if (!find_new_addresses(lab, request.device.addresses))
+        return error_set(error, -ENOSPC,
+                         "the lab has no spare address: use a subnet with at least 256 addresses");
+    snprintf(request.name, sizeof(request.name), "%s", name);
+    int result = lab_request(lab, &request, &reply, NULL, 0, error);
+    if (result)
+        return result;
+    memcpy(member->addresses, request.device.addresses, sizeof(member->addresses));
+    memcpy(addresses, member->addresses, sizeof(member->addresses));
+    lab->ipv4[member - lab->members] = addresses[0];
+    return lab_ports_follow_node(lab, member, error);
+}
+
 int lab_poll_fd(const struct lab *lab)
 {
     return lab->poll;

@@ -57,7 +57,7 @@ struct lab_options {
 /* Describes a node that has been created. */
 struct lab_node {
     char name[LAB_NAME_MAX];
-    unsigned number; /* This starts at 1, determines the addresses, and never changes. */
+    unsigned number; /* This starts at 1, selects the first addresses, and never changes. */
     pid_t pid;       /* This is the node init's PID in this process's namespace. */
     unsigned char mac[6];
     struct address addresses[LAB_NODE_ADDRESSES]; /* Their port is 0. */
@@ -101,6 +101,11 @@ int lab_add_node_with(struct lab *lab, const char *name, const struct lab_node_o
                       struct lab_node *node, struct error *error);
 /* Keeps an IPv4 address for the node with this number, which does not exist yet. */
 int lab_reserve_address(struct lab *lab, unsigned number, const char *address, struct error *error);
+/* Gives a node other addresses, which the hosts file and its forwarded ports follow. An address is
+ * used again only after all other free ones. Returns -ENOENT, -EINVAL for the gateway, or -ENOSPC
+ * if none is free. */
+int lab_move_node(struct lab *lab, const char *name, struct address addresses[LAB_NODE_ADDRESSES],
+                  struct error *error);
 /* Returns the number of the node with this name, or 0 if there is none. */
 unsigned lab_node_number(struct lab *lab, const char *name);
 /* Kills the node's processes, and removes its device, its name and its forwarded ports. Removing

@@ -123,9 +123,25 @@ int lab_add_port(struct lab *lab, const struct address *listen, const char *node
     if (result)
         return result;
     struct lab_port *added = &lab->ports[request.slot];
-    *added = (struct lab_port){.used = true, .bound = *bound};
+    *added = (struct lab_port){.used = true, .bound = *bound, .node_port = port};
     snprintf(added->node, sizeof(added->node), "%s", node);
     return 0;
+}
+
+int lab_ports_follow_node(struct lab *lab, const struct lab_member *member, struct error *error)
+{
+    int result = 0;
+    for (uint16_t slot = 0; result == 0 && slot < LAB_PORTS_MAX; slot++) {
+        const struct lab_port *port = &lab->ports[slot];
+        if (!port->used || strcmp(port->node, member->name) != 0)
+            continue;
+        struct gateway_request request = {
+            .add = true, .keeps_listener = true, .slot = slot, .upstream = member->addresses[0]};
+        address_set_port(&request.upstream, port->node_port);
+        result = call_relay(lab->gateway, &request, -1, error);
+        follower_move(lab->follower, slot, &request.upstream);
+    }
+    return result;
 }
 
 static int remove_slot(struct lab *lab, unsigned slot, struct error *error)

@@ -227,6 +227,17 @@ static void drop(struct supervisor *supervisor, struct node *node)
     write_hosts(supervisor, NULL); /* The file only shrinks, so it cannot run out of space. */
 }
 
+static int move(struct supervisor *supervisor, const struct supervisor_request *request,
+                struct error *error)
+{
+    struct node *node = find_node(supervisor, request->name);
+    if (!node)
+        return error_set(error, -ENOENT, "the lab has no node '%s'", request->name);
+    return devices_move(&supervisor->devices, &node->device, request->device.addresses,
+                        node->node_init.pidfd, &node->watch, error)
+               ?: write_hosts(supervisor, error);
+}
+
 static int open_gateway(struct supervisor *supervisor, const char *name, int *fd,
                         struct error *error)
 {
@@ -264,6 +275,8 @@ static int serve(struct supervisor *supervisor, const struct supervisor_request 
         if (node)
             drop(supervisor, node);
         return 0;
+    case SUPERVISOR_MOVE:
+        return move(supervisor, request, &reply->error);
     case SUPERVISOR_GATEWAY:
         return open_gateway(supervisor, request->name, &fds[0], &reply->error);
     case SUPERVISOR_LISTEN:

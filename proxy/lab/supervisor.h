@@ -23,6 +23,7 @@ enum supervisor_verb {
     SUPERVISOR_START,   /* This first request sets the directories and enters the namespaces. */
     SUPERVISOR_ADD,     /* Adds a node from name, serial, device and ring_bytes. */
     SUPERVISOR_REMOVE,  /* Removes the named node, if it still exists. */
+    SUPERVISOR_MOVE,    /* Gives the named node the addresses in `device`. */
     SUPERVISOR_GATEWAY, /* Starts the gateway's process in the named node. */
     SUPERVISOR_LISTEN,  /* Opens a socket that listens on `listen` in the named node. */
     SUPERVISOR_OUTLET,  /* This is sent instead of START, and makes the process an outlet. */

@@ -47,6 +47,23 @@ nemesis: {faults: [kill]}
                                  cwd=self.project, capture_output=True, timeout=TIMEOUT_S)
             self.assertIn(expected, run.stdout)
 
+    def test_a_slow_node_moves_and_meets_disk_errors(self):
+        write(self.project / "test.yaml", """duration: 5s
+cluster:
+  network: lab
+  nodes: 1
+  command: [sh, -c, "echo >file; while sleep 0.05; do cat file; touch file; done"]
+workload: {}
+timeline:
+  - {at: 0s, cpu: n1 10%, for: 1s}
+  - {at: 1500ms, restart: n1 --new-address}
+  - {at: 3s, disk: n1 read-error 50%, for: 900ms}
+  - {at: 4s, disk: n1 read-only, for: 500ms}
+expect: [no node crashes]
+""")
+        self.assertRegex(" ".join(self.sever().split()),
+                         "10% of the time .in virtual time.*moved from(.*of n1 failed){2}")
+
     def test_a_partition_cuts_ipv6(self):
         connect = ("python3 -c \"import socket; s = socket.socket(socket.AF_INET6); "
                    "s.settimeout(0.1); print(socket.errno.errorcode[s.connect_ex(('n2', 9))])\"")

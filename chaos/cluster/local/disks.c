@@ -27,6 +27,7 @@
 #include "chaos/cluster/local/disk_trace.h"
 #include "chaos/cluster/local/images.h"
 #include "chaos/cluster/local/internal.h"
+#include "chaos/cluster/local/page_cache.h"
 #include "chaos/cluster/local/power.h"
 #include "chaos/cluster/nodes.h"
 #include "chaos/disk/control.h"
@@ -305,7 +306,8 @@ int cluster_set_disk(struct real_cluster *cluster, size_t i, const struct disk_f
     disk->had_fault |= fault->kind != DISK_HEALTHY;
     if (disk_fault_lasts(fault->kind)) {
         disk->fault = *fault;
-        disk->affected_before = 0;
+        disk->affected_before = disk->next_eviction_ns = 0;
+        page_cache_evict(disk);
         return 0;
     }
     disk->recent_marks |= damage_mark(disk->damage_count++);
@@ -381,6 +383,8 @@ void cluster_note_workload(struct real_cluster *cluster)
  * disconnected, so that they can neither react to that nor use the time to sync. */
 static void kill_at_once(struct real_cluster *cluster, node_set nodes, bool loses_power)
 {
+    for (size_t i = 0; i < cluster->node_count; i++)
+        cluster->nodes[i].local->disk.is_aimed &= !node_set_has(nodes, i);
     struct proc_tree tree;
     pid_t *roots = NULL;
     size_t count = 0;
@@ -443,6 +447,7 @@ void cluster_begin_aimed_kill(struct real_cluster *cluster, node_set nodes)
 
 void cluster_aim_disk(struct real_cluster *cluster, size_t i, const struct disk_aim *aim)
 {
+    cluster->nodes[i].local->disk.is_aimed = aim->during != DISK_NO_OPERATION;
     call_server(&cluster->nodes[i].local->disk,
                 &(struct disk_request){.command = DISK_AIM, .fault.aim = *aim},
                 &(struct disk_response){0});

@@ -14,6 +14,8 @@ struct cluster_disk {
     int socket;
     bool has_failed; /* A server has ended unexpectedly, with the wait status `status`. */
     int status;
+    bool is_aimed;             /* The server may be holding operations for an aimed fault. */
+    uint64_t next_eviction_ns; /* See page_cache.h. */
     /* The following fields are preserved across a power loss. */
     struct disk_fault fault;
     uint64_t affected_before;
@@ -52,6 +54,9 @@ struct local_node {
     struct process_clock clock;
     bool is_returning; /* Its latest start was a planned restart, and it has a disk. */
     struct standby standby;
+    struct throttle *throttle; /* This is NULL unless the node is slow. */
+    uint64_t next_scan_ns;     /* when the throttle next needs the list of its processes */
+    char **retired_words; /* These had an earlier address. Other threads may still read them. */
 };
 
 struct local_cluster {

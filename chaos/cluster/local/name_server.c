@@ -25,6 +25,7 @@ struct name_server {
     pthread_t thread;
     bool runs;
     _Atomic uint64_t hidden; /* one bit for each node that is down */
+    _Atomic in_addr_t addresses[EXPERIMENT_NODES_MAX];
 };
 
 /* Turns a query into its response. Returns the new length, or 0 if it is not a valid query. */
@@ -51,7 +52,8 @@ static size_t answer(const struct real_cluster *cluster, unsigned char bytes[MES
         if (!node_set_has(nodes, i) || end + sizeof(record) + 4 > MESSAGE_MAX)
             continue;
         memcpy(bytes + end, record, sizeof(record));
-        inet_pton(AF_INET, cluster->places[i].seen, bytes + end + sizeof(record));
+        in_addr_t address = cluster->local->name_server->addresses[i];
+        memcpy(bytes + end + sizeof(record), &address, sizeof(address));
         end += sizeof(record) + 4;
         bytes[ANSWER_COUNT_AT]++;
     }
@@ -114,6 +116,8 @@ int name_server_start(struct real_cluster *cluster, struct error *error)
     struct name_server *server = memory_allocate_zeroed(1, sizeof(*server));
     cluster->local->name_server = server;
     server->cluster = cluster;
+    for (size_t i = 0; i < cluster->node_count + cluster->job_count; i++)
+        server->addresses[i] = inet_addr(cluster->places[i].seen);
     int code = watch(server, eventfd(0, EFD_CLOEXEC));
     for (size_t i = 0; code == 0 && i < cluster->node_count + cluster->job_count; i++)
         if (name_server_serves(cluster, i))
@@ -136,18 +140,27 @@ static size_t find_address(const struct real_cluster *cluster, const char *text,
     return i;
 }
 
+/* Reads the hosts file of an image. Returns a descriptor for writing to it, or -1. */
+static int open_hosts(const struct node_image *image, struct text *content)
+{
+    struct text path = {0};
+    text_append(&path, "/proc/%d/root%s/etc/hosts", (int)image->init_pid, image->stage.data);
+    int fd = open(path.data, O_WRONLY | O_NOFOLLOW | O_CLOEXEC);
+    if (fd >= 0)
+        text_file_read(path.data, HOSTS_MAX, content, NULL);
+    text_free(&path);
+    return fd;
+}
+
 /* A '#' in place of the space after an address hides its names. Only single bytes change, so a
  * reader never sees a broken file. A node's IPv6 line follows its IPv4 line. The lines of the
  * key `hosts` have no space, and are never hidden. */
 static void edit_hosts(const struct real_cluster *cluster, const struct node_image *image,
                        node_set hidden)
 {
-    struct text path = {0}, content = {0};
+    struct text content = {0};
     size_t node = cluster->node_count;
-    text_append(&path, "/proc/%d/root%s/etc/hosts", (int)image->init_pid, image->stage.data);
-    int fd = open(path.data, O_WRONLY | O_NOFOLLOW | O_CLOEXEC);
-    if (fd >= 0)
-        text_file_read(path.data, HOSTS_MAX, &content, NULL);
+    int fd = open_hosts(image, &content);
     for (char *rest = content.data, *line; (line = strsep(&rest, "\n"));) {
         size_t length = strcspn(line, " #");
         if (!memchr(line, ':', length))
@@ -158,7 +171,6 @@ static void edit_hosts(const struct real_cluster *cluster, const struct node_ima
     }
     if (fd >= 0)
         close(fd);
-    text_free(&path);
     text_free(&content);
 }
 
@@ -176,6 +188,44 @@ void name_server_update(struct real_cluster *cluster, node_set starting)
     for (size_t i = 0; i < cluster->node_count + cluster->job_count; i++)
         if (name_server_serves(cluster, i))
             edit_hosts(cluster, cluster->nodes[i].local->image, hidden & ~node_set_of(i));
+}
+
+static bool move_in_hosts(const struct real_cluster *cluster, const struct node_image *image,
+                          size_t node, const char *ipv4, const char *ipv6)
+{
+    struct text content = {0}, moved = {0};
+    bool follows_node = false;
+    int fd = open_hosts(image, &content);
+    for (char *rest = content.data, *line; (line = strsep(&rest, "\n"));) {
+        size_t length = strcspn(line, " #");
+        bool is_node = find_address(cluster, line, length) == node;
+        const char *address = is_node                                     ? ipv4
+                              : follows_node && memchr(line, ':', length) ? ipv6
+                                                                          : "";
+        text_append(&moved, "%s%s%s", address, *address ? line + length : line, rest ? "\n" : "");
+        follows_node = is_node;
+    }
+    bool is_done = moved.length &&
+                   pwrite(fd, moved.data, moved.length, 0) == (ssize_t)moved.length &&
+                   ftruncate(fd, (off_t)moved.length) == 0;
+    if (fd >= 0)
+        close(fd);
+    text_free(&content);
+    text_free(&moved);
+    return is_done;
+}
+
+int name_server_move(struct real_cluster *cluster, size_t node, const char *ipv4, const char *ipv6,
+                     struct error *error)
+{
+    cluster->local->name_server->addresses[node] = inet_addr(ipv4);
+    for (size_t i = 0; i < cluster->node_count + cluster->job_count; i++) {
+        const struct node_image *image = cluster->nodes[i].local->image;
+        if (image && !move_in_hosts(cluster, image, node, ipv4, ipv6))
+            return error_set(error, -EIO, "can't update the hosts file of %s",
+                             cluster_node_name(cluster, i));
+    }
+    return 0;
 }
 
 void name_server_stop(struct real_cluster *cluster)

@@ -2,12 +2,15 @@
 #include <limits.h>
 #include <stdlib.h>
 
+#include "chaos/cluster/local/cpu.h"
 #include "chaos/cluster/local/disks.h"
 #include "chaos/cluster/local/images.h"
 #include "chaos/cluster/local/internal.h"
 #include "chaos/cluster/local/members.h"
 #include "chaos/cluster/local/name_server.h"
+#include "chaos/cluster/local/new_address.h"
 #include "chaos/cluster/local/one_process.h"
+#include "chaos/cluster/local/page_cache.h"
 #include "chaos/cluster/local/power.h"
 #include "chaos/cluster/local/stop.h"
 #include "chaos/experiment/placeholders.h"
@@ -27,6 +30,8 @@ static void free_all(struct real_cluster *cluster)
     for (size_t i = 0; i < cluster->node_count + cluster->job_count; i++) {
         struct cluster_node *node = &cluster->nodes[i];
         health_free(&node->health);
+        cpu_set_share(cluster, i, 0, NULL);
+        new_address_free(node);
         process_kill(&node->process);
         cluster_launch_free(node);
         power_free(node->local->power);
@@ -74,6 +79,15 @@ static int advance_membership(struct real_cluster *cluster, struct error *error)
     return code < 0 ? code : standby_advance(cluster, error);
 }
 
+static void renew_faults(struct real_cluster *cluster)
+{
+    for (size_t i = 0; i < cluster->node_count; i++) {
+        cpu_follow_processes(cluster, i);
+        if (cluster_node_state(cluster, i) != CLUSTER_DOWN)
+            page_cache_evict(&cluster->nodes[i].local->disk);
+    }
+}
+
 static struct cluster_membership get_membership(const struct real_cluster *cluster)
 {
     const struct members_view *view = members_get_view(cluster);
@@ -98,6 +112,11 @@ const struct owned_nodes owned_nodes_local = {
     .signal_process = cluster_signal_process,
     .reads_clock = cluster_reads_clock,
     .update_names = name_server_update,
+    .change_address = new_address_assign,
+    .set_cpu = cpu_set_share,
+    .measure_cpu = cpu_measure,
+    .release_cpu = cpu_release,
+    .renew_faults = renew_faults,
     .check_disks = cluster_check_disks,
     .note_serving = cluster_note_serving,
     .note_workload = cluster_note_workload,

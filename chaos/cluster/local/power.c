@@ -109,6 +109,21 @@ int power_save(struct real_cluster *cluster, size_t node, struct error *error)
     return check_job(cluster, node, "record the network and the private directories of", error);
 }
 
+static int save_network(struct power *power)
+{
+    saved_network_free(&power->network);
+    power->network = (struct saved_network){0};
+    return saved_network_read(&power->network);
+}
+
+int power_save_network(struct real_cluster *cluster, size_t node, struct error *error)
+{
+    if (!cluster->nodes[node].local->power)
+        return 0;
+    run_job(cluster->nodes[node].local->power, save_network);
+    return check_job(cluster, node, "record the network of", error);
+}
+
 /* Older kernels can destroy a connection only while a process still has it open. */
 static int disconnect(struct power *power)
 {

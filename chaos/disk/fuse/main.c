@@ -63,7 +63,9 @@ static bool examine(const struct fuse_in_header *header)
         server_usage.synced_ns = wall_now_ns();
     if (code == FUSE_FSYNC && disk->options.is_layered)
         stray_note_sync(disk, disk->files[header->nodeid]);
-    if (code == FUSE_READ || code == FUSE_READDIR || code == FUSE_READLINK)
+    /* During read errors, a read may fail, and it may be sever that lists a directory. */
+    if ((code == FUSE_READ || code == FUSE_READDIR || code == FUSE_READLINK) &&
+        disk->fault.kind != DISK_READ_ERROR)
         server_usage.read_marks |= disk->files[header->nodeid]->marks;
     if (syncs_all && queue_count && disk->fault.kind == DISK_SLOW_WRITE)
         return true; /* syncfs has sent the mapped pages, but the kernel did not wait for them. */

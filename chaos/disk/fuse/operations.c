@@ -102,6 +102,15 @@ static void reply_entry(fuse_req_t request, int code, struct disk_file *file)
     fuse_reply_entry(request, &entry);
 }
 
+/* Fails the request and returns true if the file is on a read-only disk. */
+static bool refuse_change(fuse_req_t request, const struct disk_file *file)
+{
+    if (!disk_affects(disk_of(request), DISK_READ_ONLY, file))
+        return false;
+    fuse_reply_err(request, EROFS);
+    return true;
+}
+
 static void on_init(void *disk, struct fuse_conn_info *connection)
 {
     (void)disk;
@@ -135,6 +144,8 @@ static void on_setattr(fuse_req_t request, fuse_ino_t number, struct stat *wante
                        struct fuse_file_info *info)
 {
     struct disk_file *file = file_of(request, number);
+    if (refuse_change(request, file))
+        return;
     if (which & FUSE_SET_ATTR_SIZE && wanted->st_size > SIZE_LIMIT) {
         fuse_reply_err(request, EFBIG);
         return;
@@ -252,8 +263,14 @@ static void on_open(fuse_req_t request, fuse_ino_t number, struct fuse_file_info
 {
     static uint64_t handles;
     struct disk_file *file = file_of(request, number);
+    const struct disk *disk = disk_of(request);
+    char path[DISK_PATH_MAX];
+    if ((info->flags & O_ACCMODE) != O_RDONLY && refuse_change(request, file))
+        return;
+    file->is_stale |= disk->fault.kind == DISK_READ_ERROR &&
+                      disk_fault_matches(&disk->fault, disk_path(disk, file, path));
     info->fh = ++handles;
-    info->keep_cache = !file->is_stale && disk_of(request)->fault.kind != DISK_SLOW_READ;
+    info->keep_cache = !file->is_stale && disk->fault.kind != DISK_SLOW_READ;
     file->is_stale = false;
 #if FUSE_VERSION >= FUSE_MAKE_VERSION(3, 11)
     info->noflush = true; /* On a local disk, close does not write mapped pages or report errors. */
@@ -290,13 +307,41 @@ static void on_release(fuse_req_t request, fuse_ino_t number, struct fuse_file_i
     fuse_reply_err(request, 0);
 }
 
+/* After a failed readahead, the kernel asks again for the one page that the program needs. That
+ * request must fail too, or the program would see only the square of the probability. */
+static bool fails_to_read(struct disk *disk, fuse_ino_t number, uint64_t offset, size_t length)
+{
+    enum { FAILURES_MAX = 16 };
+    static struct failure {
+        fuse_ino_t number;
+        uint64_t offset, end;
+    } failures[FAILURES_MAX];
+    static size_t count;
+    if (disk->fault.kind != DISK_READ_ERROR || !disk->counters.affected)
+        count = 0;
+    for (size_t i = 0; i < count && i < FAILURES_MAX && length <= DISK_PAGE; i++)
+        if (failures[i].number == number && offset >= failures[i].offset &&
+            offset < failures[i].end) {
+            failures[i].number = 0;
+            return true;
+        }
+    if (!disk_affects(disk, DISK_READ_ERROR, disk->files[number]))
+        return false;
+    failures[count++ % FAILURES_MAX] = (struct failure){number, offset, offset + length};
+    return true;
+}
+
 static void on_read(fuse_req_t request, fuse_ino_t number, size_t length, off_t offset,
                     struct fuse_file_info *info)
 {
-    (void)info;
+    struct disk *disk = disk_of(request);
+    if (info->flags & O_DIRECT ? disk_affects(disk, DISK_READ_ERROR, file_of(request, number))
+                               : fails_to_read(disk, number, (uint64_t)offset, length)) {
+        fuse_reply_err(request, EIO);
+        return;
+    }
     char *bytes = memory_allocate(length);
-    int64_t count =
-        disk_read(disk_of(request), file_of(request, number), bytes, length, (uint64_t)offset);
+    int64_t count = disk_read(disk, file_of(request, number), bytes, length, (uint64_t)offset);
     if (count < 0)
         fuse_reply_err(request, (int)-count);
     else
@@ -358,6 +403,8 @@ static void on_fallocate(fuse_req_t request, fuse_ino_t number, int mode, off_t 
     struct disk_file *file = file_of(request, number);
     uint64_t offset = (uint64_t)start, end = offset + (uint64_t)length;
     int code = 0, zeroing = FALLOC_FL_PUNCH_HOLE | FALLOC_FL_ZERO_RANGE;
+    if (refuse_change(request, file))
+        return;
     if (mode & ~(FALLOC_FL_KEEP_SIZE | zeroing))
         code = -EOPNOTSUPP;
     else if (!(mode & FALLOC_FL_PUNCH_HOLE))

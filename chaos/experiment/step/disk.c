@@ -84,8 +84,9 @@ static int read_disk(const struct reader *reader, const struct document_node *va
 {
     static const char *const power_keys[] = {"node",   "torn",  "seed", "path",
                                              "during", "class", "skip", "within"};
-    static const char *const disk_keys[] = {"node", "fault",  "delay", "bytes", "seed",
-                                            "path", "during", "class", "skip",  "within"};
+    static const char *const disk_keys[] = {"node", "fault",  "delay",      "bytes",
+                                            "seed", "path",   "during",     "class",
+                                            "skip", "within", "probability"};
     bool is_power = step->action == EXPERIMENT_POWER_OFF;
     struct error cause = {0};
     step->disk.kind = is_power ? DISK_POWER_OFF : DISK_HEALTHY;
@@ -94,7 +95,7 @@ static int read_disk(const struct reader *reader, const struct document_node *va
         return selector_read_nodes(reader, value, step);
     if (!result)
         result = is_power ? reader_check_map(reader, value, "power-off", power_keys, 8, 1)
-                          : reader_check_map(reader, value, "disk", disk_keys, 10, 2);
+                          : reader_check_map(reader, value, "disk", disk_keys, 11, 2);
     if (!result)
         result = step_read_aim(reader, value, step);
     for (size_t i = 0; !result && i < value->count; i += 2) {

@@ -78,7 +78,8 @@ void step_format_name(const struct experiment_step *step, struct text *out)
 
 void step_format_options(const struct experiment_step *step, struct text *out)
 {
-    if (!step->command.count && !step->within_ns && !step->wipes && !step->process[0]) {
+    if (!step->command.count && !step->within_ns && !step->wipes && !step->changes_address &&
+        !step->process[0]) {
         step_format_groups(step, out);
         return;
     }
@@ -101,6 +102,8 @@ void step_format_options(const struct experiment_step *step, struct text *out)
         text_append(out, ", within: ");
         step_format_number(out, RULESET_PARAMETER_NS, step->within_ns);
     }
+    if (step->changes_address)
+        text_append(out, ", new_address: true");
     if (step->needs_fault)
         text_append(out, ", needs_fault: true");
     if (step->retry_ns) {

@@ -72,16 +72,30 @@ static int read_wipe(const struct reader *reader, const struct document_node *va
     return result;
 }
 
+static int read_new_address(const struct reader *reader, const struct document_node *value,
+                            struct experiment_step *step)
+{
+    const struct document_node *flag = document_get(value, "new_address");
+    const char *refusal = cluster_type_of(reader->experiment->cluster.network)->address_refusal;
+    int result = reader_flag(reader, flag, "new_address", &step->changes_address);
+    if (step->changes_address && step->process[0])
+        return reader_refuse(reader, flag,
+                             "'new_address' applies to a whole node: remove 'process'");
+    if (step->changes_address && refusal)
+        return reader_refuse(reader, flag, "a node can't get a new address here: %s", refusal);
+    return result;
+}
+
 static int read_restart(const struct reader *reader, const struct document_node *value,
                         struct experiment_step *step)
 {
-    static const char *const keys[] = {"node", "command", "wipe", "process"};
+    static const char *const keys[] = {"node", "command", "wipe", "process", "new_address"};
     const struct document_node *command = document_get(value, "command");
-    int result = selector_read_map(reader, value, keys, 4, step);
+    int result = selector_read_map(reader, value, keys, 5, step);
     if (!result)
         result = read_process(reader, value, step);
     if (!result)
-        result = read_wipe(reader, value, step);
+        result = read_wipe(reader, value, step) ?: read_new_address(reader, value, step);
     if (result || !command)
         return result;
     if (reader_adopts(reader))

@@ -54,6 +54,12 @@ bool step_starts_nodes(enum experiment_action action)
     return step_type_of(action)->signal.result == STEP_NODE_STARTS;
 }
 
+bool step_alters_nodes(const struct experiment_step *step)
+{
+    return step_starts_nodes(step->action) &&
+           (step->command.count || step->wipes || step->changes_address);
+}
+
 bool step_replaces_pods(enum experiment_action action)
 {
     return step_type_of(action)->family == STEP_POD;
@@ -84,7 +90,8 @@ bool step_lasts(const struct experiment_step *step)
 bool step_recalls_nodes(const struct experiment_step *step)
 {
     enum step_family family = step_type_of(step->action)->family;
-    return (family == STEP_PROCESS || family == STEP_DISK) && !step_lasts(step);
+    return (family == STEP_PROCESS || family == STEP_DISK || family == STEP_CPU) &&
+           !step_lasts(step);
 }
 
 bool step_can_lose_data(const struct experiment_step *step)
@@ -234,8 +241,8 @@ static bool same_disk(const struct disk_fault *a, const struct disk_fault *b)
 {
     return a->kind == b->kind && strcmp(a->path, b->path) == 0 && a->delay_ns == b->delay_ns &&
            a->bytes == b->bytes && a->seed == b->seed && a->torn == b->torn &&
-           a->aim.during == b->aim.during && a->aim.skip == b->aim.skip &&
-           a->aim.within_ns == b->aim.within_ns &&
+           a->probability_ppb == b->probability_ppb && a->aim.during == b->aim.during &&
+           a->aim.skip == b->aim.skip && a->aim.within_ns == b->aim.within_ns &&
            strcmp(a->aim.sync_class, b->aim.sync_class) == 0;
 }
 
@@ -251,6 +258,7 @@ bool step_equal(const struct experiment_step *a, const struct experiment_step *b
                 strcmp(a->name, b->name) == 0 && a->group_count == b->group_count &&
                 a->shape == b->shape && strcmp(a->process, b->process) == 0 &&
                 strcmp(a->leader, b->leader) == 0 && a->wipes == b->wipes &&
+                a->changes_address == b->changes_address && a->cpu_ppb == b->cpu_ppb &&
                 a->both_ways == b->both_ways && a->command.count == b->command.count &&
                 a->within_ns == b->within_ns && a->retry_ns == b->retry_ns &&
                 a->needs_fault == b->needs_fault && a->limit_ns == b->limit_ns &&
@@ -271,7 +279,7 @@ bool step_ends_entirely(const struct experiment_step *end, const struct experime
 {
     struct experiment_step twin = *end;
     twin.groups = fault->groups;
-    if (!step_ends_fault(end) || !step_lasts(fault) || end->command.count || end->wipes ||
+    if (!step_ends_fault(end) || !step_lasts(fault) || step_alters_nodes(end) ||
         strcmp(end->process, fault->process) != 0)
         return false;
     if (step_changes_network(end->action))

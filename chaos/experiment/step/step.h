@@ -93,6 +93,8 @@ struct experiment_step {
     bool needs_fault;                /* The check is meant to fail without faults. */
     bool is_final; /* The check runs after the audit. Its at_ns is the duration of the run. */
     bool wipes;    /* A restart empties the directory, and uses the joining command. */
+    bool changes_address; /* A restart gives the node a new address. */
+    uint32_t cpu_ppb;     /* the share of the time in which a slow node runs, or 0 for full speed */
     struct ruleset_fault fault;           /* type and parameters */
     char process[RULESET_NAME_MAX];       /* the only process that a signal goes to, or "" */
     char workload[RULESET_NAME_MAX + 16]; /* what a rollout restarts, or "" */
@@ -129,8 +131,8 @@ bool step_ends_fault(const struct experiment_step *step);
 bool step_lasts(const struct experiment_step *step);
 /* Returns true if words such as `leader` mean the nodes that they meant in an earlier step. */
 bool step_recalls_nodes(const struct experiment_step *step);
-/* Returns true for the actions that set a node's clock or disk. A later step with the same action
- * replaces such a fault, and `clear: all` ends it. */
+/* Returns true for the actions that set a node's clock, disk or CPU. A later step with the same
+ * action replaces such a fault, and `clear: all` ends it. */
 bool step_is_setting(enum experiment_action action);
 /* Returns true for partitions, link faults, heal and clear. */
 bool step_changes_network(enum experiment_action action);
@@ -140,6 +142,8 @@ bool step_has_link_fault(enum experiment_action action);
 bool step_ends_by_name(enum experiment_action action);
 /* Returns true if the step starts the processes of its nodes. */
 bool step_starts_nodes(enum experiment_action action);
+/* Returns true for a restart that also changes the command, the data or the address. */
+bool step_alters_nodes(const struct experiment_step *step);
 /* Returns true if the step makes Kubernetes replace the pods of its nodes. */
 bool step_replaces_pods(enum experiment_action action);
 /* Returns true if the step leaves the processes of its nodes paused or down. */

@@ -24,6 +24,7 @@ enum step_family {
     STEP_MEMBERSHIP, /* It sends one of the requests in the cluster's `membership`. */
     STEP_COMMAND,
     STEP_POD, /* The cluster's `replace` function carries it out. */
+    STEP_CPU,
 };
 
 enum step_role {

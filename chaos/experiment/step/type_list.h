@@ -9,7 +9,7 @@
         STEP(PAUSE, pause), STEP(RESUME, resume), STEP(RESTART, restart), STEP(STOP, stop),        \
         STEP(RUN, run), STEP(POWER_OFF, power_off), STEP(DISK, disk), STEP(ADD, add),              \
         STEP(REMOVE, remove), STEP(TRANSFER, transfer), STEP(SNAPSHOT, snapshot),                  \
-        STEP(CHECK, check), STEP(DELETE, delete), STEP(ROLLOUT, rollout)
+        STEP(CHECK, check), STEP(DELETE, delete), STEP(ROLLOUT, rollout), STEP(CPU, cpu)
 #define STEP_ACTION(NAME, name) EXPERIMENT_##NAME
 enum experiment_action { STEP_TYPE_LIST(STEP_ACTION), EXPERIMENT_ACTIONS };
 

@@ -86,7 +86,8 @@ static void put_options(const struct line *line, struct document_node *map)
     for (size_t i = 0; i < ARGUMENTS_OPTION_COUNT; i++) {
         const struct option_row *row = &arguments_options[i];
         if (line->arguments.given & ARGUMENTS_BIT(i) & ~(uint64_t)(OPTION_FOR | OPTION_NAME))
-            put(line, map, row->name + strlen("--"),
+            put(line, map,
+                ARGUMENTS_BIT(i) == OPTION_NEW_ADDRESS ? "new_address" : row->name + strlen("--"),
                 arguments_value(&line->arguments, (enum option_bit)ARGUMENTS_BIT(i)) ?: "true");
     }
 }
@@ -193,10 +194,25 @@ static int read_disk(struct line *line, struct experiment_step *step)
     put(line, map, "node", words[0]);
     put(line, map, "fault", words[1]);
     if (line->arguments.word_count == 3)
-        put(line, map, strncmp(words[1], "slow", strlen("slow")) == 0 ? "delay" : "bytes",
+        put(line, map,
+            strncmp(words[1], "slow", strlen("slow")) == 0 ? "delay"
+            : strchr(words[2], '%')                        ? "probability"
+                                                           : "bytes",
             words[2]);
     put_options(line, map);
     return step_type_of(step->action)->read(line->reader, map, step);
+}
+
+static int read_cpu(struct line *line, struct experiment_step *step)
+{
+    arguments_join_units(&line->arguments, 1);
+    if (line->arguments.word_count != 2)
+        return reader_refuse(line->reader, line->value,
+                             "write the nodes and their share, as in cpu: n1,n2 10%%");
+    struct document_node *map = document_add_at(line->scratch, DOCUMENT_MAP, line->value);
+    put(line, map, "node", line->arguments.words[0]);
+    put(line, map, "share", line->arguments.words[1]);
+    return refuse_options(line, 0) ?: step_type_of(step->action)->read(line->reader, map, step);
 }
 
 /* Returns whether the words are the two ends of a link, and not a shape or a link with an arrow. */
@@ -285,6 +301,8 @@ int words_read(const struct reader *reader, const char *key, const struct docume
         return read_clock(&line, step);
     case STEP_DISK:
         return read_disk(&line, step);
+    case STEP_CPU:
+        return read_cpu(&line, step);
     default:
         return read_nodes(&line, step);
     }

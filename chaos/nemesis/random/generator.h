@@ -26,7 +26,7 @@ struct pattern {
 
 enum { REST_INTERVALS = 3 };     /* So many intervals without faults end a burst. */
 enum { PATIENCE_INTERVALS = 3 }; /* A fault waits so many intervals for a rare sync. */
-enum { PATTERNS_MAX = 48 };
+enum { PATTERNS_MAX = 56 };
 extern const struct pattern patterns[];
 extern const size_t pattern_count;
 

@@ -22,7 +22,8 @@ enum { RARE_PERCENT = 60, RECOVERY_PERCENT = 35, POWER_LOSS_PERCENT = 40 };
 enum { BLIND_PERIOD = 6 }; /* A missing kind is injected anyway after so many idle draws. */
 enum {
     CRASH_KINDS = 1U << NEMESIS_KILL | 1U << NEMESIS_POWER_OFF,
-    ERROR_KINDS = 1U << NEMESIS_DISK_FULL | 1U << NEMESIS_DISK_ERROR
+    ERROR_KINDS = 1U << NEMESIS_DISK_FULL | 1U << NEMESIS_DISK_ERROR | 1U << NEMESIS_READ_ERROR |
+                  1U << NEMESIS_READ_ONLY
 };
 
 static bool watches_disks(const struct generator *generator)
@@ -58,7 +59,8 @@ void moment_aim(struct generator *generator, struct experiment_step *step, node_
     unsigned kind = 1U << experiment_nemesis_kind_of(step);
     uint64_t patience_ns = generator->patience_ns;
     generator->patience_ns = 0;
-    if (!patience_ns || !(victims & generator->healthy) || !(kind & (CRASH_KINDS | ERROR_KINDS)))
+    if (!patience_ns || !(victims & generator->healthy) || !(kind & (CRASH_KINDS | ERROR_KINDS)) ||
+        step->disk.kind == DISK_READ_ERROR)
         return;
     patience_ns = patience_ns < PATIENCE_MAX_NS ? patience_ns : PATIENCE_MAX_NS;
     step->disk.aim = (struct disk_aim){.during = DISK_SYNC,

@@ -292,6 +292,25 @@ static void shift_clock(struct generator *generator, size_t node)
     generator_add(generator, step, victims, victims, 0);
 }
 
+static void slow_nodes(struct generator *generator, size_t node)
+{
+    struct experiment_step step = {.action = EXPERIMENT_CPU, .for_ns = draw_length_ns(generator)};
+    node_set candidates = generator->healthy;
+    step.cpu_ppb = (uint32_t)generator_spread(generator, 1, 30) * (RANDOM_PPB_ONE / 100);
+    for (size_t i = 0; i < generator->node_count; i++)
+        candidates &= generator->nemesis->nodes[i].is_slow ? ~node_set_of(i) : generator->all;
+    node_set victims = generator_victims(generator, node, draw_count(generator), candidates);
+    generator_add(generator, step, victims, victims, 0);
+}
+
+static void change_address(struct generator *generator, size_t node)
+{
+    struct experiment_step step = {.action = EXPERIMENT_RESTART, .changes_address = true};
+    node_set victim = generator_victims(generator, node, 1, generator->healthy);
+    if (!stuck_forbids_restart(generator, victim))
+        generator_add(generator, step, victim, victim, 0);
+}
+
 /* ---- disks ----------------------------------------------------------------------------------- */
 
 /* Returns the healthy nodes, and those that a random fault has paused, killed or restarted.
@@ -420,6 +439,20 @@ static void fail_disk(struct generator *generator, size_t node)
                    (struct disk_fault){.kind = writes ? DISK_WRITE_ERROR : DISK_FSYNC_ERROR});
 }
 
+static void fail_reads(struct generator *generator, size_t node)
+{
+    struct disk_fault fault = {.kind = DISK_READ_ERROR};
+    if (!generator->needs_proof && generator_chance(generator, 50))
+        fault.probability_ppb =
+            (uint32_t)generator_spread(generator, 5, 50) * (RANDOM_PPB_ONE / 100);
+    add_disk_fault(generator, node, fault);
+}
+
+static void make_read_only(struct generator *generator, size_t node)
+{
+    add_disk_fault(generator, node, (struct disk_fault){.kind = DISK_READ_ONLY});
+}
+
 /* No system can survive damage to every copy, so a run damages only a minority, or one node. */
 static void damage_file(struct generator *generator, size_t node)
 {
@@ -453,6 +486,10 @@ void pattern_inject_simple(struct generator *generator, unsigned kinds, size_t n
         [NEMESIS_RESET] = {reset_connections},
         [NEMESIS_LOST_REPLY] = {lose_replies},
         [NEMESIS_SILENCE] = {silence_connections},
+        [NEMESIS_READ_ERROR] = {fail_reads},
+        [NEMESIS_READ_ONLY] = {make_read_only},
+        [NEMESIS_CPU] = {slow_nodes},
+        [NEMESIS_NEW_ADDRESS] = {change_address},
     };
     if (!kinds)
         return;
@@ -460,7 +497,7 @@ void pattern_inject_simple(struct generator *generator, unsigned kinds, size_t n
     choices[choices[1] && generator_chance(generator, 50)](generator, node);
 }
 
-/* The rows of disk faults, requests and connections come last, in the order of their kinds. */
+/* The rows of the optional faults come last, in the order of their kinds. */
 const struct pattern patterns[] = {
     {NEMESIS_DELAY, PATTERN_START, 60, slow_network},
     {NEMESIS_PARTITION, PATTERN_TIMER, 85, cut_off},
@@ -507,6 +544,10 @@ const struct pattern patterns[] = {
     {NEMESIS_RESET, PATTERN_TIMER, 25, reset_connections},
     {NEMESIS_LOST_REPLY, PATTERN_TIMER, 25, lose_replies},
     {NEMESIS_SILENCE, PATTERN_TIMER, 25, silence_connections},
+    {NEMESIS_READ_ERROR, PATTERN_TIMER, 60, fail_reads},
+    {NEMESIS_READ_ONLY, PATTERN_TIMER, 60, make_read_only},
+    {NEMESIS_CPU, PATTERN_TIMER, 60, slow_nodes},
+    {NEMESIS_NEW_ADDRESS, PATTERN_TIMER, 60, change_address},
 };
 const size_t pattern_count = sizeof(patterns) / sizeof(patterns[0]);
 _Static_assert(sizeof(patterns) / sizeof(patterns[0]) <= PATTERNS_MAX, "raise PATTERNS_MAX");

@@ -27,7 +27,7 @@ static int add_fault(struct play *play, struct error *error)
     return 0;
 }
 
-/* Clock and disk faults have no names, so `clear: all` ends them, too. */
+/* Clock, disk and CPU faults have no names, so `clear: all` ends them, too. */
 static int clear(struct play *play, struct error *error)
 {
     static const struct clock_rule true_time;
@@ -42,6 +42,8 @@ static int clear(struct play *play, struct error *error)
             code = nemesis_set_clock(nemesis, i, &true_time, error);
         if (code == 0 && node->disk && nemesis_may_end(nemesis, node->disk_record, is_external))
             code = nemesis_set_disk(nemesis, play->index, i, &play->step->disk, error);
+        if (code == 0 && node->is_slow && nemesis_may_end(nemesis, node->cpu_record, is_external))
+            code = nemesis_restore_cpu(nemesis, i, error);
     }
     return code;
 }

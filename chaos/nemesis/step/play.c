@@ -135,7 +135,8 @@ static void name_step(struct play *play)
     struct experiment_step *named =
         selection_name_step(play->step, &play->selection, play->view.nodes);
     struct random_stream stream = select_stream(~play->nemesis->setup.seed, play->record->number);
-    if (!named->disk.seed && (named->disk.torn || disk_fault_damages(named->disk.kind)))
+    if (!named->disk.seed &&
+        (named->disk.torn || named->disk.probability_ppb || disk_fault_damages(named->disk.kind)))
         named->disk.seed = 1 + random_below(random_next(&stream), 999999);
     nemesis_draw_aim(play, &stream, &named->disk.aim);
     named->text = play->step->text ? memory_copy_text(play->step->text) : NULL;

@@ -183,6 +183,8 @@ static void note_outcome(struct nemesis *nemesis, size_t node, struct cluster_ou
             nemesis, step_stops_nodes(action) ? effect_ns : nemesis->nodes[node].signalled_ns);
     if (step_starts_nodes(action)) {
         record->proof = record->proof == NEMESIS_UNPROVED ? NEMESIS_UNPROVED : NEMESIS_PENDING;
+        if (record->step->changes_address)
+            nemesis_add_evidence(nemesis, index, record->proof, text_get(&outcome->evidence));
         return;
     }
     if (record->already_down == record->nodes && !record->step->disk.kind) {
@@ -342,6 +344,8 @@ static int wipe(struct play *play, struct error *error)
 
 static int restart(struct play *play, struct error *error)
 {
+    if (play->step->changes_address)
+        text_append(&play->description, " at a new address");
     if (play->step->command.count)
         text_append(&play->description, " with a new command");
     if (!play->step->wipes)

@@ -13,10 +13,15 @@ enum { ROWS_MAX = 8 /* Further simultaneous faults overlap. */ };
 
 static const struct {
     const char *kind, *name, *colour;
-} looks[] = {{"", "step", "#858585"},           {"partition", "partition", "#d55e00"},
-             {"link", "link fault", "#c9b400"}, {"process", "stop or restart", "#8a4fd0"},
-             {"pause", "pause", "#e06fae"},     {"clock", "clock", "#009e73"},
-             {"disk", "disk", "#8c613c"},       {"membership", "membership", "#17b4cf"},
+} looks[] = {{"", "step", "#858585"},
+             {"partition", "partition", "#d55e00"},
+             {"link", "link fault", "#c9b400"},
+             {"process", "stop or restart", "#8a4fd0"},
+             {"pause", "pause", "#e06fae"},
+             {"cpu", "slow node", "#5f7f95"},
+             {"clock", "clock", "#009e73"},
+             {"disk", "disk", "#8c613c"},
+             {"membership", "membership", "#17b4cf"},
              {"command", "command", "#858585"}};
 enum { LOOKS = sizeof(looks) / sizeof(looks[0]) };
 

@@ -6,6 +6,7 @@
 #include "chaos/verdict/verdict.h"
 #include "proxy/base/monotonic.h"
 #include "proxy/base/plain.h"
+#include "proxy/base/units.h"
 
 #define PAGE_WAIT_NS (3 * NS_PER_S)
 enum { PAUSE_MS = 20 };
@@ -87,6 +88,10 @@ static json_t *encode_node(const struct live *live, size_t node, node_set minori
                   disk.length ? live_encode_text(disk.data) : NULL, "requests",
                   live->has_counts ? encode_requests(&live->counts[node]) : NULL);
     json_object_set_new(json, "crashes", encode_crashes(live, node));
+    char share[UNITS_TEXT_MAX];
+    uint32_t share_ppb = external_find_cpu_share(live->setup.nemesis, node);
+    if (share_ppb)
+        json_object_set_new(json, "cpu", json_string(units_format_probability(share_ppb, share)));
     live_encode_condition(live, node, json);
     const struct experiment_localhost *localhost = live->setup.experiment->cluster.localhost;
     if (localhost && localhost->servers[node].port_count)

@@ -127,15 +127,28 @@ int api_add_lab_node(struct api_call *call, struct error *error)
     return API_CREATED;
 }
 
-int api_remove_lab_node(struct api_call *call, struct error *error)
+static int change_node(struct api_call *call, enum api_lab_verb verb, struct error *error)
 {
-    struct api_lab_change *wanted = prepare_change(call, API_LAB_REMOVE_NODE);
+    struct api_lab_change *wanted = prepare_change(call, verb);
     int code = 0;
     if (wanted && strlen(call->name) >= sizeof(wanted->name))
         code = error_set(error, -ENOENT, "there is no node '%.128s' in the lab", call->name);
     else if (wanted)
         memcpy(wanted->name, call->name, strlen(call->name) + 1);
-    code = change_lab(call, code, -ENOENT, error);
+    return change_lab(call, code, -ENOENT, error);
+}
+
+int api_move_lab_node(struct api_call *call, struct error *error)
+{
+    int code = change_node(call, API_LAB_MOVE_NODE, error);
+    if (code == API_OK)
+        call->result = wire_encode_lab_node(&wait_of(call)->change.node);
+    return code;
+}
+
+int api_remove_lab_node(struct api_call *call, struct error *error)
+{
+    int code = change_node(call, API_LAB_REMOVE_NODE, error);
     return code == API_OK ? API_NO_CONTENT : code;
 }
 

@@ -28,6 +28,8 @@ export interface RunNode {
   exited_in_minority?: boolean;
   shut_down?: boolean;
   disk?: string;
+  /** The share of the time in which a slow node runs, such as "10%". */
+  cpu?: string;
   requests?: Counts & {reason: string};
 }
 

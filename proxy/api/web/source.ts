@@ -52,7 +52,11 @@ export function repairDisk(node: string): object {
   return {disk: {node, fault: 'none'}};
 }
 
-function stepChoices({name, state, disk}: RunNode, hasDisks: boolean): Choices[] {
+export function restoreCpu(node: string): object {
+  return {cpu: {node, share: '100%'}};
+}
+
+function stepChoices({name, state, disk, cpu}: RunNode, hasDisks: boolean): Choices[] {
   const row = (title: string, steps: [label: string, step: object][]): Choices =>
     ({title, buttons: steps.map(([label, step]) => [label, () => attempt(playStep(step))])});
   const only = (test: boolean, ...steps: [string, object][]) => test ? steps : [];
@@ -62,11 +66,17 @@ function stepChoices({name, state, disk}: RunNode, hasDisks: boolean): Choices[]
       ...only(state === 'running', ['Stop', {stop: name}],
         ['Kill for 3 s', {kill: name, for: '3s'}]),
     ]),
+    row('Machine', [
+      cpu ? ['Full speed', restoreCpu(name)] : ['10% CPU', {cpu: {node: name, share: '10%'}}],
+      ['New address', {restart: {node: name, new_address: true}}],
+    ]),
     row('Disk', [
       ...only(hasDisks && state !== 'down', ['Power off', {'power-off': name}]),
       ...only(hasDisks && !disk,
         ['Slow fsync', {disk: {node: name, fault: 'slow-fsync', delay: '1s'}}],
-        ['Full', {disk: {node: name, fault: 'full'}}]),
+        ['Full', {disk: {node: name, fault: 'full'}}],
+        ['Read errors', {disk: {node: name, fault: 'read-error'}}],
+        ['Read-only', {disk: {node: name, fault: 'read-only'}}]),
       ...only(!!disk, ['Repair', repairDisk(name)]),
     ]),
     {title: 'Output', buttons: [['Show log', () => chooseLog(name)]]},

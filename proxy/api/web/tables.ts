@@ -10,7 +10,7 @@ import {describeStop} from './card';
 import type {Rates} from './rates';
 import {playStep, type RunNode} from './run';
 import {parseLink, type Rule, type Snapshot} from './snapshot';
-import {attempt, repairDisk} from './source';
+import {attempt, repairDisk, restoreCpu} from './source';
 import {describeClock, describeFault, isUsed} from './view';
 
 const LINKS_NAMED = 8;
@@ -65,6 +65,8 @@ function rowsOfNode(node: RunNode): Row[] {
       end: () => playStep({[verb.toLowerCase()]: name})}],
     ...disk ? [{text: `disk of ${name}: ${disk}`, note: '', name, verb: 'Repair',
       end: () => playStep(repairDisk(name))}] : [],
+    ...node.cpu ? [{text: `CPU of ${name}: ${node.cpu}`, note: '', name, verb: 'Restore',
+      end: () => playStep(restoreCpu(name))}] : [],
   ];
 }
 

@@ -49,6 +49,7 @@ function serverOf(
   return {name, ...role, reply, exit: own?.exit, notes: [
     ...clocks.filter(Boolean).map((words) => `clock ${words}`),
     ...own?.disk ? [`disk: ${own.disk}`] : [],
+    ...own?.cpu ? [`CPU: ${own.cpu}`] : [],
     ...own?.requests ? [tally([own])]
       : role.look === 'down' ? [] : describeTraffic(name, snapshot, rates),
   ]};

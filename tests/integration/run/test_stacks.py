@@ -221,6 +221,17 @@ def test_an_image_has_its_health_check_and_a_name_server():
     assert Path('out/a/health.log').read_text().startswith('first\n')
 
 
+def test_the_names_in_an_image_follow_a_new_address():
+    os.environ.update(SEVER_IMAGE_CACHE=os.path.abspath('cache'), SEVER_IMAGE_TOOL='skopeo')
+    image = oci.write(Path('images').absolute(), 'idle', oci.small(), Cmd=IDLE.split())
+    moved = ('until busybox nslookup -type=a b | grep 10.77.0.129 && grep "129 b" /etc/hosts; '
+             'do sleep .1; done; grep "[.:]2.b" /etc/hosts || echo ok')
+    run({'a': {'health': 'true'}, 'b': {'health': 'true'}}, {'image': image}, duration='60s',
+        workload={'service': 'a', 'command': shell(moved)}, expect=['command succeeds'],
+        timeline=[{'at': '0s', 'restart': 'b --new-address'}])
+    assert Path('out/command.log').read_text().endswith('ok\n')
+
+
 def test_mistakes_are_refused():
     for a, b, keys, message in [
             ({'after': 'b'}, {'after': 'a'}, {}, 'cycle: b waits for a, which waits for b'),

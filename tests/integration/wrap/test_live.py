@@ -95,6 +95,52 @@ def test_each_verb_has_taken_effect_when_it_returns():
     assert [step.split(':')[0] for step in read_steps()][:3] == ['pause', 'stop', 'kill']
 
 
+def reach(node, host):
+    """Returns the address at which the node reaches a host's server, or '' if it cannot."""
+    return ctl(f"lab exec {node} -- python3 -c \"import socket; print(socket.create_connection("
+               f"('{host}', 8000), 0.5).getpeername()[0], end='')\" 2>/dev/null || true")
+
+
+@also_as_nobody
+def test_names_ports_and_faults_follow_a_new_address():
+    def is_published():
+        with socket.socket() as client:
+            return client.connect_ex(published) == 0 and client.send(b'GET /\r\n\r\n') and \
+                client.recv(1)
+
+    with wrap('--port', '8000', '--', 'python3', '-m', 'http.server', '--bind', '{address}'):
+        host, port = next(port['listen'] for port in request('GET', 'lab')[1]['ports']
+                          if port['node'] == 'n2').split(':')
+        published = host, int(port)
+        ctl('cut n2 n3')
+        old, new = re.search(r'from\s+([\d.]+)\s+to\s+([\d.]+)',
+                             ctl('restart n2 --new-address')).groups()
+        wait_until(lambda: reach('n1', 'n2') == new)
+        assert not reach('n1', old) and not reach('n3', new)
+        wait_until(is_published)
+    assert 'restart: {node: "n2", new_address: true}' in read_steps()
+
+
+@also_as_nobody
+def test_a_slow_node_stays_slow_through_other_faults():
+    def is_stopped():
+        return '(sleep) T' in ctl("lab exec n1 -- sh -c 'cat /proc/*/stat; true'").replace(' t', ' T')
+
+    with wrap('--nodes', '1', *IDLE):
+        ctl('cpu n1 50%')
+        assert 'n1: 50%' in ctl('status')
+        ctl('pause n1')
+        assert all(is_stopped() for _ in range(10))
+        for line in 'resume n1', 'restart n1':
+            ctl(line)
+            wait_until(is_stopped)
+            wait_until(lambda: not is_stopped())
+        assert 'could run for' in ctl('cpu n1 5% --for 500ms --wait')
+        wait_until(lambda: not is_stopped())
+        assert 'n1: 5' not in ctl('status')
+        assert 'use pause' in ctl('cpu n1 0%', 1)
+
+
 def test_the_status_lists_every_kind_of_fault():
     with wrap(*IDLE):
         for line in 'kill n1', 'pause n2', 'clock n3 -30s', 'delay n2 n3 80ms', 'cut n1 n2':

@@ -185,6 +185,23 @@ static void a_full_disk_refuses_only_what_needs_space(void **state)
     assert_int_equal(fill(file, 'b', 1, 20), 0);
 }
 
+static void the_seed_chooses_a_share_of_the_operations(void **state)
+{
+    (void)state;
+    enum { WRITES = 1000 };
+    int results[3][WRITES];
+    begin(false);
+    struct disk_file *file = make_synced("log", 1);
+    for (unsigned round = 0; round < 3; round++) {
+        inject(.kind = DISK_WRITE_ERROR, .probability_ppb = 200000000, .seed = 1 + round / 2);
+        for (size_t i = 0; i < WRITES; i++)
+            results[round][i] = fill(file, 'b', 1, 0);
+        assert_in_range(disk->counters.affected, 160, 240);
+    }
+    assert_memory_equal(results[0], results[1], sizeof(results[0]));
+    assert_memory_not_equal(results[0], results[2], sizeof(results[0]));
+}
+
 static void a_fault_affects_only_files_that_match_its_pattern(void **state)
 {
     (void)state;
@@ -407,6 +424,7 @@ int main(void)
         TEST(an_open_file_survives_being_unlinked),
         TEST(a_removed_directory_frees_the_files_that_were_durable_in_it),
         TEST(a_full_disk_refuses_only_what_needs_space),
+        TEST(the_seed_chooses_a_share_of_the_operations),
         TEST(a_fault_affects_only_files_that_match_its_pattern),
         TEST(a_second_fsync_does_not_save_what_the_first_one_lost),
         TEST(the_seed_chooses_the_torn_sectors),

@@ -31,6 +31,7 @@ static int parse_example(const struct step_type *type, const char *more,
     static const char *const by_action[EXPERIMENT_ACTIONS] = {
         [EXPERIMENT_CLOCK] = "{node: n1, offset: +1s}",
         [EXPERIMENT_DISK] = "{node: n1, fault: write-error}",
+        [EXPERIMENT_CPU] = "{node: n1, share: 10%}",
     };
     struct text text = {0};
     text_append(&text, "name: steps\nduration: 9s\nworkload: {kind: register, clients: 3}\n"

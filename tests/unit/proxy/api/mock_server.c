@@ -258,6 +258,8 @@ static int fixture_lab_do(struct fixture *fixture, struct api_lab_change *change
         return fixture_lab_add(fixture, &change->member, change->by, &change->node, error);
     case API_LAB_REMOVE_NODE:
         return fixture_lab_remove(fixture, change->name, change->by, error);
+    case API_LAB_MOVE_NODE:
+        return error_set(error, -ENOSPC, "the lab has no spare address");
     case API_LAB_ADD_PORT:
         return fixture_lab_add_port(fixture, &change->port, change->by, error);
     default:
