@@ -48,7 +48,8 @@ nemesis: {faults: [kill]}
             self.assertIn(expected, run.stdout)
 
     def test_a_slow_node_moves_and_meets_disk_errors(self):
-        write(self.project / "test.yaml", """duration: 5s
+        write(self.project / "test.yaml", """name: test
+duration: 5s
 cluster:
   network: lab
   nodes: 1

@@ -156,6 +156,15 @@ static bool expects_data(const struct experiment *experiment, bool is_stateless)
     return false;
 }
 
+/* A plain restart only ends faults. A change of address is a fault, in which the node is down. */
+static void note_move(struct nemesis *nemesis, size_t node, uint64_t end_ns)
+{
+    uint64_t *signalled_ns = &nemesis->nodes[node].signalled_ns;
+    nemesis->state.alive &= ~node_set_of(node);
+    nemesis_state_changed(nemesis, *signalled_ns);
+    *signalled_ns = end_ns > *signalled_ns ? end_ns : *signalled_ns + 1;
+}
+
 /* The evidence of a step lists that of each of its nodes. */
 static void note_outcome(struct nemesis *nemesis, size_t node, struct cluster_outcome *outcome)
 {
@@ -169,6 +178,8 @@ static void note_outcome(struct nemesis *nemesis, size_t node, struct cluster_ou
         interrupt_restart(nemesis, node, record->step);
     nemesis->nodes[node].unconfirmed = false;
     nemesis_release_processes(nemesis, node, record->step->process[0] ? NULL : record->step);
+    if (record->step->changes_address)
+        note_move(nemesis, node, effect_ns);
     bool continues = step_type_of(action)->signal.result == STEP_NODE_CONTINUES;
     bool starts = step_starts_nodes(action) || (continues && nemesis->nodes[node].was_starting);
     node_set_put(&nemesis->state.alive, node, continues && !starts);

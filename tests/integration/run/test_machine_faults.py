@@ -35,7 +35,7 @@ while True:
 def write_experiment(**keys):
     Path('test.yaml').write_text(json.dumps({
         'cluster': RAFTKV, 'duration': '2s', 'workload': {'kind': 'set', 'clients': 1, 'rate': 20},
-        'expect': ['no node crashes']} | keys))
+        'name': 'test', 'expect': ['no node crashes']} | keys))
 
 
 def test_errors_reach_a_file_that_is_open_and_cached():
@@ -50,7 +50,8 @@ def test_errors_reach_a_file_that_is_open_and_cached():
 
 
 def test_clients_follow_a_node_that_moves_between_power_losses():
-    write_experiment(expect=['no acknowledged write lost', 'serves again'], duration='4s', timeline=[
+    expect = ['no acknowledged write lost', 'serves again']
+    write_experiment(expect=expect, duration='4s', timeline=[
         {'at': '1s', 'power-off': 'n1'}, {'at': '1.1s', 'restart': 'n1 --new-address'},
         {'at': '2s', 'power-off': 'n1', 'for': '100ms'}])
     assert 'moved from 10.77.0.1 to 10.77.0.129' in sever(PASS, 'run test.yaml')

@@ -124,7 +124,7 @@ def test_names_ports_and_faults_follow_a_new_address():
 @also_as_nobody
 def test_a_slow_node_stays_slow_through_other_faults():
     def is_stopped():
-        return '(sleep) T' in ctl("lab exec n1 -- sh -c 'cat /proc/*/stat; true'").replace(' t', ' T')
+        return '(sleep) t' in ctl("lab exec n1 -- sh -c 'cat /proc/*/stat; true'").lower()
 
     with wrap('--nodes', '1', *IDLE):
         ctl('cpu n1 50%')
