@@ -109,6 +109,7 @@ def use_a_lab(api):
     api.call('get', 'lab')
     api.call('put', 'lab', {'nodes': ['n1', {'name': 'c1', 'kind': 'client'}]})
     api.call('post', 'lab/nodes', {'name': 'n2'})
+    api.call('post', 'lab/nodes/{name}/address', {}, 'n2')
     port = api.call('post', 'lab/ports', {'node': 'n1', 'port': 80})
     api.call('put', 'lab/nodes/{name}/process', {'state': 'running', 'pid': 7, 'leader': True},
              'n1')

@@ -137,6 +137,7 @@ static const struct request with_rights[] = {
     {"DELETE", "/v1/lab/nodes/l", NULL},
     {"PUT", "/v1/lab/nodes/l/process", "{\"state\":\"running\",\"pid\":1}"},
     {"POST", "/v1/lab/nodes/l/restart", "{}"},
+    {"POST", "/v1/lab/nodes/l/address", "{}"},
     {"POST", "/v1/lab/ports", "{\"node\":\"l\",\"port\":80}"},
     {"DELETE", "/v1/lab/ports/x", NULL},
     {"GET", "/v1/lab/connections", NULL},
