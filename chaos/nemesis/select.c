@@ -137,9 +137,9 @@ static node_set pick_set(const struct resolver *resolver, enum experiment_select
         return nodes & ~leader_of(view) & ~view->unqueried;
     if (kind == EXPERIMENT_NODE_REST && step->group_count == 1 && step->groups[0].count == 1)
         return nodes & resolver->before->rest;
-    /* A new command is meant for every node, and not only for those that are down. */
+    /* A new command or address is meant for every node, and not only for those that are down. */
     if (kind == EXPERIMENT_NODE_ALL && step_starts_nodes(step->action) && !step->command.count &&
-        !step->process[0])
+        !step->changes_address && !step->process[0])
         return nodes & ~view->running & ~view->paused;
     return nodes;
 }
