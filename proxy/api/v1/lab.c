@@ -140,6 +140,8 @@ static int change_node(struct api_call *call, enum api_lab_verb verb, struct err
 
 int api_move_lab_node(struct api_call *call, struct error *error)
 {
+    if (!call->wait && (!json_is_object(call->body) || json_object_size(call->body)))
+        return error_set(error, -EINVAL, "the lab chooses the addresses, so the body must be {}");
     int code = change_node(call, API_LAB_MOVE_NODE, error);
     if (code == API_OK)
         call->result = wire_encode_lab_node(&wait_of(call)->change.node);
