@@ -1,5 +1,5 @@
 /* Describes the interval in which a write was lost, so that a fault within it is not presented as
- * the known cause. The interval is the journal's `lost_write`, as chaos/doc/APPENDIX.md describes
+ * the known cause. The interval is the journal's `lost_write`, as chaos/doc/JSON.md describes
  * it. */
 #ifndef SEVER_CHAOS_REPORT_LOSS_INTERVAL_H
 #define SEVER_CHAOS_REPORT_LOSS_INTERVAL_H

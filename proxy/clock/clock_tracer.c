@@ -9,7 +9,15 @@
  * 1. The tracer sends a greeting.
  * 2. The process allows the tracer to attach (Yama), and returns the greeting.
  * 3. The tracer attaches once as a test, and reports the result.
- * 4. The process sends the filter's descriptor. */
+ * 4. The process sends the filter's descriptor.
+ *
+ * CLOCKS.md omits these rare limits. If neither the library nor the tracer has reached a program,
+ * as in a chroot, a signal can make exec or a static program's timer call fail with EINTR. Before
+ * Linux 5.19, the first wait after a failed exec can fail in the same way. If severctl exec runs
+ * inside another node, a program started with env -i uses the outer node's clock. A program that
+ * finds the original vDSO through /proc/self/auxv reads the true time. Waits through dlmopen or a
+ * dlopen handle of libc are not converted, and an LD_PRELOAD of about 4,000 bytes leaves no room
+ * for the library. */
 #include "proxy/clock/clock_tracer.h"
 
 #include <errno.h>

@@ -175,20 +175,24 @@ static void test_reference_has_each_command_and_option_and_no_other(void **state
     free(page);
 }
 
-/* Each type has a section that begins with its command and its parameters. */
+/* Each type has a section that begins with an example, its command and its parameters. */
 static void test_fault_model_has_each_command_and_parameter(void **state)
 {
     (void)state;
     char *page = read_source("proxy/doc/FAULT-MODEL.md"), wanted[160];
     for (enum ruleset_fault_type t = 0; t < RULESET_FAULT_TYPES; t++) {
         const struct fault_type *type = fault_type_of(t);
-        int length = snprintf(wanted, sizeof(wanted), "\n## %s\n\nCommand: `severctl ", type->name);
-        if (type->verb.summary)
-            snprintf(wanted + length, sizeof(wanted) - (size_t)length,
-                     "%s %s`\n\nParameters: ", type->verb.word, type->verb.arguments);
+        snprintf(wanted, sizeof(wanted), "\n## %s\n\n```sh\nseverctl ", type->name);
         const char *section = strcasestr(page, wanted);
         if (!section)
             fail_msg("FAULT-MODEL.md has no section that begins with:%s", wanted);
+        int length = snprintf(wanted, sizeof(wanted), "```\n\nCommand: `severctl ");
+        if (type->verb.summary)
+            snprintf(wanted + length, sizeof(wanted) - (size_t)length,
+                     "%s %s`\n\nParameters: ", type->verb.word, type->verb.arguments);
+        const char *command = strcasestr(section, wanted);
+        if (!command || command != strstr(section, "```\n"))
+            fail_msg("FAULT-MODEL.md lacks this after the example of %s:\n%s", type->name, wanted);
         char *list = strstr(section, "Parameters: "), *end = strstr(list, "\n\n");
         *end = '\0';
         for (size_t i = 0; i < type->parameter_count; i++) {
