@@ -1,3 +1,6 @@
+/* A default deadline is doubled until it suits the measured system. For `recovers`, it must cover
+ * two starts of a node, two intervals between probes and one second, and also elections if the
+ * nodes talk to each other. For `at most one leader`, it must cover two failovers. */
 #include "chaos/experiment/defaults.h"
 
 #include <stdlib.h>

@@ -6,7 +6,12 @@
  *
  * An application may be stuck as soon as any fault has begun. The replicas of a store often fail
  * for good reasons, and crashes during their elections find the most bugs. They count as stuck only
- * once they have served nothing throughout a rest without faults. */
+ * once they have served nothing throughout a rest without faults.
+ *
+ * A cluster without the key `leader` is an application if it is a Compose stack, has nodes
+ * without clients, or has no clients at all. While one service of a stack is stuck, only those
+ * that serve the workload's clients may be killed. The first fault waits until the application
+ * has served, for at most a third of the time that is open to faults. */
 #include "chaos/experiment/experiment.h"
 #include "chaos/experiment/format.h"
 #include "chaos/experiment/type.h"

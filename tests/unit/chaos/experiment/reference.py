@@ -15,7 +15,7 @@ import yaml
 
 SOURCE = pathlib.Path(os.environ['SEVER_SOURCE_DIR'])
 PAGES = ['EXPERIMENTS.md', 'CLUSTER.md', 'NETWORKS.md', 'WORKLOADS.md', 'STEPS.md',
-         'RANDOM-FAULTS.md', 'EXPECTATIONS.md', 'SYSTEMS.md']
+         'TIMELINE.md', 'RANDOM-FAULTS.md', 'EXPECTATIONS.md', 'VERDICTS.md', 'SYSTEMS.md']
 REFERENCE = ''.join((SOURCE / 'chaos/doc' / page).read_text() for page in PAGES)
 # Only the tables of this page are checked, because its examples are fragments of a cluster.
 CLIENTS = (SOURCE / 'chaos/doc/CLIENTS.md').read_text()
@@ -34,6 +34,7 @@ SECTIONS = {
     'expect': '[recovers within 5s]',
 }
 UNKNOWN = 'zzzzzzzz'  # This is far from every key, so that the parser suggests none.
+EXAMPLE_FIRST = r'\A\n(```|    )'
 SHAPES = [None, 'a', [], ['a'], [['a']], [{'a': 'b'}], {}, {'a': 'b'}, {'a': ['b']}]
 
 
@@ -90,7 +91,7 @@ def rows(heading):
 
 
 def code(text):
-    return set(re.findall('`([^`]+)`', text))
+    return set(re.findall(r'`([^`\n]+)`', text))
 
 
 def first_column(heading):
@@ -181,12 +182,12 @@ class Reference(unittest.TestCase):
              DEFINITIONS['commandWorkload']),
             ('probes: {a: {?: 1}}', 'Probes', DEFINITIONS['probe']),
             ('nemesis: {?: 1}', 'Random nemesis', DEFINITIONS['nemesis']),
-            (step('?: 1'), 'Timeline', DEFINITIONS['step']),
+            (step('?: 1'), 'Steps', DEFINITIONS['step']),
             (step('kill: n1, when: {?: 1}'), 'Waiting for a log line', steps['when']),
             (step('delay: {?: 1}'), 'delay', steps['delay']),
             (step('loss: {?: 1}'), 'loss', steps['loss']),
             (step('rate: {?: 1}'), 'rate', steps['rate']),
-            (step('clock: {?: 1}'), 'Clock', steps['clock']),
+            (step('clock: {?: 1}'), 'clock', steps['clock']),
             (step('pause: {?: 1}'), 'One process', DEFINITIONS['processes']),
             (step('stop: {?: 1}'), 'stop', steps['stop']),
             *[('cluster: {kubernetes: a=b, system: raftkv, ports: {client: 1}}\n'
@@ -202,6 +203,11 @@ class Reference(unittest.TestCase):
                 self.assert_same(choices(fragment) - {'txn'}, first_column(heading),
                                  keys_of(schema))
         self.assertEqual(set(DEFINITIONS['step']['else']['propertyNames']['enum']), set(steps))
+
+    def test_every_step_has_an_entry_that_begins_with_an_example(self):
+        for key in choices(step('?: 1')) - {'at', 'when', 'for', 'until', 'name', 'leader'}:
+            with self.subTest(key):
+                self.assertRegex(section(key), EXAMPLE_FIRST)
 
     def test_documented_nested_keys_and_values_of_the_cluster_match_the_parser(self):
         schema = DEFINITIONS['cluster']['properties']
@@ -273,11 +279,13 @@ class Reference(unittest.TestCase):
 
     def test_documented_expectations_match_the_parser(self):
         kinds, sentences = set(), []
+        covered = first_column('Coverage of each expectation')
         for example, workloads, _ in rows('Expectations'):
             sentence, anchor = re.fullmatch(r'\[`(.*)`\]\(#(.*)\)', example).groups()
             sentences.append(sentence)
             heading = anchor.replace('--', ' ... ').replace('-', ' ')
-            self.assertIn('**Coverage:**', section(heading))
+            self.assertIn(heading, covered)
+            self.assertRegex(section(heading), EXAMPLE_FIRST)
             for kind in first_column('Workload kinds') - {'cas-register', 'broadcast'}:
                 load = workload(kind)
                 if workloads == 'command' and kind == 'echo':  # A command is not a kind.
