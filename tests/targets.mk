@@ -32,7 +32,7 @@ help: ## print this list
 	@echo '  JOBS=1 runs one test at a time, and STRICT=1 fails on a skip or repetition that is not expected'
 
 deps: ## install all dependencies on Debian 12 (as root), or list the missing ones
-	@.ci/deps build page dist image test test-all lint
+	@.ci/deps build page manual dist image test test-all lint
 deps-build:
 	@.ci/deps build
 deps-lint:
@@ -44,6 +44,15 @@ page: ## build the simulator as one HTML file for `sever page`: build/share/seve
 	@.ci/deps build page
 	@$(MAKE) --no-print-directory -j$(UNIT_JOBS) all $(SIM_PAGE)
 	@echo '$(SIM_PAGE) is built: `$(BUILD)/bin/sever page` opens it'
+
+.PHONY: manual
+manual: ## build the manual as a web site with a search: build/manual/index.html
+	@.ci/deps manual
+	@$(MAKE) --no-print-directory --silent $(BUILD)/manual-search.js
+	@python3 chaos/web/manual/build.py $(BUILD)/manual-search.js $(BUILD)/manual
+$(BUILD)/manual-search.js: chaos/web/manual/search.ts
+	$(call say,BUNDLE,$<)$(call bundle)
+$(BUILD)/tests/browser/test_manual: $(BUILD)/manual-search.js
 
 .PHONY: virtual
 virtual: ## build and cache the kernel for --virtual, from Debian's source or from LINUX_TARBALL
@@ -164,7 +173,7 @@ check-fuzz: $(FUZZERS)
 test: ## run the unit and simulation tests, and a real scenario for each command
 	@$(MAKE) --no-print-directory $(if $(ONLY),,SUITE=quick) test-all
 test-all: ## run those, and the integration, conformance and browser tests
-	@.ci/deps build test $(if $(SLOW_TESTS),page dist image test-all)
+	@.ci/deps build test $(if $(SLOW_TESTS),page manual dist image test-all)
 	@tests/progress.sh 'the tests' $(MAKE) --no-print-directory -j$(UNIT_JOBS) build-all
 	@$(MAKE) --no-print-directory check
 

@@ -1,6 +1,7 @@
 # Pushing the tag vVERSION publishes a release with the archive, the package and the images, for
 # x86-64 and arm64. Those for x86-64 include the kernel for --virtual, whose source is a separate
-# file of the release.
+# file of the release. The manual goes to GitHub Pages, whose source must be set to "GitHub Actions",
+# and whose environment must allow these tags.
 name: release
 on:
   push: {tags: ["v*"]}
@@ -53,3 +54,20 @@ jobs:
         env:
           GH_TOKEN: ${{ github.token }}
         run: gh release create "$GITHUB_REF_NAME" --verify-tag --generate-notes build/release/*
+  manual:
+    needs: publish
+    runs-on: ubuntu-24.04
+    timeout-minutes: 15
+    permissions: {contents: read, pages: write, id-token: write}
+    environment: {name: github-pages, url: "${{ steps.pages.outputs.page_url }}"}
+    steps:
+      - uses: actions/checkout@v6
+        with: {persist-credentials: false}
+      - name: Build the site with Debian's MkDocs
+        run: >-
+          docker run --rm --volume "$PWD:/sever" --workdir /sever debian:12
+          sh -c 'apt-get update -qq && apt-get install -qq -y make && make manual'
+      - uses: actions/upload-pages-artifact@v4
+        with: {path: build/manual}
+      - uses: actions/deploy-pages@v4
+        id: pages

@@ -4,7 +4,7 @@ Usage: documents.py FILE DIRECTORY
 
 It executes each line of the `sh` code blocks, except those that build or install something.
 A line must exit with 0, unless its comment says "exits with N". If the comment says "prints TEXT",
-the line is repeated until it prints that text. `sever wrap` keeps running until the next heading,
+it must also print that text, at its only attempt. `sever wrap` keeps running until the next heading,
 as in a second terminal. A line that ends with `&` starts a server, which must print a line when it
 is ready, and which runs until the end of the document.
 
@@ -19,7 +19,6 @@ import signal
 import socket
 import subprocess
 import sys
-import time
 
 SOURCE = pathlib.Path(os.environ['SEVER_SOURCE_DIR'])
 FENCE = re.compile(r'^```(\w*|text output)(?: title=(\S+))?\n(.*?)^```$|^#+ ', re.M | re.S)
@@ -63,31 +62,22 @@ def run_server(command):
             process.kill()
 
 
-def run_once(command, is_shown):
-    """The output is shown as it comes, because the test takes a long silence for a hang."""
-    output = ''
-    with subprocess.Popen(['bash', '-c', command], stdout=subprocess.PIPE,
-                          stderr=subprocess.STDOUT, text=True) as process:
-        for line in process.stdout:
-            output += line
-            if is_shown:
-                print(line, end='', flush=True)
-    return process.returncode, output
-
-
 def run_command(command):
-    """Returns the command's output."""
+    """Returns the output. It is shown as it comes, because a long silence is taken for a hang."""
     print('$', command, flush=True)
     expected = re.search(r'#.*exits with (\d+)', command)
     text = re.search(r'# prints (.*)', command)
-    deadline = time.monotonic() + TIMEOUT_S
-    while True:
-        status, output = run_once(command, is_shown=not text)
-        if text[1] in output if text else status == int(expected[1] if expected else 0):
-            return output
-        if not text or time.monotonic() > deadline:
-            sys.exit(f'{command}\n{output if text else ""}\nIt exited with {status}.')
-        time.sleep(0.1)
+    limit = ['timeout', str(TIMEOUT_S)] if command.startswith('until ') else []
+    output = ''
+    with subprocess.Popen([*limit, 'bash', '-c', command], stdout=subprocess.PIPE,
+                          stderr=subprocess.STDOUT, text=True) as process:
+        for line in process.stdout:
+            output += line
+            print(line, end='', flush=True)
+    if process.returncode != int(expected[1] if expected else 0):
+        sys.exit(f'{command}\nIt exited with {process.returncode}.')
+    assert not text or text[1] in output, f'{command}\nIt did not print that text.'
+    return output
 
 
 def normalize(text):
