@@ -4,7 +4,7 @@ Usage: documents.py FILE DIRECTORY
 
 It executes each line of the `sh` code blocks, except those that build or install something.
 A line must exit with 0, unless its comment says "exits with N". If the comment says "prints TEXT",
-it must also print that text, at its only attempt. `sever wrap` keeps running until the next heading,
+it must print that text at its only attempt. `sever wrap` keeps running until the next heading,
 as in a second terminal. A line that ends with `&` starts a server, which must print a line when it
 is ready, and which runs until the end of the document.
 
