@@ -201,7 +201,8 @@ test('the page plays steps, shows a log as text, and says that a wrap has ended'
     await choose(page, server('n2'), 'Show log');
     await sees(page, '#log', `n2 ${line}`);
     for (const [verb, words] of [['Pause', 'paused'], ['Resume', 'None of its links'],
-      ['Kill', 'Was killed'], ['Restart', 'None of its links'], ...diskSteps]) {
+      ['Kill', 'Was killed'], ['Restart', 'None of its links'], ['10% CPU', 'CPU: 10%'],
+      ['Stop', 'Was stopped'], ['New address', 'None of its links'], ...diskSteps]) {
       await choose(page, server('n2'), verb);
       await sees(page, card('n2'), words);
     }
