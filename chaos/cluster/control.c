@@ -297,6 +297,8 @@ static bool has_read_damage(void *context, size_t node, size_t damage)
 static int send_signal(void *context, const struct experiment_step *step, node_set nodes,
                        struct error *error)
 {
+    if (owned_of(context))
+        owned_of(context)->release_cpu(cluster_of(context), nodes);
     return cluster_signal(cluster_of(context), step, nodes, error);
 }
 

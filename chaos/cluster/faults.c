@@ -126,8 +126,6 @@ int cluster_signal(struct real_cluster *cluster, const struct experiment_step *s
                    struct error *error)
 {
     int code = 0;
-    if (cluster->owned)
-        cluster->owned->release_cpu(cluster, nodes);
     if (step->action == EXPERIMENT_KILL && step->disk.aim.during) {
         cluster->owned->begin_aimed_kill(cluster, nodes);
         return 0;

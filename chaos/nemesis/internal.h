@@ -29,8 +29,8 @@ struct nemesis_node {
     struct clock_shift clock;
     enum disk_fault_kind disk; /* the lasting fault that the step of disk_record has set */
     size_t disk_record;
-    bool is_slow; /* The step of cpu_record has slowed it. */
     size_t cpu_record;
+    bool is_slow;        /* The step of cpu_record has slowed it. */
     bool had_disk_error; /* An earlier fault has failed an operation since the node's last start. */
     bool had_disk_error_at_signal;
     bool is_damaged;      /* One of its files was corrupted or truncated. */
