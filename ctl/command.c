@@ -1,5 +1,5 @@
 /* Finds the command that the user asked for, and runs it or prints its help. The completion script
- * reads the lists under "Commands:", "Options:" and "Types:" from that help. */
+ * reads the lists under "Commands that ...:", "Options:" and "Types:" from that help. */
 #include "ctl/command.h"
 #include "ctl/commands/steps.h"
 #include "ctl/connect.h"
@@ -86,7 +86,7 @@ static void append_options(struct text *text, uint64_t options)
         char left[64];
         snprintf(left, sizeof(left), "%s%s%s", row->name, row->value ? " " : "",
                  row->value ? row->value : "");
-        text_append(text, "  %-20s %s\n", left, row->help);
+        text_append(text, "  %-19s  %s\n", left, row->help);
     }
 }
 
@@ -94,11 +94,13 @@ void command_format_overview(struct text *text)
 {
     text_append(
         text, "usage: severctl COMMAND [ARGUMENTS] [OPTIONS]\n\n"
-              "Injects network partitions, latency, packet loss and clock skew through severd.\n\n"
-              "Commands:\n");
+              "Injects network partitions, latency, packet loss and clock skew through severd.\n");
     const struct command *command;
-    for (size_t i = 0; (command = command_at(i)); i++)
-        text_append(text, "  %-11s %s\n", command->name, command->summary);
+    for (size_t i = 0; (command = command_at(i)); i++) {
+        if (command_heading(command))
+            text_append(text, "\nCommands that %s:\n", command_heading(command));
+        text_append(text, "  %-12s  %s\n", command->name, command->summary);
+    }
     text_append(text, "\nOptions for every command:\n");
     append_options(text, OPTION_COMMON);
     text_append(text, "\nOptions with --kube:\n");

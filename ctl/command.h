@@ -26,6 +26,8 @@ struct command {
 
 /* Returns the commands in the order of --help, and NULL after the last one. */
 const struct command *command_at(size_t index);
+/* Returns the task of the group that begins with this command, or NULL within a group. */
+const char *command_heading(const struct command *command);
 
 /* Returns NULL if there is no such command. */
 const struct command *command_find(const char *name);

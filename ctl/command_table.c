@@ -5,11 +5,13 @@
  * 1. Add an entry to ctl/command_table.c, declare the function in ctl/command.h, and define it
  *    beside related commands. `ctl_run_status` in status.c is the shortest example, and includes
  *    `--json`.
- * 2. Add the name to `ctl/man/severctl.1`, and a section to ctl/doc/SEVERCTL.md. The completion
+ * 2. Add an example to a page in ctl/doc, and run `make reference` for the man page. The completion
  *    script finds the command and its options by itself.
  * 3. Record what a user types and sees in a transcript in `tests/integration/severctl/transcripts`.
  *    completion.txt lists the commands. If you create a new transcript, name it in test_severctl.c.
  * 4. Run `make check ONLY='ctl/test_help test_severctl'`. */
+#include <string.h>
+
 #include "ctl/command.h"
 #include "ctl/lib/fault_words.h"
 
@@ -27,17 +29,6 @@ static const struct command others[] = {
      "number of connections, and how late severd's timers fire. For a wrapped cluster, it begins "
      "with the role and the state of each node, and has those details only with --verbose.",
      "severctl status", OPTION_VERBOSE, 0, 0, ctl_run_status},
-    {"doctor", "", "check which features work on this machine, and suggest fixes",
-     "severd tests each requirement and cleans up afterwards. MISSING means that severd itself "
-     "needs it, and the exit code is 5. The state no means that one feature is unavailable or "
-     "limited.",
-     "severctl doctor", 0, 0, 0, ctl_run_doctor},
-    {"nodes", "[add NAME [--address A] [--client] | remove NAME]", "list, add or remove nodes",
-     "A node is a member of the cluster under test, or a client of it (--client). Routes use a "
-     "node's source addresses to recognize its connections. A node can't be removed while a route, "
-     "partition, fault or clock refers to it.",
-     "severctl nodes add n1 --address 127.0.1.1", OPTION_ADDRESS | OPTION_CLIENT, 0, 2,
-     ctl_run_nodes},
     {"links", "[NODE]", "show the state and the traffic counters of each link",
      "A link is a directed pair of nodes. With NODE, only the links of that node are shown. "
      "PACKETS counts packets in a lab, datagrams on a UDP route, and chunks of the stream on a TCP "
@@ -45,6 +36,56 @@ static const struct command others[] = {
      "that arrived while the link was cut and is delivered when it heals. REFUSED counts failed "
      "connections to an upstream.",
      "severctl links n1", 0, 0, 1, ctl_run_links},
+    {"watch", "", "show live traffic and ruleset changes",
+     "On a terminal, the display is redrawn every second. It shows the busiest links first, with "
+     "their traffic, their drops by cause and their configured latency, followed by the latest "
+     "changes. Press q to exit. If the output is not a terminal, each change is printed as one "
+     "line. With --json, "
+     "each line is a JSON object.",
+     "severctl watch --json", 0, 0, 0, ctl_run_watch},
+    {"capture", "[NODE | LINK] [FILTER...]",
+     "capture a lab's packets and show what happened to each",
+     "The command captures the packets of a node, of a LINK (n1 n2 for both directions, or "
+     "'n1->n2'), or of the whole lab. FILTER is a pcap-filter(7) expression such as tcp port 2379, "
+     "and it applies to IP packets. A first word that names a node selects that node. Each packet "
+     "is printed as one line. -w FILE writes pcapng for Wireshark and tcpdump instead, with each "
+     "packet's outcome as its comment. To use a pipe, run severctl capture -w - | wireshark -k -i "
+     "-. The capture stops after --count packets, after --duration, on Ctrl-C, or when the lab "
+     "stops. It then reports how many packets it captured, and how many it lost because they were "
+     "not read fast enough.",
+     "severctl capture n1 -w n1.pcapng tcp port 2379",
+     OPTION_WRITE | OPTION_COUNT | OPTION_DURATION | OPTION_SNAPLEN, 0, ARGUMENTS_WORDS_MAX,
+     ctl_run_capture},
+    {"lab", "[up|add|remove|restart|exec|port|status|connections|down]",
+     "run any program in nodes that each have their own network",
+     "In a lab, each node has its own network, and every packet between the nodes passes through "
+     "severd. A cut therefore behaves like a cut cable, and faults act on packets. A lab needs no "
+     "privileges where user namespaces are allowed (see severctl doctor).\n\n"
+     "  lab up 3                  create the nodes n1, n2 and n3\n"
+     "  lab up a b --clients c    create these members and clients\n"
+     "  lab exec NODE -- COMMAND  run a program in a node; node names resolve there\n"
+     "  lab add NODE [--client]   add a node to the running lab\n"
+     "  lab remove NODE           remove a node and kill its programs\n"
+     "  lab restart NODE          start an exited process again (under sever wrap)\n"
+     "  lab port NODE PORT        forward a port of this host to a node\n"
+     "  lab port --out PORT [TO]  forward gateway:PORT to a service on this host\n"
+     "  lab port remove ADDRESS   stop forwarding a port\n"
+     "  lab status                list the nodes, their states and the ports\n"
+     "  lab connections           list all TCP connections, and which are cut\n"
+     "  lab down                  stop the lab, as the exit of severd also does\n\n"
+     "With lab up --host or lab add --host, programs on this host reach the nodes at their own "
+     "addresses. Without root, run such programs with lab exec NODE --host-port PORTS.",
+     "severctl lab up 3",
+     OPTION_CLIENT | OPTION_CLIENTS | OPTION_DNS | OPTION_SUBNET | OPTION_SUBNET6 | OPTION_MTU |
+         OPTION_LISTEN | OPTION_ANYWAY | OPTION_PRIVILEGED | OPTION_PRIVATE | OPTION_HOST |
+         OPTION_HOST_PORT | OPTION_OUT,
+     0, ARGUMENTS_WORDS_MAX, ctl_run_lab},
+    {"nodes", "[add NAME [--address A] [--client] | remove NAME]", "list, add or remove nodes",
+     "A node is a member of the cluster under test, or a client of it (--client). Routes use a "
+     "node's source addresses to recognize its connections. A node can't be removed while a route, "
+     "partition, fault or clock refers to it.",
+     "severctl nodes add n1 --address 127.0.1.1", OPTION_ADDRESS | OPTION_CLIENT, 0, 2,
+     ctl_run_nodes},
     {"routes", "[add NAME LISTEN UPSTREAM | remove|enable|disable NAME]",
      "list, add, remove, disable or enable routes",
      "A route is a proxy: it listens on one address and forwards to an upstream address. Both are "
@@ -54,6 +95,32 @@ static const struct command others[] = {
      "severctl routes add n2 127.0.1.102:7001 127.0.1.2:7001 --to n2",
      OPTION_FROM | OPTION_TO | OPTION_UDP | OPTION_SPREAD | OPTION_CLOSE_UNREACHED, 0, 4,
      ctl_run_routes},
+    {"adopt", "[[NODE=]WHAT...]", "turn running containers into nodes",
+     "All packets of the containers then pass through severd, and partitions, faults and captures "
+     "work as in a lab. The containers keep their addresses, names and ports. WHAT is a Docker or "
+     "Podman container, a Compose service or project, a PID, or a network namespace. Everything "
+     "else belongs to one of the nodes host, peers (on the same network) and world. If severd "
+     "exits or hangs, connectivity is restored within a second. Without arguments, the command "
+     "lists the adopted nodes. With --kube, WHAT is statefulset/NAME, deployment/NAME, "
+     "daemonset/NAME, pod/NAME or a label selector such as app=db, and each pod becomes a node. "
+     "--name then lets rules refer to these pods as group/NAME, and --host-port lists the ports "
+     "of the hosts whose traffic is no bypass, such as a telemetry agent's.",
+     "severctl adopt web db cache", OPTION_NAME | OPTION_HOST_PORT, 0, RULESET_NODES_MAX,
+     ctl_run_adopt},
+    {"release", "[NODE...]", "detach adopted containers from severd",
+     "The packets of these nodes stop passing through severd, and their partitions and faults are "
+     "removed. Without arguments, all adopted nodes are released. You can also name a container, "
+     "or a Compose service or project. With --kube, name what you adopted, such as statefulset/db.",
+     "severctl release db", 0, 0, ARGUMENTS_WORDS_MAX, ctl_run_release},
+    {"save", "[FILE]", "save the current ruleset as JSON",
+     "The ruleset is written to standard output, or to FILE. A regular file is replaced "
+     "atomically, and a pipe or device is written to directly.",
+     "severctl save ruleset.json", 0, 0, 1, ctl_run_save},
+    {"apply", "FILE", "replace the ruleset with one from a file",
+     "FILE is JSON in the format that severctl save writes, and - means standard input. If the "
+     "file has a version, it must match the current version, so that no other change is "
+     "overwritten. --force skips this check.",
+     "severctl apply ruleset.json", OPTION_FORCE, 1, 1, ctl_run_apply},
     {"cut", "A B | 'A->B' | --route NAME", "cut the link between two nodes",
      "A B cuts both directions, and 'A->B' cuts one. No data that arrives after the command has "
      "returned crosses the link. Partitions may overlap, and a link is open only while no "
@@ -114,30 +181,14 @@ static const struct command others[] = {
      "that were started with the node's clock (severctl exec) see the change when they next read "
      "the clock.",
      "severctl clock n1 +2ms drift 50ppm", 0, 0, 15, ctl_run_clock},
-    {"lab", "[up|add|remove|restart|exec|port|status|connections|down]",
-     "run any program in nodes that each have their own network",
-     "In a lab, each node has its own network, and every packet between the nodes passes through "
-     "severd. A cut therefore behaves like a cut cable, and faults act on packets. A lab needs no "
-     "privileges where user namespaces are allowed (see severctl doctor).\n\n"
-     "  lab up 3                  create the nodes n1, n2 and n3\n"
-     "  lab up a b --clients c    create these members and clients\n"
-     "  lab exec NODE -- COMMAND  run a program in a node; node names resolve there\n"
-     "  lab add NODE [--client]   add a node to the running lab\n"
-     "  lab remove NODE           remove a node and kill its programs\n"
-     "  lab restart NODE          start an exited process again (under sever wrap)\n"
-     "  lab port NODE PORT        forward a port of this host to a node\n"
-     "  lab port --out PORT [TO]  forward gateway:PORT to a service on this host\n"
-     "  lab port remove ADDRESS   stop forwarding a port\n"
-     "  lab status                list the nodes, their states and the ports\n"
-     "  lab connections           list all TCP connections, and which are cut\n"
-     "  lab down                  stop the lab, as the exit of severd also does\n\n"
-     "With lab up --host or lab add --host, programs on this host reach the nodes at their own "
-     "addresses. Without root, run such programs with lab exec NODE --host-port PORTS.",
-     "severctl lab up 3",
-     OPTION_CLIENT | OPTION_CLIENTS | OPTION_DNS | OPTION_SUBNET | OPTION_SUBNET6 | OPTION_MTU |
-         OPTION_LISTEN | OPTION_ANYWAY | OPTION_PRIVILEGED | OPTION_PRIVATE | OPTION_HOST |
-         OPTION_HOST_PORT | OPTION_OUT,
-     0, ARGUMENTS_WORDS_MAX, ctl_run_lab},
+    {"exec", "NODE -- COMMAND...", "run a command with a node's clock",
+     "severctl sets LD_PRELOAD to the clock library, SEVER_CLOCK_PAGE to the node's clock page and "
+     "SEVER_NODE to the node's name, and then executes COMMAND. It must run on the same machine as "
+     "severd. For a statically linked or Go program, it replaces the vDSO. Set SEVER_CLOCK=vdso "
+     "for a script that starts such a program. A program whose clock can't be shifted (a "
+     "set-user-ID program, for example) is refused unless you add --anyway. severctl clock shows "
+     "how each process is affected.",
+     "severctl exec n1 -- date", OPTION_ANYWAY, 1, 1, ctl_run_exec},
     {"kill", "NODE...", "kill the processes of nodes with SIGKILL",
      "A node stays down until you restart it, or for the time of --for. " NODES_OF_WRAP,
      "severctl kill leader --for 3s", OPTION_FOR | OPTION_WAIT, 1, RULESET_NODES_MAX,
@@ -197,60 +248,11 @@ static const struct command others[] = {
      "  truncate [BYTES]   remove the end of one file of a stopped node",
      "severctl disk n1 slow-fsync 2s --for 10s",
      OPTION_FOR | OPTION_WAIT | OPTION_PATH | OPTION_SEED, 0, 3, ctl_run_disk},
-    {"adopt", "[[NODE=]WHAT...]", "turn running containers into nodes",
-     "All packets of the containers then pass through severd, and partitions, faults and captures "
-     "work as in a lab. The containers keep their addresses, names and ports. WHAT is a Docker or "
-     "Podman container, a Compose service or project, a PID, or a network namespace. Everything "
-     "else belongs to one of the nodes host, peers (on the same network) and world. If severd "
-     "exits or hangs, connectivity is restored within a second. Without arguments, the command "
-     "lists the adopted nodes. With --kube, WHAT is statefulset/NAME, deployment/NAME, "
-     "daemonset/NAME, pod/NAME or a label selector such as app=db, and each pod becomes a node. "
-     "--name then lets rules refer to these pods as group/NAME, and --host-port lists the ports "
-     "of the hosts whose traffic is no bypass, such as a telemetry agent's.",
-     "severctl adopt web db cache", OPTION_NAME | OPTION_HOST_PORT, 0, RULESET_NODES_MAX,
-     ctl_run_adopt},
-    {"release", "[NODE...]", "detach adopted containers from severd",
-     "The packets of these nodes stop passing through severd, and their partitions and faults are "
-     "removed. Without arguments, all adopted nodes are released. You can also name a container, "
-     "or a Compose service or project. With --kube, name what you adopted, such as statefulset/db.",
-     "severctl release db", 0, 0, ARGUMENTS_WORDS_MAX, ctl_run_release},
-    {"capture", "[NODE | LINK] [FILTER...]",
-     "capture a lab's packets and show what happened to each",
-     "The command captures the packets of a node, of a LINK (n1 n2 for both directions, or "
-     "'n1->n2'), or of the whole lab. FILTER is a pcap-filter(7) expression such as tcp port 2379, "
-     "and it applies to IP packets. A first word that names a node selects that node. Each packet "
-     "is printed as one line. -w FILE writes pcapng for Wireshark and tcpdump instead, with each "
-     "packet's outcome as its comment. To use a pipe, run severctl capture -w - | wireshark -k -i "
-     "-. The capture stops after --count packets, after --duration, on Ctrl-C, or when the lab "
-     "stops. It then reports how many packets it captured, and how many it lost because they were "
-     "not read fast enough.",
-     "severctl capture n1 -w n1.pcapng tcp port 2379",
-     OPTION_WRITE | OPTION_COUNT | OPTION_DURATION | OPTION_SNAPLEN, 0, ARGUMENTS_WORDS_MAX,
-     ctl_run_capture},
-    {"watch", "", "show live traffic and ruleset changes",
-     "On a terminal, the display is redrawn every second. It shows the busiest links first, with "
-     "their traffic, their drops by cause and their configured latency, followed by the latest "
-     "changes. Press q to exit. If the output is not a terminal, each change is printed as one "
-     "line. With --json, "
-     "each line is a JSON object.",
-     "severctl watch --json", 0, 0, 0, ctl_run_watch},
-    {"apply", "FILE", "replace the ruleset with one from a file",
-     "FILE is JSON in the format that severctl save writes, and - means standard input. If the "
-     "file has a version, it must match the current version, so that no other change is "
-     "overwritten. --force skips this check.",
-     "severctl apply ruleset.json", OPTION_FORCE, 1, 1, ctl_run_apply},
-    {"save", "[FILE]", "save the current ruleset as JSON",
-     "The ruleset is written to standard output, or to FILE. A regular file is replaced "
-     "atomically, and a pipe or device is written to directly.",
-     "severctl save ruleset.json", 0, 0, 1, ctl_run_save},
-    {"exec", "NODE -- COMMAND...", "run a command with a node's clock",
-     "severctl sets LD_PRELOAD to the clock library, SEVER_CLOCK_PAGE to the node's clock page and "
-     "SEVER_NODE to the node's name, and then executes COMMAND. It must run on the same machine as "
-     "severd. For a statically linked or Go program, it replaces the vDSO. Set SEVER_CLOCK=vdso "
-     "for a script that starts such a program. A program whose clock can't be shifted (a "
-     "set-user-ID program, for example) is refused unless you add --anyway. severctl clock shows "
-     "how each process is affected.",
-     "severctl exec n1 -- date", OPTION_ANYWAY, 1, 1, ctl_run_exec},
+    {"doctor", "", "check which features work on this machine, and suggest fixes",
+     "severd tests each requirement and cleans up afterwards. MISSING means that severd itself "
+     "needs it, and the exit code is 5. The state no means that one feature is unavailable or "
+     "limited.",
+     "severctl doctor", 0, 0, 0, ctl_run_doctor},
     {"help", "[COMMAND]", "print this list, or the help for one command",
      "This is the same as --help.", "severctl help cut", 0, 0, 1, NULL},
 };
@@ -291,4 +293,21 @@ const struct command *command_at(size_t index)
     if (count == 0)
         count = list_all(all);
     return index < count ? &all[index] : NULL;
+}
+
+const char *command_heading(const struct command *command)
+{
+    static const char *const groups[][2] = {
+        {"status", "show the state and the traffic"},
+        {"lab", "set up nodes and their network"},
+        {"cut", "partition the network"},
+        {"delay", "inject faults into links"},
+        {"clock", "skew clocks"},
+        {"kill", "control the processes and disks of a wrapped cluster"},
+        {"doctor", "help you"},
+    };
+    for (size_t i = 0; i < sizeof(groups) / sizeof(groups[0]); i++)
+        if (strcmp(command->name, groups[i][0]) == 0)
+            return groups[i][1];
+    return NULL;
 }

@@ -81,6 +81,7 @@ static const struct command_line line = {
              "HISTORY is a file, the directory of a run, or - for standard input. Sever reads its\n"
              "own history.jsonl and the formats of Jepsen, Elle, Porcupine, AWDIT, PolySI, dbcop\n"
              "and Cobra. It detects the format and the kind of history from the content.\n",
+    .example = "sever check --model snapshot-isolation history.edn",
     .options = {rows},
     .notes = "A file is refused if Sever does not understand all of it, or if an option does not\n"
              "apply to it. The verdict is unknown if the check runs out of time or memory.\n\n"

@@ -53,6 +53,8 @@ int command_stop(const struct command_line *line, int code, const struct error *
         return VERDICT_CANNOT_RUN;
     }
     text_append(&help, "%s\n", line->usage);
+    if (line->example)
+        text_append(&help, "Example: %s\n\n", line->example);
     if (line->append_list)
         line->append_list(&help);
     for (size_t i = 0; i < 3 && line->options[i]; i++)

@@ -5,8 +5,8 @@
  * page_command.c is the shortest example.
  *
  * Every program reads its command line with proxy/base/option.h. To add an option, add the
- * member that receives its value and a row in one of the tables below. Then describe it in the
- * command's manual, which the tests check.
+ * member that receives its value and a row in one of the tables below. Then run `make reference`,
+ * which copies its help into the man page and the manual.
  *
  * - sever run and sever sim use run_command.c, and their members are in chaos/run/run.h.
  * - Other subcommands use chaos/cli/NAME_command.c, wrap_options.c or chaos/maelstrom/options.c.
@@ -37,10 +37,10 @@ int cli_init(int argc, char **argv);
 int cli_maelstrom(int argc, char **argv);     /* uses Maelstrom's exit codes */
 int cli_maelstrom_serve(struct error *error); /* returns 0 or -errno */
 
-/* Describes a subcommand's arguments. --help prints the usage, the list, the options and the notes
- * in this order. Every part except the usage is optional. */
+/* Describes a subcommand's arguments. --help prints the usage, the example, the list, the options
+ * and the notes in this order. Every part except the usage is optional. */
 struct command_line {
-    const char *usage;
+    const char *usage, *example;
     void (*append_list)(struct text *out);
     const struct option_row *options[3];
     const char *notes;

@@ -33,6 +33,7 @@ static const struct command_line line = {
              "Replays a run in virtual time, checks that it has the recorded history, and freezes\n"
              "it at one moment. Then starts a shell or the command in a node. The command may use\n"
              "placeholders such as {dir}. If a node has crashed, this also writes its core file.\n",
+    .example = "sever debug sever-results/three-1 --at 4s --node n2",
     .options = {rows},
     .notes = "exit status: that of the shell or command, or 2 if the run cannot be replayed\n",
     .minimum = 1,

@@ -35,6 +35,7 @@ static const struct command_line doctor_line = {
     .usage =
         "usage: sever doctor [OPTION]...\n\n"
         "Reports which features this machine allows you to use, and how to enable the others.\n",
+    .example = "sever doctor --verbose",
     .options = {doctor_options},
     .notes = "exit status: 0 Sever can run here, 2 an essential requirement is missing\n",
 };

@@ -19,6 +19,7 @@ static const struct command_line line = {
     .usage = "usage: sever images [OPTION]...\n\n"
              "Lists the container images that Sever has unpacked for its nodes. They are kept\n"
              "in $SEVER_IMAGE_CACHE, or else in ~/.cache/sever/images.\n",
+    .example = "sever images --json",
     .options = {rows},
     .notes = "exit status: 0 success, 2 error\n",
 };

@@ -49,6 +49,7 @@ static const struct command_line line = {
              "Writes a first experiment into a new directory, ./SYSTEM or ./COMMAND.\n"
              "For a Compose file, it writes chaos.yaml beside that file, and an experiment\n"
              "for each store that it recognizes.\n",
+    .example = "sever init etcd",
     .append_list = append_choices,
     .options = {rows, wrap_cluster_options},
     .notes = "The exit status is 0, or 2 if the files could not be written.\n",

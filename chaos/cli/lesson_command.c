@@ -27,6 +27,7 @@ static void append_lessons(struct text *out)
 static const struct command_line command_line = {
     .usage = "usage: sever lesson [NAME | all]\n\n"
              "Runs one lesson, or all of them in order. Each takes 5 to 20 seconds.\n",
+    .example = "sever lesson quorum",
     .append_list = append_lessons,
     .notes = "In a terminal, a lesson waits for your guess before it runs. It leaves its\n"
              "files in sever-results, so you can change them and run them again.\n"

@@ -37,21 +37,21 @@ static void print_usage(FILE *out)
     maelstrom_options_help(&options);
     maelstrom_options_list_faults(&list);
     text_append_wrapped(&faults, text_get(&list), 11, 90);
-    fprintf(
-        out,
-        "usage: sever maelstrom test -w WORKLOAD --bin FILE [OPTION]... [-- ARGUMENT...]\n"
-        "       sever maelstrom serve\n\n"
-        "Tests nodes that speak Maelstrom's protocol: JSON lines on standard input and "
-        "output.\n"
-        "The serve command writes the results to an HTML file and opens it in a browser.\n\n%s\n"
-        "workloads: echo, unique-ids, broadcast, g-set, g-counter, pn-counter, lin-kv, kafka,\n"
-        "           txn-list-append, txn-rw-register\n"
-        "faults:    partition, one-way, kill, pause, random, and these, with their default "
-        "values:\n"
-        "           %s"
-        "exit:      0 valid, 1 invalid, 2 unknown, 254 bad arguments, 255 crashed\n"
-        "See MAELSTROM.md for the manual.\n",
-        text_get(&options), text_get(&faults));
+    fprintf(out,
+            "usage: sever maelstrom test -w WORKLOAD --bin FILE [OPTION]... [-- ARGUMENT...]\n"
+            "       sever maelstrom serve\n\n"
+            "Tests nodes that speak Maelstrom's protocol: JSON lines on standard input and "
+            "output.\n"
+            "The serve command writes the results to an HTML file and opens it in a browser.\n\n"
+            "Example: sever maelstrom test -w echo --bin ./node.py --time-limit 10\n\n%s\n"
+            "workloads: echo, unique-ids, broadcast, g-set, g-counter, pn-counter, lin-kv, kafka,\n"
+            "           txn-list-append, txn-rw-register\n"
+            "faults:    partition, one-way, kill, pause, random, and these, with their default "
+            "values:\n"
+            "           %s"
+            "exit:      0 valid, 1 invalid, 2 unknown, 254 bad arguments, 255 crashed\n"
+            "See MAELSTROM.md for the manual.\n",
+            text_get(&options), text_get(&faults));
     text_free(&list);
     text_free(&faults);
     text_free(&options);

@@ -5,6 +5,7 @@
 
 #include "chaos/cli/commands.h"
 #include "chaos/cli/doctor.h"
+#include "chaos/cli/topics.h"
 #include "chaos/debug/agent.h"
 #include "chaos/debug/export.h"
 #include "chaos/driver/driver.h"
@@ -19,57 +20,133 @@
 #include "proxy/base/version.h"
 #include "proxy/wire/token.h"
 
+static int run_help(int argc, char **argv);
+
 static const struct subcommand {
     const char *name;
     int (*run)(int argc, char **argv);
     const char *what;
+    const char *heading; /* begins a group of commands in the help */
 } subcommands[] = {
-    {"run", cli_run, "run an experiment: start a cluster, inject faults, check the results"},
-    {"sim", cli_run, "run an experiment in a fast, deterministic simulation"},
-    {"shrink", cli_shrink, "reduce a failed run to a small experiment that reproduces it"},
-    {"debug", cli_debug, "examine a run in virtual time at any moment, with a shell or gdb"},
-    {"test", cli_test, "run all experiments in files and directories, with one verdict"},
-    {"validate", cli_validate, "check experiments and their programs without starting anything"},
-    {"doctor", cli_doctor, "report which features this machine allows"},
-    {"images", cli_images, "list or clear the cache of container images"},
-    {"page", cli_page, "open the simulator in a browser"},
-    {"check", cli_check, "check recorded histories against a consistency model"},
-    {"report", cli_report, "merge the parts of a search, or rebuild a run's report"},
-    {"diff", cli_diff, "compare two runs"},
-    {"lesson", cli_lesson, "learn about network partitions from guided experiments"},
-    {"with", cli_with, "run your own tests with faults between them and their services"},
-    {"wrap", cli_wrap, "start any cluster in a lab, where you inject faults by hand"},
-    {"init", cli_init, "write a first experiment for your own cluster"},
-    {"maelstrom", cli_maelstrom, "test nodes that were written for Maelstrom"},
+    {"wrap", cli_wrap, "start any cluster in a lab, where you inject faults by hand",
+     "Start with your own programs"},
+    {"with", cli_with, "run your own tests with faults between them and their services", NULL},
+    {"init", cli_init, "write a first experiment for your own cluster", NULL},
+    {"run", cli_run, "run an experiment: start a cluster, inject faults, check the results",
+     "Run experiments"},
+    {"test", cli_test, "run all experiments in files and directories, with one verdict", NULL},
+    {"sim", cli_run, "run an experiment in a fast, deterministic simulation", NULL},
+    {"validate", cli_validate, "check experiments and their programs without starting anything",
+     NULL},
+    {"shrink", cli_shrink, "reduce a failed run to a small experiment that reproduces it",
+     "Examine the results"},
+    {"debug", cli_debug, "examine a run in virtual time at any moment, with a shell or gdb", NULL},
+    {"report", cli_report, "merge the parts of a search, or rebuild a run's report", NULL},
+    {"diff", cli_diff, "compare two runs", NULL},
+    {"check", cli_check, "check recorded histories against a consistency model", NULL},
+    {"lesson", cli_lesson, "learn about network partitions from guided experiments",
+     "Learn about distributed systems"},
+    {"page", cli_page, "open the simulator in a browser", NULL},
+    {"maelstrom", cli_maelstrom, "test nodes that were written for Maelstrom", NULL},
+    {"doctor", cli_doctor, "report which features this machine allows",
+     "Check this machine and get help"},
+    {"images", cli_images, "list or clear the cache of container images", NULL},
+    {"help", run_help, "explain a command, a step or an expectation, with an example", NULL},
 };
 enum { SUBCOMMANDS = sizeof(subcommands) / sizeof(subcommands[0]) };
 
 static void print_usage(FILE *out)
 {
-    fprintf(out, "usage: sever COMMAND ...\n\n");
-    for (size_t i = 0; i < SUBCOMMANDS; i++)
-        fprintf(out, "  %-9s %s\n", subcommands[i].name, subcommands[i].what);
-    fprintf(out,
-            "\n"
-            "`sever COMMAND --help` lists a command's options. SEVER.md describes the\n"
-            "commands and EXPERIMENTS.md the experiment format; sever(1) says where they are.\n"
-            "exit status: 0 pass, 1 fail, 2 cannot run, 3 unknown\n");
+    fprintf(out, "usage: sever COMMAND ...\n");
+    for (size_t i = 0; i < SUBCOMMANDS; i++) {
+        if (subcommands[i].heading)
+            fprintf(out, "\n%s:\n", subcommands[i].heading);
+        fprintf(out, "  %-9s  %s\n", subcommands[i].name, subcommands[i].what);
+    }
+    fprintf(out, "\n"
+                 "`sever help COMMAND` lists a command's options. `sever help steps` and\n"
+                 "`sever help expectations` list what an experiment can do and check.\n"
+                 "sever(1) says where the manual is.\n\n"
+                 "exit status: 0 pass, 1 fail, 2 cannot run, 3 unknown\n");
+}
+
+static bool belongs_to_severctl(const char *word)
+{
+    static const char *const of_severctl[] = {"status",    "cut",   "split", "isolate",
+                                              "partition", "heal",  "delay", "latency",
+                                              "loss",      "clock", "lab",   "adopt"};
+    for (size_t i = 0; i < sizeof(of_severctl) / sizeof(of_severctl[0]); i++) {
+        if (strcmp(word, of_severctl[i]) == 0)
+            return true;
+    }
+    return false;
 }
 
 /* Returns what to write instead of an unknown command. */
 static const char *advice_for(const char *word)
 {
-    static const char *const of_severctl[] = {"status",    "cut",   "split", "isolate",
-                                              "partition", "heal",  "delay", "latency",
-                                              "loss",      "clock", "lab",   "adopt"};
     const char *extension = strrchr(word, '.');
     if (extension && (strcmp(extension, ".yaml") == 0 || strcmp(extension, ".yml") == 0))
         return "to run an experiment, write sever run FILE";
-    for (size_t i = 0; i < sizeof(of_severctl) / sizeof(of_severctl[0]); i++) {
-        if (strcmp(word, of_severctl[i]) == 0)
-            return "it is a command of severctl";
+    return belongs_to_severctl(word) ? "it is a command of severctl"
+                                     : "sever --help lists the commands";
+}
+
+static int explain(char *first_word, const char *topic)
+{
+    const char *names[SUBCOMMANDS];
+    for (size_t i = 0; i < SUBCOMMANDS; i++) {
+        names[i] = subcommands[i].name;
+        if (strcmp(first_word, names[i]) != 0)
+            continue;
+        char option[] = "--help";
+        int code = subcommands[i].run(2, (char *[]){first_word, option, NULL});
+        if (topics_has_step(first_word))
+            printf("\nFor the step of the same name, see `sever help step %s`.\n", first_word);
+        return code;
     }
-    return "sever --help lists the commands";
+    if (topics_print(topic))
+        return (int)terminal_end_output(VERDICT_PASS);
+    const char *nearest = topics_nearest(topic, names, SUBCOMMANDS);
+    if (belongs_to_severctl(topic))
+        terminal_print_line(stderr, "sever: %s is a command of severctl: see severctl help %s",
+                            topic, topic);
+    else if (nearest)
+        terminal_print_line(stderr, "sever: there is no help on '%s'; did you mean '%s'?", topic,
+                            nearest);
+    else
+        terminal_print_line(stderr,
+                            "sever: there is no help on '%s': see sever help, sever help steps or "
+                            "sever help expectations",
+                            topic);
+    return VERDICT_CANNOT_RUN;
+}
+
+static int run_help(int argc, char **argv)
+{
+    static const struct command_line line = {
+        .usage =
+            "usage: sever help [COMMAND | [step] KEY | [expectation] NAME]\n"
+            "       sever help steps | expectations\n\n"
+            "Explains a command, a step of a timeline or an expectation. The second form lists\n"
+            "the steps or the expectations.\n",
+        .example = "sever help no node crashes",
+        .notes = "exit status: 0 success, 2 unknown topic\n",
+        .maximum = SIZE_MAX};
+    struct option_words words;
+    struct error error;
+    struct text topic = {0};
+    int code = command_parse(&line, argc, argv, NULL, &words, &error);
+    if (code)
+        return command_stop(&line, code, &error);
+    for (size_t i = 0; i < words.operand_count; i++)
+        text_append(&topic, "%s%s", i ? " " : "", words.operands[i]);
+    if (topic.length)
+        code = explain(words.operands[0], text_get(&topic));
+    else
+        print_usage(stdout);
+    text_free(&topic);
+    return code;
 }
 
 int main(int argc, char **argv)
@@ -83,8 +160,7 @@ int main(int argc, char **argv)
         print_usage(stderr);
         return VERDICT_CANNOT_RUN;
     }
-    if (strcmp(argv[1], "--help") == 0 || strcmp(argv[1], "-h") == 0 ||
-        strcmp(argv[1], "help") == 0) {
+    if (strcmp(argv[1], "--help") == 0 || strcmp(argv[1], "-h") == 0) {
         print_usage(stdout);
         return 0;
     }

@@ -17,3 +17,9 @@ $(BUILD)/lessons.archive: chaos/lessons $(LESSONS) $(LESSON_FILES)
 	    [ -d $$file ] || { printf '%s\0' $$file && cat $$file && printf '\0'; } || exit; done >$@
 $(BUILD)/obj/chaos/cli/lessons.o: PKG_CFLAGS += -DLESSON_ARCHIVE='"$(BUILD)/lessons.archive"'
 $(BUILD)/obj/chaos/cli/lessons.o: $(BUILD)/lessons.archive
+
+$(BUILD)/topics.archive: chaos/cli/topics.awk chaos/doc/STEPS.md chaos/doc/EXPECTATIONS.md
+	$(call say,ARCHIVE,$@)text=$$(LC_ALL=C awk -f $< kind=step $(word 2,$^) kind=expectation $(word 3,$^)) && \
+	    printf '%s\f' "$$text" | tr '\f' '\000' >$@
+$(BUILD)/obj/chaos/cli/topics.o: PKG_CFLAGS += -DTOPIC_ARCHIVE='"$(BUILD)/topics.archive"'
+$(BUILD)/obj/chaos/cli/topics.o: $(BUILD)/topics.archive

@@ -23,6 +23,7 @@ static const struct command_line line = {
              "mouse and watch the servers react. The page is a single HTML file that works\n"
              "offline, and its path is printed. Sever starts the browser named by $BROWSER,\n"
              "or else the desktop's default browser.\n",
+    .example = "sever page --out simulator.html",
     .options = {rows},
     .notes = "exit status: 0 success, 2 error\n",
 };

@@ -30,6 +30,7 @@ static const struct command_line report_line = {
              "Merges the parts of a search that --seed has divided into one verdict. Each DIR\n"
              "is the --out directory of one part. Given only runs or simulated searches, and\n"
              "no option, it rebuilds each report.html from the journal, history and logs.\n",
+    .example = "sever report parts/* --parts 2 --out merged",
     .options = {report_options},
     .notes = "exit status: 0 pass or rebuilt, 1 fail, 2 cannot run, 3 unknown\n",
     .minimum = 1,
@@ -40,6 +41,7 @@ static const struct command_line diff_line = {
     .usage = "usage: sever diff RUN-DIR RUN-DIR\n\n"
              "Compares the verdicts, throughput and latency of two runs. A '*' marks each\n"
              "row that differs.\n",
+    .example = "sever diff sever-results/three-1 sever-results/three-2",
     .notes = "exit status: 0 success, 2 error\n",
     .minimum = 2,
     .maximum = 2,

@@ -76,6 +76,7 @@ static const struct command_line run_line = {
         "Starts the cluster that FILE describes, or adopts one that runs in containers. Then runs\n"
         "the workload, injects the faults of the timeline, and checks the expectations. Without\n"
         "--out, the results go to a new directory, ./sever-results/NAME-SEED.\n",
+    .example = "sever run examples/split-brain/three.yaml --seed 7",
     .options = {run_options, common_options},
     .notes = notes,
     .maximum = 1,
@@ -88,6 +89,7 @@ static const struct command_line sim_line = {
              "The nodes, the network, the clients and time are simulated, so the same seed\n"
              "always reproduces the same run. Only raftkv and apkv can be simulated. Without\n"
              "--out, only a search that finds a failure writes files, which include shrunk.yaml.\n",
+    .example = "sever sim examples/split-brain/three.yaml --search 100",
     .options = {common_options, sim_options},
     .notes = notes,
     .maximum = 1,

@@ -34,6 +34,7 @@ static const struct command_line line = {
              "Removes faults from a failed run, shortens it and reduces its load, as long as the\n"
              "same expectation fails in the same way. Writes the result to RUN-DIR/shrunk.yaml.\n"
              "Ctrl-C keeps the best result so far.\n",
+    .example = "sever shrink sever-results/three-1 --time 5m",
     .options = {rows},
     .notes = "exit status: 0 shrunk, 2 error, 3 the failure did not occur again\n",
     .minimum = 1,

@@ -58,6 +58,7 @@ static const struct command_line test_line = {
              "Runs every experiment in the files and directories, with every combination of its\n"
              "matrix. Prints one table, and writes one junit.xml and one index.html. Without\n"
              "--out, they go to a new directory, ./sever-results/test.\n",
+    .example = "sever test examples/split-brain --no-skips",
     .options = {test_options},
     .notes = "An experiment with a known failure must show it. One whose programs are missing is\n"
              "skipped. Each ARGUMENT is appended to every node's command.\n\n"

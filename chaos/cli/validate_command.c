@@ -17,6 +17,7 @@ static const struct command_line validate_line = {
     .usage = "usage: sever validate PATH... [OPTION]...\n\n"
              "Checks every experiment in the files and directories, with every combination of its\n"
              "matrix, and looks for its programs and files. Starts nothing and writes no file.\n",
+    .example = "sever validate examples/split-brain",
     .options = {validate_options},
     .notes = "exit status: 0 all are valid, 2 one is invalid or none was found\n",
     .minimum = 1,

@@ -205,6 +205,7 @@ int cli_with(int argc, char **argv)
             "'app->db'; the default is every service in both directions. The fault begins AT\n"
             "after the start and lasts FOR. Without FOR it lasts until the command ends.\n"
             "\n"
+            "Examples:\n"
             "  sever with --port 6379 --delay 200ms --cut 3s@2s -- npm test\n"
             "  sever with --port db=5432 --port cache=6379 --loss db,5%,10s@1s -- pytest\n"
             "  sever with --port 5432 --sweep --check ./no-duplicates.sh -- node checkout.js\n"

@@ -38,3 +38,7 @@ $(BUILD)/tests/integration/severctl/test_severctl: | $(BUILD)/probes/static
 .PHONY: torture
 torture: $(PROGRAMS) $(BUILD)/tests/integration/severd/test_torture ## fail each allocation and system call of severd in turn (long)
 	@SEVER_TORTURE=all $(RUN_ENV) $(BUILD)/tests/integration/severd/test_torture
+
+.PHONY: reference
+reference: $(PROGRAMS) ## rewrite the man pages and the manual's tables of options from the programs' help
+	$(Q)PATH='$(abspath $(BUILD))/bin':"$$PATH" python3 tests/integration/documents/usage.py

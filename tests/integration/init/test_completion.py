@@ -16,12 +16,16 @@ def test_commands_options_and_names_are_completed():
     assert offer('run', '--network', '') == ['routes', 'lab']
     assert offer('wrap', '--ro') == ['--role']
     assert offer('lesson', 'shut') == ['shutdown']
+    assert offer('help', 'shr') == ['shrink']
+    assert offer('help', 'step', 'dela') == ['delay']
+    assert offer('help', 'mut') == ['mutual\\', 'exclusion']
     assert 'etcd' in offer('init', '') and 'http' not in offer('init', '')
 
 
 def test_every_command_has_options():
     for command in offer(''):
-        assert command in ('--help', '--version', 'lesson', 'diff') or offer(command, '--'), command
+        if command not in ('--help', '--version', 'help', 'lesson', 'diff'):
+            assert offer(command, '--'), command
 
 
 def test_files_and_other_programs_are_left_to_bash():

@@ -191,13 +191,9 @@ static void a_signal_stops_all_nodes_without_waiting_for_logs(void **state)
     assert_int_equal(kill((pid_t)strtol(strchr(line, '=') + 1, NULL, 10), 0), -1);
 }
 
-static void the_manual_has_every_option_and_the_first_example(void **state)
+static void the_manual_has_the_first_example(void **state)
 {
     (void)state;
-    expect(0, "--nemesis-interval",
-           "for option in $(\"$SEVER\" maelstrom --help | grep -o ' --[a-z][a-z-]*'); do echo "
-           "$option; "
-           "grep -q -e $option \"$SEVER_SOURCE_DIR\"/chaos/doc/MAELSTROM.md || exit 1; done");
     expect(1, "", "grep -v -x -F -f \"$SEVER_SOURCE_DIR\"/chaos/doc/MAELSTROM.md " NODES "echo.py");
 }
 
@@ -241,7 +237,7 @@ int main(void)
         cmocka_unit_test(a_path_that_nodes_do_not_find_is_named),
         cmocka_unit_test(a_node_that_does_not_keep_up_is_named),
         cmocka_unit_test(a_signal_stops_all_nodes_without_waiting_for_logs),
-        cmocka_unit_test(the_manual_has_every_option_and_the_first_example),
+        cmocka_unit_test(the_manual_has_the_first_example),
         cmocka_unit_test(no_request_times_out_while_sever_is_held_up),
         cmocka_unit_test(a_clock_is_shifted_or_the_test_says_why_not),
     };

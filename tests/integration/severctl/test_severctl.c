@@ -309,42 +309,6 @@ static void test_man_pages_are_clean(void **state)
     text_free(&output);
 }
 
-/* The long options of severd --help and those of severd(8), sorted, are the same. */
-static void test_severd_man_page_has_its_options(void **state)
-{
-    struct text help = {0}, page = {0};
-    run_in_source(*state, "severd --help | grep -o '^ .*--[a-z-]*' | grep -o '[a-z-]*$' | sort -u",
-                  &help);
-    run_in_source(*state,
-                  "grep '^\\.It Fl' proxy/man/severd.8 | grep -o 'Fl -[a-z-]*' | "
-                  "sed 's/Fl /-/' | sort -u",
-                  &page);
-    assert_non_null(strstr(text_get(&help), "--ruleset\n"));
-    assert_string_equal(text_get(&help), text_get(&page));
-    text_free(&help);
-    text_free(&page);
-}
-
-/* sever(1) has the options of every command, and SEVER.md has those of the commands that it
- * describes. sever maelstrom has its own reference. */
-static void test_sever_manuals_have_its_options(void **state)
-{
-    struct text missing = {0};
-    run_in_source(*state,
-                  "for command in run sim wrap init report diff lesson page check; do\n"
-                  "  manual=chaos/doc/SEVER.md\n"
-                  "  [ $command != check ] || manual=chaos/doc/HISTORIES.md\n"
-                  "  grep -q \"^.It Ic $command$\" chaos/man/sever.1 || echo $command\n"
-                  "  for name in $(sever $command --help | grep -oP '(^  |\\[)--\\K[a-z-]+'); do\n"
-                  "    grep -q -e \"--$name\\b\" $manual || echo $manual $name\n"
-                  "    grep -q \"Fl -$name\\b\" chaos/man/sever.1 || echo sever.1 $name\n"
-                  "  done\n"
-                  "done; echo $name | grep -q . || echo no options",
-                  &missing);
-    assert_string_equal(text_get(&missing), "");
-    text_free(&missing);
-}
-
 #define TEST(name) cmocka_unit_test_setup_teardown(test_##name, set_up, tear_down)
 
 int main(void)
@@ -366,8 +330,6 @@ int main(void)
         TEST(dns),
         TEST(completion),
         TEST(man_pages_are_clean),
-        TEST(severd_man_page_has_its_options),
-        TEST(sever_manuals_have_its_options),
         TEST(watch_shows_changes_as_they_come),
         TEST(an_unreachable_severd_is_reported),
     };

@@ -1,5 +1,4 @@
-/* The command table must agree with --help, the man page and SEVERCTL.md, and the fault types with
- * FAULT-MODEL.md. */
+/* The command table must agree with --help, and the fault types with FAULT-MODEL.md. */
 #include "tests/lib/test.h"
 
 #include <ctype.h>
@@ -110,71 +109,6 @@ static void test_examples_parse(void **state)
     }
 }
 
-static size_t count_occurrences(const char *haystack, const char *text)
-{
-    size_t count = 0;
-    for (const char *p = haystack; (p = strstr(p, text)) != NULL; p++)
-        count++;
-    return count;
-}
-
-static void test_man_page_has_each_command_and_common_option(void **state)
-{
-    (void)state;
-    char *page = read_source("ctl/man/severctl.1");
-    char wanted[160];
-    size_t commands = 0, options = 0;
-    for (size_t i = 0; command_at(i); i++) {
-        const struct command *command = command_at(i);
-        if (command->run == ctl_run_fault)
-            continue;
-        commands++;
-        snprintf(wanted, sizeof(wanted), ".It Ic %s\n%c%s.", command->name,
-                 toupper((unsigned char)command->summary[0]), command->summary + 1);
-        expect_word(page, wanted, "severctl.1");
-    }
-    for (size_t i = 0; i < ARGUMENTS_OPTION_COUNT; i++) {
-        if (!(ARGUMENTS_BIT(i) & (OPTION_COMMON | OPTION_WITH_KUBE)))
-            continue;
-        snprintf(wanted, sizeof(wanted), ".It Fl %s", arguments_options[i].name + 1);
-        expect_word(page, wanted, "severctl.1");
-        options++;
-    }
-    assert_int_equal(count_occurrences(page, "\n.It Ic "), commands);
-    assert_int_equal(count_occurrences(page, "\n.It Fl "), options);
-    free(page);
-}
-
-/* Each command has a heading, and each option has exactly one row in a table. */
-static void test_reference_has_each_command_and_option_and_no_other(void **state)
-{
-    (void)state;
-    char *page = read_source("ctl/doc/SEVERCTL.md");
-    char wanted[64];
-    size_t options = 0;
-    for (size_t i = 0; command_at(i); i++) {
-        snprintf(wanted, sizeof(wanted), "### %s", command_at(i)->name);
-        if (command_at(i)->run != ctl_run_fault)
-            expect_word(page, wanted, "SEVERCTL.md");
-    }
-    for (const char *p = page; (p = strstr(p, "\n### ")) != NULL; p++) {
-        assert_int_equal(sscanf(p, "\n### %31[a-z-]", wanted), 1);
-        if (!command_find(wanted))
-            fail_msg("SEVERCTL.md describes the command '%s', which does not exist", wanted);
-    }
-    for (size_t i = 0; i < ARGUMENTS_OPTION_COUNT; i++) {
-        const struct option_row *shape = &arguments_options[i];
-        if (ARGUMENTS_BIT(i) & OPTION_COMMON)
-            continue;
-        snprintf(wanted, sizeof(wanted), "| `%s%s%s` |", shape->name, shape->value ? " " : "",
-                 shape->value ? shape->value : "");
-        expect_word(page, wanted, "SEVERCTL.md");
-        options++;
-    }
-    assert_int_equal(count_occurrences(page, "\n| `--"), options);
-    free(page);
-}
-
 /* Each type has a section that begins with an example, its command and its parameters. */
 static void test_fault_model_has_each_command_and_parameter(void **state)
 {
@@ -234,8 +168,6 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_overview_and_help_cover_every_command),
         cmocka_unit_test(test_examples_parse),
-        cmocka_unit_test(test_man_page_has_each_command_and_common_option),
-        cmocka_unit_test(test_reference_has_each_command_and_option_and_no_other),
         cmocka_unit_test(test_fault_model_has_each_command_and_parameter),
         cmocka_unit_test(test_a_typo_suggests_the_nearest_command),
     };

@@ -119,6 +119,27 @@ def maps_in(value, path=()):
             yield from maps_in(item, path)
 
 
+def compare(document, path, value):
+    """Returns the parser's answer if the schema disagrees with it about the value at this path.
+
+    The schema must accept all that the parser accepts, and reject unknown keys and values of the
+    wrong shape. It cannot know other mistakes, such as the name of a node that does not exist."""
+    message = parse(json.dumps(document))
+    assert message, f'the parser crashed on {document}'
+    # The parser reads these only when it needs them, and a system only after merging it with its base.
+    if path[0] == 'digests' or path[:-1][:2] == ('cluster', 'system'):
+        return None
+    if message.startswith('ok '):
+        return None if VALIDATOR.is_valid(document) else message
+    # YAML reads {kill: n1,n2} as a further key without a value, so the schema allows such keys.
+    is_unknown = message.startswith(f"unknown key '{path[-1]}'") and value is not None
+    if is_unknown or re.search('is (a list|a map|a single value|empty)|must be a string', message):
+        section = VALIDATOR.evolve(schema=SCHEMA['properties'].get(path[0], False))
+        if section.is_valid(document[path[0]]) and VALIDATOR.is_valid(document):
+            return message
+    return None
+
+
 def fault_types():
     """Returns the fault types that an experiment can use, which are all except trace."""
     return choices(step('fault: {type: ?}')) - {'trace'}
@@ -312,11 +333,12 @@ class Reference(unittest.TestCase):
         for text in experiments:
             self.assert_accepted(text)
 
-    def test_no_shape_of_a_value_crashes_the_parser(self):
-        """Gives every key that the examples have, or could have, values of the wrong kinds."""
+    def test_the_parser_and_the_schema_accept_the_same_shapes(self):
+        """Gives every key that the examples have, or could have, values of each shape."""
         texts = [path.read_text() for path in sorted((SOURCE / 'examples').rglob('*.yaml'))]
         texts += map(complete, re.findall('^```yaml\n(.*?)^```$', REFERENCE, re.M | re.S))
-        tried = set()
+        texts.sort(key=len)  # Each key is tried once, and a short document is validated faster.
+        tried, differences = set(), []
         for text in (text for text in texts if re.search('^cluster:', text, re.M)):
             document = yaml.safe_load(text)
             print(end='.', flush=True)  # A child that stays silent for long counts as stuck.
@@ -328,11 +350,13 @@ class Reference(unittest.TestCase):
                     for value in [] if (path, key) in tried else SHAPES:
                         found.clear()
                         found.update(original, **{str(key): value})
-                        self.assertTrue(parse(json.dumps(document)), (path, key, value))
+                        if difference := compare(document, (*path, key), value):
+                            differences.append(f'{path} {key}: {value}: {difference}')
                     tried.add((path, key))
                 found.clear()
                 found.update(original)
         self.assertIn((('cluster', 'kubernetes'), 'context'), tried)
+        self.assertFalse(differences, '\n' + '\n'.join(differences))
 
     def test_unusual_forms_are_accepted_by_both(self):
         for fragment in [

@@ -1,0 +1,64 @@
+"""Tests `sever help`, and the parts of the manual that are generated from the help."""
+import json
+import re
+import subprocess
+
+from usage import PROGRAMS, SOURCE, commands_of, generate, help_of, options_of
+
+
+def ask(*topic: str, status: int = 0) -> str:
+    result = subprocess.run(['sever', 'help', *topic], capture_output=True, text=True, check=False)
+    assert result.returncode == status, result.stderr
+    return result.stderr if status else result.stdout
+
+
+def test_the_generated_manual_is_current_and_has_every_option() -> None:
+    files = generate()
+    stale = [path.name for path, text in files.items() if path.read_text() != text]
+    assert not stale, 'run make reference'
+    lines = set(''.join(files.values()).splitlines(keepends=True))
+    for program in PROGRAMS:
+        for command in [program, *commands_of(program)]:
+            options = options_of(command)
+            assert list(options) == re.findall(r'^  (?:-., |    )?(--[\w-]+)', help_of(command), re.M)
+            assert not set(options.values()) - lines, f'no table has these options of {command}'
+
+
+def test_the_manual_names_every_command() -> None:
+    manual = ''.join(path.read_text() for path in SOURCE.glob('*/doc/*.md'))
+    assert not [command for program in PROGRAMS for command in commands_of(program)
+                if command not in manual]
+
+
+def test_every_command_has_help_with_an_example() -> None:
+    assert commands_of('sever')[:3] == ['sever wrap', 'sever with', 'sever init']
+    assert ask() == help_of('sever')
+    for command in commands_of('sever'):
+        text = ask(command.split()[1])
+        assert text.startswith(help_of(command))
+        assert re.search(rf'^Examples?:\s+{command}\b', text, re.M), command
+
+
+def test_every_step_and_expectation_has_help_with_an_example() -> None:
+    """The unit test of the reference checks that the schema has all that the parser knows."""
+    schema = json.loads((SOURCE / 'chaos/experiment/experiment.schema.json').read_text())
+    steps = set(schema['definitions']['step']['properties'])
+    steps -= {'at', 'for', 'name', 'until', 'when'}
+    assert not steps - set(ask('steps').splitlines())
+    texts = {f'{step}:': ask('step', step) for step in steps}
+    expectations = ask('expectations').splitlines()
+    assert len(expectations) == len(schema['properties']['expect']['items']['examples'])
+    texts |= {name: ask('expectation', name) for name in expectations}
+    for name, text in texts.items():
+        example = text.split('\n\n')[1]
+        assert example.startswith('    ') and (name in expectations or name in example), text
+        assert not re.search(r'```|\]\(|^\||^#|^.{101}', text, re.M), text
+
+
+def test_a_topic_is_found_by_a_sentence_or_suggested_after_a_typo() -> None:
+    assert ask('recovers', 'within', '5s') == ask('recovers')
+    assert 'sever help step run' in ask('run')
+    for typo, topic in ('isolat', 'isolate'), ('shrnk', 'shrink'), ('crashes', 'no node crashes'):
+        assert f"did you mean '{topic}'?" in ask(typo, status=2)
+    assert 'severctl help lab' in ask('lab', status=2)
+    assert 'did you mean' not in ask('z' * 1000, status=2)
