@@ -126,7 +126,7 @@ def compare(document, path, value):
     wrong shape. It cannot know other mistakes, such as the name of a node that does not exist."""
     message = parse(json.dumps(document))
     assert message, f'the parser crashed on {document}'
-    # The parser reads these only when it needs them, and a system only after merging it with its base.
+    # The parser reads digests only when it needs them, and a system only after merging its base.
     if path[0] == 'digests' or path[:-1][:2] == ('cluster', 'system'):
         return None
     if message.startswith('ok '):
