@@ -20,7 +20,8 @@ def test_the_generated_manual_is_current_and_has_every_option() -> None:
     for program in PROGRAMS:
         for command in [program, *commands_of(program)]:
             options = options_of(command)
-            assert list(options) == re.findall(r'^  (?:-., |    )?(--[\w-]+)', help_of(command), re.M)
+            names = re.findall(r'^  (?:-., |    )?(--[\w-]+)', help_of(command), re.M)
+            assert list(options) == names
             assert not set(options.values()) - lines, f'no table has these options of {command}'
 
 
@@ -42,9 +43,8 @@ def test_every_command_has_help_with_an_example() -> None:
 def test_every_step_and_expectation_has_help_with_an_example() -> None:
     """The unit test of the reference checks that the schema has all that the parser knows."""
     schema = json.loads((SOURCE / 'chaos/experiment/experiment.schema.json').read_text())
-    steps = set(schema['definitions']['step']['properties'])
-    steps -= {'at', 'for', 'name', 'until', 'when'}
-    assert not steps - set(ask('steps').splitlines())
+    steps = {rule['required'][0] for rule in schema['definitions']['step']['oneOf']}
+    assert steps == set(ask('steps').splitlines())
     texts = {f'{step}:': ask('step', step) for step in steps}
     expectations = ask('expectations').splitlines()
     assert len(expectations) == len(schema['properties']['expect']['items']['examples'])

@@ -45,7 +45,8 @@ def options_of(command: str) -> dict[str, str]:
         if name := re.match(r'(?:-., )?(--[\w-]+)', term):
             text = re.sub(r' (?:\[(.*)\]|\(default:? (.*)\))$', r' (default: \1\2)',
                           ' '.join(text.split()))
-            text = re.sub(r"(?<!\w)'([^']+)'(?!\w)|(--[\w-]+|\{\S+\}|\$\w+|\w+\*)", r'`\1\2`', text)
+            text = re.sub(r"(?<!\w)'([^']+)'(?!\w)|(--[\w-]+|\{\S+\}|\$\w+|\w+\*)", r'`\1\2`',
+                          text)
             term = term.replace('|', '` or `')
             rows[name[1]] = f'| `{term}` | {text[0].upper()}{text[1:].rstrip(".")}. |\n'
     return rows

@@ -210,7 +210,7 @@ def test_every_fault_of_severctl_is_an_option():
     # Only the command has links, so --cut and --delay with a target can express these.
     for_clusters = {'split', 'isolate', 'regions'}
     # The command is not a node with a data directory.
-    for_clusters |= set('power-off disk kill stop pause resume restart wait logs'.split())
+    for_clusters |= set('power-off disk kill stop pause resume restart cpu wait logs'.split())
     settings = {'port', 'all', 'add', 'network', 'nemesis', 'seed', 'help'}
     settings |= set('sweep setup check must-succeed deadline time only show-requests out '
                     'json server faults'.split())
