@@ -1,7 +1,7 @@
 /* Decides which nodes a step of the timeline acts on.
  *
  * The result depends only on the step, the state of the cluster, the earlier steps and a seeded
- * stream, so it is the same for real and simulated nodes. STEPS.md defines the words under
+ * stream, so it is the same for real and simulated nodes. TIMELINE.md defines the words under
  * "Selecting nodes". */
 #ifndef SEVER_CHAOS_NEMESIS_SELECT_H
 #define SEVER_CHAOS_NEMESIS_SELECT_H

@@ -10,7 +10,7 @@
 #include "proxy/base/text.h"
 #include "proxy/fault/ruleset.h"
 
-/* The words that select nodes, in the order in which a step resolves them. STEPS.md defines
+/* The words that select nodes, in the order in which a step resolves them. TIMELINE.md defines
  * them under "Selecting nodes". */
 enum experiment_selector_kind {
     EXPERIMENT_NODE_NAMED,
