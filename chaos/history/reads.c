@@ -1,4 +1,6 @@
-/* Stores the answers to reads of a set, and walks through them.
+/* Stores the answers to reads of a set, and walks through them. Differences keep the history's
+ * size linear in the run's length. The CPU time is still quadratic, because the server returns the
+ * whole set for each read.
  *
  * In history->elements a whole answer is its size followed by its elements (history_add_list). A
  * difference starts with a negative number, so that the two cannot be confused:

@@ -1,7 +1,8 @@
 /* Requests are due at intervals of 0 to 2 / rate. Each client uses one node and has one request in
  * flight. The k-th request has its own random stream, which also chooses its client. The request
  * waits CLIENT_WAIT_NS for that client, so that the machine's speed changes no request. Then it
- * takes any idle client, so that a node that hangs does not lower the rate. */
+ * takes any idle client, so that a node that hangs does not lower the rate. The random choice of
+ * clients is one reason why the median stable latency is higher than Maelstrom's. */
 #include "chaos/maelstrom/world.h"
 #include "proxy/base/array.h"
 

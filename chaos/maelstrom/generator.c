@@ -5,7 +5,8 @@
  * Here, the first occurrence begins in the first third of the test, is neither brief nor lasts to
  * the end, and, if it is a partition, leaves no indirect path between the sides.
  *
- * With --nemesis random, the generator of chaos/nemesis draws the steps instead. */
+ * With --nemesis random, the generator of chaos/nemesis draws the steps instead. Its interval is
+ * at most a tenth of the test's length. */
 #include "chaos/maelstrom/world.h"
 #include "chaos/nemesis/shape.h"
 #include "chaos/sim/rules.h"

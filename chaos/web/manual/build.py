@@ -95,7 +95,7 @@ def find_broken_links(site: Path) -> Iterator[str]:
 
 def install_search(script: Path, directory: Path) -> None:
     """A page from a file: URL cannot fetch the sections, so they become a script."""
-    sections = [section for section
+    sections = [{**section, 'title': html.unescape(section['title'])} for section
                 in json.loads((directory / 'search_index.json').read_text())['docs']
                 if '#' in section['location'] and not section['location'].startswith('files/')]
     (directory / 'sections.js').write_text(f'const sections = {json.dumps(sections)};\n')

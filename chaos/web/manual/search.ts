@@ -11,7 +11,7 @@ interface Builder {
   add(section: Section & {id: number}, settings: {boost: number}): void;
 }
 interface Index {
-  search(query: string): {ref: string}[];
+  search(query: string): {ref: string; score: number}[];
 }
 declare const sections: Section[];
 declare const lunr: ((build: (builder: Builder) => void) => Index) & {
@@ -21,8 +21,20 @@ declare const lunr: ((build: (builder: Builder) => void) => Index) & {
 const RESULTS_MAX = 20;
 const EXCERPT_LENGTH = 240;
 const SEPARATOR = /[^a-z0-9]+/i;
+const SYNONYMS = [
+  'latency delay lag', 'partition netsplit split', 'reproduce replay repeat rerun',
+  'unknown inconclusive', 'pause freeze suspend', 'kill crash', 'bandwidth throttle',
+  'shrink minimize', 'kubernetes k8s', 'postgres postgresql', 'environment env',
+  'configuration config', 'directory folder', 'password credentials login authentication',
+  'tls ssl https', 'root sudo', 'parallel concurrently', 'colour color', 'remove delete clear undo',
+].map((group) => group.split(' '));
+const SYNONYM_WEIGHT = 0.6;
 
-// The manual ranks above the pages that it links to, such as those for contributors.
+// The manual ranks above its appendices, and above other pages, such as those for contributors.
+function weigh({location}: Section): number {
+  return /\/doc\/(?!APPENDIX|JSON|STATUS)/.test(location) ? 1 : 0.6;
+}
+
 function buildIndex(): Index {
   lunr.tokenizer.separator = SEPARATOR;
   return lunr((builder) => {
@@ -30,9 +42,29 @@ function buildIndex(): Index {
     builder.field('text');
     builder.b(0.5);
     sections.forEach((section, id) => {
-      builder.add({...section, id}, {boost: section.location.includes('/doc/') ? 1 : 0.6});
+      builder.add({...section, id}, {boost: weigh(section)});
     });
   });
+}
+
+// Returns each section's best score for the word or one of its synonyms.
+function scoreWord(index: Index, word: string): Map<string, number> {
+  const scores = new Map<string, number>();
+  for (const term of SYNONYMS.find((group) => group.includes(word)) ?? [word]) {
+    for (const {ref, score} of index.search(term)) {
+      scores.set(ref, Math.max(scores.get(ref) ?? 0, score * (term === word ? 1 : SYNONYM_WEIGHT)));
+    }
+  }
+  return scores;
+}
+
+// The number of matching words counts too, so that one rare word does not decide the order.
+function rank(index: Index, words: string[]): Section[] {
+  const scores = words.map((word) => scoreWord(index, word));
+  return sections.map((section, id) => {
+    const matches = scores.map((ofWord) => ofWord.get(String(id)) ?? 0).filter(Boolean);
+    return {section, score: matches.reduce((a, b) => a + b, 0) * Math.sqrt(matches.length)};
+  }).filter(({score}) => score > 0).sort((a, b) => b.score - a.score).map(({section}) => section);
 }
 
 function describe(section: Section): HTMLElement {
@@ -53,10 +85,10 @@ function start(): void {
   input.value = new URLSearchParams(location.search).get('q') ?? '';
   const index = buildIndex();
   const update = (): void => {
-    const words = input.value.split(SEPARATOR).join(' ').trim();
-    const found = words ? index.search(words).slice(0, RESULTS_MAX) : [];
-    results.replaceChildren(...found.map(({ref}) => describe(sections[Number(ref)])));
-    if (words && !found.length) results.append('Nothing was found. Try other words.');
+    const words = input.value.toLowerCase().split(SEPARATOR).filter(Boolean);
+    const found = rank(index, words).slice(0, RESULTS_MAX);
+    results.replaceChildren(...found.map(describe));
+    if (words.length && !found.length) results.append('Nothing was found. Try other words.');
   };
   input.addEventListener('input', update);
   update();
