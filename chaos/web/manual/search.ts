@@ -26,13 +26,14 @@ const SYNONYMS = [
   'unknown inconclusive', 'pause freeze suspend', 'kill crash', 'bandwidth throttle',
   'shrink minimize', 'kubernetes k8s', 'postgres postgresql', 'environment env',
   'configuration config', 'directory folder', 'password credentials login authentication',
-  'tls ssl https', 'root sudo', 'parallel concurrently', 'colour color', 'remove delete clear undo',
+  'tls ssl https', 'root sudo', 'parallel concurrently', 'colour color', 'percent percentage',
+  'remove delete clear undo',
 ].map((group) => group.split(' '));
 const SYNONYM_WEIGHT = 0.6;
 
 // The manual ranks above its appendices, and above other pages, such as those for contributors.
 function weigh({location}: Section): number {
-  return /\/doc\/(?!APPENDIX|JSON|STATUS)/.test(location) ? 1 : 0.6;
+  return /\/doc\/(?!APPENDIX|JSON|STATUS)/.test(location) ? 1 : 0.75;
 }
 
 function buildIndex(): Index {
@@ -58,19 +59,19 @@ function scoreWord(index: Index, word: string): Map<string, number> {
   return scores;
 }
 
-// The number of matching words counts too, so that one rare word does not decide the order.
 function rank(index: Index, words: string[]): Section[] {
-  const scores = words.map((word) => scoreWord(index, word));
-  return sections.map((section, id) => {
-    const matches = scores.map((ofWord) => ofWord.get(String(id)) ?? 0).filter(Boolean);
-    return {section, score: matches.reduce((a, b) => a + b, 0) * Math.sqrt(matches.length)};
-  }).filter(({score}) => score > 0).sort((a, b) => b.score - a.score).map(({section}) => section);
+  const totals = new Map<string, number>();
+  for (const word of words) {
+    scoreWord(index, word).forEach((score, ref) => totals.set(ref, (totals.get(ref) ?? 0) + score));
+  }
+  return [...totals].sort((a, b) => b[1] - a[1]).map(([ref]) => sections[Number(ref)]);
 }
 
 function describe(section: Section): HTMLElement {
   const page = sections.find(({location}) => location.startsWith(section.location.split('#')[0]));
   const result = document.createElement('article');
-  result.appendChild(document.createElement('h3')).append(Object.assign(document.createElement('a'), {
+  const heading = result.appendChild(document.createElement('h3'));
+  heading.append(Object.assign(document.createElement('a'), {
     href: section.location,
     textContent: page && page !== section ? `${page.title}: ${section.title}` : section.title,
   }));
