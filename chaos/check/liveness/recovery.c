@@ -44,19 +44,24 @@ static void keep_worse(struct service_finding *kept, struct service_finding othe
     kept->slowest = slower.slowest;
 }
 
-/* However rare writes are, reads cannot show that they work again. */
+/* However rare writes are, reads cannot show that they worked again in time. If the workload had no
+ * later write either, the coverage conditions say so. */
 static void require_write(const struct recovery *recovery, const struct quiet_time *quiet,
                           struct service_finding *finding)
 {
     const struct account *account = &recovery->account;
-    if (finding->outage.kind || recovery->checker->expectation->has_default_deadline)
+    uint64_t first_ns = 0;
+    if (!quiet->is_final || finding->outage.kind ||
+        recovery->checker->expectation->has_default_deadline)
         return;
-    for (size_t i = account_find(account, quiet->healed_ns + quiet->allowed_ns); i-- > 0;) {
+    for (size_t i = 0; i < account->count && !first_ns; i++) {
         const struct account_request *request = &account->requests[i];
         if (request->is_answered && request->settled_ns >= quiet->healed_ns &&
-            account_tests(request, ACCOUNT_WRITES))
-            return;
+            !request->is_of_audit && account_tests(request, ACCOUNT_WRITES))
+            first_ns = request->due_ns;
     }
+    if (first_ns <= quiet->healed_ns + quiet->allowed_ns)
+        return;
     finding->outage.kind = OUTAGE_UNPROVEN;
     snprintf(finding->summary, sizeof(finding->summary),
              "no write succeeded within %.3g s of %s, but too few were sent to blame the cluster; "

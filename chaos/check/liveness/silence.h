@@ -1,8 +1,8 @@
 /* Decides whether a link that was steadily busy before a fault has stayed silent afterwards.
  *
  * Traffic has no failures that outage.h could count, so each link is measured by its own pace. Only
- * data counts, and handshakes and keep-alives do not. Silence alone is never a violation: the caller
- * first keeps the load going, and then asks whether the link stays busy without faults. */
+ * data counts, and handshakes and keep-alives do not. Silence alone is never a violation: the
+ * caller first keeps the load going, and then asks whether the link stays busy without faults. */
 #ifndef SEVER_CHAOS_CHECK_LIVENESS_SILENCE_H
 #define SEVER_CHAOS_CHECK_LIVENESS_SILENCE_H
 
