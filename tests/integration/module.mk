@@ -7,6 +7,11 @@ $(eval $(call tests,integration,workload,chaos/driver chaos/process,))
 # pytest runs these from the source tree.
 integration_ALL += $(wildcard tests/integration/*/test_*.py)
 
+# The tests have no network, so Vitest and Jest are installed beforehand.
+build/test-runners/.tried: $(wildcard tests/integration/run/runners/*)
+	$(call say,NPM,$(@D))tests/npm-install.sh tests/integration/run/runners $(@D)
+build-tests: $$(if $$(filter %/test_fixtures.py,$$(TESTS)),build/test-runners/.tried)
+
 # This preload library makes calls fail for test_torture. It is built without a sanitizer, and it
 # leaves allocations to the sanitizer if the program has one.
 FAILING_LIBRARY := $(BUILD)/lib/libsever-failing.so

@@ -280,11 +280,8 @@ def test_pytest_serves_wider_scopes_and_reports_a_fault_without_effect(strict):
     assert f'2 passed, 1 {"error" if strict else "warning"} in' in output
 
 
-def install(runner):
-    source = FIXTURES.parents[1]
-    tools = source / 'build/test-runners'
-    subprocess.run(['flock', f'{tools}.lock', source / 'tests/npm-install.sh',
-                    source / 'tests/integration/run/runners', tools], check=True)
+def find_runner(runner):
+    tools = FIXTURES.parents[1] / 'build/test-runners'
     if (tools / 'skipped').exists():
         pytest.skip((tools / 'skipped').read_text())
     return tools / 'node_modules/.bin' / runner
@@ -298,11 +295,11 @@ def test_a_javascript_suite_shares_a_cluster_and_reports_a_fault_without_effect(
         text += ('import {before as beforeAll, after as afterAll, afterEach, describe, test} '
                  "from 'node:test';")
     elif runner == 'vitest':
-        command = [install(runner), 'run', '--globals', '--testTimeout=60000',
+        command = [find_runner(runner), 'run', '--globals', '--testTimeout=60000',
                    '--hookTimeout=60000']
         summary = '1 failed | 2 passed'
     else:
-        command = ['node', '--experimental-vm-modules', install(runner), '--config', json.dumps(
+        command = ['node', '--experimental-vm-modules', find_runner(runner), '--config', json.dumps(
             {'testRegex': 'test.mjs', 'transform': {}, 'testTimeout': 60000})]
         text, summary = SUITE, '2 passed, 2 total'
     Path('it.test.mjs').write_text(text)
