@@ -48,7 +48,7 @@ def options_of(command: str) -> dict[str, str]:
             text = re.sub(r"(?<!\w)'([^']+)'(?!\w)|(--[\w-]+|\{\S+\}|\$\w+|\w+\*)", r'`\1\2`',
                           text)
             term = term.replace('|', '` or `')
-            rows[name[1]] = f'| `{term}` | {text[0].upper()}{text[1:].rstrip(".")}. |\n'
+            rows[name[1]] = f'| `{term}` | {text[0].upper()}{text[1:].removesuffix(".")}. |\n'
     return rows
 
 
