@@ -18,14 +18,21 @@ struct watch {
     node_set peers[EXPERIMENT_NODES_MAX]; /* They are looked up only if they are needed. */
 };
 
-/* Returns the beginning of the first fault before which the link has shown its pace. */
+/* Returns the beginning of the first fault before which the link has shown its pace. It can
+ * also show it under an opening delay, such as the background latency of random faults. */
 static uint64_t find_fault_ns(const struct audit *audit, const struct silence_link *link)
 {
     const struct progress_faults faults = progress_find_faults(&audit->timeline);
     const struct check_period *periods = audit->timeline.periods;
     uint64_t at_ns = faults.exist ? faults.begin_ns : audit->setup.traffic->end_ns;
+    uint64_t first_ns = at_ns;
+    for (size_t i = 1; i < audit->timeline.count; i++)
+        if (periods[i - 1].begin_ns == first_ns && periods[i - 1].delay_ns &&
+            !silence_find_pause_ns(link, first_ns))
+            at_ns = periods[i].begin_ns;
     for (size_t i = 1; i < audit->timeline.count && silence_is_too_early(link, at_ns); i++)
-        if (progress_is_quiet(&faults, &periods[i - 1]) && !progress_is_quiet(&faults, &periods[i]))
+        if (periods[i].begin_ns > at_ns && progress_is_quiet(&faults, &periods[i - 1]) &&
+            !progress_is_quiet(&faults, &periods[i]))
             at_ns = periods[i].begin_ns;
     return at_ns;
 }
@@ -43,6 +50,33 @@ static void find_busy_links(struct audit *audit, struct watch *watch)
         if (link.pause_ns)
             watch->links[watch->count++] = link;
     }
+}
+
+/* Traffic cannot tell a fallback from a collector of errors, so the user gets a warning. */
+static bool accept_fallback(struct audit *audit, const struct watched_link *link, uint64_t now_ns)
+{
+    const struct experiment_cluster *cluster = &audit->experiment->cluster;
+    const size_t ends[] = {link->from, link->to};
+    struct check_audit *findings = audit->findings;
+    node_set servers = 0;
+    for (size_t i = 0; i < cluster->node_count; i++)
+        node_set_put(&servers, i, experiment_node_has_ports(cluster, i));
+    for (size_t i = 0; i < 2; i++) {
+        size_t client = ends[i], server = ends[1 - i];
+        node_set fallbacks = servers & silence_find_new_partners(audit->setup.traffic, client,
+                                                                 link->busy_ns, now_ns);
+        if (!fallbacks || !node_set_has(servers, server))
+            continue;
+        if (!findings->warning[0])
+            snprintf(findings->warning, sizeof(findings->warning),
+                     "since the faults, %s talks to %s instead of %s; check that this is an "
+                     "intended failover",
+                     audit_node_name(audit, client),
+                     audit_node_name(audit, node_set_first(fallbacks)),
+                     audit_node_name(audit, server));
+        return true;
+    }
+    return false;
 }
 
 /* Drops the links that owe nothing any more, and returns a silent one, or NULL. */
@@ -67,6 +101,8 @@ static const struct watched_link *review(struct audit *audit, struct watch *watc
         if (silence_has_moved(setup->traffic, watch->peers, index, link.busy_ns, now_ns))
             continue;
         link.is_silent = state == SILENCE_SILENT;
+        if (link.is_silent && accept_fallback(audit, &link, now_ns))
+            continue;
         silent = link.is_silent ? &watch->links[kept] : silent;
         watch->links[kept++] = link;
     }

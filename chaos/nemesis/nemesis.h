@@ -58,6 +58,8 @@ uint64_t nemesis_timeline_ns(const struct nemesis *nemesis);
 /* Tells the random nemesis which nodes have served a request since the last call, and on which
  * nodes one has failed. */
 void nemesis_note_requests(struct nemesis *nemesis, node_set served, node_set failed);
+/* Tells the random nemesis whether a link has been used, but too briefly to show its pace. */
+void nemesis_note_traffic(struct nemesis *nemesis, bool lacks_pace);
 
 /* Returns whether a command of the timeline runs, or may begin within this time. */
 bool nemesis_expects_command(const struct nemesis *nemesis, uint64_t within_ns);

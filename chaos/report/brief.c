@@ -189,7 +189,7 @@ static void append_expectations(const struct run_result *result, enum verdict_ou
 
 static void append_run_error(const struct run_result *result, struct text *out)
 {
-    if (!result->run_error.length && verdict_of_run(result) != VERDICT_CANNOT_RUN) {
+    if (!verdict_shows_error(result) && verdict_of_run(result) != VERDICT_CANNOT_RUN) {
         if (!result->crashes) /* A restart that has crashed would only repeat the failure. */
             brief_append_lines(&result->blocking_steps, "", out);
         return;

@@ -74,7 +74,7 @@ void render_text(const struct run_result *result, struct text *out)
         text_append(out, "\n");
     }
     append_plain(&result->blocking_steps, out);
-    if (result->run_error.length)
+    if (verdict_shows_error(result))
         plain_append_line(out, "CANNOT RUN  %s", text_get(&result->run_error));
     if (outcome != VERDICT_PASS)
         append_plain(&result->client_output, out);
@@ -175,7 +175,7 @@ static struct cases append_cases(const struct run_result *result, struct text *o
     struct text again = {0};
     size_t count = result->expectation_count;
     /* If nothing was checked, every case reports the error. */
-    bool has_stopped = result->run_error.length && (!count || result->expectations->is_checked);
+    bool has_stopped = verdict_shows_error(result) && (!count || result->expectations->is_checked);
     struct cases cases = {.result = result,
                           .count = count + (result->blocking_steps.length > 0) + has_stopped,
                           .out = out};

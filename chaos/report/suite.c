@@ -104,7 +104,7 @@ static void append_findings(const struct run_result *run, const char *indent, st
             plain_append_line(out, "%s%s: %s", indent, text_get(&item->text),
                               text_get(&item->summary));
     }
-    if (run->run_error.length || outcome == VERDICT_CANNOT_RUN)
+    if (verdict_shows_error(run) || outcome == VERDICT_CANNOT_RUN)
         plain_append_line(out, "%s%s", indent, run_result_describe_error(run));
     render_lines(&run->notes, indent, out);
 }

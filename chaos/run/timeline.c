@@ -148,6 +148,24 @@ void run_adjust_stalls(struct run *run)
     run->has_short_stalls = are_short;
 }
 
+/* Returns when the first fault other than an opening delay began, or 0 if none has. */
+static uint64_t find_first_fault_ns(const struct run *run)
+{
+    const struct periods *periods = nemesis_periods(run->nemesis);
+    size_t first = periods->count > 1 && periods->items[1].delay_ns ? 2 : 1;
+    return first < periods->count ? periods->items[first].begin_ns : 0;
+}
+
+static void note_traffic(const struct run *run)
+{
+    const struct silence_network *network = &run->load.network;
+    size_t count = find_first_fault_ns(run) ? 0 : network->node_count * network->node_count;
+    bool lacks_pace = false;
+    for (size_t i = 0; i < count; i++)
+        lacks_pace |= silence_is_too_early(&network->links[i], network->end_ns);
+    nemesis_note_traffic(run->nemesis, lacks_pace);
+}
+
 /* A worker has no ports, and serves while it sends data as it did before the faults. The random
  * nemesis must know that, because a restart would cure a worker that never reconnects. */
 static void note_workers(const struct run *run, node_set *served, node_set *failed)
@@ -155,7 +173,10 @@ static void note_workers(const struct run *run, node_set *served, node_set *fail
     const struct experiment_cluster *cluster = &run->context->experiment.cluster;
     const struct silence_network *network = &run->load.network;
     const struct periods *periods = nemesis_periods(run->nemesis);
-    uint64_t fault_ns = periods->count > 1 ? periods->items[1].begin_ns : 0;
+    uint64_t fault_ns = find_first_fault_ns(run);
+    /* A sample may still count data from before the latest fault. */
+    bool is_fresh =
+        network->end_ns > periods->items[periods->count - 1].begin_ns + 2 * SILENCE_SAMPLE_NS;
     size_t count = cluster->is_stack && !run->load.clients ? network->node_count : 0;
     for (size_t node = 0; node < count; node++) {
         bool was_busy = false, sends = false, is_busy = false;
@@ -163,7 +184,11 @@ static void note_workers(const struct run *run, node_set *served, node_set *fail
             const struct silence_link *link = &network->links[node * count + to];
             was_busy |= silence_find_pause_ns(link, fault_ns ?: network->end_ns) > 0;
             is_busy |= silence_find_pause_ns(link, network->end_ns) > 0;
-            sends |= link->count && link->samples[link->count - 1].at_ns == network->end_ns;
+            /* A request may go into a dead connection, so a response is the better evidence. */
+            const struct silence_link *back = &network->links[to * count + node];
+            link = silence_find_pause_ns(back, fault_ns ?: network->end_ns) ? back : link;
+            sends |=
+                is_fresh && link->count && link->samples[link->count - 1].at_ns == network->end_ns;
         }
         if (!was_busy)
             continue;
@@ -276,6 +301,7 @@ static void on_tick(void *argument, uint64_t now_ns, const uint8_t *side)
     note_outage(run);
     load_tick(&run->load, now);
     note_requests(run, now);
+    note_traffic(run);
     events_print_sides(&run->printer, now_ns, side, now);
     if (run->live)
         live_turn(run->live, run->load.clients || run->load.probes[0] ? now : NULL);

@@ -19,6 +19,12 @@ enum verdict_outcome verdict_of_run(const struct run_result *result)
     return is_valid || worst == CHECK_FAIL ? verdict_of_check(worst) : VERDICT_CANNOT_RUN;
 }
 
+bool verdict_shows_error(const struct run_result *result)
+{
+    return result->run_error.length && (result->run_error_cause != CAUSE_DRAWN_FAULTS ||
+                                        verdict_of_run(result) != VERDICT_FAIL);
+}
+
 bool verdict_is_untested(const struct run_result *result)
 {
     enum verdict_outcome outcome = verdict_of_run(result);

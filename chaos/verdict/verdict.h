@@ -56,6 +56,9 @@
 #include "chaos/verdict/result.h"
 
 enum verdict_outcome verdict_of_run(const struct run_result *result);
+/* Returns whether there is a run error to print. Random faults without effect do not matter after a
+ * failure, which has often silenced the links itself. */
+bool verdict_shows_error(const struct run_result *result);
 enum verdict_outcome verdict_of_check(enum check_verdict verdict);
 
 /* ---- broken tests ---------------------------------------------------------------------------- */

@@ -89,3 +89,15 @@ bool silence_has_moved(const struct silence_network *network, const node_set *pe
             node_set_has(receivers, to)) ||
            2 * gain > find_rate(&network->links[index], network->begin_ns, busy_ns);
 }
+
+node_set silence_find_new_partners(const struct silence_network *network, size_t node,
+                                   uint64_t busy_ns, uint64_t now_ns)
+{
+    node_set partners = 0;
+    for (size_t to = 0; to < network->node_count; to++) {
+        const struct silence_link *link = &network->links[node * network->node_count + to];
+        node_set_put(&partners, to,
+                     !count_until(link, busy_ns) && silence_find_pause_ns(link, now_ns));
+    }
+    return partners;
+}

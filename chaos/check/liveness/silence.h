@@ -43,5 +43,8 @@ struct silence_network {
  * nodes that can stand in for node i, including itself. A database is no peer of its cache. */
 bool silence_has_moved(const struct silence_network *network, const node_set *peers, size_t index,
                        uint64_t busy_ns, uint64_t now_ns);
+/* Returns the nodes to which this one steadily sends data now, but had sent none by `busy_ns`. */
+node_set silence_find_new_partners(const struct silence_network *network, size_t node,
+                                   uint64_t busy_ns, uint64_t now_ns);
 
 #endif

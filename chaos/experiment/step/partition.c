@@ -6,7 +6,9 @@ static int read_isolate(const struct reader *reader, const struct document_node 
 {
     if (reader->experiment->cluster.node_count == 1 &&
         reader->experiment->workload.side != EXPERIMENT_WITH_MAJORITY)
-        return reader_refuse(reader, value, "isolate needs a cluster of at least two nodes");
+        return reader_refuse(reader, value,
+                             "isolate needs a cluster of at least two nodes; to cut off "
+                             "the clients, use the step 'loss' with '* NODE 100%%'");
     return selector_read_nodes(reader, value, step);
 }
 

@@ -85,7 +85,8 @@ struct generator {
         node_set doubtful; /* These have not served since the latest fault began, or have failed. */
         node_set stuck;    /* These have stayed doubtful throughout a rest. */
         uint64_t fault_ns;
-        bool has_begun; /* The first fault has been chosen. */
+        bool has_begun;  /* The first fault has been chosen. */
+        bool lacks_pace; /* A link has not shown its pace yet. */
     } service;
     struct generator_trigger {
         struct nemesis_match pending; /* the line that is to get a reaction */

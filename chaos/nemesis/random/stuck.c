@@ -20,7 +20,7 @@
 
 /* A response that is counted this soon after a fault may have been sent before it. */
 #define REPORTING_NS (2 * NEMESIS_TICK_NS)
-/* This shows the pace of a service that sends once a second (chaos/check/liveness/silence.h). */
+/* Links get at least this long to show their pace (chaos/check/liveness/silence.h). */
 #define TRAFFIC_BASELINE_NS (2500 * NS_PER_MS)
 
 static bool is_application(const struct experiment *experiment)
@@ -51,6 +51,12 @@ void nemesis_note_requests(struct nemesis *nemesis, node_set served, node_set fa
     else if (now_ns >= rested_ns &&
              service->ever_served == (generator->all & ~experiment->cluster.clientless))
         service->stuck = service->doubtful;
+}
+
+void nemesis_note_traffic(struct nemesis *nemesis, bool lacks_pace)
+{
+    if (nemesis->generator)
+        nemesis->generator->service.lacks_pace = lacks_pace;
 }
 
 void stuck_note_fault(struct generator *generator)
@@ -143,10 +149,11 @@ bool stuck_awaits_response(const struct generator *generator)
     const struct experiment *experiment = generator->nemesis->setup.experiment;
     bool is_asked =
         experiment->probe_count || experiment_workload_has_clients(&experiment->workload);
-    bool awaits_traffic = experiment->cluster.is_stack && generator->node_count > 1 &&
-                          !experiment->workload.command.count &&
-                          !experiment_workload_has_clients(&experiment->workload) &&
-                          generator->now_ns < TRAFFIC_BASELINE_NS;
+    bool awaits_traffic =
+        experiment->cluster.is_stack && generator->node_count > 1 &&
+        !experiment->workload.command.count &&
+        !experiment_workload_has_clients(&experiment->workload) &&
+        (generator->now_ns < TRAFFIC_BASELINE_NS || generator->service.lacks_pace);
     return format_has(experiment, FORMAT_SPARES_STUCK_NODES) && is_application(experiment) &&
            (awaits_traffic || (is_asked && !generator->service.ever_served)) &&
            generator->now_ns < generator->end_ns / 3;

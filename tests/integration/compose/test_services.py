@@ -10,6 +10,7 @@ import shutil
 from pathlib import Path
 
 import oci
+import pytest
 from harness import CANNOT_RUN, FAIL, PASS, UNKNOWN, also_as_nobody, sever
 
 REQUIRES = ["namespaces", "skopeo", "umoci", "busybox", "redis-server"]
@@ -351,3 +352,22 @@ def test_a_worker_that_connects_but_never_sends_again_fails():
 def test_the_audit_waits_for_a_worker_that_backs_off():
     write_worker(f"while :; do {JOBS} sleep 3; done")
     assert "control run" not in run(PASS, audit={}, **LATE_KILL)
+
+
+def test_random_faults_wait_for_the_pace_of_a_slow_worker():
+    write_worker("while echo job; do sleep 1.7; done | nc db 7000; " + IDLE)
+    # This seed begins with a background latency, and then kills the database.
+    output = run(FAIL, "--seed", "3", duration="15s", audit={"within": "6s"},
+                 nemesis={"faults": ["kill", "delay", "loss"], "quiet": "1s"},
+                 expect=["serves again"])
+    assert "steadily before the faults" in output and "CANNOT RUN" not in output
+
+
+@pytest.mark.parametrize("is_new", [True, False])
+def test_only_a_server_that_was_never_used_counts_as_a_fallback(is_new):
+    start = "" if is_new else "echo hello | nc other 9000; "
+    write_stack({"db": database(), "other": service("exec nc -ll -p 9000 -e cat", expose=["9000"]),
+                 "worker": service(start + JOBS + JOBS.replace("db 7000", "other 9000"),
+                                   after={"db": "healthy", "other": "started"}, health="true")})
+    output = run(PASS if is_new else FAIL, audit={"within": "3s"}, **LATE_KILL)
+    assert ("talks to other instead of db" if is_new else "steadily before the faults") in output

@@ -100,7 +100,7 @@ import {useCluster} from './sever-cluster.mjs';
 
 
 def write(*scenarios, load=('true',), server=f'echo the node starts; exec {RAFTKV}'):
-    for name in 'sever_cluster.py', 'sever-cluster.mjs':
+    for name in 'sever_cluster.py', 'sever-cluster.mjs', 'sever-cluster.cjs':
         shutil.copy(FIXTURES / name, '.')
     python, javascript = PYTHON, JAVASCRIPT
     for i, name in enumerate(scenarios):
@@ -308,6 +308,18 @@ def test_a_javascript_suite_shares_a_cluster_and_reports_a_fault_without_effect(
     assert summary in output and 'no effect: isolate n1' in output, output
     assert process.returncode == ('no effect: isolate n2' in output) == (runner != 'jest'), output
     wait_until(lambda: not leftovers())
+
+
+def test_jest_needs_no_flag_in_a_commonjs_project():
+    write_separate_servers()
+    Path('package.json').write_text('{}')
+    Path('it.test.js').write_text("const assert = require('node:assert/strict');"
+                                  "const {useCluster} = require('./sever-cluster.cjs');"
+                                  + SUITE[SUITE.index('describe'):])
+    command = ['env', 'NO_COLOR=1', install('jest'), '--testTimeout=60000', 'it.test.js']
+    with start(command) as process:
+        output = process.stdout.read()
+    assert process.returncode == 0 and '2 passed, 2 total' in output, output
 
 
 def test_the_commands_of_the_guide_work():

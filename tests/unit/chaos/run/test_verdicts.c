@@ -271,6 +271,20 @@ static void each_required_kind_of_random_fault_needs_an_effect(void **state)
            .change = forget_the_steps);
 }
 
+static void a_failure_hides_only_the_error_about_drawn_faults(void **state)
+{
+    (void)state;
+    struct result_expectation item = {.verdict = CHECK_FAIL, .is_checked = true};
+    struct run_result result = {.expectations = &item, .expectation_count = 1};
+    run_result_set_error(&result, "an error");
+    assert_true(verdict_shows_error(&result));
+    result.run_error_cause = CAUSE_DRAWN_FAULTS;
+    assert_false(verdict_shows_error(&result));
+    item.verdict = CHECK_PASS;
+    assert_true(verdict_shows_error(&result));
+    text_free(&result.run_error);
+}
+
 /* ---- liveness -------------------------------------------------------------------------------- */
 
 #define LOSSY "{at: 1s, loss: {link: '*<->*', by: 99%}, for: 3s}"
@@ -465,6 +479,7 @@ int main(void)
         cmocka_unit_test(a_missing_or_shortened_log_is_noticed),
         cmocka_unit_test(a_replay_tolerates_faults_without_effect_but_no_crash),
         cmocka_unit_test(each_required_kind_of_random_fault_needs_an_effect),
+        cmocka_unit_test(a_failure_hides_only_the_error_about_drawn_faults),
         cmocka_unit_test(liveness_is_checked_only_while_it_is_required),
         cmocka_unit_test(defects_are_found_while_liveness_is_required),
         cmocka_unit_test(the_cluster_must_recover_after_every_heal),
