@@ -172,7 +172,7 @@ static int run_command(struct session *session, const struct command *command,
     struct kubernetes kubernetes = {.socket_fd = -1};
     int code = arguments->given & OPTION_KUBE
                    ? ctl_kubernetes_connect(&kubernetes, session, arguments)
-                   : connect_session(session, arguments->url);
+                   : connect_session(session, arguments->url, command->run == ctl_run_wait);
     struct arguments resolved = *arguments;
     struct text words[ARGUMENTS_WORDS_MAX] = {0};
     if (!code && session->is_localhost)

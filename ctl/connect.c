@@ -4,6 +4,7 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <poll.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -68,15 +69,24 @@ static int use_wrap(struct session *session, const char *urls, size_t count)
     return SESSION_UNREACHABLE;
 }
 
-static int connect_by_default(struct session *session)
+static bool is_refused(struct session *session)
 {
-    struct text urls = {0};
     struct error ignored;
+    return wire_client_request(session->client, "GET", "/v1/status", NULL, NULL, &ignored) ==
+           -ECONNREFUSED;
+}
+
+static int connect_by_default(struct session *session, bool awaits_start)
+{
+    enum { PAUSE_MS = 100, PAUSES = 20 };
+    struct text urls = {0};
     int code = create_client(session, WIRE_DEFAULT_URL);
     size_t count = code ? 0 : wrap_record_find(&urls);
-    bool needs_wrap = !code && (count > 0 || wrap_record_exists_for_root()) &&
-                      wire_client_request(session->client, "GET", "/v1/status", NULL, NULL,
-                                          &ignored) == -ECONNREFUSED;
+    for (int i = 0; awaits_start && !code && !count && i < PAUSES && is_refused(session); i++) {
+        poll(NULL, 0, PAUSE_MS);
+        count = wrap_record_find(&urls);
+    }
+    bool needs_wrap = !code && (count > 0 || wrap_record_exists_for_root()) && is_refused(session);
     if (needs_wrap && count > 0)
         code = use_wrap(session, text_get(&urls), count);
     else if (needs_wrap)
@@ -85,13 +95,14 @@ static int connect_by_default(struct session *session)
     return code;
 }
 
-int connect_session(struct session *session, const char *option)
+int connect_session(struct session *session, const char *option, bool awaits_start)
 {
     const char *url = option ? option : getenv("SEVER_URL");
     if (option && !option[0])
         return session_usage(session,
                              "--url is empty: give the address of severd, or omit the option");
-    int code = url && url[0] ? create_client(session, url) : connect_by_default(session);
+    int code =
+        url && url[0] ? create_client(session, url) : connect_by_default(session, awaits_start);
     if (option) /* Other users can read the arguments of this process. */
         wire_token_hide((char *)(uintptr_t)option);
     wire_token_forget(); /* Programs that severctl starts must not inherit the token. */
