@@ -94,7 +94,7 @@ static bool has_stopped_node(const struct wrap *wrap, const struct nemesis *neme
 }
 
 /* During a partition, every node may shut down for lack of a majority, and the user will want to
- * heal it and restart them. A program that has stopped a node wants to restart it too. */
+ * heal it and restart them. Whoever has stopped a node wants to restart it too. */
 static bool ends_with_exit(struct wrap *wrap, const struct nemesis *nemesis,
                            const struct nemesis_exit *exit)
 {
@@ -110,8 +110,8 @@ static bool ends_with_exit(struct wrap *wrap, const struct nemesis *nemesis,
     int status = cluster_node_status(cluster, exit->node);
     bool was_killed =
         WIFSIGNALED(status) && (WTERMSIG(status) == SIGKILL || WTERMSIG(status) == SIGTERM);
-    if (is_last &&
-        !(wrap->options.json && (was_killed || has_stopped_node(wrap, nemesis, exit->node))))
+    if (is_last && !(wrap->options.json && was_killed) &&
+        !has_stopped_node(wrap, nemesis, exit->node))
         return true;
     if (cluster_node_state(cluster, exit->node) == CLUSTER_DOWN)
         printf("  To start it again, run: severctl restart %s\n",

@@ -68,6 +68,22 @@ def read_steps():
     return [step[2] for step in sorted(steps, key=lambda step: (float(step[1]), step[0]))]
 
 
+def test_a_wrap_outlasts_its_last_node_if_the_user_has_killed_another():
+    Path('node.sh').write_text(f'until rm {Path.cwd()}/end; do sleep 0.1; done 2>/dev/null')
+    os.environ['SEVER_URL'] = 'unix:lab/severd.sock'
+    with subprocess.Popen(['sever', 'wrap', '--nodes', '2', '--out', 'lab', '--', 'sh', 'node.sh'],
+                          stdout=subprocess.PIPE, text=True) as process:
+        try:
+            assert any('Ctrl-C' in line for line in process.stdout)
+            ctl('kill n1')
+            Path('end').touch()
+            assert any('severctl restart n2' in line for line in process.stdout)
+            ctl('restart n1')
+        finally:
+            process.terminate()
+            process.communicate()
+
+
 def test_a_published_port_refuses_clients_while_its_node_is_down():
     def connects():
         with socket.socket() as client:
