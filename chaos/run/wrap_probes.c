@@ -8,7 +8,7 @@
 #include "chaos/run/wrap.h"
 #include "proxy/base/json_text.h"
 
-enum { PAUSE_MS = 100, SILENT_PAUSES = 15 };
+enum { PAUSE_MS = 100, WATCHED_PAUSES = 20, BURST_PAUSES = 5 };
 
 static bool has_member(const struct experiment_group *group, const char *name)
 {
@@ -79,22 +79,29 @@ static bool do_all_meet_peers(const struct run_context *context, const json_t *b
     return true;
 }
 
-/* Watches whether the nodes use the links of every fault by themselves. */
+/* Watches whether the nodes use the links of every fault by themselves. One burst, such as a
+ * greeting after a restart, does not show that they have a heartbeat, so this needs two bursts. */
 static bool needs_requests(const struct run_context *context, struct real_cluster *cluster)
 {
     if (do_all_meet_peers(context, NULL, NULL)) /* There is no such fault. */
         return false;
     struct pollfd interruption = {.fd = context->abort_fd, .events = POLLIN};
     json_t *before = count_bytes(cluster);
-    bool were_used = do_all_meet_peers(context, NULL, before), are_used = false;
-    for (int i = 0; were_used && !are_used && i < SILENT_PAUSES; i++) {
-        bool is_interrupted = poll(&interruption, 1, PAUSE_MS) != 0;
+    bool were_used = do_all_meet_peers(context, NULL, before), is_interrupted = false;
+    int bursts = 0, burst_end = -1;
+    for (int i = 0; were_used && bursts < 2 && !is_interrupted && i < WATCHED_PAUSES; i++) {
+        is_interrupted = poll(&interruption, 1, PAUSE_MS) != 0;
         json_t *now = count_bytes(cluster);
-        are_used = is_interrupted || do_all_meet_peers(context, before, now);
+        if (i > burst_end && do_all_meet_peers(context, before, now)) {
+            bursts++;
+            burst_end = i + BURST_PAUSES;
+        }
+        if (i == burst_end)
+            json_object_update(before, now);
         json_decref(now);
     }
     json_decref(before);
-    return !are_used;
+    return bursts < 2 && !is_interrupted;
 }
 
 /* A probe with `get` needs a status of 2xx. A server of another protocol gets an empty line. */

@@ -9,7 +9,7 @@ import tempfile
 from pathlib import Path
 
 from harness import also_as_nobody, require_virtual_time, sever, skip, wait_until
-from localhost import THREE, ask, ctl, prepare, screen, wrap
+from localhost import THREE, ask, ctl, is_cut, prepare, screen, wrap
 
 REQUIRES = ['namespaces']
 ONCE = f'mkdir data || exit 1; echo used >data/file; export PEERS="7001 7002"; {THREE}'
@@ -45,6 +45,15 @@ def test_a_wrap_leaves_a_test_that_begins_without_its_data():
     before = files()
     assert 'took effect' in sever(0, 'run', '../out/replay.yaml', '--out', '../again')
     assert files() == before and not os.path.exists('../again/.view')
+
+
+def test_one_burst_between_idle_nodes_does_not_replace_the_probes():
+    with wrap('--nodes', '3', script=THREE):
+        ctl('isolate :7002')
+        assert is_cut(7001, 7002)
+        ctl('heal')
+        ask(7001, 'reach(7002, udp=True), threading.Timer(1, reach, [7002], {"udp": 1}).start()')
+    assert 'probes:' in Path('../out/replay.yaml').read_text()
 
 
 def test_a_wrap_records_a_reset_of_all_clocks_and_no_marker_outside_the_project():
