@@ -304,9 +304,10 @@ void sweep_render_text(const struct sweep_result *result, struct text *out)
     plain_append(out, text_get(&gaps), gaps.length, PLAIN_LINES);
     text_append(out, "%s", text_get(&result->notes));
     if (result->has_given_up)
-        text_append(out, "Warning: the command seems to have given up by its own time limit, so a "
-                         "hang of the server\n"
-                         "cannot be seen. Remove that limit, and use --deadline instead.\n");
+        text_append(out, "Warning: the command reported a timeout. If it has given up by its own "
+                         "time limit, a hang of\n"
+                         "the server cannot be seen. In that case, remove that limit, and use "
+                         "--deadline instead.\n");
     if (!result->options->check)
         text_append(out, "Without --check, a sweep cannot see a lost or duplicate write.\n");
     if (result->later_requests)

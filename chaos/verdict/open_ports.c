@@ -78,6 +78,19 @@ static void credit_checks(const struct judge *judge,
     text_free(&others);
 }
 
+/* The responses to a failed check may all have been errors. */
+static const char *explain_missing_evidence(const struct judge *judge)
+{
+    for (size_t i = 0; i < judge->observed->record_count; i++) {
+        const struct nemesis_record *record = &judge->observed->records[i];
+        if (step_is_check(record->step->action) && record->proof == NEMESIS_VIOLATED)
+            return "a failed check does not show that a server works";
+    }
+    return expectation_any_examines(judge->experiment, INPUT_CHECKS)
+               ? "no check got a response over TCP or UDP after the last fault"
+               : "no request was sent";
+}
+
 static void doubt_ports(const struct judge *judge, const struct experiment_expectation *expectation,
                         struct check_result *result)
 {
@@ -94,10 +107,7 @@ static void doubt_ports(const struct judge *judge, const struct experiment_expec
         check_result_set(result, CAUSE_EXPERIMENT,
                          "not tested: %s, and a server that hangs keeps its ports "
                          "open; %s; if open ports are enough, write '" OPTIONAL_PREFIX "%s'",
-                         expectation_any_examines(experiment, INPUT_CHECKS)
-                             ? "no check got a response over TCP or UDP after the last fault"
-                             : "no request was sent",
-                         text_get(&advice), expectation->text);
+                         explain_missing_evidence(judge), text_get(&advice), expectation->text);
     } else {
         check_result_set(result, CAUSE_NONE,
                          "the nodes were running after the last fault, but only their ports were "

@@ -9,7 +9,7 @@ from harness import FAIL, PASS, UNKNOWN, also_as_nobody, sever
 REQUIRES = ['namespaces']
 SERVER = """import os, select, signal, socket, sys
 fate = sys.argv[2] if os.path.exists('started') else 'serves'
-open('started', 'w').close()
+open('restarted' if os.path.exists('started') else 'started', 'w').close()
 if fate != 'closes':
     tcp, udp = socket.create_server((sys.argv[1], 8000)), socket.socket(type=socket.SOCK_DGRAM)
     udp.bind((sys.argv[1], 8000))
@@ -66,6 +66,11 @@ def test_a_check_without_a_request_does_not_count(network: str) -> None:
 
 def test_a_check_before_the_fault_does_not_count() -> None:
     assert 'no check got a response' in run(UNKNOWN, ask('n2'), at='0s')
+
+
+def test_a_failed_check_does_not_count() -> None:
+    output = run(FAIL, ask('n2') + 'test ! -e restarted')
+    assert 'a failed check does not show' in output and 'no check got a response' not in output
 
 
 def test_a_check_overrides_no_failure() -> None:
