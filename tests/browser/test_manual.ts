@@ -16,6 +16,8 @@ test('the search finds a section, and accepts options and keys', async () => {
   const built = build(source);
   assert.equal(built.status, 0, built.stderr);
   const page = await open(join(site, 'search.html'));
+  await page.fill('#query', 'xfail'); // Only keywords.txt has this word.
+  assert.equal(await page.getAttribute('article a', 'href'), 'chaos/doc/SEVER.html#known-failures');
   for (const query of ['--jitter', 'expect: [linearizable]', 'How do I replace Toxiproxy?']) {
     await page.fill('#query', query);
     await page.waitForSelector('article');

@@ -17,6 +17,7 @@ from typing import Iterator
 
 INDEX = Path('chaos/doc/README.md')
 THEME = Path(__file__).resolve().with_name('theme')
+KEYWORDS = THEME.with_name('keywords.txt')
 LINK = r'\]\(([^ ):#]*)(#[^ )]*)?\)'
 CODE = r'^```.*?^```$|`[^`\n]+`'
 PICTURES = '.png', '.svg'
@@ -93,11 +94,24 @@ def find_broken_links(site: Path) -> Iterator[str]:
                 yield f'{page.relative_to(site)}: the link to {name}#{anchor} is broken'
 
 
+def attach_keywords(sections: list[dict[str, str]]) -> None:
+    named = {section['location'].split('/doc/')[-1].replace('.html#', '.md#'): section
+             for section in sections}
+    for number, line in enumerate(KEYWORDS.read_text().splitlines(), 1):
+        if line and not line.startswith('#'):
+            name, _, phrases = line.partition(' ')
+            if name not in named:
+                sys.exit(f'{KEYWORDS}:{number}: the section {name} does not exist; '
+                         'correct or remove this line')
+            named[name]['keywords'] += f' {phrases}'
+
+
 def install_search(script: Path, directory: Path) -> None:
     """A page from a file: URL cannot fetch the sections, so they become a script."""
-    sections = [{**section, 'title': html.unescape(section['title'])} for section
+    sections = [{**section, 'title': html.unescape(section['title']), 'keywords': ''} for section
                 in json.loads((directory / 'search_index.json').read_text())['docs']
                 if '#' in section['location'] and not section['location'].startswith('files/')]
+    attach_keywords(sections)
     (directory / 'sections.js').write_text(f'const sections = {json.dumps(sections)};\n')
     shutil.copy(script, directory / 'main.js')
     for unused in 'search_index.json', 'worker.js':

@@ -4,6 +4,7 @@ interface Section {
   location: string;
   title: string;
   text: string;
+  keywords: string;
 }
 interface Builder {
   field(name: keyof Section, settings?: {boost: number}): void;
@@ -21,15 +22,7 @@ declare const lunr: ((build: (builder: Builder) => void) => Index) & {
 const RESULTS_MAX = 20;
 const EXCERPT_LENGTH = 240;
 const SEPARATOR = /[^a-z0-9]+/i;
-const SYNONYMS = [
-  'latency delay lag', 'partition netsplit split', 'reproduce replay repeat rerun',
-  'unknown inconclusive', 'pause freeze suspend', 'kill crash', 'bandwidth throttle',
-  'shrink minimize', 'kubernetes k8s', 'postgres postgresql', 'environment env',
-  'configuration config', 'directory folder', 'password credentials login authentication',
-  'tls ssl https', 'root sudo', 'parallel concurrently', 'colour color', 'percent percentage',
-  'remove delete clear undo',
-].map((group) => group.split(' '));
-const SYNONYM_WEIGHT = 0.6;
+const KEYWORD_WEIGHT = 2;
 
 // The manual ranks above its appendices, and above other pages, such as those for contributors.
 function weigh({location}: Section): number {
@@ -41,6 +34,7 @@ function buildIndex(): Index {
   return lunr((builder) => {
     builder.field('title');
     builder.field('text');
+    builder.field('keywords', {boost: KEYWORD_WEIGHT});
     builder.b(0.5);
     sections.forEach((section, id) => {
       builder.add({...section, id}, {boost: weigh(section)});
@@ -48,21 +42,10 @@ function buildIndex(): Index {
   });
 }
 
-// Returns each section's best score for the word or one of its synonyms.
-function scoreWord(index: Index, word: string): Map<string, number> {
-  const scores = new Map<string, number>();
-  for (const term of SYNONYMS.find((group) => group.includes(word)) ?? [word]) {
-    for (const {ref, score} of index.search(term)) {
-      scores.set(ref, Math.max(scores.get(ref) ?? 0, score * (term === word ? 1 : SYNONYM_WEIGHT)));
-    }
-  }
-  return scores;
-}
-
 function rank(index: Index, words: string[]): Section[] {
   const totals = new Map<string, number>();
   for (const word of words) {
-    scoreWord(index, word).forEach((score, ref) => totals.set(ref, (totals.get(ref) ?? 0) + score));
+    for (const {ref, score} of index.search(word)) totals.set(ref, (totals.get(ref) ?? 0) + score);
   }
   return [...totals].sort((a, b) => b[1] - a[1]).map(([ref]) => sections[Number(ref)]);
 }
