@@ -10,7 +10,7 @@
 # Needs (Debian): nginx, dnsmasq-base, busybox
 name: nginx, new address
 duration: 12s
-requires: [command -v nginx, command -v dnsmasq]
+requires: [command -v nginx, command -v dnsmasq, command -v busybox]
 vars: {upstream: backend, verdict: fail recovers within 5s}
 matrix:
   - {}

@@ -1,5 +1,6 @@
 #!/bin/bash
 # Runs the examples of the system files that have a client, each with a safe and an unsafe setting.
+# It also runs the examples of a new address, a slow node and read errors.
 #   usage: tests/systems/run.sh BUILD
 #
 # The servers that Debian lacks are installed into BUILD/systems. Without micromamba, their examples
@@ -12,7 +13,7 @@ export PATH=$build/bin:$PATH
 status=0
 
 run_example() {
-    sever test --no-skips --out "$results/$1" "$1" || status=1
+    sever test --no-skips --out "$results/${1%/*}" "$1" || status=1
 }
 
 # Each server has its own environment, because MySQL's programs have the names of MariaDB's.
@@ -32,7 +33,8 @@ run_with_packages() {
 results=$(mktemp -d -t sever-systems.XXXXXX)
 chmod 755 "$results"
 part=${TEST_PART:-1/1} index=0
-for example in clickhouse galera mariadb rabbitmq minio mongodb mysql; do
+for example in clickhouse galera mariadb rabbitmq minio mongodb mysql \
+    nginx etcd/slow-node.yaml sqlite/read-error.yaml; do
     if ((index++ % ${part#*/} + 1 != ${part%/*})); then
         echo "  left out: $example, because this run takes only part $part"
         continue
