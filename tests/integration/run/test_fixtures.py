@@ -72,6 +72,13 @@ SCENARIOS = {
     'revives': ('''
     cluster.restart('n1')''', '''
     await cluster.restart('n1');'''),
+    'moves': ('''
+    old = cluster.nodes['n1']
+    cluster.restart('n1', '--new-address')
+    assert cluster.nodes['n1'] != old''', '''
+    const old = cluster.nodes.n1;
+    await cluster.restart('n1', '--new-address');
+    assert.notEqual(cluster.nodes.n1, old);'''),
     'mistypes': ('''
     cluster.kill('n1')
     cluster.restart('nl')''', '''
@@ -149,6 +156,12 @@ def leftovers():
 def test_a_crash_fails_a_test_that_restarts_the_node(runner):
     write('revives')
     assert 'n1 crashed during the test' in run(1, COMMANDS[runner])
+
+
+@both
+def test_addresses_follow_a_node_that_moves(runner):
+    write('moves', 'healthy', load=COMMANDS[runner])
+    sever(PASS, 'run cluster.yaml --set nodes=1')
 
 
 def test_an_invalid_step_is_not_a_known_failure():
