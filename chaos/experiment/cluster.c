@@ -12,6 +12,13 @@
 
 enum { LEADER_LINE_MAX = 256, PATH_LENGTH_MAX = 1024 };
 
+static int refuse_node_settings(const struct reader *reader, const struct document_node *node)
+{
+    return reader_refuse(reader, node,
+                         "'nodes' takes a number or a list of names: put a node's settings in "
+                         "'overrides', as in overrides: {n1: {command: mydb}}");
+}
+
 static int read_node_names(const struct reader *reader, const struct document_node *node)
 {
     struct experiment_cluster *cluster = &reader->experiment->cluster;
@@ -21,6 +28,8 @@ static int read_node_names(const struct reader *reader, const struct document_no
     cluster->nodes = memory_allocate_zeroed(node->count, sizeof(cluster->nodes[0]));
     for (size_t i = 0; i < node->count && !result; i++) {
         const char *name;
+        if (node->items[i]->kind == DOCUMENT_MAP)
+            return refuse_node_settings(reader, node->items[i]);
         result =
             reader_line(reader, node->items[i], "the node's name", RULESET_NAME_MAX - 1, &name);
         if (!result)
@@ -45,6 +54,8 @@ static int read_nodes(const struct reader *reader, const struct document_node *n
             keys[names.count] = node->items[2 * names.count];
         return read_node_names(reader, &names);
     }
+    if (node->kind == DOCUMENT_MAP)
+        return refuse_node_settings(reader, node);
     int64_t count;
     int result = reader_integer(reader, node, "number of nodes", 1, EXPERIMENT_NODES_MAX, &count);
     if (result)

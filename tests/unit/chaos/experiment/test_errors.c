@@ -57,6 +57,12 @@ static const struct refusal bad[] = {
      "5:11: '../etc' is not a valid node name: use letters, digits, '_', '.' and '-', and begin "
      "with a letter or digit"},
     {"nodes: 3", "nodes: []", "5:10: nodes has 0 entries, but must have 1 to 63"},
+    {"nodes: 3", "nodes: [{name: n1}]",
+     "5:11: 'nodes' takes a number or a list of names: put a node's settings in 'overrides', as in "
+     "overrides: {n1: {command: mydb}}"},
+    {"nodes: 3", "nodes: {n1: {}}",
+     "5:10: 'nodes' takes a number or a list of names: put a node's settings in 'overrides', as in "
+     "overrides: {n1: {command: mydb}}"},
     {"nodes: 3", "nodes: [n1, [n2]]", "5:15: the node's name is a list: write a single value"},
     {"  nodes: 3\n", "", "5:3: the cluster needs the key 'nodes'"},
     {"  nodes: 3", "  node: 3", "5:3: unknown key 'node' in the cluster: did you mean 'nodes'?"},
