@@ -69,6 +69,14 @@ static void require_write(const struct recovery *recovery, const struct quiet_ti
              checker_seconds(quiet->allowed_ns), quiet->name);
 }
 
+/* The audit repeats only the kind of request that fails, which resembles a relapse of all kinds. */
+static bool explains_relapse(const struct service_finding *of_kind,
+                             const struct service_finding *of_any)
+{
+    return of_kind->outage.kind == OUTAGE_TOTAL && of_any->outage.kind == OUTAGE_RELAPSE &&
+           of_kind->node == of_any->node;
+}
+
 /* One kind of request may be rare, or held back by the other. So each node that owes all kinds must
  * answer something in time, and so must one that was never asked, unless it is a standby. */
 static struct service_finding examine_services(const struct recovery *recovery,
@@ -96,7 +104,9 @@ static struct service_finding examine_services(const struct recovery *recovery,
         of_reads.slowest_ns <= quiet->healed_ns + quiet->allowed_ns && servers < most;
     service = (struct service){
         recovery->checker, &recovery->account, &any, "", false, live, servers, servers};
-    keep_worse(&finding, service_find_outages(&service, quiet, NULL));
+    struct service_finding of_any = service_find_outages(&service, quiet, NULL);
+    if (!explains_relapse(&finding, &of_any) && !explains_relapse(&of_reads, &of_any))
+        keep_worse(&finding, of_any);
     keep_worse(&finding, of_reads);
     if (live & writes->asked)
         require_write(recovery, quiet, &finding);

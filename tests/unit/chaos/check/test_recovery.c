@@ -165,6 +165,10 @@ static void an_outage_continues_with_the_requests_of_the_audit(void **state)
     run.audit.service = CHECK_SERVICE_LOST;
     run.audit.service_is_expected = true;
     expect(&run, &recovers, CHECK_PASS, "served again");
+    /* If the reads have never returned, their failures in the audit are not a relapse. */
+    run.audit.service_is_expected = false;
+    service_fail(&run, N2, READS, 4000, FOREVER, 1, 1);
+    expect(&run, &recovers, CHECK_FAIL, "n2 served no read");
     history_free(&run.audit.requests);
     history_free(&run.history);
 }
