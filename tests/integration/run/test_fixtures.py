@@ -329,7 +329,7 @@ def test_jest_needs_no_flag_in_a_commonjs_project():
     Path('it.test.js').write_text("const assert = require('node:assert/strict');"
                                   "const {useCluster} = require('./sever-cluster.cjs');"
                                   + SUITE[SUITE.index('describe'):])
-    command = ['env', 'NO_COLOR=1', install('jest'), '--testTimeout=60000', 'it.test.js']
+    command = ['env', 'NO_COLOR=1', find_runner('jest'), '--testTimeout=60000', 'it.test.js']
     with start(command) as process:
         output = process.stdout.read()
     assert process.returncode == 0 and '2 passed, 2 total' in output, output
