@@ -455,9 +455,7 @@ static void doubt_unfinished_elections(struct checker *checker)
         bool ends_fault =
             period->faulty && !period->only_restarting &&
             (i + 1 == timeline->count || !period[1].faulty || period[1].only_restarting);
-        /* The restart of a live node takes an instant, which the user cannot prolong. */
-        bool is_instant = period->end_ns - period->begin_ns == 1;
-        if (ends_fault && !is_instant && is_electing(checker, period, period->end_ns - 1))
+        if (ends_fault && is_electing(checker, period, period->end_ns - 1))
             checker_untested(checker, CAUSE_DRAWN_FAULTS,
                              "the fault ended at %.2f s, during an election that it might have "
                              "prolonged; use 'until: new leader'",

@@ -78,11 +78,7 @@ static int note_signal(struct play *play, size_t node, bool killed_child, const 
             nemesis_set_proof(nemesis, earlier, NEMESIS_PROVED, "its processes were started");
         nemesis->nodes[node].process_record = play->index;
         nemesis->state.alive &= ~node_set_of(node);
-        uint64_t now_ns = nemesis_now(nemesis);
-        if (step_starts_nodes(step->action)) /* Recovery counts from this instant of downtime. */
-            nemesis_state_changed(nemesis, now_ns - 1);
         nemesis->state.restarting |= node_set_of(node);
-        nemesis_state_changed(nemesis, now_ns);
     }
     if (step_starts_nodes(step->action))
         play->record->proof = NEMESIS_PENDING;

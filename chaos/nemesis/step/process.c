@@ -156,9 +156,8 @@ static bool expects_data(const struct experiment *experiment, bool is_stateless)
     return false;
 }
 
-/* Restarting a live node, or changing an address, is a brief fault in which the node is down.
- * It lasts at least 1 ns, and recovery counts from its end. Any other restart only ends a fault. */
-static void note_downtime(struct nemesis *nemesis, size_t node, uint64_t end_ns)
+/* A plain restart only ends faults. A change of address is a fault, in which the node is down. */
+static void note_move(struct nemesis *nemesis, size_t node, uint64_t end_ns)
 {
     uint64_t *signalled_ns = &nemesis->nodes[node].signalled_ns;
     nemesis->state.alive &= ~node_set_of(node);
@@ -180,9 +179,7 @@ static void note_outcome(struct nemesis *nemesis, size_t node, struct cluster_ou
     nemesis->nodes[node].unconfirmed = false;
     nemesis_release_processes(nemesis, node, record->step->process[0] ? NULL : record->step);
     if (record->step->changes_address)
-        note_downtime(nemesis, node, effect_ns);
-    else if (step_starts_nodes(action) && node_set_has(nemesis->state.alive, node))
-        note_downtime(nemesis, node, 0);
+        note_move(nemesis, node, effect_ns);
     bool continues = step_type_of(action)->signal.result == STEP_NODE_CONTINUES;
     bool starts = step_starts_nodes(action) || (continues && nemesis->nodes[node].was_starting);
     node_set_put(&nemesis->state.alive, node, continues && !starts);

@@ -658,26 +658,6 @@ static void writes_through_other_nodes_do_not_hide_a_rolling_restart(void **stat
     }
 }
 
-static void recovery_counts_from_the_restart_of_a_live_node(void **state)
-{
-    (void)state;
-    assert_run(RAFTKV REGISTER
-               "timeline: [{at: 2s, restart: 'n1,n2,n3'}]\nexpect: [recovers within 2s]\n",
-               CHECK_PASS, "served again");
-    assert_run(RAFTKV REGISTER
-               "timeline: [{at: 2s, restart: 'n1,n2,n3'}]\nexpect: [recovers within 50ms]\n",
-               CHECK_FAIL, "after the last heal");
-}
-
-static void a_restart_does_not_cut_an_election_short(void **state)
-{
-    (void)state;
-    assert_run(RAFTKV REGISTER
-               "timeline: [{at: 1s, isolate: leader, for: 2s}, {at: 3.1s, restart: 'n1,n2,n3'}]\n"
-               "expect: [terms rise by at most 9]\n",
-               CHECK_PASS, "9 allowed");
-}
-
 static void corrupt_audit_responses_do_not_show_that_the_cluster_serves(void **state)
 {
     (void)state;
@@ -741,8 +721,6 @@ int main(void)
         cmocka_unit_test(a_write_that_is_sent_again_does_not_hide_a_loss),
         cmocka_unit_test(reads_of_overwritten_keys_do_not_cover_a_restart),
         cmocka_unit_test(writes_through_other_nodes_do_not_hide_a_rolling_restart),
-        cmocka_unit_test(recovery_counts_from_the_restart_of_a_live_node),
-        cmocka_unit_test(a_restart_does_not_cut_an_election_short),
         cmocka_unit_test(corrupt_audit_responses_do_not_show_that_the_cluster_serves),
     };
     return cmocka_run_group_tests_name("coverage", tests, NULL, NULL);
