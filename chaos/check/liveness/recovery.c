@@ -423,8 +423,9 @@ static void check_last_heal(struct recovery *recovery)
     uint64_t healed_ns = progress_last_heal_ns(checker->timeline);
     *checker->result = (struct check_result){0};
     if (healed_ns == 0) {
-        checker_untested(checker, CAUSE_DRAWN_FAULTS,
-                         "the run had no fault; add one to the timeline");
+        checker_untested(
+            checker, CAUSE_DRAWN_FAULTS,
+            "the run had no fault; add one to the timeline, such as 'kill' with 'for'");
     } else if (healed_ns == HISTORY_NEVER) {
         checker_untested(checker, CAUSE_DRAWN_FAULTS,
                          "faults were active until the end of the run; end them with "

@@ -61,4 +61,5 @@ def test_a_topic_is_found_by_a_sentence_or_suggested_after_a_typo() -> None:
     for typo, topic in ('isolat', 'isolate'), ('shrnk', 'shrink'), ('crashes', 'no node crashes'):
         assert f"did you mean '{topic}'?" in ask(typo, status=2)
     assert 'severctl help lab' in ask('lab', status=2)
+    assert "did you mean 'restart'?" in ask('new-address', status=2)
     assert 'did you mean' not in ask('z' * 1000, status=2)

@@ -305,7 +305,7 @@ static void every_live_node_must_recover_by_the_deadline(void **state)
            "'clear', 'resume' or 'restart'");
     periods[1].faulty = periods[2].faulty = false;
     expect(&heals, &history, &timeline, CHECK_UNKNOWN,
-           "not tested: the run had no fault; add one to the timeline");
+           "not tested: the run had no fault; add one to the timeline, such as 'kill' with 'for'");
     history_free(&history);
 }
 
@@ -490,7 +490,7 @@ static void recovery_is_not_tested_without_a_fault(void **state)
     struct check_timeline timeline = {0};
     struct experiment_expectation expectation = {.kind = EXPECT_RECOVERS};
     expect(&expectation, &history, &timeline, CHECK_UNKNOWN,
-           "not tested: the run had no fault; add one to the timeline");
+           "not tested: the run had no fault; add one to the timeline, such as 'kill' with 'for'");
 }
 
 int main(void)
