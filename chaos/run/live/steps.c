@@ -119,10 +119,10 @@ static json_t *list_unproved(struct live *live)
     json_t *faults = json_array();
     size_t count;
     const struct nemesis_record *records = nemesis_records(live->setup.nemesis, &count);
-    for (const struct nemesis_record *record = records; record < records + count; record++)
-        if (record->is_external && spans_is_fault(record) && record->proof == NEMESIS_UNPROVED &&
-            record->done_ns > live->ended_faults_ns)
-            json_array_append_new(faults, live_encode_text(record->description));
+    for (size_t i = 0; i < count; i++)
+        if (records[i].is_external && spans_is_fault(&records[i]) &&
+            records[i].proof == NEMESIS_UNPROVED && records[i].done_ns > live->ended_faults_ns)
+            json_array_append_new(faults, live_encode_text(records[i].description));
     live->ended_faults_ns = monotonic_now_ns();
     return faults;
 }
