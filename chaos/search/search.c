@@ -114,14 +114,18 @@ static bool has_broken_cluster(const struct search *search, const struct run_res
             (search->unstarted && search->unstarted < seeds));
 }
 
-/* A real run that was cut short, or was no longer needed, counts if it has failed nevertheless. */
+/* A real run that was cut short, or was no longer needed, counts if it has failed nevertheless.
+ * If a broken test has ended the search, that failure must not still need its control run. */
 static bool take_seed(void *argument, struct child_result *result)
 {
     struct search *search = argument;
     uint64_t seed = result->run.seed = search->awaited_seed++; /* A crashed run lacks it. */
     enum verdict_outcome outcome = verdict_of_run(&result->run);
     bool real = !search->mode->runs_in_process, failed = outcome == VERDICT_FAIL;
-    bool counts = (!search->has_ended && !result->cancelled) || (real && failed);
+    bool is_doubtful = (search->is_test_broken || search->gave_up) &&
+                       (verdict_unproved_parts(&result->run) ||
+                        (!result->run.control && verdict_open_suspects(&result->run)));
+    bool counts = (!search->has_ended && !result->cancelled) || (real && failed && !is_doubtful);
     bool keep = counts && totals_add(&search->totals, &result->run);
     bool is_broken =
         outcome == VERDICT_CANNOT_RUN && result->run.run_error_cause == CAUSE_BROKEN_TEST;
