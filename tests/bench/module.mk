@@ -53,7 +53,7 @@ bench-published: all virtual ## search real systems for their published bugs; BE
 	@PATH="$(abspath $(BUILD))/bin:$$PATH" tests/bench/published.py $(BENCH_ARGS)
 
 .PHONY: bench-sweep
-bench-sweep: all ## measure what a point of a sweep with --server costs
+bench-sweep: all ## measure what a sweep with --server costs
 	@PATH="$(abspath $(BUILD))/bin:$$PATH" tests/bench/sweep.py
 
 .PHONY: bench-localhost

@@ -1,9 +1,9 @@
 #!/usr/bin/env python3
-"""Measures what a point of `sever with --sweep --server` costs beyond the user's own commands.
+"""Measures what `sever with --sweep --server` costs beyond the user's own commands.
 
-It sweeps the example shop with one fault and with four, none of which makes the shop wait. The
-difference between the two leaves out the start and the listing. The user's commands are charged
-with the time that they take without Sever, so the shop's own retries count against Sever."""
+It sweeps the example shop with four faults, none of which makes the shop wait. The user's commands
+are charged with the time that they take without Sever, so the shop's start and its own retries
+count against Sever."""
 import json
 import os
 import statistics
@@ -14,7 +14,8 @@ import time
 from pathlib import Path
 
 SHOP = Path(__file__).resolve().parents[2] / "examples/shop"
-PORT, ORDERS, ROUNDS = 3000, 3, 5
+PORT, ORDERS, ROUNDS = 3000, 3, 3
+FAULTS = "request-lost,reply-lost,half-reply,close"
 SETUP, CHECK = "echo >>runs", "true"
 COMMAND = ["curl", "-fsS", "--noproxy", "*", *[f"127.0.0.1:{PORT}/checkout"] * ORDERS]
 SERVER = ["node", str(SHOP / "app.js")]
@@ -38,21 +39,14 @@ def measure_own_commands(bank_port: str) -> float:
             server.kill()
 
 
-def sweep(bank_port: str, faults: str, own_s: float) -> tuple[int, float]:
-    """Returns the number of points, and the seconds that the user's commands do not explain."""
+def sweep(bank_port: str) -> tuple[float, int, int]:
+    """Returns the seconds, the number of points, and the number of runs of the command."""
     Path("runs").write_text("")
     result = json.loads(subprocess.run(
-        ["sever", "with", "--port", f"bank={bank_port}", "--sweep", "--json", "--faults", faults,
+        ["sever", "with", "--port", f"bank={bank_port}", "--sweep", "--json", "--faults", FAULTS,
          "--server", f"BANK_PORT={{port.bank}} node '{SERVER[1]}'", "--setup", SETUP,
          "--check", CHECK, "--", *COMMAND], check=True, capture_output=True).stdout)
-    runs = len(Path("runs").read_text())
-    return len(result["points"]), result["duration_ns"] / 1e9 - runs * own_s
-
-
-def measure_point_ms(bank_port: str, own_s: float) -> float:
-    few, short_s = sweep(bank_port, "request-lost", own_s)
-    many, long_s = sweep(bank_port, "request-lost,reply-lost,half-reply,close", own_s)
-    return 1000 * (long_s - short_s) / (many - few)
+    return result["duration_ns"] / 1e9, len(result["points"]), len(Path("runs").read_text())
 
 
 def main() -> None:
@@ -64,11 +58,12 @@ def main() -> None:
             os.chdir(directory)
             bank_port = bank.stdout.readline().split()[-1]
             own_s = measure_own_commands(bank_port)
-            costs = sorted(measure_point_ms(bank_port, own_s) for _ in range(ROUNDS))
+            total_s, points, runs = sorted(sweep(bank_port) for _ in range(ROUNDS))[ROUNDS // 2]
         finally:
             bank.kill()
-    print(f"The user's commands take {1000 * own_s:.0f} ms. A point adds "
-          f"{statistics.median(costs):.0f} ms (from {costs[0]:.0f} to {costs[-1]:.0f}).")
+    print(f"{points} points and the final tests take {total_s:.1f} s. The user's commands run "
+          f"{runs} times for {1000 * own_s:.0f} ms each, and Sever adds "
+          f"{1000 * (total_s / runs - own_s):.0f} ms for each run.")
 
 
 if __name__ == "__main__":
