@@ -1,5 +1,6 @@
 """Tests what a seed draws besides its faults: the values of variables, and the user's commands."""
 import json
+import tempfile
 from pathlib import Path
 
 from harness import CANNOT_RUN, FAIL, PASS, sever
@@ -162,3 +163,15 @@ def test_a_fault_that_has_ended_excuses_no_command():
     write(timeline=[{'at': '100ms', 'pause': 'n1'}, {'at': '200ms', 'resume': 'n1'},
                     {'at': '1s', 'name': 'a', 'run': {'node': 'n1', 'command': 'false'}}])
     assert 'interrupt' not in sever(CANNOT_RUN, 'run', 'test.yaml')
+
+
+def test_a_broken_check_does_not_fail_a_seed_whose_control_run_is_interrupted():
+    """The first control run ends only when the second one has begun to hang."""
+    with tempfile.TemporaryDirectory(dir='/dev/shm') as shared:
+        script = ('case {dir} in */seed-2/control*) touch $0; sleep 60;; '
+                  '*/control*) until [ -e $0 ]; do sleep 0.1; done;; esac; exit 1')
+        check = {'node': 'n1', 'command': ['sh', '-c', script, f'{shared}/hangs']}
+        write(timeline=[{'at': '500ms', 'pause': 'n1', 'for': '200ms'},
+                        {'at': 'end', 'check': check}], expect=['checks pass'])
+        output = sever(CANNOT_RUN, 'run', 'test.yaml', '--search', '3', '--jobs', '2')
+        assert Path(shared, 'hangs').exists() and 'the test is broken' in output, output
