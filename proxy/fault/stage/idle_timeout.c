@@ -116,7 +116,7 @@ const struct fault_type fault_type_idle_timeout = {
              .arguments = "LINK DURATION",
              .summary = "forget idle TCP connections, as a NAT does",
              .details = "After DURATION without traffic, nothing of a connection passes any more, "
-                        "and neither peer is told. With reset, both peers get a TCP reset instead. "
+                        "and neither peer notices. With reset, both peers get a TCP reset instead. "
                         "TCP keep-alives count as traffic, and new connections work.",
              .example = "severctl idle-timeout n1 n2 30s",
              .required = 1,
