@@ -465,14 +465,15 @@ struct experiment_words node_settings_list_texts(const struct node_settings *nod
 
 /* ---- logins ---------------------------------------------------------------------------------- */
 
+/* Unless `password` is NULL, it replaces the login's own. */
 static bool try_login(const struct node_settings *node, const struct system_login *login,
-                      size_t *skipped)
+                      const char *password, size_t *skipped)
 {
     char *values[LOGIN_PARTS] = {0};
     bool is_complete = true;
     for (size_t i = 0; i < LOGIN_PARTS; i++) {
         const char *part = login->parts[i];
-        if (!part)
+        if (!part || (password && i == LOGIN_PASSWORD))
             continue;
         values[i] =
             system_file_is_setting(part) ? node_settings_find(node, part) : memory_copy_text(part);
@@ -480,14 +481,17 @@ static bool try_login(const struct node_settings *node, const struct system_logi
     }
     is_complete = is_complete && (*skipped)-- == 0;
     if (is_complete)
-        driver_set_login(values[LOGIN_USER], values[LOGIN_PASSWORD], values[LOGIN_DATABASE]);
+        driver_set_login(values[LOGIN_USER], password ?: values[LOGIN_PASSWORD],
+                         values[LOGIN_DATABASE]);
     for (size_t i = 0; i < LOGIN_PARTS; i++)
         free(values[i]);
     return is_complete;
 }
 
-/* A script that Sever cannot follow may take the password from any of the node's secrets. */
-static bool try_secrets(const struct node_settings *node, size_t *skipped)
+/* A script that Sever cannot follow may take the password from any of the node's secrets.
+ * If `login` is NULL, the user and the database of the previous attempt stay. */
+static bool try_secrets(const struct node_settings *node, const struct system_login *login,
+                        size_t *skipped)
 {
     static const char directory[] = "/run/secrets/";
     const struct experiment_image *image = launch_of(node)->image;
@@ -495,8 +499,9 @@ static bool try_secrets(const struct node_settings *node, size_t *skipped)
     for (size_t i = 0; image && !found && i < image->volume_count; i++) {
         const char *path = image->volumes[i].path;
         char *value = strncmp(path, directory, strlen(directory)) ? NULL : read_secret(node, path);
-        found = value && !strchr(value, '\n') && (*skipped)-- == 0;
-        if (found)
+        found = value && !strchr(value, '\n') &&
+                (login ? try_login(node, login, value, skipped) : (*skipped)-- == 0);
+        if (found && !login)
             driver_set_login(driver_user(), value, driver_database());
         free(value);
     }
@@ -512,14 +517,16 @@ bool node_settings_log_in(const struct experiment *experiment, const char *direc
     for (size_t i = 0; i < count; i++)
         for (node.node = 0; node.node < cluster->node_count; node.node++)
             if (!node_set_has(cluster->unqueried, node.node) &&
-                try_login(&node, &experiment->system_file.logins[i], &skipped))
+                try_login(&node, &experiment->system_file.logins[i], NULL, &skipped))
                 return true;
     if (skipped == number && skipped-- == 0) { /* Without settings, the first login is empty. */
         driver_set_login(NULL, NULL, NULL);
         return true;
     }
-    for (node.node = 0; count && node.node < cluster->node_count; node.node++)
-        if (!node_set_has(cluster->unqueried, node.node) && try_secrets(&node, &skipped))
-            return true;
+    for (size_t i = 0; count && i <= count; i++)
+        for (node.node = 0; node.node < cluster->node_count; node.node++)
+            if (!node_set_has(cluster->unqueried, node.node) &&
+                try_secrets(&node, i ? &experiment->system_file.logins[i - 1] : NULL, &skipped))
+                return true;
     return false;
 }

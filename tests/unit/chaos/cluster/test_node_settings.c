@@ -7,7 +7,8 @@
 #include "chaos/cluster/node_settings.h"
 #include "chaos/driver/driver.h"
 
-static void assert_login(const char *system, const char *keys, const char *expected)
+static void assert_login_after(size_t refusals, const char *system, const char *keys,
+                               const char *expected)
 {
     struct text text = {0}, found = {0};
     struct experiment experiment;
@@ -20,13 +21,31 @@ static void assert_login(const char *system, const char *keys, const char *expec
                 system, keys);
     if (experiment_parse(text.data, text.length, "t.yaml", &experiment, &error) < 0)
         fail_msg("%s: %s", error.place, error.message);
-    node_settings_log_in(&experiment, "/nonexistent", 0);
+    for (size_t i = 0; i <= refusals; i++)
+        assert_true(node_settings_log_in(&experiment, "/nonexistent", i));
     text_append(&found, "%s/%s/%s", driver_user() ?: "", driver_password() ?: "",
                 driver_database() ?: "");
     assert_string_equal(text_get(&found), expected);
     experiment_free(&experiment);
     text_free(&found);
     text_free(&text);
+}
+
+static void assert_login(const char *system, const char *keys, const char *expected)
+{
+    assert_login_after(0, system, keys, expected);
+}
+
+static void a_secret_is_tried_as_the_password_of_each_login(void **state)
+{
+    (void)state;
+    const char *keys = "environment: {POSTGRES_USER: u, POSTGRES_DB: d, MYSQL_USER: u, "
+                       "MYSQL_DATABASE: d}, "
+                       "image: {name: x, volumes: [{path: /run/secrets/key, content: $p}]}";
+    assert_login_after(4, "postgres", keys, "postgres/$p/d");
+    assert_login_after(5, "postgres", keys, "u/$p/d");
+    assert_login_after(1, "mysql", keys, "root/$p/");
+    assert_login_after(3, "mysql", keys, "u/$p/d");
 }
 
 static void the_first_complete_login_of_the_systems_own_nodes_is_used(void **state)
@@ -146,6 +165,7 @@ static void the_environment_of_sever_takes_precedence(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(a_secret_is_tried_as_the_password_of_each_login),
         cmocka_unit_test(the_first_complete_login_of_the_systems_own_nodes_is_used),
         cmocka_unit_test(a_variable_may_be_in_a_mounted_file),
         cmocka_unit_test(an_option_may_be_in_a_command_a_script_a_variable_or_a_file),
