@@ -69,6 +69,16 @@ SCENARIOS = {
         time.sleep(0.01)''', '''
     process.kill((await cluster.request('GET', 'processes')).processes.n1.pid, 9);
     while ((await cluster.request('GET', 'run')).nodes[0].state !== 'down') await sleep(10);'''),
+    'ends': ('''
+    open('crash', 'w').close()
+    while os.path.exists(cluster.url.removeprefix('unix:')):
+        time.sleep(0.01)
+    os.remove('crash')
+    cluster.restart('n1')''', '''
+    writeFileSync('crash', '');
+    while (existsSync(cluster.url.slice('unix:'.length))) await sleep(10);
+    rmSync('crash');
+    await cluster.restart('n1');'''),
     'revives': ('''
     cluster.restart('n1')''', '''
     await cluster.restart('n1');'''),
@@ -99,15 +109,15 @@ cluster = cluster_fixture('cluster.yaml')
 '''
 JAVASCRIPT = '''import assert from 'node:assert/strict';
 import {execFileSync} from 'node:child_process';
-import {writeFileSync} from 'node:fs';
+import {existsSync, rmSync, writeFileSync} from 'node:fs';
 import {test} from 'node:test';
 import {setTimeout as sleep} from 'node:timers/promises';
 import {useCluster} from './sever-cluster.mjs';
 '''
 
 
-def write(*scenarios, load=('true',), server=f'echo the node starts; exec {RAFTKV}'):
-    for name in 'sever_cluster.py', 'sever-cluster.mjs', 'sever-cluster.cjs':
+def write(*scenarios, load=('true',), server=f'echo the node starts; exec {RAFTKV}', nodes=3):
+    for name in 'sever_cluster.py', 'sever-cluster.mjs', 'sever-cluster.cjs', 'sever-summary.cjs':
         shutil.copy(FIXTURES / name, '.')
     python, javascript = PYTHON, JAVASCRIPT
     for i, name in enumerate(scenarios):
@@ -118,7 +128,7 @@ def write(*scenarios, load=('true',), server=f'echo the node starts; exec {RAFTK
     Path('it.test.mjs').write_text(javascript)
     # Only the workload uses the variable, and a wrap has to accept that.
     Path('cluster.yaml').write_text(json.dumps({
-        'name': 'fixture', 'duration': '2m', 'vars': {'side': 'all', 'nodes': 3},
+        'name': 'fixture', 'duration': '2m', 'vars': {'side': 'all', 'nodes': nodes},
         'cluster': {'network': 'lab', 'nodes': '{var.nodes}', 'command': ['sh', '-c', server],
                     'ports': {'client': 6379, 'peer': 16379}, 'leader': 'role:leader',
                     'peers': '{name}={address}:{port.peer}', 'ready': {'within': '60s'}},
@@ -196,6 +206,18 @@ def test_a_crash_fails_the_test_and_the_next_gets_a_new_cluster(runner):
     output = run(1, COMMANDS[runner])
     assert 'has not recovered from the test: n1 ' in output
     assert {'pytest': '2 passed, 1 error', 'node': 'pass 1'}[runner] in output
+
+
+@both
+def test_a_crash_of_the_only_node_is_explained(runner):
+    write('ends', 'healthy', nodes=1, server=(
+        f'{RAFTKV} & until [ -e "{Path.cwd()}/crash" ]; do sleep 0.05; done; '
+        'kill $!; echo out of memory; exit 7'))
+    output = run(1, COMMANDS[runner])
+    assert 'n1 ended by itself, exit status 7' in output.partition('the cluster has ended')[2]
+    assert 'out of memory' in output.partition('the log of n1')[2]
+    assert 'No such file' not in output and 'ENOENT' not in output
+    assert {'pytest': '1 passed', 'node': 'pass 1'}[runner] in output
 
 
 @both
@@ -303,22 +325,27 @@ def find_runner(runner):
 @pytest.mark.parametrize('runner', ['node', 'vitest', 'jest'])
 def test_a_javascript_suite_shares_a_cluster_and_reports_a_fault_without_effect(runner):
     write_separate_servers()
-    text, command, summary = SUITE + STRICT_TEST, COMMANDS['node'], 'pass 2'
+    text, setup, summary = SUITE + STRICT_TEST, './sever-summary.cjs', 'pass 2'
     if runner == 'node':
+        command = ['node', '--require', setup, '--test', 'it.test.mjs']
         text += ('import {before as beforeAll, after as afterAll, afterEach, describe, test} '
                  "from 'node:test';")
     elif runner == 'vitest':
         command = [find_runner(runner), 'run', '--globals', '--testTimeout=60000',
-                   '--hookTimeout=60000']
+                   '--hookTimeout=60000', '--silent']
+        Path('vitest.config.mjs').write_text(f"export default {{test: {{globalSetup: '{setup}'}}}}")
         summary = '1 failed | 2 passed'
     else:
         command = ['node', '--experimental-vm-modules', find_runner(runner), '--config', json.dumps(
-            {'testRegex': 'test.mjs', 'transform': {}, 'testTimeout': 60000})]
+            {'testRegex': 'test.mjs', 'transform': {}, 'testTimeout': 60000, 'globalSetup': setup})]
         text, summary = SUITE, '2 passed, 2 total'
     Path('it.test.mjs').write_text(text)
     with start(['env', 'NO_COLOR=1', *command]) as process:
         output = process.stdout.read()
-    assert summary in output and 'no effect: isolate n1' in output, output
+    before, _, after = output.partition(summary)
+    assert 'no effect: isolate n1' in before, output
+    warnings = after.partition('Warnings from Sever')[2]
+    assert warnings.count('no effect: isolate n1') == 1 and 'it.test.mjs:5' in warnings, output
     assert process.returncode == ('no effect: isolate n2' in output) == (runner != 'jest'), output
     wait_until(lambda: not leftovers())
 
@@ -329,10 +356,12 @@ def test_jest_needs_no_flag_in_a_commonjs_project():
     Path('it.test.js').write_text("const assert = require('node:assert/strict');"
                                   "const {useCluster} = require('./sever-cluster.cjs');"
                                   + SUITE[SUITE.index('describe'):])
-    command = ['env', 'NO_COLOR=1', find_runner('jest'), '--testTimeout=60000', 'it.test.js']
+    command = ['env', 'NO_COLOR=1', find_runner('jest'), '--testTimeout=60000', '--silent',
+               'it.test.js']
     with start(command) as process:
         output = process.stdout.read()
     assert process.returncode == 0 and '2 passed, 2 total' in output, output
+    assert "Warning in 'a suite idle'" in output and 'no effect: isolate n1' in output, output
 
 
 def test_the_commands_of_the_guide_work():
