@@ -42,6 +42,7 @@ require_cluster() { first_process || die "no cluster is running in $STATE. Start
 
 check_machine() {
     local program
+    [[ $STATE != /var/* && $TOOLS != /var/* ]] || die "the machines of the cluster have their own /var. Use a checkout outside /var."
     [ "$(id -u)" = 0 ] || die "the cluster needs root, because it creates namespaces, mounts and cgroups."
     [ -e /sys/fs/cgroup/memory/cgroup.procs ] || die "the cluster needs cgroup v1, which this machine does not use." \
         "Boot a virtual machine with systemd.unified_cgroup_hierarchy=0."
