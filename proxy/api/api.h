@@ -23,6 +23,8 @@ enum {
     API_NEWS_MAX = 256
 };
 
+enum { API_KINDS_MAX = 8 };
+
 /* Holds a link's cumulative counters, summed over all workers. */
 struct api_link_state {
     uint64_t units, bytes;
@@ -30,6 +32,8 @@ struct api_link_state {
     uint64_t held_bytes, held_connections, connections, refused, significant, data;
     /* Counts a lab's rejected packets whose TCP RST or ICMP reply the rate limit suppressed. */
     uint64_t untold_reset, untold_unreachable;
+    uint32_t
+        kinds[API_KINDS_MAX]; /* the different kinds of its latest requests, followed by zeros */
 };
 
 /* Holds a route's counters since its creation. Index 0 is upstream (client to server), and 1 is

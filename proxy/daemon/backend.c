@@ -36,6 +36,15 @@ struct prepared {
     struct backend_publication *published;
 };
 
+static void add_kind(struct api_link_state *sum, uint32_t kind)
+{
+    size_t i = 0;
+    while (i < API_KINDS_MAX && sum->kinds[i] && sum->kinds[i] != kind)
+        i++;
+    if (i < API_KINDS_MAX)
+        sum->kinds[i] = kind;
+}
+
 static void link_sum(const struct backend *backend, uint16_t from, uint16_t to,
                      struct api_link_state *sum)
 {
@@ -58,6 +67,8 @@ static void link_sum(const struct backend *backend, uint16_t from, uint16_t to,
         sum->refused += fault_counter_get(&link->refused);
         sum->significant += fault_counter_get(&link->significant);
         sum->data += fault_counter_get(&link->data);
+        for (size_t k = 0; k < FAULT_KINDS; k++)
+            add_kind(sum, relaxed_load(&link->kinds[k]));
         sum->untold_reset += fault_counter_get(&link->untold[FAULT_REPLY_RESET]);
         sum->untold_unreachable += fault_counter_get(&link->untold[FAULT_REPLY_UNREACHABLE]);
     }
@@ -373,6 +384,8 @@ static void backend_link_state(void *context, const char *from, const char *to,
     out->refused -= base->refused;
     out->significant -= base->significant;
     out->data -= base->data;
+    if (!out->data)
+        memset(out->kinds, 0, sizeof(out->kinds));
     out->untold_reset -= base->untold_reset;
     out->untold_unreachable -= base->untold_unreachable;
 }

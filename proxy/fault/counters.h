@@ -17,6 +17,8 @@ typedef _Atomic uint64_t fault_counter;
 /* A reject fault sends one of these replies to a lab's packet, on behalf of the receiver. */
 enum fault_reply { FAULT_REPLY_RESET, FAULT_REPLY_UNREACHABLE, FAULT_REPLIES };
 
+enum { FAULT_KINDS = 4 };
+
 struct fault_link_counters {
     fault_counter units; /* delivered packets, datagrams or chunks */
     fault_counter bytes; /* delivered bytes */
@@ -31,6 +33,10 @@ struct fault_link_counters {
     fault_counter significant;           /* connection attempts and data, whatever their fate */
     fault_counter data;                  /* the part of `significant` that is no handshake */
     fault_counter untold[FAULT_REPLIES]; /* Counts a lab's rate-limited reject replies. */
+    /* If the sender of a packet link is a client, these are the kinds of its latest data. */
+    _Atomic uint32_t kinds[FAULT_KINDS];
+    uint8_t next_kind; /* Only the worker reads these two. */
+    bool is_from_client;
 };
 
 /* Index 0 is upstream (client->server), and 1 is downstream. Bytes count as received when they are

@@ -353,6 +353,8 @@ bool fault_pipeline_report(const struct fault_pipeline *pipeline, bool cut, uint
  * direction to both of the connection's pipelines, before pushing its data. */
 bool fault_counts_requests(const struct ruleset_fault *spec);
 void fault_pipeline_observe(struct fault_pipeline *pipeline, const struct fault_read *read);
+/* Reports that such a connection has ended. */
+void fault_pipeline_observe_end(const struct fault_pipeline *pipeline);
 
 /* Adds a unit that arrived at now_ns to the pipeline, and may call the sink. The caller must set
  * unit->bytes and unit->segments. now_ns is the actual time of reading, so it may be later than the

@@ -73,6 +73,16 @@ static bool reaches_point(const struct fault_pipeline *pipeline, struct fault_st
     return is_awaited(pipeline, stage, read->data, read->length);
 }
 
+void fault_pipeline_observe_end(const struct fault_pipeline *pipeline)
+{
+    for (size_t i = 0; i < pipeline->stage_count; i++) {
+        const struct fault_stage *stage = &pipeline->stages[i];
+        const struct stage_operations *type = stage_operations_of(stage->type);
+        if (type->observe_end && !stage->idle)
+            type->observe_end(stage, pipeline);
+    }
+}
+
 void fault_pipeline_observe(struct fault_pipeline *pipeline, const struct fault_read *read)
 {
     struct fault_progress *progress = &pipeline->progress;

@@ -1,7 +1,7 @@
 /* Holds the requests that record faults have seen, in one bounded log that all workers share.
  *
  * A worker takes the next entry with an atomic increment, fills it in, and publishes it by storing
- * its `fault`. Afterwards, only the two sizes change. Zeroed memory is an empty log. */
+ * its `fault`. Afterwards, only the two sizes and `is_closed` change. Zeroed memory is an empty log. */
 #ifndef SEVER_FAULT_REQUESTS_H
 #define SEVER_FAULT_REQUESTS_H
 
@@ -18,6 +18,7 @@ struct fault_request {
     uint64_t request, at_byte; /* These are 0 for what a server sends before the first request. */
     uint32_t connection;
     uint32_t fingerprint;
+    atomic_bool is_closed; /* Its connection has ended without a further request. */
     char preview[FAULT_PREVIEW_MAX + 1];
 };
 

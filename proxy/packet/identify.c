@@ -62,23 +62,42 @@ bool identify_packet(const unsigned char *bytes, const struct frame *frame, uint
     return true;
 }
 
-enum identify_purpose identify_purpose(const unsigned char *bytes, uint32_t length)
+enum identify_purpose identify_purpose(const unsigned char *bytes, const struct frame *frame)
 {
-    struct frame frame;
     struct fault_packet packet = {0};
-    frame_parse(bytes, length, &frame);
-    if (!frame_is_ip(&frame) || frame.protocol == IPPROTO_IGMP)
+    if (!frame_is_ip(frame) || frame->protocol == IPPROTO_IGMP)
         return IDENTIFY_CONTROL;
-    if (!frame.payload)
+    if (!frame->payload)
         return IDENTIFY_DATA;
-    if (frame.protocol == IPPROTO_UDP)
+    if (frame->protocol == IPPROTO_UDP)
         return IDENTIFY_DATAGRAM;
-    if (frame.protocol != IPPROTO_TCP)
-        return is_echo(frame.protocol, bytes[frame.transport]) ? IDENTIFY_DATA : IDENTIFY_CONTROL;
-    read_tcp(bytes + frame.transport, 0, &packet);
+    if (frame->protocol != IPPROTO_TCP)
+        return is_echo(frame->protocol, bytes[frame->transport]) ? IDENTIFY_DATA : IDENTIFY_CONTROL;
+    read_tcp(bytes + frame->transport, 0, &packet);
     if (packet.kind == FAULT_PACKET_SYN)
         return packet.accepts ? IDENTIFY_ACCEPTANCE : IDENTIFY_ATTEMPT;
-    if (frame.transport_end > frame.payload)
+    if (frame->transport_end > frame->payload)
         return IDENTIFY_DATA;
     return packet.refuses ? IDENTIFY_REFUSAL : IDENTIFY_CONTROL;
+}
+
+uint32_t identify_kind(const unsigned char *data, size_t length)
+{
+    enum {
+        VERB_BYTES = 4,
+        REQUEST_BYTES = 12,
+        TLS_DATA = 0x1703,
+        LOWER_CASE = 0x20,
+        PRIME = 16777619
+    };
+    uint32_t hash = 0, verb = 0;
+    if (length >= 2 && bytes_get16(data) == TLS_DATA)
+        return UINT32_MAX;
+    for (size_t i = 0; i < length && i < REQUEST_BYTES; i++) {
+        bool is_letter = (data[i] | LOWER_CASE) >= 'a' && (data[i] | LOWER_CASE) <= 'z';
+        if (is_letter || (i == 0 && data[0] > ' ' && data[0] < '0')) /* It may mark the protocol. */
+            hash = (hash ^ data[i]) * PRIME;
+        verb = i < VERB_BYTES ? hash : verb;
+    }
+    return (verb << 16 | (uint16_t)hash) ?: 1;
 }

@@ -21,6 +21,11 @@ enum identify_purpose {
     IDENTIFY_REFUSAL,    /* the RST that answers a SYN */
     IDENTIFY_CONTROL,    /* any other packet, such as a bare ACK or FIN, or a multicast report */
 };
-enum identify_purpose identify_purpose(const unsigned char *bytes, uint32_t length);
+enum identify_purpose identify_purpose(const unsigned char *bytes, const struct frame *frame);
+
+/* Returns the kind of a request, which is never 0. Its upper half is a hash of the first four
+ * bytes, as in "POST", and its lower half of the first twelve, as in "POST /orders". Only letters
+ * count, because numbers and lengths vary. All encrypted data has the same kind. */
+uint32_t identify_kind(const unsigned char *data, size_t length);
 
 #endif

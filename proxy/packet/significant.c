@@ -104,23 +104,37 @@ static void count_connection(struct packet_link *link, const struct packet_view 
     relaxed_add(&opposite_counters(link)->connections, 1);
 }
 
+static void count_data(struct fault_link_counters *counters, const struct packet_view *view,
+                       const struct frame *frame)
+{
+    relaxed_add(&counters->data, view->segments);
+    if (!frame->payload || (!counters->is_from_client && frame->protocol != IPPROTO_UDP))
+        return;
+    size_t slot = counters->next_kind++ % FAULT_KINDS;
+    relaxed_store(&counters->kinds[slot], identify_kind(view->bytes + frame->payload,
+                                                        frame->transport_end - frame->payload));
+}
+
 bool packet_link_count_arrival(struct packet_link *link, const struct packet_view *view)
 {
-    switch (identify_purpose(view->bytes, view->length)) {
+    struct frame frame;
+    frame_parse(view->bytes, view->length, &frame);
+    switch (identify_purpose(view->bytes, &frame)) {
     case IDENTIFY_ATTEMPT:
+        link->counters->is_from_client = true;
         if (!may_reach_socket(link, view, IPPROTO_TCP))
             return false;
         break;
     case IDENTIFY_DATAGRAM:
         if ((link->cut || link->piped) && !may_reach_socket(link, view, IPPROTO_UDP))
             return false;
-        relaxed_add(&link->counters->data, view->segments);
+        count_data(link->counters, view, &frame);
         break;
     case IDENTIFY_ACCEPTANCE:
         count_connection(link, view);
         break;
     case IDENTIFY_DATA:
-        relaxed_add(&link->counters->data, view->segments);
+        count_data(link->counters, view, &frame);
         break;
     case IDENTIFY_REFUSAL:
         relaxed_add(&opposite_counters(link)->refused, 1);

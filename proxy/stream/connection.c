@@ -67,6 +67,8 @@ void stream_connection_end(struct stream_connection *connection, bool reset, con
     loop_timer_cancel(&connection->idle_timer);
     stream_connection_stop_dialling(connection);
     relaxed_add(&connection->flows[STREAM_UP].route->ended, 1);
+    for (int i = 0; connection->counts_requests && i < STREAM_FLOWS; i++)
+        fault_pipeline_observe_end(connection->flows[i].pipeline);
     for (int i = 0; i < STREAM_FLOWS; i++)
         stream_flow_discard(&connection->flows[i], cause);
     for (int i = 0; i < STREAM_ENDS; i++)

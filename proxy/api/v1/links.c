@@ -6,9 +6,11 @@
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/random.h>
 #include <unistd.h>
 
 #include "proxy/api/internal.h"
+#include "proxy/base/random.h"
 #include "proxy/base/text.h"
 #include "proxy/base/version.h"
 #include "proxy/wire/codec.h"
@@ -282,12 +284,26 @@ static void print_row(const char *from, const char *to, bool is_open,
     text_append(out, "]");
 }
 
+/* A secret key keeps the numbers from revealing the data. */
+static void print_kinds(const char *from, const char *to, const uint32_t *kinds, struct text *out)
+{
+    static uint64_t key;
+    if (!kinds[0] || (!key && getrandom(&key, sizeof(key), 0) < 0))
+        return;
+    text_append(out, "%s\"%s->%s\":[", out->length ? "," : "", from, to);
+    for (size_t i = 0; i < API_KINDS_MAX && kinds[i]; i++)
+        text_append(out, "%s[%u,%u]", i ? "," : "", (uint16_t)random_key_fold(key, kinds[i] >> 16),
+                    (uint16_t)random_key_fold(key, kinds[i]));
+    text_append(out, "]");
+}
+
 /* The rows are printed directly, because node names never need escaping. */
 int api_summarize_links(struct api_call *call, struct error *error)
 {
     const struct ruleset *ruleset = api_current(call);
     struct node_index index;
     size_t rows = 0;
+    struct text kinds = {0};
     char only[API_SEGMENT_MAX];
     bool limited;
     int code = api_get_query(call, "only", only, &limited, error);
@@ -313,8 +329,14 @@ int api_summarize_links(struct api_call *call, struct error *error)
                 continue;
             text_append_bytes(&call->text, ",", rows++ > 0);
             print_row(from, to, !cut[f * index.count + t], &state, has_data, &call->text);
+            if (has_data)
+                print_kinds(from, to, state.kinds, &kinds);
         }
-    text_append(&call->text, "]}");
+    if (kinds.length)
+        text_append(&call->text, "],\"kinds\":{%s}}", text_get(&kinds));
+    else
+        text_append(&call->text, "]}");
+    text_free(&kinds);
     free(cut);
     return API_OK;
 }

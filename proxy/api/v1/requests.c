@@ -6,10 +6,11 @@
 static json_t *encode(const struct fault_request *entry)
 {
     return json_pack(
-        "{s:I, s:I, s:I, s:I, s:I, s:I, s:s*}", "connection", (json_int_t)entry->connection,
+        "{s:I, s:I, s:I, s:I, s:I, s:I, s:s*, s:o*}", "connection", (json_int_t)entry->connection,
         "request", (json_int_t)entry->request, "at_byte", (json_int_t)entry->at_byte, "bytes",
         (json_int_t)entry->bytes, "reply_bytes", (json_int_t)entry->reply_bytes, "fingerprint",
-        (json_int_t)entry->fingerprint, "preview", entry->preview[0] ? entry->preview : NULL);
+        (json_int_t)entry->fingerprint, "preview", entry->preview[0] ? entry->preview : NULL,
+        "closed", entry->is_closed ? json_true() : NULL);
 }
 
 int api_list_requests(struct api_call *call, struct error *error)

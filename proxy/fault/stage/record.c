@@ -75,6 +75,12 @@ static void observe(struct fault_stage *stage, const struct fault_pipeline *pipe
     atomic_store(&entry->fault, fault_identity(stage->fault_slot, stage->generation));
 }
 
+static void observe_end(const struct fault_stage *stage, const struct fault_pipeline *pipeline)
+{
+    if (stage->own[NEXT_REQUEST] && stage->own[ENTRY] < FAULT_REQUESTS_MAX)
+        relaxed_store(&pipeline->flow.states->requests->entries[stage->own[ENTRY]].is_closed, true);
+}
+
 static const char *check(const struct ruleset_fault *fault, const char **key)
 {
     if (!fault->after_ns && !fault->open_now)
@@ -84,7 +90,7 @@ static const char *check(const struct ruleset_fault *fault, const char **key)
            "open_now; the API's from_now adds the open ones";
 }
 
-static const struct stage_operations stage = {.observe = observe};
+static const struct stage_operations stage = {.observe = observe, .observe_end = observe_end};
 
 static const struct ruleset_parameter parameters[] = {
     {"preview_bytes", RULESET_PARAMETER_BYTES, AT(own[PREVIEW].bytes), 0, FAULT_PREVIEW_MAX, false,

@@ -48,6 +48,7 @@ struct stage_operations {
     /* Sees the data of both directions of a stream, after pipeline->progress has counted it. */
     void (*observe)(struct fault_stage *stage, const struct fault_pipeline *pipeline,
                     const struct fault_read *read);
+    void (*observe_end)(const struct fault_stage *stage, const struct fault_pipeline *pipeline);
     bool tracks_all; /* It needs an entry even for a connection whose SYN was not seen. */
     /* Initialises a new stage, whose spec, table, key and met_ns are already set. */
     void (*begin)(struct fault_stage *stage, const struct fault_pipeline *pipeline);
