@@ -1,5 +1,6 @@
 /* Keeps the load going while a link that was busy before the faults is silent
- * (chaos/check/liveness/silence.h). A link that stays silent is a shortfall. */
+ * (chaos/check/liveness/silence.h). A link that stays silent is a shortfall. A run without faults
+ * measures instead which links stay busy under that load, and how long they pause. */
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -10,11 +11,14 @@ struct watched_link {
     size_t from, to;
     uint64_t busy_ns, pause_ns;
     bool is_silent;
+    uint64_t errors, read_ns, calm_ns; /* Its client has logged these errors between these times. */
 };
 
 struct watch {
     struct watched_link *links; /* These have not recovered yet. */
     size_t count;
+    bool is_over;
+    uint64_t probed_ns[AUDIT_PROBES + EXPERIMENT_PROBES_MAX];
     node_set peers[EXPERIMENT_NODES_MAX]; /* They are looked up only if they are needed. */
 };
 
@@ -37,6 +41,11 @@ static uint64_t find_fault_ns(const struct audit *audit, const struct silence_li
     return at_ns;
 }
 
+static void note_pause(struct audit *audit, const struct watched_link *link, uint64_t pause_ns)
+{
+    audit->findings->baseline.pauses_ms[link->from][link->to] = (uint32_t)(pause_ns / NS_PER_MS);
+}
+
 static void find_busy_links(struct audit *audit, struct watch *watch)
 {
     const struct silence_network *traffic = audit->setup.traffic;
@@ -46,37 +55,52 @@ static void find_busy_links(struct audit *audit, struct watch *watch)
         struct watched_link link = {i / count, i % count,
                                     .busy_ns = find_fault_ns(audit, &traffic->links[i])};
         link.pause_ns = silence_find_pause_ns(&traffic->links[i], link.busy_ns);
-        node_set_put(&audit->findings->baseline.sends_to[link.from], link.to, link.pause_ns);
+        note_pause(audit, &link, link.pause_ns);
         if (link.pause_ns)
             watch->links[watch->count++] = link;
     }
 }
 
-/* Traffic cannot tell a fallback from a collector of errors, so the user gets a warning. */
-static bool accept_fallback(struct audit *audit, const struct watched_link *link, uint64_t now_ns)
+/* Returns whether the client has logged no error for longer than it had kept logging them. */
+static bool is_calm(const struct audit *audit, struct watched_link *link, size_t client)
+{
+    uint64_t errors = audit->setup.operations->count_errors(audit->setup.context, client);
+    if (!link->calm_ns || errors != link->errors)
+        link->calm_ns = audit_now_ns(audit);
+    link->errors = errors;
+    link->read_ns = link->read_ns ?: link->calm_ns;
+    return audit_now_ns(audit) - link->calm_ns > link->calm_ns - link->read_ns + link->pause_ns;
+}
+
+/* A server that gets other requests than the lost one may be a fallback, or a collector of errors.
+ * Only the client's log can tell them apart. Either end of the link may be the client. */
+static bool accept_fallback(struct audit *audit, struct watched_link *link,
+                            struct silence_loss loss)
 {
     const struct experiment_cluster *cluster = &audit->experiment->cluster;
-    const size_t ends[] = {link->from, link->to};
     struct check_audit *findings = audit->findings;
-    node_set servers = 0;
+    node_set servers = 0, successors = 0, partners = 0;
     for (size_t i = 0; i < cluster->node_count; i++)
         node_set_put(&servers, i, experiment_node_has_ports(cluster, i));
-    for (size_t i = 0; i < 2; i++) {
-        size_t client = ends[i], server = ends[1 - i];
-        node_set fallbacks = servers & silence_find_new_partners(audit->setup.traffic, client,
-                                                                 link->busy_ns, now_ns);
-        if (!fallbacks || !node_set_has(servers, server))
-            continue;
-        if (!findings->warning[0])
-            snprintf(findings->warning, sizeof(findings->warning),
-                     "since the faults, %s talks to %s instead of %s; check that this is an "
-                     "intended failover",
-                     audit_node_name(audit, client),
-                     audit_node_name(audit, node_set_first(fallbacks)),
-                     audit_node_name(audit, server));
-        return true;
+    for (size_t i = 0; i < 2 && !successors && !partners; i++) {
+        loss.from = i ? link->to : link->from;
+        loss.to = i ? link->from : link->to;
+        successors = silence_find_successors(audit->setup.traffic, &loss);
+        if (node_set_has(servers, loss.to))
+            partners = servers & silence_find_new_partners(audit->setup.traffic, &loss);
     }
-    return false;
+    if (!successors && !(partners && is_calm(audit, link, loss.from))) {
+        link->is_silent = !partners || link->errors; /* Otherwise the log needs more time. */
+        return false;
+    }
+    if (!findings->warning[0])
+        snprintf(findings->warning, sizeof(findings->warning),
+                 "since the faults, %s talks to %s instead of %s; check that this is an "
+                 "intended failover",
+                 audit_node_name(audit, loss.from),
+                 audit_node_name(audit, node_set_first(successors ?: partners)),
+                 audit_node_name(audit, loss.to));
+    return true;
 }
 
 /* Drops the links that owe nothing any more, and returns a silent one, or NULL. */
@@ -90,18 +114,21 @@ static const struct watched_link *review(struct audit *audit, struct watch *watc
     now_ns = now_ns ?: audit_now_ns(audit);
     for (size_t i = 0; i < watch->count; i++) {
         struct watched_link link = watch->links[i];
-        size_t index = link.from * setup->traffic->node_count + link.to;
-        enum silence_state state = silence_judge(&setup->traffic->links[index], link.pause_ns,
-                                                 audit->faults_end_ns, now_ns);
+        const struct silence_loss loss = {
+            link.from, link.to,       link.busy_ns,  audit->faults_end_ns,
+            now_ns,    link.pause_ns, watch->is_over};
+        enum silence_state state =
+            silence_judge(silence_link_at(setup->traffic, link.from, link.to), link.pause_ns,
+                          loss.healed_ns, now_ns);
         if (state == SILENCE_BUSY || !node_set_has(nodes, link.from) ||
             !node_set_has(nodes, link.to))
             continue;
         if (!watch->peers[0])
             setup->operations->find_peers(setup->context, watch->peers);
-        if (silence_has_moved(setup->traffic, watch->peers, index, link.busy_ns, now_ns))
+        if (silence_has_moved(setup->traffic, watch->peers, &loss))
             continue;
         link.is_silent = state == SILENCE_SILENT;
-        if (link.is_silent && accept_fallback(audit, &link, now_ns))
+        if (link.is_silent && accept_fallback(audit, &link, loss))
             continue;
         silent = link.is_silent ? &watch->links[kept] : silent;
         watch->links[kept++] = link;
@@ -111,14 +138,19 @@ static const struct watched_link *review(struct audit *audit, struct watch *watc
 }
 
 /* These requests only cause traffic, so they stay out of the account. A write changes the data that
- * final checks see, and is therefore the last resort. */
-static void send_load(struct audit *audit, bool may_write)
+ * final checks see, and is therefore the last resort. A probe keeps its interval, because more requests
+ * would look like work that has moved. */
+static void send_load(struct audit *audit, struct watch *watch, bool may_write)
 {
     struct history_operation outcome;
     size_t recorded = audit->findings->requests.count;
     audit->is_impatient = true;
     for (size_t i = 0; i < AUDIT_PROBES + audit->experiment->probe_count; i++) {
         const struct audit_service *service = &audit->services[i];
+        if (i >= AUDIT_PROBES && audit_now_ns(audit) + SILENCE_SAMPLE_NS / 2 <
+                                     watch->probed_ns[i] + service->workload->interval_ns)
+            continue;
+        watch->probed_ns[i] = audit_now_ns(audit);
         node_set nodes =
             i < AUDIT_PROBES ? audit->running : audit->up & ~service->workload->skipped_nodes;
         for (; nodes && service->has_worked && (may_write || i != AUDIT_WRITES); nodes &= nodes - 1)
@@ -130,10 +162,11 @@ static void send_load(struct audit *audit, bool may_write)
 
 static struct check_shortfall describe(const struct audit *audit, const struct watched_link *link)
 {
-    const struct silence_network *traffic = audit->setup.traffic;
-    const struct silence_link *own = &traffic->links[link->from * traffic->node_count + link->to];
+    const struct silence_link *own = silence_link_at(audit->setup.traffic, link->from, link->to);
     uint64_t last_ns = own->samples[own->count - 1].at_ns;
+    uint64_t quiet_ns = last_ns > audit->faults_end_ns ? last_ns : audit->faults_end_ns;
     struct check_shortfall shortfall = {.is_silent = true,
+                                        .silent_ns = audit_now_ns(audit) - quiet_ns,
                                         .is_violation = true,
                                         .node = link->from,
                                         .candidates = node_set_of(link->to),
@@ -157,28 +190,73 @@ static void report(struct audit *audit, const struct watch *watch)
     }
 }
 
+/* After a command, only the links that need no load can recover. The control run excuses the others,
+ * so they get a warning. */
+static void keep_silent_links(struct audit *audit, struct watch *watch)
+{
+    struct check_audit *findings = audit->findings;
+    size_t kept = 0;
+    for (size_t i = 0; i < watch->count; i++)
+        if (watch->links[i].is_silent)
+            watch->links[kept++] = watch->links[i];
+    watch->count = kept;
+    if (kept && !findings->warning[0])
+        snprintf(findings->warning, sizeof(findings->warning),
+                 "%s of the workload's command; if that link needs the command's load, add a probe "
+                 "that uses it",
+                 describe(audit, watch->links).summary);
+}
+
+/* A deadline that is shorter than a link's normal pause does not decide anything about it. */
+static uint64_t find_deadline_ns(const struct audit *audit, const struct watch *watch)
+{
+    uint64_t patient_ns = audit->faults_end_ns + SILENCE_PATIENCE_NS;
+    for (size_t i = 0; i < watch->count; i++)
+        if (!watch->links[i].is_silent && patient_ns > audit->deadline_ns)
+            return patient_ns;
+    return audit->experiment->audit.states_limit ? audit->deadline_ns : patient_ns;
+}
+
 static void await_links(struct audit *audit, struct watch *watch)
 {
-    const struct experiment *experiment = audit->experiment;
-    struct check_audit *findings = audit->findings;
     const struct watched_link *silent = review(audit, watch, audit->setup.traffic->end_ns);
-    uint64_t deadline_ns = experiment->audit.states_limit
-                               ? audit->deadline_ns
-                               : audit->faults_end_ns + SILENCE_PATIENCE_NS;
-    if (experiment->workload.command.count) {
-        if (silent && !findings->warning[0])
-            snprintf(findings->warning, sizeof(findings->warning),
-                     "%s; the workload's command has ended, so Sever cannot wait for a recovery",
-                     describe(audit, silent).summary);
-        return;
+    if (audit->experiment->workload.command.count) {
+        keep_silent_links(audit, watch);
+        silent = watch->links;
     }
-    for (bool has_time = true; watch->count && has_time; silent = review(audit, watch, 0)) {
+    for (; watch->count && !watch->is_over; silent = review(audit, watch, 0)) {
         struct check_shortfall reason = describe(audit, silent ?: watch->links);
-        send_load(audit, silent || audit_now_ns(audit) + NS_PER_S > deadline_ns);
+        uint64_t deadline_ns = find_deadline_ns(audit, watch);
+        send_load(audit, watch, silent || audit_now_ns(audit) + NS_PER_S > audit->deadline_ns);
         audit->pause_ns = SILENCE_SAMPLE_NS;
-        has_time = audit_retry(audit, deadline_ns, reason.summary);
+        watch->is_over = !audit_retry(audit, deadline_ns, reason.summary);
     }
     report(audit, watch);
+}
+
+/* Leaves only those links in the baseline that go on sending after the run's own load. */
+static void measure_links(struct audit *audit, struct watch *watch)
+{
+    const struct audit_setup *setup = &audit->setup;
+    setup->operations->sample_traffic(setup->context);
+    uint64_t began_ns = audit_now_ns(audit);
+    while (watch->count && !audit->is_interrupted) {
+        send_load(audit, watch, audit_now_ns(audit) > began_ns + NS_PER_S);
+        audit->pause_ns = SILENCE_SAMPLE_NS;
+        audit_retry(audit, HISTORY_NEVER, "it measures which links stay busy without faults");
+        setup->operations->sample_traffic(setup->context);
+        uint64_t now_ns = audit_now_ns(audit);
+        for (size_t i = watch->count; i-- > 0;) {
+            struct watched_link *link = &watch->links[i];
+            enum silence_state state =
+                silence_judge(silence_link_at(setup->traffic, link->from, link->to), link->pause_ns,
+                              began_ns, now_ns);
+            if (state == SILENCE_SILENT)
+                note_pause(audit, link, 0);
+            if (state != SILENCE_UNDECIDED)
+                *link = watch->links[--watch->count];
+        }
+    }
 }
 
 void audit_traffic(struct audit *audit)
@@ -189,8 +267,10 @@ void audit_traffic(struct audit *audit)
     if (!audit->setup.traffic)
         return;
     find_busy_links(audit, &watch);
-    if (healed_ns && healed_ns != HISTORY_NEVER && findings->service == CHECK_SERVICE_RESUMED &&
-        !findings->serves_in_part && !findings->violation[0])
+    if (!healed_ns)
+        measure_links(audit, &watch);
+    else if (healed_ns != HISTORY_NEVER && findings->service == CHECK_SERVICE_RESUMED &&
+             !findings->serves_in_part && !findings->violation[0])
         await_links(audit, &watch);
     free(watch.links);
 }

@@ -26,7 +26,8 @@ struct check_baseline {
     node_set probes[EXPERIMENT_PROBES_MAX];
     struct check_usual read_rates[EXPERIMENT_NODES_MAX], write_rates[EXPERIMENT_NODES_MAX];
     struct check_usual probe_rates[EXPERIMENT_PROBES_MAX][EXPERIMENT_NODES_MAX];
-    node_set sends_to[EXPERIMENT_NODES_MAX]; /* Each node steadily sent data to these. */
+    /* If one node steadily sent data to another, this is the longest pause that is normal. */
+    uint32_t pauses_ms[EXPERIMENT_NODES_MAX][EXPERIMENT_NODES_MAX];
     node_set replaceable; /* A majority of the others can serve without these nodes. */
     bool has_leader, has_single_leader;
     bool reads_own_write;

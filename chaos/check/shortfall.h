@@ -32,8 +32,9 @@ struct check_shortfall {
     char summary[CHECK_SHORTFALL_TEXT_MAX];
     /* Instead, this node has exited with status 0. It may be a job that has done its work. */
     bool has_finished;
-    /* Instead, this node has stopped sending data to the only candidate. */
+    /* Instead, this node has stopped sending data to the only candidate, for this long. */
     bool is_silent;
+    uint64_t silent_ns;
     /* Instead, this named command has worked on this node at this time, but does so no longer. */
     char command[CHECK_COMMAND_NAME_MAX];
     uint64_t command_at_ns;

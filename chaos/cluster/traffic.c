@@ -1,5 +1,6 @@
 #include "chaos/cluster/traffic.h"
 
+#include <ctype.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -8,7 +9,12 @@
 #include "chaos/experiment/experiment.h"
 #include "proxy/base/json_text.h"
 
-void traffic_read(struct real_cluster *cluster, uint64_t *totals)
+static uint64_t number_at(const json_t *array, size_t index)
+{
+    return (uint64_t)json_integer_value(json_array_get(array, index));
+}
+
+uint64_t traffic_sample(struct real_cluster *cluster, const struct silence_network *network)
 {
     enum { DATA_COLUMN = 7 };
     const struct experiment_cluster *nodes = &cluster->experiment->cluster;
@@ -16,16 +22,51 @@ void traffic_read(struct real_cluster *cluster, uint64_t *totals)
     size_t i;
     wire_client_request(cluster->client, "GET", "/v1/links/summary?only=data", NULL, &response,
                         NULL);
+    uint64_t at_ns = monotonic_now_ns();
     json_array_foreach(json_object_get(response, "links"), i, row)
     {
         struct ruleset_link link = {0};
-        ruleset_parse_link(json_text(json_array_get(row, 0)), &link, &(bool){0}, NULL);
+        const char *name = json_text(json_array_get(row, 0));
+        ruleset_parse_link(name, &link, &(bool){0}, NULL);
         size_t from = nemesis_find_node(nodes, link.from), to = nemesis_find_node(nodes, link.to);
-        if (from != to && from < nodes->node_count && to < nodes->node_count)
-            totals[from * nodes->node_count + to] =
-                (uint64_t)json_integer_value(json_array_get(row, DATA_COLUMN));
+        if (from == to || from >= nodes->node_count || to >= nodes->node_count)
+            continue;
+        const json_t *kinds = json_object_get(json_object_get(response, "kinds"), name), *kind;
+        silence_note(silence_link_at(network, from, to), at_ns, number_at(row, DATA_COLUMN));
+        for (size_t k = 0; (kind = json_array_get(kinds, k)); k++)
+            silence_note_kind(silence_link_at(network, from, to), (uint32_t)number_at(kind, 0),
+                              (uint32_t)number_at(kind, 1));
     }
     json_decref(response);
+    return at_ns;
+}
+
+/* The name of a counter or a field, as in `errors: 0` or `"error": null`, reports no error. */
+static size_t count_word(const char *text, const char *word)
+{
+    size_t count = 0;
+    while ((text = strcasestr(text, word))) {
+        text += strlen(word);
+        count +=
+            !isalpha((unsigned char)*text) && !strspn(text, "=_") && strncmp(text, "\":", 2) != 0;
+    }
+    return count;
+}
+
+uint64_t traffic_count_errors(const struct real_cluster *cluster, size_t node,
+                              struct traffic_log *log)
+{
+    for (bool has_more = true; has_more;) {
+        struct text part = {0};
+        cluster_read_log(cluster, node, &log->position, &part);
+        if (log->has_begun)
+            log->errors +=
+                count_word(text_get(&part), "error") + count_word(text_get(&part), "exception");
+        has_more = part.length == CLUSTER_LOG_PART_BYTES;
+        text_free(&part);
+    }
+    log->has_begun = true;
+    return log->errors;
 }
 
 static bool have_same_command(const struct experiment_launch *a, const struct experiment_launch *b)

@@ -323,18 +323,13 @@ static json_t *encode_baseline(const struct report *report, const struct check_b
         for (size_t k = 0; k < experiment->probe_count; k++)
             if (node_set_has(baseline->probes[k], i))
                 json_array_append_new(probes, json_string(experiment->probes[k].workload.probe));
-        json_t *receivers = baseline->sends_to[i] ? json_array() : NULL;
-        for (node_set left = baseline->sends_to[i]; left; left &= left - 1)
-            json_array_append_new(receivers,
-                                  json_string(experiment->cluster.nodes[node_set_first(left)]));
-        json_object_set_new(
-            nodes, experiment->cluster.nodes[i],
-            json_pack("{s:I, s:b, s:b, s:o, s:o, s:o*, s:o*}", "start_ns",
-                      (json_int_t)baseline->start_ns[i], "reads", node_set_has(baseline->reads, i),
-                      "writes", node_set_has(baseline->writes, i), "probes", probes, "requests",
-                      shortfalls_encode_rates(experiment, baseline, i), "finished",
-                      node_set_has(report->observed.finished, i) ? json_true() : NULL, "sends_to",
-                      receivers));
+        json_t *node = json_pack(
+            "{s:I, s:b, s:b, s:o, s:o, s:o*}", "start_ns", (json_int_t)baseline->start_ns[i],
+            "reads", node_set_has(baseline->reads, i), "writes", node_set_has(baseline->writes, i),
+            "probes", probes, "requests", shortfalls_encode_rates(experiment, baseline, i),
+            "finished", node_set_has(report->observed.finished, i) ? json_true() : NULL);
+        json_object_update_new(node, shortfalls_encode_links(experiment, baseline, i));
+        json_object_set_new(nodes, experiment->cluster.nodes[i], node);
     }
     return json_pack(
         "{s:b, s:b, s:o, s:o*}", "leader", baseline->has_leader, "reads_own_write",

@@ -17,6 +17,7 @@
 #define PROGRESS_NS (2 * NS_PER_S)
 
 struct access {
+    struct traffic_log logs[EXPERIMENT_NODES_MAX];
     const struct load *load;
     const struct driver_setup *setup;
     struct nemesis *nemesis;
@@ -93,23 +94,11 @@ static bool responds(void *context, size_t node, struct history_operation *outco
     return false;
 }
 
-static uint64_t sample_links(const struct load *load)
-{
-    size_t count = load->network.node_count * load->network.node_count;
-    uint64_t *totals = memory_allocate_zeroed(count, sizeof(*totals));
-    traffic_read(load->cluster, totals);
-    uint64_t at_ns = monotonic_now_ns();
-    for (size_t i = 0; i < count; i++)
-        silence_note(&load->network.links[i], at_ns, totals[i]);
-    free(totals);
-    return at_ns;
-}
-
 void load_watch_links(struct load *load)
 {
     if (load->network.links && !load->is_draining &&
         monotonic_now_ns() >= load->network.end_ns + SILENCE_SAMPLE_NS)
-        load->network.end_ns = sample_links(load);
+        load->network.end_ns = traffic_sample(load->cluster, &load->network);
 }
 
 /* Only a control run can blame silence, and wraps and adopted nodes have none. */
@@ -124,13 +113,13 @@ static void begin_watching_links(struct load *load)
         return;
     load->network.node_count = count;
     load->network.links = memory_allocate_zeroed(count * count, sizeof(*load->network.links));
-    load->network.begin_ns = load->network.end_ns = sample_links(load);
+    load->network.end_ns = traffic_sample(load->cluster, &load->network);
 }
 
 static node_set sample_traffic(void *context)
 {
     const struct access *access = context;
-    sample_links(access->load);
+    traffic_sample(access->load->cluster, &access->load->network);
     return services_find_finished(access->load->cluster);
 }
 
@@ -138,6 +127,12 @@ static void find_peers(void *context, node_set *peers)
 {
     const struct access *access = context;
     traffic_find_peers(access->load->cluster, peers);
+}
+
+static uint64_t count_errors(void *context, size_t node)
+{
+    struct access *access = context;
+    return traffic_count_errors(access->load->cluster, node, &access->logs[node]);
 }
 
 static const struct audit_operations operations = {.now_ns = now_ns,
@@ -148,7 +143,8 @@ static const struct audit_operations operations = {.now_ns = now_ns,
                                                    .probe = send_probe,
                                                    .responds = responds,
                                                    .sample_traffic = sample_traffic,
-                                                   .find_peers = find_peers};
+                                                   .find_peers = find_peers,
+                                                   .count_errors = count_errors};
 
 void load_measure_baseline(struct load *load, const struct driver_setup *setup)
 {

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "proxy/base/json_text.h"
+#include "proxy/base/monotonic.h"
 
 /* Fewer requests of the control run cannot show that a node was worse. */
 enum { REQUESTS_MIN = 3 };
@@ -29,6 +30,22 @@ json_t *shortfalls_encode_rates(const struct experiment *experiment,
                             encode_usual(baseline->probe_rates[i][node]));
     return json_pack("{s:o, s:o, s:o}", "reads", encode_usual(baseline->read_rates[node]), "writes",
                      encode_usual(baseline->write_rates[node]), "probes", probes);
+}
+
+json_t *shortfalls_encode_links(const struct experiment *experiment,
+                                const struct check_baseline *baseline, size_t node)
+{
+    json_t *receivers = NULL, *pauses = NULL;
+    for (size_t i = 0; i < experiment->cluster.node_count; i++) {
+        if (!baseline->pauses_ms[node][i])
+            continue;
+        receivers = receivers ?: json_array();
+        pauses = pauses ?: json_object();
+        json_array_append_new(receivers, json_string(experiment->cluster.nodes[i]));
+        json_object_set_new(pauses, experiment->cluster.nodes[i],
+                            json_integer((json_int_t)(baseline->pauses_ms[node][i] * NS_PER_MS)));
+    }
+    return json_pack("{s:o*, s:o*}", "sends_to", receivers, "pauses_ns", pauses);
 }
 
 json_t *shortfalls_encode_commands(const struct nemesis_record *records, size_t count)
@@ -72,13 +89,14 @@ json_t *shortfalls_encode(const struct experiment *experiment, const struct chec
             if (node_set_has(item->candidates, node))
                 json_array_append_new(nodes, json_string(experiment->cluster.nodes[node]));
         json_array_append_new(
-            items, json_pack("{s:s, s:b, s:b, s:s, s:I, s:s, s:b, s:b, s:o, s:I, s:f, s:s, s:b}",
-                             "node", experiment->cluster.nodes[item->node], "is_violation",
-                             item->is_violation, "finished", item->has_finished, "command",
-                             item->command, "at_ns", (json_int_t)item->command_at_ns, "probe",
-                             item->probe, "writes", item->writes, "is_pace", item->is_pace,
-                             "candidates", nodes, "servers", (json_int_t)item->servers, "excuse",
-                             item->excuse, "summary", item->summary, "silent", item->is_silent));
+            items,
+            json_pack("{s:s, s:b, s:b, s:s, s:I, s:s, s:b, s:b, s:o, s:I, s:f, s:s, s:b, s:I}",
+                      "node", experiment->cluster.nodes[item->node], "is_violation",
+                      item->is_violation, "finished", item->has_finished, "command", item->command,
+                      "at_ns", (json_int_t)item->command_at_ns, "probe", item->probe, "writes",
+                      item->writes, "is_pace", item->is_pace, "candidates", nodes, "servers",
+                      (json_int_t)item->servers, "excuse", item->excuse, "summary", item->summary,
+                      "silent", item->is_silent, "silent_ns", (json_int_t)item->silent_ns));
     }
     return json_pack("{s:o, s:b}", "items", items, "has_more", all->has_more);
 }
@@ -129,12 +147,9 @@ static enum check_verdict compare_service(const json_t *shortfall, const json_t 
 
 static enum check_verdict compare_traffic(const json_t *shortfall, const json_t *node)
 {
-    const json_t *receivers = json_object_get(node, "sends_to");
-    for (size_t i = 0; i < json_array_size(receivers); i++)
-        if (json_equal(json_array_get(receivers, i),
-                       json_array_get(json_object_get(shortfall, "candidates"), 0)))
-            return CHECK_FAIL;
-    return CHECK_PASS;
+    const char *receiver = json_text(json_array_get(json_object_get(shortfall, "candidates"), 0));
+    uint64_t pause_ns = number_at(json_object_get(node, "pauses_ns"), receiver);
+    return pause_ns && pause_ns < number_at(shortfall, "silent_ns") ? CHECK_FAIL : CHECK_PASS;
 }
 
 static enum check_verdict compare(const json_t *shortfall, const json_t *baseline)

@@ -12,6 +12,9 @@
 json_t *shortfalls_encode(const struct experiment *experiment, const struct check_result *result);
 json_t *shortfalls_encode_rates(const struct experiment *experiment,
                                 const struct check_baseline *baseline, size_t node);
+/* Returns the keys of the baseline that describe the links from this node. */
+json_t *shortfalls_encode_links(const struct experiment *experiment,
+                                const struct check_baseline *baseline, size_t node);
 
 /* Makes an expectation with shortfalls pass or fail, unless that baseline cannot tell either. */
 void shortfalls_decide(struct result_expectation *item, const json_t *baseline);

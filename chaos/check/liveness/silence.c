@@ -3,9 +3,8 @@
 #include "proxy/base/array.h"
 #include "proxy/base/sorted.h"
 
-#define SLOWEST_PACE_NS (6 * NS_PER_S)
-#define SETTLING_NS NS_PER_S /* Data that a fault has held up may arrive for this long. */
-enum { SAMPLES_MIN = 3, SAMPLES_MAX = 8 }; /* The pace is measured on this many. */
+#define SETTLING_NS NS_PER_S   /* Data that a fault has held up may arrive for this long, */
+enum { SETTLING_SAMPLES = 2 }; /* and one exchange may show in this many samples. */
 
 static size_t count_until(const struct silence_link *link, uint64_t at_ns)
 {
@@ -25,21 +24,46 @@ void silence_note(struct silence_link *link, uint64_t at_ns, uint64_t total)
         ARRAY_PUSH(link->samples, link->count, link->capacity, sample);
 }
 
+void silence_note_kind(struct silence_link *link, uint32_t verb, uint32_t request)
+{
+    uint64_t at_ns = find_last(link, UINT64_MAX).at_ns;
+    struct silence_kind *oldest = link->kinds;
+    for (struct silence_kind *kind = link->kinds; kind < link->kinds + SILENCE_KINDS_MAX; kind++) {
+        if (kind->last_ns && kind->verb == verb && kind->request == request) {
+            kind->last_ns = at_ns;
+            return;
+        }
+        oldest = kind->last_ns < oldest->last_ns ? kind : oldest;
+    }
+    *oldest = (struct silence_kind){verb, request, at_ns, at_ns};
+}
+
+/* Measures the recent pauses between the samples from this index on. A link that has been idle for
+ * longer than the audit could wait for it begins anew. */
+static uint64_t find_pause_ns(const struct silence_link *link, size_t first, uint64_t at_ns)
+{
+    uint64_t longest_ns = 0;
+    for (size_t i = count_until(link, at_ns); i-- > first + 1;) {
+        uint64_t gap_ns = link->samples[i].at_ns - link->samples[i - 1].at_ns;
+        if (2 * gap_ns > SILENCE_PATIENCE_NS ||
+            link->samples[i].at_ns + SILENCE_PATIENCE_NS < at_ns)
+            break;
+        longest_ns = gap_ns > longest_ns ? gap_ns : longest_ns;
+    }
+    uint64_t pause_ns = 2 * longest_ns + SILENCE_SAMPLE_NS;
+    return longest_ns && at_ns <= find_last(link, at_ns).at_ns + pause_ns ? pause_ns : 0;
+}
+
 uint64_t silence_find_pause_ns(const struct silence_link *link, uint64_t at_ns)
 {
-    size_t end = count_until(link, at_ns), count = end < SAMPLES_MAX ? end : SAMPLES_MAX;
-    if (count < SAMPLES_MIN)
-        return 0;
-    uint64_t last_ns = link->samples[end - 1].at_ns;
-    uint64_t pace_ns = (last_ns - link->samples[end - count].at_ns) / (count - 1);
-    uint64_t pause_ns = 2 * pace_ns + SILENCE_SAMPLE_NS;
-    return pace_ns <= SLOWEST_PACE_NS && at_ns <= last_ns + pause_ns ? pause_ns : 0;
+    return find_pause_ns(link, 0, at_ns);
 }
 
 bool silence_is_too_early(const struct silence_link *link, uint64_t at_ns)
 {
+    const uint64_t wait_ns = 6 * NS_PER_S;
     size_t count = count_until(link, at_ns);
-    return count && count < SAMPLES_MIN && at_ns <= find_last(link, at_ns).at_ns + SLOWEST_PACE_NS;
+    return count && count <= SETTLING_SAMPLES && at_ns <= find_last(link, at_ns).at_ns + wait_ns;
 }
 
 enum silence_state silence_judge(const struct silence_link *link, uint64_t pause_ns,
@@ -49,55 +73,136 @@ enum silence_state silence_judge(const struct silence_link *link, uint64_t pause
     if (now_ns > (last_ns > healed_ns ? last_ns : healed_ns) + pause_ns + SETTLING_NS)
         return SILENCE_SILENT;
     bool has_resumed = last_ns > healed_ns + SETTLING_NS ||
-                       count_until(link, now_ns) >= count_until(link, healed_ns) + SAMPLES_MIN;
+                       count_until(link, now_ns) > count_until(link, healed_ns) + SETTLING_SAMPLES;
     return has_resumed && now_ns <= last_ns + pause_ns ? SILENCE_BUSY : SILENCE_UNDECIDED;
 }
 
+/* ---- work that has moved --------------------------------------------------------------------- */
+
+/* Returns the normal pause of a link that has kept sending since the faults, or else 0. It may
+ * have taken on the lost link's pace. */
+static uint64_t find_present_pause_ns(const struct silence_link *link,
+                                      const struct silence_loss *loss)
+{
+    size_t first = count_until(link, loss->healed_ns), end = count_until(link, loss->now_ns);
+    if (end <= first + SETTLING_SAMPLES &&
+        end <= count_until(link, loss->healed_ns + SETTLING_NS) + 1)
+        return 0;
+    uint64_t pause_ns = find_pause_ns(link, first, loss->now_ns);
+    pause_ns = pause_ns > loss->pause_ns ? pause_ns : loss->pause_ns;
+    return loss->now_ns <= link->samples[end - 1].at_ns + pause_ns ? pause_ns : 0;
+}
+
+/* The time runs from sample to sample, so that the phase of a slow link does not matter. */
 static double find_rate(const struct silence_link *link, uint64_t from_ns, uint64_t until_ns)
 {
-    if (until_ns <= from_ns)
+    size_t first = count_until(link, from_ns);
+    if (count_until(link, until_ns) < first + 2)
         return 0;
-    return (double)(find_last(link, until_ns).total - find_last(link, from_ns).total) /
-           (double)(until_ns - from_ns);
+    struct silence_sample begin = link->samples[first], end = find_last(link, until_ns);
+    return (double)(end.total - begin.total) / (double)(end.at_ns - begin.at_ns);
+}
+
+/* The audit sends at most one request for each sample, so a link that was busier than that can show
+ * a gain only under the run's own load. The rate of a slower link needs all the time there is. */
+static double find_gain(const struct silence_network *network, const struct silence_link *link,
+                        const struct silence_loss *loss)
+{
+    uint64_t end_ns = network->end_ns, middle_ns = loss->healed_ns / 2 + end_ns / 2;
+    bool is_dense = silence_find_pause_ns(link, loss->busy_ns) < 4 * SILENCE_SAMPLE_NS;
+    if (!is_dense && !loss->is_overdue)
+        return 0;
+    double loaded = is_dense ? find_rate(link, middle_ns, end_ns) : 0;
+    bool is_brief = count_until(link, loss->now_ns) - count_until(link, end_ns) <=
+                    count_until(link, end_ns) - count_until(link, loss->healed_ns);
+    double later =
+        loss->is_overdue ? find_rate(link, is_brief ? loss->healed_ns : end_ns, loss->now_ns) : 0;
+    return (loaded > later ? loaded : later) - find_rate(link, 0, loss->busy_ns);
+}
+
+static bool makes_up_for(const struct silence_network *network, const struct silence_loss *loss,
+                         double gain)
+{
+    return 2 * gain > find_rate(silence_link_at(network, loss->from, loss->to), 0, loss->busy_ns);
 }
 
 /* The members of a cluster choose whom they talk to, so it is enough that both still take part.
- * Otherwise a link between peers must be new, or such links must have gained half of the lost
- * traffic. A second worker that only goes on as before has taken nothing over. */
-bool silence_has_moved(const struct silence_network *network, const node_set *peers, size_t index,
-                       uint64_t busy_ns, uint64_t now_ns)
+ * Otherwise a link between peers must have become busy, or such links must have gained half of the
+ * lost traffic. A second worker that only goes on as before has taken nothing over. */
+bool silence_has_moved(const struct silence_network *network, const node_set *peers,
+                       const struct silence_loss *loss)
 {
-    size_t count = network->node_count, from = index / count, to = index % count;
+    size_t count = network->node_count, from = loss->from, to = loss->to;
     node_set senders = 0, receivers = 0;
     double gain = 0;
     for (size_t i = 0; i < count * count; i++) {
         const struct silence_link *other = &network->links[i];
-        if (i == index || !node_set_has(peers[from], i / count) ||
-            !node_set_has(peers[to], i % count) || !silence_find_pause_ns(other, now_ns))
+        if (i == from * count + to || !node_set_has(peers[from], i / count) ||
+            !node_set_has(peers[to], i % count) || !find_present_pause_ns(other, loss))
             continue;
-        double before = find_rate(other, network->begin_ns, busy_ns);
-        if (before <= 0)
+        if (!silence_find_pause_ns(other, loss->busy_ns))
             return true;
-        size_t end = count_until(other, network->end_ns);
-        gain += find_rate(other, other->samples[end > SAMPLES_MAX ? end - SAMPLES_MAX : 0].at_ns,
-                          find_last(other, network->end_ns).at_ns) -
-                before;
+        gain += find_gain(network, other, loss);
         senders |= node_set_of(i / count);
         receivers |= node_set_of(i % count);
     }
     return (node_set_has(peers[from], to) && node_set_has(senders, from) &&
             node_set_has(receivers, to)) ||
-           2 * gain > find_rate(&network->links[index], network->begin_ns, busy_ns);
+           makes_up_for(network, loss, gain);
 }
 
-node_set silence_find_new_partners(const struct silence_network *network, size_t node,
-                                   uint64_t busy_ns, uint64_t now_ns)
+struct likeness {
+    bool has_same;        /* The server now gets a request that the lost link has carried. */
+    bool has_new_same;    /* It did not get that request before the faults. */
+    bool has_new_similar; /* This is the same for a request that shares only the verb. */
+};
+
+static struct likeness compare_requests(const struct silence_network *network,
+                                        const struct silence_loss *loss, size_t server)
+{
+    const struct silence_link *lost = silence_link_at(network, loss->from, loss->to),
+                              *link = silence_link_at(network, loss->from, server);
+    uint64_t pause_ns = link == lost ? 0 : find_present_pause_ns(link, loss);
+    struct likeness likeness = {0};
+    for (size_t i = 0; pause_ns && i < (size_t)SILENCE_KINDS_MAX * SILENCE_KINDS_MAX; i++) {
+        const struct silence_kind *old = &lost->kinds[i / SILENCE_KINDS_MAX],
+                                  *kind = &link->kinds[i % SILENCE_KINDS_MAX];
+        if (!old->last_ns || kind->verb != old->verb || kind->last_ns == kind->first_ns ||
+            kind->last_ns + pause_ns < loss->now_ns)
+            continue;
+        bool is_same = kind->request == old->request, is_new = kind->first_ns > loss->busy_ns;
+        likeness.has_same |= is_same;
+        likeness.has_new_same |= is_new && is_same;
+        likeness.has_new_similar |= is_new;
+    }
+    return likeness;
+}
+
+node_set silence_find_successors(const struct silence_network *network,
+                                 const struct silence_loss *loss)
+{
+    node_set servers = 0;
+    double gain = 0;
+    for (size_t server = 0; server < network->node_count; server++) {
+        struct likeness likeness = compare_requests(network, loss, server);
+        if (likeness.has_new_same)
+            return node_set_of(server);
+        node_set_put(&servers, server, likeness.has_same);
+        if (likeness.has_same)
+            gain += find_gain(network, silence_link_at(network, loss->from, server), loss);
+    }
+    return makes_up_for(network, loss, gain) ? servers : 0;
+}
+
+node_set silence_find_new_partners(const struct silence_network *network,
+                                   const struct silence_loss *loss)
 {
     node_set partners = 0;
-    for (size_t to = 0; to < network->node_count; to++) {
-        const struct silence_link *link = &network->links[node * network->node_count + to];
-        node_set_put(&partners, to,
-                     !count_until(link, busy_ns) && silence_find_pause_ns(link, now_ns));
+    for (size_t node = 0; node < network->node_count; node++) {
+        const struct silence_link *link = silence_link_at(network, loss->from, node);
+        node_set_put(&partners, node,
+                     (!count_until(link, loss->busy_ns) && find_present_pause_ns(link, loss)) ||
+                         compare_requests(network, loss, node).has_new_similar);
     }
     return partners;
 }

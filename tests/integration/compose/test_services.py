@@ -363,11 +363,23 @@ def test_random_faults_wait_for_the_pace_of_a_slow_worker():
     assert "steadily before the faults" in output and "CANNOT RUN" not in output
 
 
-@pytest.mark.parametrize("is_new", [True, False])
-def test_only_a_server_that_was_never_used_counts_as_a_fallback(is_new):
-    start = "" if is_new else "echo hello | nc other 9000; "
+@pytest.mark.parametrize("before, after, status", [
+    ("", "echo mail", PASS),
+    ("echo health | nc other 9000; ", "echo job", PASS),
+    ("echo query | nc other 9000; ", "echo query", FAIL),
+    ("", "echo report; echo error: no connection >&2", FAIL)],
+    ids=["new server", "same requests", "lost cache", "error collector"])
+def test_only_a_server_that_takes_over_the_work_is_a_fallback(before, after, status):
+    script = f"{before}{JOBS}while sleep 0.1; do {after}; done | nc other 9000"
     write_stack({"db": database(), "other": service("exec nc -ll -p 9000 -e cat", expose=["9000"]),
-                 "worker": service(start + JOBS + JOBS.replace("db 7000", "other 9000"),
-                                   after={"db": "healthy", "other": "started"}, health="true")})
-    output = run(PASS if is_new else FAIL, audit={"within": "3s"}, **LATE_KILL)
-    assert ("talks to other instead of db" if is_new else "steadily before the faults") in output
+                 "worker": service(script, after={"db": "healthy", "other": "started"},
+                                   health="true")})
+    output = run(status, audit={"within": "3s"}, **LATE_KILL)
+    assert ("talks to other instead of db" if status == PASS else "steadily before") in output
+
+
+def test_a_dead_worker_fails_although_the_workload_is_a_command():
+    write_worker(JOBS + IDLE)
+    assert "without faults that link stays busy" in run(
+        FAIL, audit={"within": "1s"}, workload={"command": ["sleep", "6"]},
+        **{**LATE_KILL, "duration": "20s"})

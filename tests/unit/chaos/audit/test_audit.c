@@ -259,7 +259,7 @@ static int parse(const char *sections, struct experiment *experiment, struct err
 static void audit_scenario(void **state)
 {
     static const struct audit_operations operations = {
-        now_ns, wait_until, find_exits, find_leaders, serve, serve_probe, responds, NULL, NULL};
+        now_ns, wait_until, find_exits, find_leaders, serve, serve_probe, .responds = responds};
     const struct scenario *scenario = *state;
     struct experiment experiment;
     struct error error = {0};

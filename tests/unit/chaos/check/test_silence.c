@@ -30,7 +30,8 @@ static void only_traffic_that_recurs_until_the_fault_is_steady(void **state)
     assert_true(is_steady("1....1....1...."));
     assert_false(is_steady("9999......"));
     assert_false(is_steady("......"));
-    assert_false(is_steady("9...9"));
+    assert_true(is_steady("999999999......999999999....."));
+    assert_false(is_steady("99...."));
     assert_true(silence_is_too_early(&links[A_TO_B], AT(5)));
     assert_false(silence_is_too_early(&links[A_TO_B], AT(50)));
 }
@@ -54,11 +55,12 @@ static void a_link_recovers_late_but_not_by_one_last_packet(void **state)
 
 static bool has_moved(const node_set *peers, const char *a_to_c, const char *c_to_b)
 {
-    const struct silence_network network = {links, NODES, AT(0), AT(15)};
+    const struct silence_network network = {links, NODES, AT(15)};
     draw(A_TO_B, "11111...........");
     draw(A_TO_C, a_to_c);
     draw(C_TO_B, c_to_b);
-    return silence_has_moved(&network, peers, A_TO_B, AT(4), AT(15));
+    return silence_has_moved(&network, peers,
+                             &(struct silence_loss){0, 1, AT(4), AT(5), AT(15), .pause_ns = AT(2)});
 }
 
 static void work_moves_only_to_a_peer_that_does_more_than_before(void **state)
