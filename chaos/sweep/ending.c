@@ -3,6 +3,7 @@
 #include <errno.h>
 #include <stdlib.h>
 
+#include "chaos/sweep/background.h"
 #include "chaos/sweep/server.h"
 #include "chaos/terminal/terminal.h"
 #include "proxy/base/array.h"
@@ -18,7 +19,7 @@ static bool has_failed(const struct sweep *sweep)
 
 /* A new server gets as many runs as the old one. If traffic is in question, it also becomes as old,
  * because a cache may fill or a background job may end with time. */
-static int age_new_server(struct sweep *sweep, int idle_times, struct sweep_series *series,
+static int age_new_server(struct sweep *sweep, unsigned idle_times, struct sweep_series *series,
                           struct error *error)
 {
     struct sweep_runner *runner = &sweep->runner;
@@ -34,7 +35,8 @@ static int age_new_server(struct sweep *sweep, int idle_times, struct sweep_seri
         code = sweep_server_sample(runner, series, error);
         runner->unsteady |= runner->silent;
     }
-    for (int i = 0; code == 0 && (i < idle_times || monotonic_now_ns() < end_ns); i++)
+    uint64_t idle_end_ns = monotonic_now_ns() + idle_times * runner->period_ns;
+    while (code == 0 && monotonic_now_ns() < (idle_end_ns > end_ns ? idle_end_ns : end_ns))
         code = sweep_server_sample(runner, series, error)
                    ?: sweep_server_idle(runner, SWEEP_IDLE_NS, error);
     return code;
@@ -100,41 +102,6 @@ int sweep_explain_miss(struct sweep *sweep, struct error *error)
 
 /* ---- the final tests ------------------------------------------------------------------------- */
 
-/* A task that borrows its connection from a pool might not notice a reset between its requests.
- * Each worker may run a copy of the task, and the others would hide the end of one. */
-static int fail_tasks(struct sweep_runner *runner, struct error *error)
-{
-    const struct sweep_task *previous = NULL;
-    uint64_t end_ns = monotonic_now_ns() + 2 * SWEEP_IDLE_NS;
-    int code = 0;
-    for (size_t i = 0; code == 0 && i < runner->tasks.count && monotonic_now_ns() < end_ns; i++) {
-        const struct sweep_task *task = &runner->tasks.items[i];
-        if (!task->runs_when_idle || !task->request.fingerprint ||
-            (previous && previous->sightings.samples[0].at_ns == task->sightings.samples[0].at_ns &&
-             previous->request.service == task->request.service &&
-             previous->request.connection == task->request.connection))
-            continue;
-        const struct sweep_point point = {&task->request, SWEEP_REQUEST_LOST};
-        for (size_t k = 0; code == 0 && k < runner->workers &&
-                           (k == 0 || runner->lab.shared->injection.has_fired);
-             k++)
-            code = sweep_server_inject(runner, point, error);
-        previous = task;
-    }
-    return code;
-}
-
-static int reset_connections(struct sweep *sweep, struct sweep_series series, struct error *error)
-{
-    struct sweep_runner *runner = &sweep->runner;
-    sweep->result.final_test = "after a reset of all connections";
-    int code = fail_tasks(runner, error) ?: sweep_server_reset(runner, &series.stale, error);
-    sweep->reset_count = series.stale;
-    /* A task may need one period to notice the reset, and another to connect. */
-    series.patience_ns += sweep_tasks_await(&runner->tasks);
-    return code ?: sweep_server_await_series(runner, series, error);
-}
-
 static int search_for_leak(struct sweep *sweep, struct sweep_series series, struct error *error)
 {
     struct sweep_runner *runner = &sweep->runner;
@@ -169,17 +136,20 @@ static int stress(struct sweep *sweep, size_t length, uint64_t patience_ns, stru
 {
     const struct sweep_series series = {.length = length, .patience_ns = patience_ns};
     size_t open = 0;
-    int code = reset_connections(sweep, series, error);
+    int code = search_for_leak(sweep, series, error);
+    /* This comes late, so that a slow task has had time to show. A baseline needs its period too. */
+    if (code == 0 && !sweep->runner.tasks.is_complete)
+        code = sweep_background_find_slow_tasks(sweep, error);
     if (code == 0 && !has_failed(sweep))
-        code = search_for_leak(sweep, series, error);
+        code = sweep_background_break(sweep, series, error);
     if (code < 0 || has_failed(sweep))
         return code;
     code = sweep_inject_count_connections(&sweep->runner.daemon, &open, error);
     if (code == 0 && open < sweep->reset_count)
         text_append(&sweep->result.notes,
-                    "After a reset, the server reopened %zu of %zu connections. If one was a "
-                    "subscriber's or a\n"
-                    "slow poller's, let --check wait for its work.\n",
+                    "After a reset, the server reopened %zu of %zu connections, which is normal "
+                    "for a pool. If one had\n"
+                    "other work that Sever has not seen, let --check wait for that work.\n",
                     open, sweep->reset_count);
     return code;
 }

@@ -13,7 +13,7 @@ enum { SWEEP_AGAIN = 1 };
 
 /* Finds out whether a point was not reached because the server has warmed up or is damaged. */
 int sweep_explain_miss(struct sweep *sweep, struct error *error);
-/* Requires a series of successes, resets all connections, and repeats faults to expose a leak. */
+/* Requires a series of successes, repeats faults to expose a leak, and resets all connections. */
 int sweep_end(struct sweep *sweep, struct error *error);
 
 #endif

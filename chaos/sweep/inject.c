@@ -178,13 +178,15 @@ static int read_requests(struct with_daemon *daemon, size_t service, struct swee
     for (size_t i = 0; i < json_array_size(items) && listing->count < SWEEP_REQUESTS_MAX; i++) {
         const json_t *item = json_array_get(items, i);
         struct sweep_request *request = &listing->requests[listing->count++];
-        *request = (struct sweep_request){.service = service,
-                                          .connection = number_at(item, "connection"),
-                                          .number = number_at(item, "request"),
-                                          .offset = (number_at(item, "at_byte") ?: 1) - 1,
-                                          .bytes = number_at(item, "bytes"),
-                                          .reply_bytes = number_at(item, "reply_bytes"),
-                                          .fingerprint = number_at(item, "fingerprint")};
+        *request =
+            (struct sweep_request){.service = service,
+                                   .connection = number_at(item, "connection"),
+                                   .number = number_at(item, "request"),
+                                   .offset = (number_at(item, "at_byte") ?: 1) - 1,
+                                   .bytes = number_at(item, "bytes"),
+                                   .reply_bytes = number_at(item, "reply_bytes"),
+                                   .fingerprint = number_at(item, "fingerprint"),
+                                   .is_closed = json_is_true(json_object_get(item, "closed"))};
         snprintf(request->preview, sizeof(request->preview), "%s", json_text_at(item, "preview"));
     }
     json_decref(response);
@@ -216,14 +218,14 @@ static int read_listing(const struct sweep_injection *injection, struct with_dae
     return 0;
 }
 
-int sweep_inject_end_recording(struct sweep_injection *injection, struct with_daemon *daemon,
-                               struct error *error)
+int sweep_inject_read_recording(struct sweep_injection *injection, struct with_daemon *daemon,
+                                struct error *error)
 {
     int code = 0;
     injection->latest.count = 0;
     for (size_t i = 0; code == 0 && i < injection->plan->service_count; i++)
         code = read_requests(daemon, i, &injection->latest, error);
-    return code ?: sweep_inject_clear(injection, daemon, error);
+    return code;
 }
 
 int sweep_inject_count_connections(struct with_daemon *daemon, size_t *count, struct error *error)

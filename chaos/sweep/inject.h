@@ -45,12 +45,12 @@ int sweep_inject_read(struct sweep_injection *injection, struct with_daemon *dae
 /* Lists the requests and ends the fault. A late reply waits up to `hold_ns` for another request. */
 int sweep_inject_end(struct sweep_injection *injection, struct with_daemon *daemon,
                      uint64_t hold_ns, struct error *error);
-/* These start a recording without a fault, and end it. `latest` then holds the requests, and also
+/* These start a recording without a fault, and read it. `latest` then holds the requests, and also
  * what the services have sent of their own accord. */
 int sweep_inject_record(struct sweep_injection *injection, struct with_daemon *daemon,
                         struct error *error);
-int sweep_inject_end_recording(struct sweep_injection *injection, struct with_daemon *daemon,
-                               struct error *error);
+int sweep_inject_read_recording(struct sweep_injection *injection, struct with_daemon *daemon,
+                                struct error *error);
 /* Resets the open connections to a service. */
 int sweep_inject_reset(struct sweep_injection *injection, struct with_daemon *daemon,
                        size_t service, struct error *error);

@@ -131,14 +131,24 @@ bool sweep_listing_has_pool(const struct sweep_listing *listing,
     return false;
 }
 
-static const struct sweep_request *find_previous(const struct sweep_listing *listing,
-                                                 const struct sweep_request *request)
+const struct sweep_request *sweep_listing_find_previous(const struct sweep_listing *listing,
+                                                        const struct sweep_request *request)
 {
     for (const struct sweep_request *other = request; other > listing->requests;) {
         other--;
         if (other->service == request->service && other->connection == request->connection)
             return other;
     }
+    return NULL;
+}
+
+const struct sweep_request *sweep_listing_find_next(const struct sweep_listing *listing,
+                                                    const struct sweep_request *request)
+{
+    for (const struct sweep_request *other = request + 1;
+         other < listing->requests + listing->count; other++)
+        if (other->service == request->service && other->connection == request->connection)
+            return other;
     return NULL;
 }
 
@@ -172,7 +182,8 @@ enum sweep_hit sweep_point_identify(struct sweep_point point, enum sweep_aim aim
     enum { DIFFERENT, ALIKE, ALIKE_WITH_PREVIOUS };
     const struct sweep_request *hit = sweep_point_find(point, aim, seen);
     const struct sweep_request *victim = find_victim(point, aim, seen), *wanted = point.request;
-    const struct sweep_request *previous = victim ? find_previous(seen, victim) : NULL;
+    const struct sweep_request *previous =
+        victim ? sweep_listing_find_previous(seen, victim) : NULL;
     bool has_pool = sweep_listing_has_pool(listing, wanted);
     bool was_hit = sweep_point_was_hit(point, aim, hit);
     uint8_t likeness[SWEEP_REQUESTS_MAX] = {DIFFERENT}, best = DIFFERENT;
@@ -182,9 +193,10 @@ enum sweep_hit sweep_point_identify(struct sweep_point point, enum sweep_aim aim
         if (!has_pool && !listed->fingerprint && listed->bytes == wanted->bytes && listed != wanted)
             continue;
         if (sweep_requests_look_alike(listed, victim) || (listed == wanted && was_hit))
-            likeness[i] = has_pool && follow_alike(find_previous(listing, listed), previous)
-                              ? ALIKE_WITH_PREVIOUS
-                              : ALIKE;
+            likeness[i] =
+                has_pool && follow_alike(sweep_listing_find_previous(listing, listed), previous)
+                    ? ALIKE_WITH_PREVIOUS
+                    : ALIKE;
         best = likeness[i] > best ? likeness[i] : best;
     }
     for (size_t i = 0; has_pool && hit && best != DIFFERENT && i < listing->count; i++)
@@ -253,7 +265,7 @@ enum sweep_hit sweep_point_identify_by_place(struct sweep_point point, enum swee
     if (aim == SWEEP_BY_CONTENT || sweep_fault_is_on_connect(point.fault))
         return SWEEP_EXACT;
     const struct sweep_request *before = find_predecessor(wanted, seen);
-    if (is_unlisted && follow_alike(find_previous(listing, wanted), before))
+    if (is_unlisted && follow_alike(sweep_listing_find_previous(listing, wanted), before))
         return SWEEP_EXACT;
     if (is_unlisted && sweep_listing_has_pool(listing, wanted))
         return SWEEP_MISSED;
@@ -286,7 +298,8 @@ void sweep_listing_sort(struct sweep_listing *listing)
 {
     qsort(listing->requests, listing->count, sizeof(listing->requests[0]), compare_requests);
     for (size_t i = 0; i < listing->count; i++)
-        listing->requests[i].is_first = !find_previous(listing, &listing->requests[i]);
+        listing->requests[i].is_first =
+            !sweep_listing_find_previous(listing, &listing->requests[i]);
 }
 
 void sweep_listing_compare(struct sweep_listing *listing, const struct sweep_listing *earlier)

@@ -43,7 +43,8 @@ struct sweep_request {
     uint64_t bytes, reply_bytes;
     /* This is 0 if it varies between runs. It is never shown, as it could reveal a password. */
     uint64_t fingerprint;
-    bool is_first; /* It is the first one of its connection. */
+    bool is_first;  /* It is the first one of its connection. */
+    bool is_closed; /* Its connection has ended after it. */
     char preview[SWEEP_PREVIEW_BYTES + 1];
 };
 
@@ -100,6 +101,11 @@ uint64_t sweep_listing_count_similar(const struct sweep_listing *listing,
                                      const struct sweep_request *request);
 /* Compares their fingerprints, or their sizes if the first has no fingerprint. */
 bool sweep_requests_look_alike(const struct sweep_request *one, const struct sweep_request *other);
+/* These return a request's neighbour on its connection, or NULL. */
+const struct sweep_request *sweep_listing_find_previous(const struct sweep_listing *listing,
+                                                        const struct sweep_request *request);
+const struct sweep_request *sweep_listing_find_next(const struct sweep_listing *listing,
+                                                    const struct sweep_request *request);
 /* Returns whether the request's service has another connection. */
 bool sweep_listing_has_pool(const struct sweep_listing *listing,
                             const struct sweep_request *request);

@@ -32,7 +32,8 @@ int sweep_runner_open(struct sweep_runner *runner, struct error *error)
     runner->lab.shared = shared;
     shared->injection.plan = result->plan;
     shared->injection.listed = &result->listing;
-    shared->injection.wants_previews = result->options->shows_requests;
+    shared->injection.wants_previews = result->options->shows_requests || result->options->server;
+    runner->period_ns = SWEEP_IDLE_NS;
     shared->injection.has_server = result->options->server != NULL;
     shared->injection.is_removed = true;
     sigaction(SIGCHLD, &(struct sigaction){.sa_handler = SIG_DFL}, NULL);
@@ -49,6 +50,7 @@ void sweep_runner_close(struct sweep_runner *runner)
     text_free(&runner->tail);
     text_free(&runner->log);
     sweep_tasks_free(&runner->tasks);
+    sweep_tasks_free(&runner->strays.tasks);
     free(runner->residents);
     free(runner->directory);
     free(runner->inherited.items);

@@ -29,13 +29,18 @@ struct sweep_runner {
     bool has_had_fault;     /* A fault has fired since the server was started. */
     bool has_reset_pool;    /* Sever has reset all of its connections at some time since then. */
     const char *log_prefix; /* The runs after a fault must not replace the logs of that run. */
+    struct sweep_listing start; /* what this server has sent until the end of its warm-up */
+    struct sweep_strays strays;
 
     /* These say what counts as a server's recovery. */
     struct usual usual;
     unsigned steady,
         unsteady; /* In the baseline, these services always got their requests, or did not. */
     struct sweep_tasks tasks;
-    size_t series_length; /* Unless this is 0, such a series follows every point. */
+    uint64_t period_ns; /* Each task sends a request at least this often. */
+    size_t subscribers[WITH_SERVICES_MAX];
+    bool doubts_subscribers; /* They may end without faults too, so a new server must keep them. */
+    size_t series_length;    /* Unless this is 0, such a series follows every point. */
 
     /* These describe the latest run. */
     bool has_given_up; /* See sweep_has_given_up. */

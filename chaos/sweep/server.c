@@ -5,6 +5,7 @@
 #include <stdlib.h>
 
 #include "chaos/process/proc.h"
+#include "chaos/sweep/subscriptions.h"
 #include "chaos/terminal/signals.h"
 #include "proxy/base/array.h"
 #include "proxy/base/kernel.h"
@@ -31,7 +32,7 @@ static int note_daemon(void *context, struct with_daemon *daemon, struct error *
     int code = with_daemon_send(daemon, "GET", "/v1/lab", NULL, &lab, error);
     shared->has_lab = json_is_true(json_object_get(lab, "up"));
     json_decref(lab);
-    return code;
+    return code ?: sweep_inject_record(&shared->injection, daemon, error);
 }
 
 static int note_exit(void *context, struct with_daemon *daemon, bool has_ended, struct error *error)
@@ -189,10 +190,32 @@ static int try_once(struct sweep_runner *runner, enum sweep_phase *failed, struc
     return code;
 }
 
-static int end_recording(struct sweep_runner *runner, bool is_idle, struct error *error)
+static void note_subscribers(struct sweep_runner *runner, const struct sweep_listing *seen)
+{
+    if (runner->has_had_fault || (runner->doubts_subscribers && seen != &runner->start))
+        return;
+    for (size_t i = 0; i < runner->result->plan->service_count; i++) {
+        size_t count = sweep_subscriptions_count_open(seen, i);
+        if (runner->doubts_subscribers || count > runner->subscribers[i])
+            runner->subscribers[i] = count;
+    }
+}
+
+/* Reads the recording, and removes it with any other fault. */
+static int collect_recording(struct sweep_runner *runner, struct error *error)
 {
     struct sweep_injection *injection = &runner->lab.shared->injection;
-    int code = sweep_inject_end_recording(injection, &runner->daemon, error);
+    int code = sweep_inject_read_recording(injection, &runner->daemon, error)
+                   ?: sweep_inject_clear(injection, &runner->daemon, error);
+    note_subscribers(runner, &injection->latest);
+    sweep_strays_note(&runner->strays, injection->listed, &injection->latest, monotonic_now_ns());
+    return code;
+}
+
+static int end_recording(struct sweep_runner *runner, bool is_idle, struct error *error)
+{
+    const struct sweep_injection *injection = &runner->lab.shared->injection;
+    int code = collect_recording(runner, error);
     sweep_tasks_note(&runner->tasks, injection->listed, &injection->latest, is_idle,
                      monotonic_now_ns());
     return require_server(runner, error) ?: code;
@@ -238,6 +261,15 @@ int sweep_server_idle(struct sweep_runner *runner, uint64_t time_ns, struct erro
         code = code ?: end_recording(runner, true, error);
     }
     return code;
+}
+
+int sweep_server_wait(struct sweep_runner *runner, uint64_t time_ns, bool has_load,
+                      struct error *error)
+{
+    enum sweep_phase failed;
+    int code = has_load ? try_once(runner, &failed, error) : 0;
+    pause_for(runner, time_ns);
+    return code ?: require_server(runner, error);
 }
 
 /* ---- recovery -------------------------------------------------------------------------------- */
@@ -387,13 +419,13 @@ int sweep_server_inject(struct sweep_runner *runner, struct sweep_point point, s
     if (code == 0 && !is_of_task)
         code = sweep_runner_perform(runner, SWEEP_COMMAND, error)
                    ?: sweep_inject_read(injection, &runner->daemon, error);
-    for (uint64_t end_ns = monotonic_now_ns() + SWEEP_IDLE_NS;
+    for (uint64_t end_ns = monotonic_now_ns() + runner->period_ns;
          code == 0 && is_of_task && !injection->has_fired && monotonic_now_ns() < end_ns;) {
         pause_for(runner, POLL_MS * NS_PER_MS);
         code =
             require_server(runner, error) ?: sweep_inject_read(injection, &runner->daemon, error);
     }
-    return code ?: sweep_inject_clear(injection, &runner->daemon, error);
+    return code ?: collect_recording(runner, error);
 }
 
 int sweep_server_reset(struct sweep_runner *runner, size_t *count, struct error *error)
@@ -403,8 +435,7 @@ int sweep_server_reset(struct sweep_runner *runner, size_t *count, struct error 
     int code = sweep_inject_count_connections(&runner->daemon, count, error);
     for (size_t i = 0; code == 0 && i < injection->plan->service_count; i++)
         code = sweep_inject_reset(injection, &runner->daemon, i, error);
-    pause_for(runner, HOLD_NS);
-    return code ?: sweep_inject_clear(injection, &runner->daemon, error);
+    return code;
 }
 
 /* A pool may find its broken connections only one by one, with an error for each. The command is
@@ -437,6 +468,7 @@ static int run_with_fault(struct sweep_runner *runner, struct error *error)
         code = sweep_inject_end(injection, &runner->daemon, hold_ns, error);
     runner->has_reset_pool |= injection->has_broken_pool;
     runner->has_had_fault |= sweep_inject_had_effect(injection);
+    note_subscribers(runner, &injection->listing);
     if (code < 0 || (code = run_check(runner, error)) < 0)
         return code;
     sweep_runner_judge(runner);
@@ -487,6 +519,7 @@ int sweep_server_count_later_requests(struct sweep_runner *runner, size_t *count
         code = sweep_inject_end(injection, &runner->daemon, 0, error)
                    ?: sweep_inject_clear(injection, &runner->daemon, error);
     *count = injection->listing.count - before;
+    note_subscribers(runner, &injection->listing);
     return code ?: sweep_server_idle(runner, SWEEP_IDLE_NS, error);
 }
 
@@ -568,6 +601,21 @@ static int warm_up(struct sweep_runner *runner, struct error *error)
                   error);
 }
 
+/* A subscriber may only have waited for something, so a doubtful one must last for `age_ns`. */
+static int end_start(struct sweep_runner *runner, uint64_t age_ns, struct error *error)
+{
+    struct sweep_injection *injection = &runner->lab.shared->injection;
+    if (runner->doubts_subscribers)
+        pause_for(runner, age_ns < SWEEP_SLOWEST_NS ? age_ns : SWEEP_SLOWEST_NS);
+    int code = require_server(runner, error)
+                   ?: sweep_inject_read_recording(injection, &runner->daemon, error);
+    runner->start = injection->latest;
+    note_subscribers(runner, &runner->start);
+    sweep_tasks_free(&runner->strays.tasks);
+    runner->strays.started_ns = runner->started_ns;
+    return code ?: sweep_inject_clear(injection, &runner->daemon, error);
+}
+
 int sweep_server_start(struct sweep_runner *runner, struct error *error)
 {
     struct sweep_shared *shared = runner->lab.shared;
@@ -580,6 +628,7 @@ int sweep_server_start(struct sweep_runner *runner, struct error *error)
     char shell[] = "/bin/sh", option[] = "-c";
     if (runner->daemon.client)
         return 0;
+    uint64_t age_ns = monotonic_now_ns() - runner->started_ns; /* that of the previous server */
     char *words[] = {shell, option, memory_copy_text(runner->result->options->server), NULL};
     shared->listens = shared->has_exited = runner->has_had_fault = runner->has_reset_pool = false;
     shared->injection.is_removed = true;
@@ -587,5 +636,5 @@ int sweep_server_start(struct sweep_runner *runner, struct error *error)
     int code = replace_log(runner, error)
                    ?: sweep_lab_start(&runner->lab, runner->result->plan, words, &observer, error);
     free(words[2]);
-    return code ?: await_port(runner, error) ?: warm_up(runner, error);
+    return code ?: await_port(runner, error) ?: warm_up(runner, error) ?: end_start(runner, age_ns, error);
 }

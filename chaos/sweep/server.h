@@ -20,7 +20,7 @@ int sweep_server_run(struct sweep_runner *runner, struct error *error);
 int sweep_server_count_later_requests(struct sweep_runner *runner, size_t *count,
                                       struct error *error);
 
-/* ending.c builds its tests from these, which fail if the server exits. */
+/* ending.c and background.c build their tests from these, which fail if the server exits. */
 
 /* Returns how long the server may take to recover. */
 uint64_t sweep_server_find_patience_ns(const struct sweep_runner *runner);
@@ -29,12 +29,15 @@ int sweep_server_sample(struct sweep_runner *runner, struct sweep_series *series
                         struct error *error);
 /* Notes the background tasks for this long, or until all awaited ones have been seen. */
 int sweep_server_idle(struct sweep_runner *runner, uint64_t time_ns, struct error *error);
+/* Waits without a recording of its own. With `has_load`, it first does one run. */
+int sweep_server_wait(struct sweep_runner *runner, uint64_t time_ns, bool has_load,
+                      struct error *error);
 /* Completes an empty series, awaits the tasks, and sets the outcome to ok or no recovery. */
 int sweep_server_await_series(struct sweep_runner *runner, struct sweep_series series,
                               struct error *error);
 /* Fails a request of the command or of a background task, without judging the result. */
 int sweep_server_inject(struct sweep_runner *runner, struct sweep_point point, struct error *error);
-/* Resets all connections to the services, and counts them. */
+/* Resets all connections to the services, and counts them. The caller removes the faults. */
 int sweep_server_reset(struct sweep_runner *runner, size_t *count, struct error *error);
 /* Makes a crash the outcome if the server has exited, and otherwise returns `code`. */
 int sweep_server_notice_exit(struct sweep_runner *runner, int code, struct error *error);

@@ -115,6 +115,8 @@ static int list_requests(struct sweep *sweep, struct error *error)
         *listing = *seen;
     for (size_t i = 0; has_server && i < listing->count; i++)
         listing->requests[i].connection = listing->requests[i].offset = 0;
+    for (size_t i = 0; !sweep->result.options->shows_requests && i < listing->count; i++)
+        listing->requests[i].preview[0] = '\0';
     sweep_listing_sort(listing);
     return 0;
 }

@@ -2,6 +2,8 @@
 
 #include <stdlib.h>
 
+#include "chaos/sweep/subscriptions.h"
+
 static size_t count_requests(const struct sweep_listing *listing, size_t service)
 {
     size_t count = 0;
@@ -99,8 +101,9 @@ void sweep_tasks_keep_steady(struct sweep_tasks *tasks, uint64_t idle_ns, uint64
     size_t kept = 0;
     for (const struct sweep_task *task = tasks->items; task < tasks->items + tasks->count; task++) {
         const struct silence_link *sightings = &task->sightings;
-        if (sightings->samples[0].at_ns < idle_ns && (silence_find_pause_ns(sightings, idle_ns) ||
-                                                      silence_find_pause_ns(sightings, loaded_ns)))
+        if (sightings->count > 2 && sightings->samples[0].at_ns < idle_ns &&
+            (silence_find_pause_ns(sightings, idle_ns) ||
+             silence_find_pause_ns(sightings, loaded_ns)))
             tasks->items[kept++] = *task;
         else
             free(sightings->samples);
@@ -116,18 +119,11 @@ void sweep_tasks_free(struct sweep_tasks *tasks)
     *tasks = (struct sweep_tasks){0};
 }
 
-uint64_t sweep_tasks_await(struct sweep_tasks *tasks)
+uint64_t sweep_tasks_await(struct sweep_tasks *tasks, uint64_t period_ns)
 {
-    uint64_t longest_ns = 0;
-    for (struct sweep_task *task = tasks->items; task < tasks->items + tasks->count; task++) {
-        const struct silence_link *sightings = &task->sightings;
-        uint64_t pause_ns =
-            silence_find_pause_ns(sightings, sightings->samples[sightings->count - 1].at_ns)
-                ?: 2 * SWEEP_IDLE_NS;
-        task->is_awaited = task->runs_when_idle || sightings->count > 1;
-        longest_ns = task->is_awaited && pause_ns > longest_ns ? pause_ns : longest_ns;
-    }
-    return longest_ns;
+    for (struct sweep_task *task = tasks->items; task < tasks->items + tasks->count; task++)
+        task->is_awaited = task->runs_when_idle || task->sightings.count > 1;
+    return sweep_tasks_find_silent(tasks) ? 2 * period_ns : 0;
 }
 
 unsigned sweep_tasks_find_silent(const struct sweep_tasks *tasks)
@@ -136,4 +132,137 @@ unsigned sweep_tasks_find_silent(const struct sweep_tasks *tasks)
     for (size_t i = 0; i < tasks->count; i++)
         silent |= (unsigned)tasks->items[i].is_awaited << tasks->items[i].request.service;
     return silent;
+}
+
+/* ---- slow tasks ------------------------------------------------------------------------------ */
+
+/* The listing cannot identify a request of the command whose content and size both vary. */
+static bool may_be_listed(const struct sweep_listing *listed, const struct sweep_listing *seen,
+                          const struct sweep_request *request)
+{
+    bool varies = false;
+    for (size_t i = 0; i < listed->count; i++)
+        varies |=
+            listed->requests[i].service == request->service && !listed->requests[i].fingerprint;
+    return is_listed(listed, request) || (varies && count_requests(seen, request->service) ==
+                                                        count_requests(listed, request->service));
+}
+
+/* Returns whether a request prepares a new connection for the command's work. A task and a handshake
+ * may both share a request with the command, such as BEGIN. */
+static bool is_handshake(const struct sweep_listing *listed, const struct sweep_listing *seen,
+                         const struct sweep_request *request)
+{
+    const struct sweep_request *other;
+    bool is_new = false, has_worked = false;
+    for (other = request; other; other = sweep_listing_find_previous(seen, other)) {
+        is_new |= other->number == 1;
+        has_worked |= is_listed(listed, other);
+    }
+    for (other = request; is_new && other; other = sweep_listing_find_next(seen, other))
+        for (size_t i = 0; i < listed->count; i++)
+            if ((!has_worked || listed->requests[i].is_first) &&
+                is_same_work(&listed->requests[i], *other))
+                return true;
+    return false;
+}
+
+static struct sweep_task *add_stray(struct sweep_tasks *tasks, const struct sweep_request *request)
+{
+    if (tasks->count == SWEEP_TASKS_MAX)
+        return NULL;
+    tasks->items[tasks->count] = (struct sweep_task){.request = *request};
+    return &tasks->items[tasks->count++];
+}
+
+void sweep_strays_note(struct sweep_strays *strays, const struct sweep_listing *listed,
+                       const struct sweep_listing *seen, uint64_t now_ns)
+{
+    for (size_t i = 0; i < seen->count; i++) {
+        const struct sweep_request *request = &seen->requests[i];
+        if (!request->bytes || (request->is_closed && !request->reply_bytes) ||
+            may_be_listed(listed, seen, request) || is_handshake(listed, seen, request))
+            continue;
+        struct sweep_task *task =
+            find_task(&strays->tasks, request, now_ns) ?: add_stray(&strays->tasks, request);
+        if (!task)
+            continue;
+        silence_note(&task->sightings, now_ns, now_ns);
+        task->runs_when_idle |= task->is_awaited;
+        task->is_awaited = false;
+    }
+}
+
+/* Returns the longest pause before the latest sighting of any worker's copy. */
+static uint64_t find_gap_ns(const struct sweep_strays *strays, const struct silence_link *sightings)
+{
+    uint64_t longest_ns = 0;
+    for (size_t i = sightings->count; i-- > 0 && i + strays->workers >= sightings->count;) {
+        uint64_t gap_ns = sightings->samples[i].at_ns -
+                          (i ? sightings->samples[i - 1].at_ns : strays->started_ns);
+        longest_ns = gap_ns > longest_ns ? gap_ns : longest_ns;
+    }
+    return longest_ns;
+}
+
+/* An idle connection of a pool has sent nothing that the command's connections have not sent. */
+static bool leaves_own_connection(const struct sweep_listing *listed,
+                                  const struct sweep_listing *start,
+                                  const struct sweep_request *request)
+{
+    if (!request->bytes || request->is_closed || sweep_listing_find_next(start, request) ||
+        sweep_subscriptions_is_open(start, request))
+        return false;
+    for (const struct sweep_request *other = start->requests;
+         other < start->requests + start->count; other++)
+        if (other->service == request->service &&
+            (other->fingerprint == request->fingerprint ||
+             (other->bytes == request->bytes && other->number == request->number &&
+              !is_listed(listed, other))) &&
+            shares_connection(listed, start, other))
+            return false;
+    return true;
+}
+
+static uint64_t limit_wait_ns(uint64_t time_ns)
+{
+    return time_ns < SWEEP_SLOWEST_NS ? time_ns : SWEEP_SLOWEST_NS;
+}
+
+void sweep_strays_await(struct sweep_strays *strays, const struct sweep_listing *listed,
+                        const struct sweep_listing *start, size_t workers)
+{
+    struct sweep_tasks *tasks = &strays->tasks;
+    strays->workers = workers;
+    for (size_t i = 0; i < start->count; i++)
+        if (leaves_own_connection(listed, start, &start->requests[i]) &&
+            !find_task(tasks, &start->requests[i], 0))
+            add_stray(tasks, &start->requests[i]);
+    for (struct sweep_task *task = tasks->items; task < tasks->items + tasks->count; task++) {
+        const struct silence_link *sightings = &task->sightings;
+        task->is_awaited = true;
+        task->due_ns = sightings->count ? sightings->samples[sightings->count - 1].at_ns +
+                                              limit_wait_ns(2 * find_gap_ns(strays, sightings))
+                                        : strays->started_ns + SWEEP_SLOWEST_NS;
+    }
+}
+
+uint64_t sweep_strays_find_end_ns(const struct sweep_strays *strays)
+{
+    uint64_t end_ns = 0;
+    for (size_t i = 0; i < strays->tasks.count; i++)
+        if (strays->tasks.items[i].is_awaited && strays->tasks.items[i].due_ns > end_ns)
+            end_ns = strays->tasks.items[i].due_ns;
+    return end_ns;
+}
+
+uint64_t sweep_strays_find_period_ns(const struct sweep_strays *strays)
+{
+    uint64_t longest_ns = 0;
+    for (size_t i = 0; i < strays->tasks.count; i++) {
+        const struct sweep_task *task = &strays->tasks.items[i];
+        uint64_t gap_ns = task->runs_when_idle ? find_gap_ns(strays, &task->sightings) : 0;
+        longest_ns = gap_ns > longest_ns ? gap_ns : longest_ns;
+    }
+    return longest_ns ? limit_wait_ns(longest_ns + SWEEP_IDLE_NS / 2) : 0;
 }

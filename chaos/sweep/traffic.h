@@ -7,6 +7,7 @@
 #include "chaos/sweep/point.h"
 
 #define SWEEP_IDLE_NS (2100 * NS_PER_MS) /* A sweep watches the idle server for this long. */
+#define SWEEP_SLOWEST_NS (30 * NS_PER_S + SWEEP_IDLE_NS) /* A sign of a task extends that. */
 enum { SWEEP_TASKS_MAX = 64 };
 
 /* A background task, such as a poller, is known by a request that the command has not caused. A
@@ -15,6 +16,7 @@ struct sweep_task {
     struct sweep_request request;
     struct silence_link sightings;
     bool runs_when_idle, is_awaited;
+    uint64_t due_ns; /* A stray request is no task unless it has recurred by then. */
 };
 
 struct sweep_tasks {
@@ -35,8 +37,28 @@ void sweep_tasks_note(struct sweep_tasks *tasks, const struct sweep_listing *lis
 void sweep_tasks_keep_steady(struct sweep_tasks *tasks, uint64_t idle_ns, uint64_t loaded_ns);
 void sweep_tasks_free(struct sweep_tasks *tasks);
 /* Requires another sighting of each task, and returns how long that would usually take at most. */
-uint64_t sweep_tasks_await(struct sweep_tasks *tasks);
+uint64_t sweep_tasks_await(struct sweep_tasks *tasks, uint64_t period_ns);
 /* Returns the services of the tasks that have not been seen since then. */
 unsigned sweep_tasks_find_silent(const struct sweep_tasks *tasks);
+
+/* A slow task may not show while a sweep watches the idle server. A stray request is a sign of one:
+ * the command does not usually cause it, and it is no part of a handshake. */
+struct sweep_strays {
+    struct sweep_tasks tasks;
+    uint64_t started_ns; /* when the server was ready */
+    size_t workers;      /* Each of them may run a copy of a task. */
+};
+
+/* Notes the stray requests of a recording, in which the server may have had load and faults. */
+void sweep_strays_note(struct sweep_strays *strays, const struct sweep_listing *listed,
+                       const struct sweep_listing *seen, uint64_t now_ns);
+/* Requires another sighting of each. A request from the server's `start` counts only if it has left
+ * a connection of its own open, because most of them never recur. */
+void sweep_strays_await(struct sweep_strays *strays, const struct sweep_listing *listed,
+                        const struct sweep_listing *start, size_t workers);
+/* Returns when the last one that has not recurred since then is overdue, or 0. */
+uint64_t sweep_strays_find_end_ns(const struct sweep_strays *strays);
+/* Returns the longest period of those that have recurred, with a margin, or 0. */
+uint64_t sweep_strays_find_period_ns(const struct sweep_strays *strays);
 
 #endif

@@ -247,10 +247,25 @@ def test_a_poller_that_dies_is_found():
         def poll():
             while True:
                 ask('charge 1')
-                time.sleep(0.7)
+                time.sleep(3)
         threading.Thread(target=poll).start()
         def page():
             ask('price')''')
+
+
+@pytest.mark.parametrize('renews', [True, False])
+def test_a_subscriber_without_messages_must_subscribe_again(renews):
+    output = sweep_page(0 if renews else 1, f'''
+        def listen():
+            for attempt in range(99):
+                with contextlib.suppress(OSError), connect() as link:
+                    if {renews} or not attempt:
+                        ask('SUBSCRIBE news', link)
+                    link.recv(64)
+        threading.Thread(target=listen).start()
+        def page():
+            ask('price')''')
+    assert ("did not subscribe to 'bank' again" in output) != renews
 
 
 def test_a_command_with_its_own_time_limit_gets_a_warning():

@@ -138,7 +138,7 @@ static void a_poller_is_awaited_but_not_a_job_that_has_ended(void **state)
         sweep_tasks_note(&tasks, &listed, &seen, true, second * NS_PER_S);
     }
     sweep_tasks_keep_steady(&tasks, 10 * NS_PER_S, 11 * NS_PER_S);
-    sweep_tasks_await(&tasks);
+    sweep_tasks_await(&tasks, NS_PER_S);
     assert_int_equal(sweep_tasks_find_silent(&tasks), 1);
     sweep_tasks_note(&tasks, &listed, &seen, false, 12 * NS_PER_S);
     assert_int_equal(sweep_tasks_find_silent(&tasks), 0);

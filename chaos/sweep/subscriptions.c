@@ -1,0 +1,80 @@
+#include "chaos/sweep/subscriptions.h"
+
+#include <ctype.h>
+#include <string.h>
+
+#define SUBSCRIBE " subscribe psubscribe ssubscribe listen "
+#define UNSUBSCRIBE " unsubscribe punsubscribe sunsubscribe unlisten reset discard "
+#define BLOCK " blpop brpop blmove blmpop brpoplpush bzpopmin bzpopmax bzmpop xread xreadgroup "
+#define GREET " hello auth client select info ping "
+
+/* A preview has a dot for each byte that is not printable. */
+static const char *find_command(const char *preview)
+{
+    enum { HEADER_BYTES = 5 }; /* PostgreSQL's messages begin with their type and length. */
+    if (*preview == '*')
+        return preview + strspn(preview, "*$.0123456789");
+    if (strlen(preview) < HEADER_BYTES || !strchr("QP", *preview) || preview[1] != '.')
+        return preview;
+    const char *text = preview + HEADER_BYTES;
+    if (*preview == 'P') /* The name of the prepared statement comes first. */
+        text += strcspn(text, ".");
+    return text + strspn(text, ". ");
+}
+
+static bool is_among(const struct sweep_request *request, const char *commands)
+{
+    char word[SWEEP_PREVIEW_BYTES + 3] = " ";
+    size_t length = 1;
+    for (const char *at = find_command(request->preview); isalpha((unsigned char)*at); at++)
+        word[length++] = (char)tolower((unsigned char)*at);
+    word[length] = ' ';
+    return strstr(commands, word);
+}
+
+bool sweep_subscriptions_is_open(const struct sweep_listing *seen,
+                                 const struct sweep_request *request)
+{
+    if (request->is_closed)
+        return false;
+    if (!request->reply_bytes && is_among(request, BLOCK))
+        return true;
+    while (request && !is_among(request, SUBSCRIBE) && !is_among(request, UNSUBSCRIBE))
+        request = sweep_listing_find_previous(seen, request);
+    return request && is_among(request, SUBSCRIBE);
+}
+
+size_t sweep_subscriptions_count_open(const struct sweep_listing *seen, size_t service)
+{
+    size_t count = 0;
+    for (const struct sweep_request *last = seen->requests; last < seen->requests + seen->count;
+         last++)
+        count += last->service == service && !sweep_listing_find_next(seen, last) &&
+                 sweep_subscriptions_is_open(seen, last);
+    return count;
+}
+
+/* A client may send its subscriptions in one piece with its greeting, which is then longer. */
+static bool may_subscribe(const struct sweep_request *request, const struct sweep_listing *start)
+{
+    bool is_longer = request->preview[0] == '*' && is_among(request, GREET) &&
+                     request->bytes > SWEEP_PREVIEW_BYTES;
+    for (size_t i = 0; is_longer && i < start->count; i++)
+        is_longer = start->requests[i].bytes != request->bytes;
+    return is_longer || is_among(request, SUBSCRIBE) || is_among(request, BLOCK);
+}
+
+size_t sweep_subscriptions_count_renewed(const struct sweep_listing *seen,
+                                         const struct sweep_listing *start, size_t service)
+{
+    size_t count = 0;
+    for (size_t i = 0; i < seen->count; i++) {
+        const struct sweep_request *request = &seen->requests[i];
+        if (request->service != service || request->number != 1)
+            continue;
+        while (request && !may_subscribe(request, start))
+            request = sweep_listing_find_next(seen, request);
+        count += request != NULL;
+    }
+    return count;
+}

@@ -1,0 +1,21 @@
+/* Finds the connections on which a server waits for messages. It reads no clock.
+ *
+ * While no message arrives, such a connection looks like an idle one in a pool, which need not be
+ * reopened. Only its request shows the difference, so this knows the commands of Redis and
+ * PostgreSQL. Other subscribers are found by their messages or heartbeats (traffic.h). */
+#ifndef SEVER_CHAOS_SWEEP_SUBSCRIPTIONS_H
+#define SEVER_CHAOS_SWEEP_SUBSCRIPTIONS_H
+
+#include "chaos/sweep/point.h"
+
+/* Returns whether a connection is still subscribed after this request. */
+bool sweep_subscriptions_is_open(const struct sweep_listing *seen,
+                                 const struct sweep_request *request);
+/* Counts the connections to a service that are still subscribed at the end of a recording. */
+size_t sweep_subscriptions_count_open(const struct sweep_listing *seen, size_t service);
+/* Counts the connections that may have subscribed in a recording after a reset. `start` has the
+ * requests with which the server has started. */
+size_t sweep_subscriptions_count_renewed(const struct sweep_listing *seen,
+                                         const struct sweep_listing *start, size_t service);
+
+#endif

@@ -1,0 +1,96 @@
+/* Tests how a sweep finds subscribers and slow pollers among recorded requests. */
+#include "tests/lib/test.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#include "chaos/sweep/subscriptions.h"
+#include "chaos/sweep/traffic.h"
+#include "proxy/base/random.h"
+
+static struct sweep_listing listed, start, seen;
+
+/* A comma ends a request, and a semicolon ends the requests of a connection. A request that begins
+ * with ? has no reply, and one that begins with ! is followed by a close. */
+static const struct sweep_listing *record(struct sweep_listing *listing, const char *text)
+{
+    listing->count = 0;
+    for (uint64_t connection = 1, number = 1; *text; text += *text != '\0') {
+        struct sweep_request *request = &listing->requests[listing->count++];
+        *request = (struct sweep_request){.connection = connection,
+                                          .number = number,
+                                          .is_first = number == 1,
+                                          .reply_bytes = *text != '?',
+                                          .is_closed = *text == '!'};
+        text += strspn(text, "?!");
+        request->bytes = strcspn(text, ",;");
+        snprintf(request->preview, sizeof(request->preview), "%.*s", (int)request->bytes, text);
+        request->fingerprint = random_key_fold_text(0, request->preview);
+        text += request->bytes;
+        connection += *text == ';';
+        number = *text == ';' ? 1 : number + 1;
+    }
+    return listing;
+}
+
+static size_t count_open(const char *text)
+{
+    return sweep_subscriptions_count_open(record(&seen, text), 0);
+}
+
+static void only_a_subscription_that_lasts_is_counted(void **state)
+{
+    (void)state;
+    assert_int_equal(count_open("*2..$9..subscribe..$1..a,PING;PSUBSCRIBE a*,SUBSCRIBE b"), 2);
+    assert_int_equal(count_open("Q...ALISTEN jobs,Q....select 1;P....stmt_1.listen jobs"), 2);
+    assert_int_equal(count_open("?*3..$5..BRPOP..$4..jobs;BLPOP ready 0"), 1);
+    assert_int_equal(count_open("SUBSCRIBE a,UNSUBSCRIBE;!Q....LISTEN a;SUBSCRIBE a,!QUIT"), 0);
+    assert_int_equal(count_open("POST /subscribe;Q....select * from listen;?log line;P.;*;..."), 0);
+}
+
+#define GREETING "*4..$6..CLIENT..$7..SETINFO..$8..LIB-NAME..$5..redis"
+
+static void a_subscription_may_follow_a_greeting_in_one_piece(void **state)
+{
+    (void)state;
+    record(&start, GREETING ",SUBSCRIBE a");
+    assert_int_equal(sweep_subscriptions_count_renewed(&start, &start, 0), 1);
+    assert_int_equal(sweep_subscriptions_count_renewed(record(&seen, GREETING), &start, 0), 0);
+    record(&seen, GREETING "..SUBSCRIBE a");
+    assert_int_equal(sweep_subscriptions_count_renewed(&seen, &start, 0), 1);
+}
+
+/* The server sends the `later` requests after five seconds. */
+static uint64_t find_end_s(const char *first, const char *later)
+{
+    static struct sweep_strays strays;
+    record(&listed, "BEGIN,order,COMMIT");
+    sweep_strays_note(&strays, &listed, record(&seen, later), 5 * NS_PER_S);
+    sweep_strays_await(&strays, &listed, record(&start, first), 1);
+    uint64_t end_ns = sweep_strays_find_end_ns(&strays);
+    assert_int_equal(sweep_strays_find_period_ns(&strays), 0);
+    sweep_strays_note(&strays, &listed, record(&seen, "poll"), 10 * NS_PER_S);
+    assert_int_equal(sweep_strays_find_end_ns(&strays), 0);
+    assert_int_equal(sweep_strays_find_period_ns(&strays) > 5 * NS_PER_S, end_ns > 0);
+    sweep_tasks_free(&strays.tasks);
+    return end_ns / NS_PER_S;
+}
+
+static void only_a_sign_of_a_poller_prolongs_a_sweep(void **state)
+{
+    (void)state;
+    assert_int_equal(find_end_s("login,migrate,BEGIN;login;login,!seed;SUBSCRIBE a", ""), 0);
+    assert_int_equal(find_end_s("", "login,BEGIN,version,ROLLBACK,BEGIN,order,COMMIT"), 0);
+    assert_int_equal(find_end_s("", "login,BEGIN,poll,COMMIT"), 15);
+    assert_int_equal(find_end_s("login,BEGIN;login,poll", ""), 32);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(only_a_subscription_that_lasts_is_counted),
+        cmocka_unit_test(a_subscription_may_follow_a_greeting_in_one_piece),
+        cmocka_unit_test(only_a_sign_of_a_poller_prolongs_a_sweep),
+    };
+    return cmocka_run_group_tests_name("sweep/background", tests, NULL, NULL);
+}
