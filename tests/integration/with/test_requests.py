@@ -128,7 +128,8 @@ def record():
     severctl('faults add record app<->db --name plain')
     severctl('faults add record db->app preview=7B --name shown')
     talk(older)
-    talk(connect(), [b'get 1\n', b'get 22\n', b'\xffput 1234\n'])
+    peer = connect()
+    talk(peer, [b'get 1\n', b'get 22\n', b'\xffput 1234\n'])
     plain, shown = (get(f'faults/{name}/requests')['requests'] for name in ('plain', 'shown'))
     keys = 'connection', 'request', 'at_byte', 'bytes', 'reply_bytes'
     assert [[row[key] for key in keys] for row in plain] == [
@@ -136,6 +137,11 @@ def record():
     assert plain[1]['fingerprint'] == plain[2]['fingerprint'] != plain[3]['fingerprint']
     assert not any('preview' in row for row in plain)
     assert [row['preview'] for row in shown[1:]] == ['get 1.', 'get 22.', '.put 12'], shown
+    assert not any('closed' in row for row in plain)
+    peer.close()
+    deadline = time.monotonic() + TIMEOUT_S
+    while not get('faults/plain/requests')['requests'][-1].get('closed'):
+        assert time.monotonic() < deadline
 
 
 def lose_the_commits_reply():
