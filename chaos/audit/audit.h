@@ -57,6 +57,7 @@ struct audit_setup {
     const struct history *probes;          /* the history of the probes, if there are any */
     const struct check_baseline *baseline; /* what was measured before the load, or NULL */
     const struct silence_network *traffic; /* NULL unless it was measured */
+    const struct check_silent_links *silent; /* This is used only with `traffic`. */
 };
 
 /* Sends one read to each node before the load, and returns the nodes that have answered. It needs

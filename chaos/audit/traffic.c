@@ -1,6 +1,6 @@
 /* Keeps the load going while a link that was busy before the faults is silent
- * (chaos/check/liveness/silence.h). A link that stays silent is a shortfall. A run without faults
- * measures instead which links stay busy under that load, and how long they pause. */
+ * (chaos/check/liveness/silence.h). A link that stays silent is a shortfall. Its control run
+ * measures whether it stays busy under that load, and how long it pauses. */
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -11,7 +11,7 @@ struct watched_link {
     size_t from, to;
     uint64_t busy_ns, pause_ns;
     bool is_silent;
-    uint64_t errors, read_ns, calm_ns; /* Its client has logged these errors between these times. */
+    uint64_t errors, read_ns, calm_ns; /* A fallback has had these errors between these times. */
 };
 
 struct watch {
@@ -61,10 +61,13 @@ static void find_busy_links(struct audit *audit, struct watch *watch)
     }
 }
 
-/* Returns whether the client has logged no error for longer than it had kept logging them. */
-static bool is_calm(const struct audit *audit, struct watched_link *link, size_t client)
+/* Returns whether the nodes have logged no error for longer than they had kept logging them. */
+static bool is_calm(const struct audit *audit, struct watched_link *link, node_set nodes)
 {
-    uint64_t errors = audit->setup.operations->count_errors(audit->setup.context, client);
+    uint64_t errors = 0;
+    for (; nodes; nodes &= nodes - 1)
+        errors +=
+            audit->setup.operations->count_errors(audit->setup.context, node_set_first(nodes));
     if (!link->calm_ns || errors != link->errors)
         link->calm_ns = audit_now_ns(audit);
     link->errors = errors;
@@ -73,7 +76,7 @@ static bool is_calm(const struct audit *audit, struct watched_link *link, size_t
 }
 
 /* A server that gets other requests than the lost one may be a fallback, or a collector of errors.
- * Only the client's log can tell them apart. Either end of the link may be the client. */
+ * Only the logs can tell them apart. Either end of the link may be the client. */
 static bool accept_fallback(struct audit *audit, struct watched_link *link,
                             struct silence_loss loss)
 {
@@ -89,7 +92,7 @@ static bool accept_fallback(struct audit *audit, struct watched_link *link,
         if (node_set_has(servers, loss.to))
             partners = servers & silence_find_new_partners(audit->setup.traffic, &loss);
     }
-    if (!successors && !(partners && is_calm(audit, link, loss.from))) {
+    if (!successors && !(partners && is_calm(audit, link, partners | node_set_of(loss.from)))) {
         link->is_silent = !partners || link->errors; /* Otherwise the log needs more time. */
         return false;
     }
@@ -125,7 +128,8 @@ static const struct watched_link *review(struct audit *audit, struct watch *watc
             continue;
         if (!watch->peers[0])
             setup->operations->find_peers(setup->context, watch->peers);
-        if (silence_has_moved(setup->traffic, watch->peers, &loss))
+        if (silence_has_moved(setup->traffic, watch->peers, &loss) ||
+            (state == SILENCE_SILENT && silence_is_relieved(setup->traffic, &loss)))
             continue;
         link.is_silent = state == SILENCE_SILENT;
         if (link.is_silent && accept_fallback(audit, &link, loss))
@@ -167,6 +171,8 @@ static struct check_shortfall describe(const struct audit *audit, const struct w
     uint64_t quiet_ns = last_ns > audit->faults_end_ns ? last_ns : audit->faults_end_ns;
     struct check_shortfall shortfall = {.is_silent = true,
                                         .silent_ns = audit_now_ns(audit) - quiet_ns,
+                                        .watched_ns =
+                                            audit_now_ns(audit) - audit->setup.traffic->end_ns,
                                         .is_violation = true,
                                         .node = link->from,
                                         .candidates = node_set_of(link->to),
@@ -190,21 +196,16 @@ static void report(struct audit *audit, const struct watch *watch)
     }
 }
 
-/* After a command, only the links that need no load can recover. The control run excuses the others,
- * so they get a warning. */
-static void keep_silent_links(struct audit *audit, struct watch *watch)
+/* A command may stop using a link at any time, so only one that has never resumed is in doubt. */
+static void keep_silent_links(const struct audit *audit, struct watch *watch)
 {
-    struct check_audit *findings = audit->findings;
-    size_t kept = 0;
-    for (size_t i = 0; i < watch->count; i++)
-        if (watch->links[i].is_silent)
-            watch->links[kept++] = watch->links[i];
-    watch->count = kept;
-    if (kept && !findings->warning[0])
-        snprintf(findings->warning, sizeof(findings->warning),
-                 "%s of the workload's command; if that link needs the command's load, add a probe "
-                 "that uses it",
-                 describe(audit, watch->links).summary);
+    for (size_t i = watch->count; i-- > 0;) {
+        struct watched_link *link = &watch->links[i];
+        if (!(link->is_silent || link->read_ns) ||
+            silence_has_resumed(silence_link_at(audit->setup.traffic, link->from, link->to),
+                                audit->faults_end_ns, HISTORY_NEVER))
+            *link = watch->links[--watch->count];
+    }
 }
 
 /* A deadline that is shorter than a link's normal pause does not decide anything about it. */
@@ -222,7 +223,7 @@ static void await_links(struct audit *audit, struct watch *watch)
     const struct watched_link *silent = review(audit, watch, audit->setup.traffic->end_ns);
     if (audit->experiment->workload.command.count) {
         keep_silent_links(audit, watch);
-        silent = watch->links;
+        silent = NULL;
     }
     for (; watch->count && !watch->is_over; silent = review(audit, watch, 0)) {
         struct check_shortfall reason = describe(audit, silent ?: watch->links);
@@ -232,28 +233,42 @@ static void await_links(struct audit *audit, struct watch *watch)
         watch->is_over = !audit_retry(audit, deadline_ns, reason.summary);
     }
     report(audit, watch);
+    /* The control run excuses a link that needs the command's load. */
+    if (silent && audit->experiment->workload.command.count && !audit->findings->warning[0])
+        snprintf(audit->findings->warning, sizeof(audit->findings->warning),
+                 "%s; if only the workload's command uses that link, add a probe that uses it too",
+                 describe(audit, silent).summary);
 }
 
-/* Leaves only those links in the baseline that go on sending after the run's own load. */
+/* Returns whether the control run has seen enough of the link. One that has ended with the load
+ * needs no more time. Any other may be a job or a cache that ends later. */
+static bool measure_link(struct audit *audit, struct watched_link *link, uint64_t began_ns)
+{
+    const struct silence_link *own = silence_link_at(audit->setup.traffic, link->from, link->to);
+    uint64_t now_ns = audit_now_ns(audit), last_ns = own->samples[own->count - 1].at_ns;
+    uint64_t pause_ns = own->count > 1 ? 2 * (last_ns - own->samples[own->count - 2].at_ns) : 0;
+    if (pause_ns > link->pause_ns && own->samples[own->count - 2].at_ns > began_ns)
+        link->pause_ns = pause_ns;
+    enum silence_state state = silence_judge(own, link->pause_ns, began_ns, now_ns);
+    note_pause(audit, link, state == SILENCE_SILENT ? 0 : link->pause_ns);
+    if (now_ns >= audit->setup.traffic->end_ns + audit->setup.silent->watched_ns)
+        return state != SILENCE_UNDECIDED;
+    return state == SILENCE_SILENT && last_ns <= began_ns;
+}
+
 static void measure_links(struct audit *audit, struct watch *watch)
 {
     const struct audit_setup *setup = &audit->setup;
     setup->operations->sample_traffic(setup->context);
-    uint64_t began_ns = audit_now_ns(audit);
-    while (watch->count && !audit->is_interrupted) {
-        send_load(audit, watch, audit_now_ns(audit) > began_ns + NS_PER_S);
+    for (uint64_t began_ns = audit_now_ns(audit); watch->count && !audit->is_interrupted;) {
+        send_load(audit, watch, true);
         audit->pause_ns = SILENCE_SAMPLE_NS;
-        audit_retry(audit, HISTORY_NEVER, "it measures which links stay busy without faults");
+        audit_retry(audit, HISTORY_NEVER, "a link may also fall silent without faults");
         setup->operations->sample_traffic(setup->context);
-        uint64_t now_ns = audit_now_ns(audit);
         for (size_t i = watch->count; i-- > 0;) {
             struct watched_link *link = &watch->links[i];
-            enum silence_state state =
-                silence_judge(silence_link_at(setup->traffic, link->from, link->to), link->pause_ns,
-                              began_ns, now_ns);
-            if (state == SILENCE_SILENT)
-                note_pause(audit, link, 0);
-            if (state != SILENCE_UNDECIDED)
+            if (!node_set_has(setup->silent->receivers[link->from], link->to) ||
+                measure_link(audit, link, began_ns))
                 *link = watch->links[--watch->count];
         }
     }
@@ -267,10 +282,11 @@ void audit_traffic(struct audit *audit)
     if (!audit->setup.traffic)
         return;
     find_busy_links(audit, &watch);
-    if (!healed_ns)
+    if (audit->setup.silent->watched_ns)
         measure_links(audit, &watch);
-    else if (healed_ns != HISTORY_NEVER && findings->service == CHECK_SERVICE_RESUMED &&
-             !findings->serves_in_part && !findings->violation[0])
+    else if (healed_ns && healed_ns != HISTORY_NEVER &&
+             findings->service == CHECK_SERVICE_RESUMED && !findings->serves_in_part &&
+             !findings->violation[0])
         await_links(audit, &watch);
     free(watch.links);
 }

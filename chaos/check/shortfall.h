@@ -3,6 +3,7 @@
 #ifndef SEVER_CHAOS_CHECK_SHORTFALL_H
 #define SEVER_CHAOS_CHECK_SHORTFALL_H
 
+#include "chaos/experiment/limits.h"
 #include "chaos/experiment/node_set.h"
 #include "chaos/history/history.h"
 
@@ -32,12 +33,19 @@ struct check_shortfall {
     char summary[CHECK_SHORTFALL_TEXT_MAX];
     /* Instead, this node has exited with status 0. It may be a job that has done its work. */
     bool has_finished;
-    /* Instead, this node has stopped sending data to the only candidate, for this long. */
+    /* Instead, this node has stopped sending data to the only candidate. The second time counts
+ * from the end of the load. */
     bool is_silent;
-    uint64_t silent_ns;
+    uint64_t silent_ns, watched_ns;
     /* Instead, this named command has worked on this node at this time, but does so no longer. */
     char command[CHECK_COMMAND_NAME_MAX];
     uint64_t command_at_ns;
+};
+
+/* A control run watches the links that were silent, for as long after its load as the first run. */
+struct check_silent_links {
+    node_set receivers[EXPERIMENT_NODES_MAX];
+    uint64_t watched_ns;
 };
 
 enum { CHECK_SHORTFALLS_MAX = 16 };

@@ -21,6 +21,7 @@ struct load {
     struct check_baseline baseline; /* The audit completes it. */
     struct check_audit audit;
     struct silence_network network; /* It has no links unless the audit will judge them. */
+    const struct check_silent_links *silent;
     const struct experiment *experiment;
     struct real_cluster *cluster;
     bool is_wrapped; /* The steps arrive from outside, and the user ends the load. */

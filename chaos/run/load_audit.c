@@ -194,7 +194,8 @@ int load_audit(struct load *load, const struct driver_setup *setup, struct nemes
                                 .history = &load->history,
                                 .probes = &load->probe_history,
                                 .baseline = &load->baseline,
-                                .traffic = load->network.links ? &load->network : NULL};
+                                .traffic = load->network.links ? &load->network : NULL,
+                                .silent = load->silent};
     direct_end_abandoned(setup, periods->items[periods->count - 1].alive);
     int code = audit_run(&audit, &load->audit, error);
     /* The time that a restart loop took to end has already passed for the other nodes too. */

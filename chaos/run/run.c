@@ -59,6 +59,13 @@ static void print_waiting(void *argument, const struct error *error)
     const char *reason = brief.message;
     uint64_t now_ns = monotonic_now_ns();
     bool same = strcmp(reason, run->waiting) == 0;
+    if (run->reminder_ns && now_ns >= run->reminder_ns) { /* A log file gets this line too. */
+        event_log_print(&run->context->event_log, now_ns, EVENT_LOG_PLAIN, "still waiting: %s",
+                        reason);
+        run->reminder_ns = now_ns + REMINDER_INTERVAL_NS;
+        run->waiting_ns = now_ns;
+        return;
+    }
     if (!*reason || (same && now_ns - run->waiting_ns < REMINDER_INTERVAL_NS))
         return;
     event_log_print(&run->context->event_log, now_ns, EVENT_LOG_PROGRESS, "%swaiting: %s",
@@ -598,6 +605,7 @@ static int play(struct run *run, struct error *error)
     struct report *report = &run->context->report;
     run->load = (struct load){.experiment = experiment,
                               .cluster = run->cluster,
+                              .silent = &run->context->options.silent,
                               .is_wrapped = run->context->options.wrap != NULL};
     measure_baseline(run);
     uint64_t start_ns = 0;
@@ -627,6 +635,7 @@ static int play(struct run *run, struct error *error)
         code = nemesis_finish(run->nemesis, error);
     if (code == 0) {
         load_print_table(&run->load, &run->context->event_log);
+        run->reminder_ns = monotonic_now_ns() + REMINDER_INTERVAL_NS / 3;
         code = load_audit(&run->load, &run->driver_setup, run->nemesis, error);
     }
     if (code == 0) {

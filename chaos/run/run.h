@@ -2,6 +2,7 @@
 #ifndef SEVER_CHAOS_RUN_RUN_H
 #define SEVER_CHAOS_RUN_RUN_H
 
+#include "chaos/check/shortfall.h"
 #include "chaos/experiment/overrides.h"
 #include "chaos/experiment/paths.h"
 #include "chaos/nemesis/branch.h"
@@ -58,6 +59,7 @@ struct run_options { /* The strings are borrowed. */
     const struct run_origin *origin; /* This is NULL outside a pod or guest. */
     struct run_wrap *wrap;           /* This is NULL unless the cluster is wrapped (wrap.h). */
     struct virtual_options virtual;
+    struct check_silent_links silent; /* Only a control run has any. */
 };
 
 static inline bool run_is_search(const struct run_options *options)

@@ -33,6 +33,7 @@ struct run {
     size_t seen_exits;  /* the number of exits of which a wrap knows */
     char waiting[ERROR_MESSAGE_MAX]; /* the reason that was printed last */
     uint64_t waiting_ns;             /* when it was printed */
+    uint64_t reminder_ns;            /* A long audit says at this time what it waits for. */
     pthread_mutex_t roles_lock;
 };
 

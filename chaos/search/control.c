@@ -149,6 +149,10 @@ static struct run_result do_run(void *argument)
         text_append(&out, "%s/%s", context->directory, control->name);
     options.text = text_get(&text);
     options.out = out.data;
+    for (size_t i = 0; !control->is_bare && i < control->failed->expectation_count; i++)
+        if (control->failed->expectations[i].needs_baseline)
+            shortfalls_add_silent_links(&context->experiment, &control->failed->expectations[i],
+                                        &options.silent);
     /* The text has the values of the others. */
     options.overrides = (struct experiment_overrides){.stack = options.overrides.stack};
     if (code == 0 && control->view->count)

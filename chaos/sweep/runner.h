@@ -39,8 +39,9 @@ struct sweep_runner {
     struct sweep_tasks tasks;
     uint64_t period_ns; /* Each task sends a request at least this often. */
     size_t subscribers[WITH_SERVICES_MAX];
-    bool doubts_subscribers; /* They may end without faults too, so a new server must keep them. */
+
     size_t series_length;    /* Unless this is 0, such a series follows every point. */
+    bool doubts_subscribers; /* They may end without faults too, so a new server must keep them. */
 
     /* These describe the latest run. */
     bool has_given_up; /* See sweep_has_given_up. */

@@ -3,6 +3,7 @@
 #include <math.h>
 #include <string.h>
 
+#include "chaos/nemesis/cluster.h"
 #include "proxy/base/json_text.h"
 #include "proxy/base/monotonic.h"
 
@@ -79,6 +80,24 @@ const char *shortfalls_find_command(const struct run_result *result, const char 
     return NULL;
 }
 
+void shortfalls_add_silent_links(const struct experiment *experiment,
+                                 const struct result_expectation *expectation,
+                                 struct check_silent_links *links)
+{
+    const struct experiment_cluster *cluster = &experiment->cluster;
+    const json_t *items = json_object_get(expectation->shortfalls, "items"), *item;
+    for (size_t i = 0; (item = json_array_get(items, i)); i++) {
+        size_t from = nemesis_find_node(cluster, json_text_at(item, "node"));
+        size_t to = nemesis_find_node(
+            cluster, json_text(json_array_get(json_object_get(item, "candidates"), 0)));
+        if (!json_is_true(json_object_get(item, "silent")) || from >= cluster->node_count ||
+            to >= cluster->node_count)
+            continue;
+        links->receivers[from] |= node_set_of(to);
+        links->watched_ns = number_at(item, "watched_ns");
+    }
+}
+
 json_t *shortfalls_encode(const struct experiment *experiment, const struct check_result *result)
 {
     const struct check_shortfalls *all = &result->shortfalls;
@@ -90,13 +109,14 @@ json_t *shortfalls_encode(const struct experiment *experiment, const struct chec
                 json_array_append_new(nodes, json_string(experiment->cluster.nodes[node]));
         json_array_append_new(
             items,
-            json_pack("{s:s, s:b, s:b, s:s, s:I, s:s, s:b, s:b, s:o, s:I, s:f, s:s, s:b, s:I}",
+            json_pack("{s:s, s:b, s:b, s:s, s:I, s:s, s:b, s:b, s:o, s:I, s:f, s:s, s:b, s:I, s:I}",
                       "node", experiment->cluster.nodes[item->node], "is_violation",
                       item->is_violation, "finished", item->has_finished, "command", item->command,
                       "at_ns", (json_int_t)item->command_at_ns, "probe", item->probe, "writes",
                       item->writes, "is_pace", item->is_pace, "candidates", nodes, "servers",
                       (json_int_t)item->servers, "excuse", item->excuse, "summary", item->summary,
-                      "silent", item->is_silent, "silent_ns", (json_int_t)item->silent_ns));
+                      "silent", item->is_silent, "silent_ns", (json_int_t)item->silent_ns,
+                      "watched_ns", (json_int_t)item->watched_ns));
     }
     return json_pack("{s:o, s:b}", "items", items, "has_more", all->has_more);
 }

@@ -12,6 +12,10 @@
 json_t *shortfalls_encode(const struct experiment *experiment, const struct check_result *result);
 json_t *shortfalls_encode_rates(const struct experiment *experiment,
                                 const struct check_baseline *baseline, size_t node);
+/* Adds the links that a control run has to watch for this expectation. */
+void shortfalls_add_silent_links(const struct experiment *experiment,
+                                 const struct result_expectation *expectation,
+                                 struct check_silent_links *links);
 /* Returns the keys of the baseline that describe the links from this node. */
 json_t *shortfalls_encode_links(const struct experiment *experiment,
                                 const struct check_baseline *baseline, size_t node);

@@ -77,6 +77,13 @@ enum silence_state silence_judge(const struct silence_link *link, uint64_t pause
     return has_resumed && now_ns <= last_ns + pause_ns ? SILENCE_BUSY : SILENCE_UNDECIDED;
 }
 
+bool silence_has_resumed(const struct silence_link *link, uint64_t healed_ns, uint64_t now_ns)
+{
+    size_t count = count_until(link, now_ns);
+    return count > count_until(link, healed_ns) + SETTLING_SAMPLES ||
+           count > count_until(link, healed_ns + SETTLING_NS) + 1;
+}
+
 /* ---- work that has moved --------------------------------------------------------------------- */
 
 /* Returns the normal pause of a link that has kept sending since the faults, or else 0. It may
@@ -85,8 +92,7 @@ static uint64_t find_present_pause_ns(const struct silence_link *link,
                                       const struct silence_loss *loss)
 {
     size_t first = count_until(link, loss->healed_ns), end = count_until(link, loss->now_ns);
-    if (end <= first + SETTLING_SAMPLES &&
-        end <= count_until(link, loss->healed_ns + SETTLING_NS) + 1)
+    if (!silence_has_resumed(link, loss->healed_ns, loss->now_ns))
         return 0;
     uint64_t pause_ns = find_pause_ns(link, first, loss->now_ns);
     pause_ns = pause_ns > loss->pause_ns ? pause_ns : loss->pause_ns;
@@ -205,4 +211,35 @@ node_set silence_find_new_partners(const struct silence_network *network,
                          compare_requests(network, loss, node).has_new_similar);
     }
     return partners;
+}
+
+/* Returns whether a client of the node has taken its work elsewhere, or all of them are `idle`. A
+ * load balancer may still check the node's health, so its link need not be silent. */
+static bool has_lost_clients(const struct silence_network *network, struct silence_loss loss,
+                             node_set idle)
+{
+    node_set clients = 0;
+    for (loss.from = 0; loss.from < network->node_count; loss.from++) {
+        const struct silence_link *link = silence_link_at(network, loss.from, loss.to);
+        if (!link->kinds->last_ns || !silence_find_pause_ns(link, loss.busy_ns))
+            continue;
+        clients |= node_set_of(loss.from);
+        if (silence_find_successors(network, &loss) && find_gain(network, link, &loss) <= 0)
+            return true;
+    }
+    return clients && !(clients & ~idle);
+}
+
+bool silence_is_relieved(const struct silence_network *network, const struct silence_loss *loss)
+{
+    struct silence_loss upstream = *loss;
+    node_set idle = 0, known;
+    do {
+        known = idle;
+        for (upstream.to = 0; upstream.to < network->node_count; upstream.to++)
+            node_set_put(&idle, upstream.to, has_lost_clients(network, upstream, known));
+    } while (idle != known);
+    return node_set_has(idle, silence_link_at(network, loss->from, loss->to)->kinds->last_ns
+                                  ? loss->from
+                                  : loss->to);
 }

@@ -44,6 +44,9 @@ bool silence_is_too_early(const struct silence_link *link, uint64_t at_ns);
 enum silence_state silence_judge(const struct silence_link *link, uint64_t pause_ns,
                                  uint64_t healed_ns, uint64_t now_ns);
 
+/* Returns whether the link has carried more than one exchange since the faults. */
+bool silence_has_resumed(const struct silence_link *link, uint64_t healed_ns, uint64_t now_ns);
+
 struct silence_network {
     struct silence_link *links; /* The link from a to b has the index a * node_count + b. */
     size_t node_count;
@@ -75,5 +78,8 @@ node_set silence_find_successors(const struct silence_network *network,
  * they get new requests with a verb of the lost ones. Those may also be reports of errors. */
 node_set silence_find_new_partners(const struct silence_network *network,
                                    const struct silence_loss *loss);
+
+/* Returns whether the link's client has nothing to do, because its own clients have moved on. */
+bool silence_is_relieved(const struct silence_network *network, const struct silence_loss *loss);
 
 #endif

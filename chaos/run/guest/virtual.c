@@ -131,6 +131,15 @@ static json_t *encode_places(const struct experiment *experiment)
     return places;
 }
 
+static json_t *encode_silent_links(const struct check_silent_links *links)
+{
+    json_t *receivers = json_array();
+    for (size_t i = 0; i < EXPERIMENT_NODES_MAX; i++)
+        json_array_append_new(receivers, json_integer((json_int_t)links->receivers[i]));
+    return json_pack("{s:o, s:I}", "receivers", receivers, "watched_ns",
+                     (json_int_t)links->watched_ns);
+}
+
 static json_t *encode_request(const struct launch *launch, const char *file_directory)
 {
     const struct experiment *experiment = &launch->context->experiment;
@@ -146,6 +155,9 @@ static json_t *encode_request(const struct launch *launch, const char *file_dire
                   has_programs ? NULL : experiment->paths[PATHS_MARKER], "files", files, "work",
                   work, "programs", has_programs ? work : experiment->program_directory);
     json_object_set_new(request, "stalls", json_integer(!experiment->virtual.forbids_stalls));
+    if (launch->context->options.silent.watched_ns)
+        json_object_set_new(request, "silent",
+                            encode_silent_links(&launch->context->options.silent));
     json_object_set_new(request, "digests", run_images_encode(experiment));
     json_object_set_new(request, "branch", virtual_branch_encode_place(experiment));
     free(files);

@@ -130,6 +130,14 @@ static void prepare_report(struct run_context *context)
     translate_buffer(&view, verdicts->run_error_summary, sizeof(verdicts->run_error_summary));
 }
 
+static void decode_silent_links(const json_t *object, struct check_silent_links *links)
+{
+    const json_t *receivers = json_object_get(object, "receivers");
+    for (size_t i = 0; i < EXPERIMENT_NODES_MAX; i++)
+        links->receivers[i] = (node_set)json_integer_value(json_array_get(receivers, i));
+    links->watched_ns = (uint64_t)json_integer_value(json_object_get(object, "watched_ns"));
+}
+
 int run_guest_main(void)
 {
     for (int fd = GUEST_FD_REQUEST; fd <= GUEST_FD_COMPUTING; fd++)
@@ -148,6 +156,7 @@ int run_guest_main(void)
     struct run_options options = {
         .origin = &origin, .file = VIEW_EXPERIMENT, .out = GUEST_OUT, .mode = CLUSTER_MODE_VIRTUAL};
     request_decode_run(json_object_get(request, "run"), &options);
+    decode_silent_links(json_object_get(request, "silent"), &options.silent);
     enum verdict_outcome outcome =
         chdir(json_text_at(request, "work")) == 0 ? run_for_origin(&options) : VERDICT_CANNOT_RUN;
     free(options.extra);

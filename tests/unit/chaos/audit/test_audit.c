@@ -280,8 +280,9 @@ static void audit_scenario(void **state)
     struct check_period periods[] = {period, period, period};
     periods[1] = (struct check_period){
         .begin_ns = 100 * NS_PER_MS, .end_ns = 200 * NS_PER_MS, .faulty = true};
-    struct audit_setup setup = {&experiment, &operations, &model,  periods,   3,
-                                NULL,        &history,    &probes, &baseline, NULL};
+    struct audit_setup setup = {&experiment, &operations, &model,
+                                periods,     3,           NULL,
+                                &history,    &probes,     .baseline = &baseline};
 
     assert_int_equal(audit_run(&setup, &findings, &error),
                      scenario->is_interrupted ? -ECANCELED : 0);

@@ -25,13 +25,17 @@ static struct behaviour {
     enum request instead; /* From the fault on, it sends this to the other server for each job. */
     bool logs_errors, has_peer;
     bool has_twin, twin_takes_over; /* A second worker uses the same server. */
-    bool finishes;                  /* Its work ends near the time of the fault in any case. */
-    unsigned wrong_percent;         /* Sever is known to misjudge at most this share. */
+    bool is_behind_twin; /* The twin sends it the jobs, and then fails over to the other server. */
+    bool ends_later;     /* Without faults, its work would end during the audit. */
+    bool finishes;       /* Its work ends near the time of the fault in any case. */
+    unsigned wrong_percent; /* Sever is known to misjudge at most this share. */
 } behaviours[] = {
     {"reconnects", .backoff_s = 1},
     {"has a circuit breaker", .backoff_s = 30, .logs_errors = true, .wrong_percent = 1},
     {"backs off for a minute", .backoff_s = 60, .wrong_percent = 1},
     {"finishes its work", .finishes = true},
+    {"finishes its work sooner", .finishes = true, .ends_later = true, .wrong_percent = 1},
+    {"is bypassed by its load balancer", .is_behind_twin = true, .wrong_percent = 2},
     {"moves to a replica", .instead = POST_JOB, .has_peer = true, .wrong_percent = 1},
     {"moves to a new server", .instead = POST_JOB, .logs_errors = true, .wrong_percent = 1},
     {"moves to a new server with another protocol", .instead = QUERY, .wrong_percent = 1},
@@ -66,6 +70,7 @@ struct world {
     enum request latest[NODES][NODES][4];
     struct silence_link links[NODES * NODES];
     struct silence_network network;
+    struct check_silent_links silent;
 };
 
 static double draw(struct world *world, double least, double most)
@@ -91,6 +96,10 @@ static void act(struct world *world, const struct source *source)
     const struct behaviour *does = world->behaviour;
     double now_s = source->next_s;
     bool is_hit = world->has_fault && now_s > world->fault_s;
+    if (does->is_behind_twin && source == &world->side)
+        exchange(world, TWIN, WORKER, GET_HEALTH);
+    else if (does->is_behind_twin)
+        exchange(world, TWIN, is_hit ? OTHER : WORKER, POST_OTHER);
     if (source == &world->side) {
         exchange(world, WORKER, OTHER, does->beside);
         if (does->has_twin && (!is_hit || now_s > world->healed_s))
@@ -148,9 +157,10 @@ static node_set find_exits(void *context, node_set *crashed)
 
 static void find_peers(void *context, node_set *peers)
 {
-    peers[WORKER] = peers[TWIN] = node_set_of(WORKER) | node_set_of(TWIN);
-    peers[SERVER] = node_set_of(SERVER);
-    peers[OTHER] = node_set_of(OTHER);
+    for (size_t i = 0; i < NODES; i++)
+        peers[i] = node_set_of(i);
+    if (((struct world *)context)->behaviour->has_twin)
+        peers[WORKER] = peers[TWIN] |= peers[WORKER];
     if (((struct world *)context)->behaviour->has_peer)
         peers[SERVER] = peers[OTHER] |= peers[SERVER];
 }
@@ -189,7 +199,8 @@ static void run(const struct experiment *experiment, struct world world, struct 
                                       periods,
                                       world.has_fault ? 3 : 1,
                                       .history = &history,
-                                      .traffic = &world.network};
+                                      .traffic = &world.network,
+                                      .silent = &world.silent};
     assert_int_equal(audit_run(&setup, found, &(struct error){0}), 0);
     assert_int_equal(found->service, CHECK_SERVICE_RESUMED);
     for (size_t i = 0; i < (size_t)NODES * NODES; i++)
@@ -206,6 +217,7 @@ static bool is_blamed(const struct experiment *experiment, struct world world)
         .shortfalls =
             shortfalls_encode(experiment, &(struct check_result){.shortfalls = found.silences})};
     world.has_fault = false;
+    shortfalls_add_silent_links(experiment, &item, &world.silent);
     run(experiment, world, &found);
     json_t *nodes = json_object(), *baseline = json_pack("{s:o}", "nodes", nodes);
     for (size_t i = 0; i < NODES; i++)
@@ -239,7 +251,9 @@ static void measure(void **state)
         world.healed_s = world.fault_s + draw(&world, 0.2, 5);
         world.finish_s = world.fault_s + draw(&world, -1, 0.2);
         world.end_s = world.healed_s + draw(&world, 1, 15);
-        experiment.audit.states_limit = seed % 2;
+        if (behaviour->ends_later)
+            world.finish_s = world.end_s + draw(&world, 0, 30);
+        experiment.audit.states_limit = seed % 2 && !behaviour->ends_later;
         experiment.audit.within_ns = (behaviour->backoff_s + 5) * NS_PER_S;
         wrong[world.rhythm] += is_blamed(&experiment, world) != behaviour->is_broken;
     }
