@@ -23,6 +23,7 @@ int sweep_background_find_slow_tasks(struct sweep *sweep, struct error *error)
     while (code == 0 && monotonic_now_ns() < sweep_strays_find_end_ns(strays) &&
            sweep_has_time(sweep))
         code = sweep_server_idle(runner, SWEEP_IDLE_NS / 4, error);
+    sweep_tasks_forget_new(&runner->tasks, strays, now_ns);
     uint64_t period_ns = sweep_strays_find_period_ns(strays);
     runner->period_ns = period_ns > runner->period_ns ? period_ns : runner->period_ns;
     return code;
@@ -30,8 +31,9 @@ int sweep_background_find_slow_tasks(struct sweep *sweep, struct error *error)
 
 /* A task that borrows its connection from a pool might not notice a reset between its requests.
  * Each worker may run a copy of the task, and the others would hide the end of one. */
-static int fail_tasks(struct sweep_runner *runner, struct error *error)
+static int fail_tasks(struct sweep *sweep, struct error *error)
 {
+    struct sweep_runner *runner = &sweep->runner;
     const struct sweep_task *previous = NULL;
     uint64_t end_ns = monotonic_now_ns() + 2 * runner->period_ns;
     int code = 0;
@@ -45,8 +47,10 @@ static int fail_tasks(struct sweep_runner *runner, struct error *error)
         const struct sweep_point point = {&task->request, SWEEP_REQUEST_LOST};
         for (size_t k = 0; code == 0 && k < runner->workers &&
                            (k == 0 || runner->lab.shared->injection.has_fired);
-             k++)
+             k++) {
             code = sweep_server_inject(runner, point, error);
+            sweep->has_poller |= runner->lab.shared->injection.has_fired;
+        }
         previous = task;
     }
     return code;
@@ -82,7 +86,7 @@ static int reset_connections(struct sweep *sweep, uint64_t patience_ns, struct e
                    ?: sweep_server_reset(runner, &sweep->reset_count, error);
     uint64_t end_ns = monotonic_now_ns() + patience_ns;
     for (size_t round = 1; code == 0; round++) {
-        code = sweep_server_wait(runner, POLL_NS, round % 10 == 0, error)
+        code = sweep_server_wait(runner, POLL_NS, round % 5 == 0, error)
                    ?: find_unsubscribed(runner, missing, error);
         if (!runner->silent || monotonic_now_ns() >= end_ns)
             break;
@@ -90,25 +94,39 @@ static int reset_connections(struct sweep *sweep, uint64_t patience_ns, struct e
     return code ?: sweep_inject_clear(injection, &runner->daemon, error);
 }
 
+/* A server may subscribe only on demand, but then it would not have connected yet. */
+static int judge_subscribers(struct sweep *sweep, uint64_t patience_ns, struct error *error)
+{
+    struct sweep_runner *runner = &sweep->runner;
+    unsigned services = sweep->unsubscribed;
+    char time[UNITS_TEXT_MAX];
+    int code = sweep_inject_count_connections(&runner->daemon, &sweep->open_count, error);
+    if (code < 0 || !services || sweep_is_finding(runner->outcome) ||
+        sweep->open_count < sweep->reset_count)
+        return code;
+    sweep_runner_conclude(runner, SWEEP_NO_RECOVERY, SWEEP_SERVER);
+    text_clear(&runner->reason);
+    text_append(&runner->reason,
+                "the server reconnected, but did not subscribe to '%s' again within %s",
+                sweep->result.plan->services[__builtin_ctz(services)].name,
+                units_format_duration(patience_ns, time));
+    return 0;
+}
+
 int sweep_background_break(struct sweep *sweep, struct sweep_series series, struct error *error)
 {
     struct sweep_runner *runner = &sweep->runner;
-    char time[UNITS_TEXT_MAX];
+    uint64_t patience_ns = series.patience_ns;
     sweep->result.final_test = "after a reset of all connections";
-    int code = fail_tasks(runner, error) ?: reset_connections(sweep, series.patience_ns, error);
+    int code = fail_tasks(sweep, error) ?: reset_connections(sweep, series.patience_ns, error);
     if (code < 0)
         return code;
-    if (runner->silent) {
-        sweep_runner_conclude(runner, SWEEP_NO_RECOVERY, SWEEP_SERVER);
-        text_clear(&runner->reason);
-        text_append(&runner->reason, "the server did not subscribe to '%s' again within %s",
-                    sweep->result.plan->services[__builtin_ctz(runner->silent)].name,
-                    units_format_duration(series.patience_ns, time));
-        runner->doubts_subscribers = true;
-        return 0;
-    }
+    sweep->unsubscribed = runner->silent;
+    runner->doubts_subscribers |= runner->silent != 0;
     series.stale = sweep->reset_count;
     /* A task may need one period to notice the reset, and another to connect. */
-    series.patience_ns += sweep_tasks_await(&runner->tasks, runner->period_ns);
-    return sweep_server_await_series(runner, series, error);
+    uint64_t periods_ns = sweep_tasks_await(&runner->tasks, runner->period_ns);
+    series.patience_ns += patience_ns < SILENCE_PATIENCE_NS ? periods_ns : 0;
+    code = sweep_server_await_series(runner, series, error);
+    return code ?: judge_subscribers(sweep, patience_ns, error);
 }

@@ -49,14 +49,17 @@ static int measure_baseline(struct sweep *sweep, bool renews_tasks, struct error
     terminal_print_line(
         stderr, "sever: the server behaves differently now, so it is compared with a new one.");
     runner->steady = runner->unsteady = 0;
-    if (renews_tasks)
-        sweep_tasks_free(&runner->tasks);
+
     int code = age_new_server(sweep, renews_tasks ? IDLE_TIMES : 0, &series, error);
     uint64_t start_ns = monotonic_now_ns();
-    for (size_t i = 0;
+    const struct sweep_listing *latest = &runner->lab.shared->injection.latest;
+    for (size_t i = 0, changes = 0;
          code == 0 && !sweep_has_enough_runs(i, monotonic_now_ns() - start_ns, SWEEP_SERIES / 2);
          i++) {
+        size_t previous = latest->count;
         code = sweep_server_sample(runner, &series, error);
+        changes += latest->count != previous;
+        sweep->is_erratic = 2 * changes > i;
         runner->unsteady |= runner->silent;
     }
     runner->steady = ~runner->unsteady;
@@ -93,7 +96,8 @@ int sweep_explain_miss(struct sweep *sweep, struct error *error)
     sweep->suspects_damage = missing & runner->steady;
     if (sweep->suspects_damage)
         return SWEEP_AGAIN;
-    if (!injection->latest.count || result->options->only)
+    if (!injection->latest.count || result->options->only ||
+        (sweep->is_erratic && sweep->passes > 1))
         return 0;
     result->warm_up_runs = runner->age;
     runner->unsteady = 0;
@@ -135,23 +139,67 @@ static int search_for_leak(struct sweep *sweep, struct sweep_series series, stru
 static int stress(struct sweep *sweep, size_t length, uint64_t patience_ns, struct error *error)
 {
     const struct sweep_series series = {.length = length, .patience_ns = patience_ns};
-    size_t open = 0;
-    int code = search_for_leak(sweep, series, error);
+    int code = sweep->has_no_leak ? 0 : search_for_leak(sweep, series, error);
+    sweep->has_no_leak = !has_failed(sweep);
     /* This comes late, so that a slow task has had time to show. A baseline needs its period too. */
     if (code == 0 && !sweep->runner.tasks.is_complete)
         code = sweep_background_find_slow_tasks(sweep, error);
-    if (code == 0 && !has_failed(sweep))
-        code = sweep_background_break(sweep, series, error);
-    if (code < 0 || has_failed(sweep))
-        return code;
-    code = sweep_inject_count_connections(&sweep->runner.daemon, &open, error);
-    if (code == 0 && open < sweep->reset_count)
-        text_append(&sweep->result.notes,
-                    "After a reset, the server reopened %zu of %zu connections, which is normal "
-                    "for a pool. If one had\n"
-                    "other work that Sever has not seen, let --check wait for that work.\n",
-                    open, sweep->reset_count);
+    return code < 0 || has_failed(sweep) ? code : sweep_background_break(sweep, series, error);
+}
+
+/* A task may be a job that ends without faults too, so it has to last as long as it is awaited. */
+static int outlast_jobs(struct sweep_runner *runner, uint64_t patience_ns, struct error *error)
+{
+    struct sweep_series load = {0};
+    uint64_t end_ns = runner->started_ns +
+                      (patience_ns < SILENCE_PATIENCE_NS ? patience_ns : SILENCE_PATIENCE_NS);
+    int code = 0;
+    while (code == 0 && runner->tasks.count && monotonic_now_ns() < end_ns) {
+        code = sweep_server_sample(runner, &load, error)
+                   ?: sweep_server_idle(runner, SWEEP_IDLE_NS, error);
+        sweep_tasks_keep_steady(&runner->tasks, monotonic_now_ns(), 0);
+    }
+    free(load.runs);
     return code;
+}
+
+/* Repeats the failed test with a new server, unless that server explains the failure. */
+static int confirm(struct sweep *sweep, uint64_t patience_ns, struct error *error)
+{
+    struct sweep_runner *runner = &sweep->runner;
+    struct sweep_tasks earlier = runner->tasks;
+    bool lacks_only_tasks = runner->lacks_tasks && !runner->doubts_subscribers;
+    runner->tasks = (struct sweep_tasks){0};
+    int code = measure_baseline(sweep, true, error);
+    if (sweep->has_no_leak) /* The tasks have had their test, which comes next. */
+        sweep_tasks_keep_silent(&runner->tasks, &earlier);
+    sweep_tasks_free(&earlier);
+    runner->outcome = SWEEP_OK;
+    if (code < 0 || sweep->wears_out || (code = outlast_jobs(runner, patience_ns, error)) < 0)
+        return code;
+    return lacks_only_tasks && !runner->tasks.count
+               ? 0
+               : stress(sweep, SWEEP_SERIES, patience_ns, error);
+}
+
+static void note_limits(struct sweep *sweep)
+{
+    if (sweep->has_poller)
+        text_append(&sweep->result.notes, "Background requests got no repeated faults, so a leak "
+                                          "in a poller may have gone unnoticed.\n");
+    if (sweep->unsubscribed)
+        text_append(&sweep->result.notes,
+                    "Warning: after a reset, the server did not subscribe to '%s' again. Unless it "
+                    "subscribes on\n"
+                    "demand, it misses messages. To test that, let --check send one and wait for "
+                    "its effect.\n",
+                    sweep->result.plan->services[__builtin_ctz(sweep->unsubscribed)].name);
+    else if (sweep->open_count < sweep->reset_count)
+        text_append(&sweep->result.notes,
+                    "After a reset, the server reopened %zu of %zu connections. A pool may do "
+                    "that, but if one had\n"
+                    "other work that Sever has not seen, let --check wait for that work.\n",
+                    sweep->open_count, sweep->reset_count);
 }
 
 /* Leaves a finding in the runner. */
@@ -178,11 +226,11 @@ static int run_final_tests(struct sweep *sweep, struct error *error)
         return code;
     code = stress(sweep, SWEEP_SERIES / 2,
                   patience_ns < SWEEP_SUSPICION_NS ? patience_ns : SWEEP_SUSPICION_NS, error);
-    if (code < 0 || !has_failed(sweep))
-        return code;
-    code = measure_baseline(sweep, true, error);
-    runner->outcome = SWEEP_OK;
-    return code < 0 || sweep->wears_out ? code : stress(sweep, SWEEP_SERIES, patience_ns, error);
+    if (code == 0 && (has_failed(sweep) || sweep->unsubscribed))
+        code = confirm(sweep, patience_ns, error);
+    if (code == 0 && !has_failed(sweep))
+        note_limits(sweep);
+    return code;
 }
 
 int sweep_end(struct sweep *sweep, struct error *error)

@@ -44,6 +44,7 @@ struct sweep_runner {
     bool doubts_subscribers; /* They may end without faults too, so a new server must keep them. */
 
     /* These describe the latest run. */
+    bool lacks_tasks;  /* The command works again, but a background task does not. */
     bool has_given_up; /* See sweep_has_given_up. */
     unsigned silent;   /* It has succeeded, but without the usual requests to these services. */
     struct with_exit endings[SWEEP_PHASES];

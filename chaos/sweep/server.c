@@ -330,9 +330,16 @@ static int await_tasks(struct sweep_runner *runner, const struct sweep_series *s
                    ?: sweep_server_idle(runner, SWEEP_IDLE_NS, error);
     free(load.runs);
     runner->silent = sweep_tasks_find_silent(&runner->tasks);
-    if (code == 0 && runner->silent)
-        blame_recovery(runner, series, SWEEP_SERVER);
-    return code;
+    runner->lacks_tasks = code == 0 && runner->silent;
+    if (!runner->lacks_tasks)
+        return code;
+    const struct sweep_task *task = runner->tasks.items;
+    while (!task->is_awaited)
+        task++;
+    blame_recovery(runner, series, SWEEP_SERVER);
+    if (task->request.bytes && runner->result->options->shows_requests)
+        text_append(&runner->reason, " (%s)", task->request.preview);
+    return 0;
 }
 
 /* Replaces the outcome unless the server recovers. If `failed_check` is given, a check that fails

@@ -1,8 +1,11 @@
 #include "chaos/sweep/traffic.h"
 
 #include <stdlib.h>
+#include <string.h>
 
 #include "chaos/sweep/subscriptions.h"
+
+#define START_DUE_NS (11 * NS_PER_S) /* The final tests take about this long anyway. */
 
 static size_t count_requests(const struct sweep_listing *listing, size_t service)
 {
@@ -57,13 +60,28 @@ static bool shares_connection(const struct sweep_listing *listed, const struct s
     return false;
 }
 
+/* A task that restarts may take a new identifier, which changes neither its verb nor its size. */
+static bool is_same_task(const struct sweep_request *known, const struct sweep_request *seen)
+{
+    enum { VERB_BYTES = 16 };
+    return is_same_work(known, *seen) ||
+           (known->bytes == seen->bytes && known->bytes > SWEEP_PREVIEW_BYTES &&
+            strncmp(known->preview, seen->preview, VERB_BYTES) == 0);
+}
+
+/* A pool says goodbye when it closes an idle connection. */
+static bool is_farewell(const struct sweep_request *request)
+{
+    return request->is_closed && !request->reply_bytes && request->number > 1;
+}
+
 /* A task whose request never repeats, as with a random identifier, is known by its size. */
 static struct sweep_task *find_task(struct sweep_tasks *tasks, const struct sweep_request *request,
                                     uint64_t now_ns)
 {
     struct sweep_task *similar = NULL;
     for (struct sweep_task *task = tasks->items; task < tasks->items + tasks->count; task++) {
-        if (is_same_work(&task->request, *request))
+        if (is_same_task(&task->request, request))
             return task;
         if (task->sightings.count == 1 && task->sightings.samples[0].at_ns < now_ns &&
             task->request.service == request->service && task->request.bytes == request->bytes)
@@ -79,7 +97,7 @@ void sweep_tasks_note(struct sweep_tasks *tasks, const struct sweep_listing *lis
 {
     for (size_t i = 0; i < seen->count; i++) {
         const struct sweep_request *request = &seen->requests[i];
-        if (!is_idle && is_listed(listed, request))
+        if (is_farewell(request) || (!is_idle && is_listed(listed, request)))
             continue;
         struct sweep_task *task = find_task(tasks, request, now_ns);
         if (!task) {
@@ -110,6 +128,22 @@ void sweep_tasks_keep_steady(struct sweep_tasks *tasks, uint64_t idle_ns, uint64
     }
     tasks->count = kept;
     tasks->is_complete = true;
+}
+
+void sweep_tasks_keep_silent(struct sweep_tasks *tasks, const struct sweep_tasks *earlier)
+{
+    size_t kept = 0;
+    for (const struct sweep_task *task = tasks->items; task < tasks->items + tasks->count; task++) {
+        bool was_silent = false;
+        for (size_t i = 0; i < earlier->count; i++)
+            was_silent |= earlier->items[i].is_awaited &&
+                          is_same_task(&earlier->items[i].request, &task->request);
+        if (was_silent)
+            tasks->items[kept++] = *task;
+        else
+            free(task->sightings.samples);
+    }
+    tasks->count = kept;
 }
 
 void sweep_tasks_free(struct sweep_tasks *tasks)
@@ -148,22 +182,32 @@ static bool may_be_listed(const struct sweep_listing *listed, const struct sweep
                                                         count_requests(listed, request->service));
 }
 
-/* Returns whether a request prepares a new connection for the command's work. A task and a handshake
- * may both share a request with the command, such as BEGIN. */
-static bool is_handshake(const struct sweep_listing *listed, const struct sweep_listing *seen,
-                         const struct sweep_request *request)
+/* One request stands for all that a connection has sent beside the command's. */
+static bool is_last_unlisted(const struct sweep_listing *listed, const struct sweep_listing *seen,
+                             const struct sweep_request *request)
 {
-    const struct sweep_request *other;
+    if (!request->bytes || is_farewell(request) || may_be_listed(listed, seen, request))
+        return false;
+    while ((request = sweep_listing_find_next(seen, request)))
+        if (!is_farewell(request) && !is_listed(listed, request))
+            return false;
+    return true;
+}
+
+/* A cold worker may inspect its database on a new connection, and then begin the command's work.
+ * An ordinary handshake needs no exception, because it recurs so often that it is soon overdue. */
+static bool is_inspection(const struct sweep_listing *listed, const struct sweep_listing *seen,
+                          const struct sweep_request *request)
+{
+    const struct sweep_request *next = sweep_listing_find_next(seen, request);
     bool is_new = false, has_worked = false;
-    for (other = request; other; other = sweep_listing_find_previous(seen, other)) {
-        is_new |= other->number == 1;
-        has_worked |= is_listed(listed, other);
+    for (; request; request = sweep_listing_find_previous(seen, request)) {
+        is_new |= request->number == 1;
+        has_worked |= is_listed(listed, request);
     }
-    for (other = request; is_new && other; other = sweep_listing_find_next(seen, other))
-        for (size_t i = 0; i < listed->count; i++)
-            if ((!has_worked || listed->requests[i].is_first) &&
-                is_same_work(&listed->requests[i], *other))
-                return true;
+    for (size_t i = 0; is_new && has_worked && next && i < listed->count; i++)
+        if (listed->requests[i].is_first && is_same_work(&listed->requests[i], *next))
+            return true;
     return false;
 }
 
@@ -180,8 +224,7 @@ void sweep_strays_note(struct sweep_strays *strays, const struct sweep_listing *
 {
     for (size_t i = 0; i < seen->count; i++) {
         const struct sweep_request *request = &seen->requests[i];
-        if (!request->bytes || (request->is_closed && !request->reply_bytes) ||
-            may_be_listed(listed, seen, request) || is_handshake(listed, seen, request))
+        if (!is_last_unlisted(listed, seen, request) || is_inspection(listed, seen, request))
             continue;
         struct sweep_task *task =
             find_task(&strays->tasks, request, now_ns) ?: add_stray(&strays->tasks, request);
@@ -210,8 +253,7 @@ static bool leaves_own_connection(const struct sweep_listing *listed,
                                   const struct sweep_listing *start,
                                   const struct sweep_request *request)
 {
-    if (!request->bytes || request->is_closed || sweep_listing_find_next(start, request) ||
-        sweep_subscriptions_is_open(start, request))
+    if (request->is_closed || sweep_listing_find_next(start, request))
         return false;
     for (const struct sweep_request *other = start->requests;
          other < start->requests + start->count; other++)
@@ -234,16 +276,24 @@ void sweep_strays_await(struct sweep_strays *strays, const struct sweep_listing 
 {
     struct sweep_tasks *tasks = &strays->tasks;
     strays->workers = workers;
-    for (size_t i = 0; i < start->count; i++)
-        if (leaves_own_connection(listed, start, &start->requests[i]) &&
-            !find_task(tasks, &start->requests[i], 0))
-            add_stray(tasks, &start->requests[i]);
     for (struct sweep_task *task = tasks->items; task < tasks->items + tasks->count; task++) {
         const struct silence_link *sightings = &task->sightings;
         task->is_awaited = true;
-        task->due_ns = sightings->count ? sightings->samples[sightings->count - 1].at_ns +
-                                              limit_wait_ns(2 * find_gap_ns(strays, sightings))
-                                        : strays->started_ns + SWEEP_SLOWEST_NS;
+        task->due_ns = sightings->samples[sightings->count - 1].at_ns +
+                       limit_wait_ns(2 * find_gap_ns(strays, sightings));
+    }
+    for (const struct sweep_request *request = start->requests;
+         request < start->requests + start->count; request++) {
+        if (!is_last_unlisted(listed, start, request) ||
+            sweep_subscriptions_is_open(start, request) || find_task(tasks, request, 0))
+            continue;
+        struct sweep_task *task = add_stray(tasks, request);
+        if (!task)
+            return;
+        task->is_awaited = true;
+        task->due_ns =
+            strays->started_ns +
+            (leaves_own_connection(listed, start, request) ? SWEEP_SLOWEST_NS : START_DUE_NS);
     }
 }
 
@@ -265,4 +315,14 @@ uint64_t sweep_strays_find_period_ns(const struct sweep_strays *strays)
         longest_ns = gap_ns > longest_ns ? gap_ns : longest_ns;
     }
     return longest_ns ? limit_wait_ns(longest_ns + SWEEP_IDLE_NS / 2) : 0;
+}
+
+void sweep_tasks_forget_new(struct sweep_tasks *tasks, struct sweep_strays *strays,
+                            uint64_t since_ns)
+{
+    for (struct sweep_task *task = tasks->items; task < tasks->items + tasks->count; task++) {
+        const struct sweep_task *stray = find_task(&strays->tasks, &task->request, 0);
+        if (task->sightings.count == 1 && task->sightings.samples[0].at_ns > since_ns)
+            task->runs_when_idle = stray && stray->runs_when_idle;
+    }
 }

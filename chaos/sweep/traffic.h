@@ -35,14 +35,16 @@ void sweep_tasks_note(struct sweep_tasks *tasks, const struct sweep_listing *lis
                       const struct sweep_listing *seen, bool is_idle, uint64_t now_ns);
 /* Keeps only the tasks that were steadily busy at the end of an idle time or of a load. */
 void sweep_tasks_keep_steady(struct sweep_tasks *tasks, uint64_t idle_ns, uint64_t loaded_ns);
+/* Keeps only the tasks that an earlier server has failed to resume. */
+void sweep_tasks_keep_silent(struct sweep_tasks *tasks, const struct sweep_tasks *earlier);
 void sweep_tasks_free(struct sweep_tasks *tasks);
 /* Requires another sighting of each task, and returns how long that would usually take at most. */
 uint64_t sweep_tasks_await(struct sweep_tasks *tasks, uint64_t period_ns);
 /* Returns the services of the tasks that have not been seen since then. */
 unsigned sweep_tasks_find_silent(const struct sweep_tasks *tasks);
 
-/* A slow task may not show while a sweep watches the idle server. A stray request is a sign of one:
- * the command does not usually cause it, and it is no part of a handshake. */
+/* A slow task may not show while a sweep watches the idle server. A stray request, which the command
+ * does not usually cause, is a sign of one. */
 struct sweep_strays {
     struct sweep_tasks tasks;
     uint64_t started_ns; /* when the server was ready */
@@ -52,13 +54,16 @@ struct sweep_strays {
 /* Notes the stray requests of a recording, in which the server may have had load and faults. */
 void sweep_strays_note(struct sweep_strays *strays, const struct sweep_listing *listed,
                        const struct sweep_listing *seen, uint64_t now_ns);
-/* Requires another sighting of each. A request from the server's `start` counts only if it has left
- * a connection of its own open, because most of them never recur. */
+/* Requires another sighting of each. Call it once for each server. Most requests of the server's
+ * `start` never recur, so they get little time, unless they have left a connection of their own. */
 void sweep_strays_await(struct sweep_strays *strays, const struct sweep_listing *listed,
                         const struct sweep_listing *start, size_t workers);
 /* Returns when the last one that has not recurred since then is overdue, or 0. */
 uint64_t sweep_strays_find_end_ns(const struct sweep_strays *strays);
 /* Returns the longest period of those that have recurred, with a margin, or 0. */
 uint64_t sweep_strays_find_period_ns(const struct sweep_strays *strays);
+/* A request that first showed while they were awaited has no known period, so it is no task. */
+void sweep_tasks_forget_new(struct sweep_tasks *tasks, struct sweep_strays *strays,
+                            uint64_t since_ns);
 
 #endif

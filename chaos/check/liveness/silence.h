@@ -78,7 +78,6 @@ node_set silence_find_successors(const struct silence_network *network,
  * they get new requests with a verb of the lost ones. Those may also be reports of errors. */
 node_set silence_find_new_partners(const struct silence_network *network,
                                    const struct silence_loss *loss);
-
 /* Returns whether the link's client has nothing to do, because its own clients have moved on. */
 bool silence_is_relieved(const struct silence_network *network, const struct silence_loss *loss);
 

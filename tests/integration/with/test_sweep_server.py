@@ -253,19 +253,19 @@ def test_a_poller_that_dies_is_found():
             ask('price')''')
 
 
-@pytest.mark.parametrize('renews', [True, False])
-def test_a_subscriber_without_messages_must_subscribe_again(renews):
-    output = sweep_page(0 if renews else 1, f'''
+@pytest.mark.parametrize('connections, subscriptions, status', [(9, 9, 0), (9, 1, 1), (1, 1, 0)])
+def test_a_subscriber_without_messages_must_subscribe_again(connections, subscriptions, status):
+    output = sweep_page(status, f'''
         def listen():
-            for attempt in range(99):
+            for attempt in range({connections}):
                 with contextlib.suppress(OSError), connect() as link:
-                    if {renews} or not attempt:
+                    if attempt < {subscriptions}:
                         ask('SUBSCRIBE news', link)
                     link.recv(64)
         threading.Thread(target=listen).start()
         def page():
             ask('price')''')
-    assert ("did not subscribe to 'bank' again" in output) != renews
+    assert ("did not subscribe to 'bank' again" in output) == (subscriptions == 1)
 
 
 def test_a_command_with_its_own_time_limit_gets_a_warning():

@@ -79,10 +79,30 @@ static uint64_t find_end_s(const char *first, const char *later)
 static void only_a_sign_of_a_poller_prolongs_a_sweep(void **state)
 {
     (void)state;
-    assert_int_equal(find_end_s("login,migrate,BEGIN;login;login,!seed;SUBSCRIBE a", ""), 0);
+    assert_int_equal(find_end_s("BEGIN,order,COMMIT;login,SUBSCRIBE a", ""), 0);
+    assert_int_equal(find_end_s("poll,BEGIN;poll", ""), 11);
+    assert_int_equal(find_end_s("BEGIN;login,!poll", ""), 11);
     assert_int_equal(find_end_s("", "login,BEGIN,version,ROLLBACK,BEGIN,order,COMMIT"), 0);
     assert_int_equal(find_end_s("", "login,BEGIN,poll,COMMIT"), 15);
-    assert_int_equal(find_end_s("login,BEGIN;login,poll", ""), 32);
+    assert_int_equal(find_end_s("BEGIN;login,poll", ""), 32);
+}
+
+static void a_new_server_owes_only_the_tasks_that_the_old_one_lost(void **state)
+{
+    static struct sweep_tasks earlier, tasks;
+    (void)state;
+    record(&listed, "order");
+    record(&seen, "poll;HSET queue:worker:aaaaaaaaaaaaaaaaaaaaaaaa beat");
+    sweep_tasks_note(&earlier, &listed, &seen, true, NS_PER_S);
+    sweep_tasks_await(&earlier, NS_PER_S);
+    sweep_tasks_note(&earlier, &listed, record(&seen, "poll"), true, 2 * NS_PER_S);
+    record(&seen, "poll;backfill;HSET queue:worker:bbbbbbbbbbbbbbbbbbbbbbbb beat");
+    sweep_tasks_note(&tasks, &listed, &seen, true, 3 * NS_PER_S);
+    sweep_tasks_keep_silent(&tasks, &earlier);
+    assert_int_equal(tasks.count, 1);
+    assert_memory_equal(tasks.items->request.preview, "HSET", 4);
+    sweep_tasks_free(&earlier);
+    sweep_tasks_free(&tasks);
 }
 
 int main(void)
@@ -91,6 +111,7 @@ int main(void)
         cmocka_unit_test(only_a_subscription_that_lasts_is_counted),
         cmocka_unit_test(a_subscription_may_follow_a_greeting_in_one_piece),
         cmocka_unit_test(only_a_sign_of_a_poller_prolongs_a_sweep),
+        cmocka_unit_test(a_new_server_owes_only_the_tasks_that_the_old_one_lost),
     };
     return cmocka_run_group_tests_name("sweep/background", tests, NULL, NULL);
 }
