@@ -142,8 +142,8 @@ static const struct watched_link *review(struct audit *audit, struct watch *watc
 }
 
 /* These requests only cause traffic, so they stay out of the account. A write changes the data that
- * final checks see, and is therefore the last resort. A probe keeps its interval, because more requests
- * would look like work that has moved. */
+ * final checks see, and is therefore the last resort. A probe keeps its interval, because more
+ * requests would look like work that has moved. */
 static void send_load(struct audit *audit, struct watch *watch, bool may_write)
 {
     struct history_operation outcome;

@@ -141,7 +141,7 @@ static int stress(struct sweep *sweep, size_t length, uint64_t patience_ns, stru
     const struct sweep_series series = {.length = length, .patience_ns = patience_ns};
     int code = sweep->has_no_leak ? 0 : search_for_leak(sweep, series, error);
     sweep->has_no_leak = !has_failed(sweep);
-    /* This comes late, so that a slow task has had time to show. A baseline needs its period too. */
+    /* This comes late, so that a slow task has had time to show. A baseline needs its period. */
     if (code == 0 && !sweep->runner.tasks.is_complete)
         code = sweep_background_find_slow_tasks(sweep, error);
     return code < 0 || has_failed(sweep) ? code : sweep_background_break(sweep, series, error);

@@ -43,8 +43,8 @@ uint64_t sweep_tasks_await(struct sweep_tasks *tasks, uint64_t period_ns);
 /* Returns the services of the tasks that have not been seen since then. */
 unsigned sweep_tasks_find_silent(const struct sweep_tasks *tasks);
 
-/* A slow task may not show while a sweep watches the idle server. A stray request, which the command
- * does not usually cause, is a sign of one. */
+/* A slow task may not show while a sweep watches the idle server. A stray request, which the
+ * command does not usually cause, is a sign of one. */
 struct sweep_strays {
     struct sweep_tasks tasks;
     uint64_t started_ns; /* when the server was ready */

@@ -1,7 +1,7 @@
 /* Holds the requests that record faults have seen, in one bounded log that all workers share.
  *
  * A worker takes the next entry with an atomic increment, fills it in, and publishes it by storing
- * its `fault`. Afterwards, only the two sizes and `is_closed` change. Zeroed memory is an empty log. */
+ * its `fault`. Afterwards, only the sizes and `is_closed` change. Zeroed memory is an empty log. */
 #ifndef SEVER_FAULT_REQUESTS_H
 #define SEVER_FAULT_REQUESTS_H
 

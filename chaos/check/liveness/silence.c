@@ -1,5 +1,7 @@
 #include "chaos/check/liveness/silence.h"
 
+#include <math.h>
+
 #include "proxy/base/array.h"
 #include "proxy/base/sorted.h"
 
@@ -109,6 +111,20 @@ static double find_rate(const struct silence_link *link, uint64_t from_ns, uint6
     return (double)(end.total - begin.total) / (double)(end.at_ns - begin.at_ns);
 }
 
+/* Returns the standard error of the link's rate before this time. It is small if it was regular. */
+static double find_rate_error(const struct silence_link *link, uint64_t until_ns)
+{
+    const struct silence_sample *samples = link->samples;
+    size_t count = count_until(link, until_ns);
+    double rate = find_rate(link, 0, until_ns), squares = 0;
+    for (size_t i = 1; i < count; i++) {
+        double excess = (double)(samples[i].total - samples[i - 1].total) -
+                        rate * (double)(samples[i].at_ns - samples[i - 1].at_ns);
+        squares += excess * excess;
+    }
+    return count > 1 ? sqrt(squares) / (double)(samples[count - 1].at_ns - samples[0].at_ns) : 0;
+}
+
 /* The audit sends at most one request for each sample, so a link that was busier than that can show
  * a gain only under the run's own load. The rate of a slower link needs all the time there is. */
 static double find_gain(const struct silence_network *network, const struct silence_link *link,
@@ -123,7 +139,9 @@ static double find_gain(const struct silence_network *network, const struct sile
                     count_until(link, end_ns) - count_until(link, loss->healed_ns);
     double later =
         loss->is_overdue ? find_rate(link, is_brief ? loss->healed_ns : end_ns, loss->now_ns) : 0;
-    return (loaded > later ? loaded : later) - find_rate(link, 0, loss->busy_ns);
+    /* The baseline may have been lucky, so a failure needs a margin of one standard deviation. */
+    double margin = loss->is_overdue ? find_rate_error(link, loss->busy_ns) : 0;
+    return fmax(loaded, later) + margin - find_rate(link, 0, loss->busy_ns);
 }
 
 static bool makes_up_for(const struct silence_network *network, const struct silence_loss *loss,

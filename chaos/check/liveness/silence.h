@@ -1,7 +1,7 @@
 /* Decides whether a link that was steadily busy before a fault has stayed silent afterwards.
  *
- * Traffic has no failures that outage.h could count, but the same measure applies: a pause is normal
- * up to twice the longest usual one. Only data counts, and handshakes and keep-alives do not.
+ * Traffic has no failures that outage.h could count, but the same measure applies: a pause is
+ * normal up to twice the longest usual one. Only data counts, unlike handshakes and keep-alives.
  * Silence alone is never a violation. The caller first keeps the load going, and a control run then
  * shows how long the link pauses without faults.
  *
