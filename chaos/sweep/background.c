@@ -29,6 +29,24 @@ int sweep_background_find_slow_tasks(struct sweep *sweep, struct error *error)
     return code;
 }
 
+/* A task may leak too. It recovers between the faults, and one that is slow gets no more. */
+static int repeat_fault(struct sweep *sweep, struct sweep_point point, uint64_t end_ns,
+                        struct error *error)
+{
+    struct sweep_injection *injection = &sweep->runner.lab.shared->injection;
+    size_t count = 1;
+    int code = 0;
+    injection->spares_first = true;
+    while (code == 0 && injection->has_fired && count < SWEEP_POOL && monotonic_now_ns() < end_ns &&
+           sweep_has_time(sweep)) {
+        code = sweep_server_inject(&sweep->runner, point, error);
+        count += injection->has_fired;
+    }
+    injection->spares_first = false;
+    sweep->has_spared_poller |= count < SWEEP_POOL;
+    return code;
+}
+
 /* A task that borrows its connection from a pool might not notice a reset between its requests.
  * Each worker may run a copy of the task, and the others would hide the end of one. */
 static int fail_tasks(struct sweep *sweep, struct error *error)
@@ -36,6 +54,7 @@ static int fail_tasks(struct sweep *sweep, struct error *error)
     struct sweep_runner *runner = &sweep->runner;
     const struct sweep_task *previous = NULL;
     uint64_t end_ns = monotonic_now_ns() + 2 * runner->period_ns;
+    uint64_t repetitions_end_ns = monotonic_now_ns() + SWEEP_AFFORDABLE_NS;
     int code = 0;
     for (size_t i = 0; code == 0 && i < runner->tasks.count && monotonic_now_ns() < end_ns; i++) {
         const struct sweep_task *task = &runner->tasks.items[i];
@@ -47,10 +66,12 @@ static int fail_tasks(struct sweep *sweep, struct error *error)
         const struct sweep_point point = {&task->request, SWEEP_REQUEST_LOST};
         for (size_t k = 0; code == 0 && k < runner->workers &&
                            (k == 0 || runner->lab.shared->injection.has_fired);
-             k++) {
+             k++)
             code = sweep_server_inject(runner, point, error);
-            sweep->has_poller |= runner->lab.shared->injection.has_fired;
-        }
+        uint64_t began_ns = monotonic_now_ns();
+        if (code == 0 && runner->lab.shared->injection.has_fired)
+            code = repeat_fault(sweep, point, repetitions_end_ns, error);
+        end_ns += monotonic_now_ns() - began_ns; /* The other tasks still get their first fault. */
         previous = task;
     }
     return code;

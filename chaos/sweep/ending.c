@@ -184,9 +184,9 @@ static int confirm(struct sweep *sweep, uint64_t patience_ns, struct error *erro
 
 static void note_limits(struct sweep *sweep)
 {
-    if (sweep->has_poller)
-        text_append(&sweep->result.notes, "Background requests got no repeated faults, so a leak "
-                                          "in a poller may have gone unnoticed.\n");
+    if (sweep->has_spared_poller)
+        text_append(&sweep->result.notes,
+                    "A poller got only a few faults, so a leak in it may have gone unnoticed.\n");
     if (sweep->unsubscribed)
         text_append(&sweep->result.notes,
                     "Warning: after a reset, the server did not subscribe to '%s' again. Unless it "

@@ -49,7 +49,8 @@ static void set_aim(const struct sweep_injection *injection, json_t *body)
         json_object_set_new(body, "from_now", json_true());
         set_number(body, "fingerprint", request->fingerprint);
         set_number(body, "request",
-                   request->number ? sweep_listing_count_similar(injection->listed, request) : 1);
+                   request->number ? sweep_listing_count_similar(injection->listed, request)
+                                   : 1U + injection->spares_first);
     } else if (injection->aim == SWEEP_BY_TURN) {
         json_object_set_new(body, "from_now", json_true());
         set_number(body, "request", request->number);

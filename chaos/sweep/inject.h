@@ -13,6 +13,7 @@ struct sweep_injection {
     bool wants_previews, has_lab, has_server;
     uint64_t patience_ns; /* A late fault waits this long for the client to give up. */
 
+    bool spares_first; /* A task gets its fault only after one request has passed. */
     bool has_fired, is_removed;
     bool has_broken_pool; /* That counts as a fault, even if no attempt to connect follows. */
     struct {

@@ -8,7 +8,6 @@
 #define SLOW_RUN_NS (500 * NS_PER_MS)
 /* Faults are no longer cheap once the recoveries from them have taken this long. */
 #define CHEAP_NS (5 * NS_PER_S)
-#define AFFORDABLE_NS (50 * NS_PER_S)
 enum { STREAK_MAX = 8, RELAPSE_RUNS = 3 * SWEEP_SERIES, SUSPICION_RUNS = 10 * SWEEP_SERIES };
 enum { FEW_FAULTS = 3 * SWEEP_POOL, FAULTS_MAX = 6 * SWEEP_POOL };
 
@@ -140,7 +139,7 @@ struct sweep_point sweep_plan_repetition(const struct sweep_result *result,
     }
     bool is_done = *least >= SWEEP_POOL && (least_own >= SWEEP_POOL || total >= FEW_FAULTS);
     if (is_done || total >= FAULTS_MAX ||
-        waited_ns >= (total < SWEEP_POOL ? AFFORDABLE_NS : CHEAP_NS))
+        waited_ns >= (total < SWEEP_POOL ? SWEEP_AFFORDABLE_NS : CHEAP_NS))
         best.request = NULL;
     return best;
 }

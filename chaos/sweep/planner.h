@@ -6,6 +6,7 @@
 #include "chaos/check/liveness/outage.h"
 #include "chaos/sweep/result.h"
 
+#define SWEEP_AFFORDABLE_NS (50 * NS_PER_S) /* Emptying a pool once may take this long. */
 enum {
     SWEEP_SERIES = 40, /* So many runs meet a random one of ten workers 98 times out of 100. */
     SWEEP_POOL = 20,   /* A leak from a pool of this size should show. */

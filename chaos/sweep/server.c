@@ -426,7 +426,8 @@ int sweep_server_inject(struct sweep_runner *runner, struct sweep_point point, s
     if (code == 0 && !is_of_task)
         code = sweep_runner_perform(runner, SWEEP_COMMAND, error)
                    ?: sweep_inject_read(injection, &runner->daemon, error);
-    for (uint64_t end_ns = monotonic_now_ns() + runner->period_ns;
+    uint64_t wait_ns = injection->spares_first ? 2 * SWEEP_IDLE_NS : runner->period_ns;
+    for (uint64_t end_ns = monotonic_now_ns() + wait_ns;
          code == 0 && is_of_task && !injection->has_fired && monotonic_now_ns() < end_ns;) {
         pause_for(runner, POLL_MS * NS_PER_MS);
         code =

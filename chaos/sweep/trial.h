@@ -11,17 +11,17 @@ struct sweep {
     size_t point_count, done;
     struct sweep_point *history; /* The server has met these faults since its start. */
     size_t history_count;
-    uint64_t hold_ns;      /* Unless this is 0, a late fault ends after this time. */
-    bool recycles_workers; /* The server has replaced a worker without any fault. */
-    bool suspects_damage;  /* The points are tried again to find the one that has done it. */
-    bool wears_out;        /* After many runs, the command fails without faults. */
-    bool has_no_leak;      /* The server has survived the repeated faults. */
-    bool has_poller;       /* A request of the idle server has got a fault. */
-    bool is_erratic;       /* In the baseline, most runs differed in their number of requests. */
-    unsigned unsubscribed; /* The server has not subscribed to these services again. */
-    size_t passes;         /* how often the requests have been listed */
-    size_t reset_count;    /* The final tests have reset this many connections, */
-    size_t open_count;     /* and this many were open afterwards. */
+    uint64_t hold_ns;       /* Unless this is 0, a late fault ends after this time. */
+    bool recycles_workers;  /* The server has replaced a worker without any fault. */
+    bool suspects_damage;   /* The points are tried again to find the one that has done it. */
+    bool wears_out;         /* After many runs, the command fails without faults. */
+    bool has_no_leak;       /* The server has survived the repeated faults. */
+    bool has_spared_poller; /* A poller has got too few faults to empty a pool. */
+    bool is_erratic;        /* In the baseline, most runs differed in their number of requests. */
+    unsigned unsubscribed;  /* The server has not subscribed to these services again. */
+    size_t passes;          /* how often the requests have been listed */
+    size_t reset_count;     /* The final tests have reset this many connections, */
+    size_t open_count;      /* and this many were open afterwards. */
     uint64_t start_ns, progress_ns;
 };
 

@@ -242,6 +242,19 @@ def test_a_leak_from_a_pool_of_twenty_is_found():
     assert 'leak' in result['final_test']['when'], result
 
 
+def test_a_poller_that_leaks_is_found():
+    assert "background traffic with 'bank' was missing" in sweep_page(1, '''
+        def poll():
+            for _ in range(20):
+                with contextlib.suppress(OSError), connect() as link:
+                    while True:
+                        ask('charge 1', link)
+                        time.sleep(0.2)
+        threading.Timer(1, poll).start()
+        def page():
+            ask('price')''')
+
+
 def test_a_poller_that_dies_is_found():
     assert "background traffic with 'bank' was missing" in sweep_page(1, '''
         def poll():
