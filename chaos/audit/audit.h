@@ -39,11 +39,9 @@ struct audit_operations {
     /* Returns whether the node responds as it must after a start. This function may be NULL. */
     bool (*responds)(void *context, size_t node, struct history_operation *outcome);
     /* These are used only with `traffic`. The first adds a sample to it, and returns the nodes
- * that have finished their work. The second finds the peers for silence_has_moved. The third
- * returns how many errors the node has logged since the first call about it. */
+ * that have finished their work. The second finds the peers for silence_has_moved. */
     node_set (*sample_traffic)(void *context);
     void (*find_peers)(void *context, node_set *peers);
-    uint64_t (*count_errors)(void *context, size_t node);
 };
 
 struct audit_setup {

@@ -11,7 +11,6 @@ struct watched_link {
     size_t from, to;
     uint64_t busy_ns, pause_ns;
     bool is_silent;
-    uint64_t errors, read_ns, calm_ns; /* A fallback has had these errors between these times. */
 };
 
 struct watch {
@@ -61,23 +60,9 @@ static void find_busy_links(struct audit *audit, struct watch *watch)
     }
 }
 
-/* Returns whether the nodes have logged no error for longer than they had kept logging them. */
-static bool is_calm(const struct audit *audit, struct watched_link *link, node_set nodes)
-{
-    uint64_t errors = 0;
-    for (; nodes; nodes &= nodes - 1)
-        errors +=
-            audit->setup.operations->count_errors(audit->setup.context, node_set_first(nodes));
-    if (!link->calm_ns || errors != link->errors)
-        link->calm_ns = audit_now_ns(audit);
-    link->errors = errors;
-    link->read_ns = link->read_ns ?: link->calm_ns;
-    return audit_now_ns(audit) - link->calm_ns > link->calm_ns - link->read_ns + link->pause_ns;
-}
-
 /* A server that gets other requests than the lost one may be a fallback, or a collector of errors.
- * Only the logs can tell them apart. Either end of the link may be the client. */
-static bool accept_fallback(struct audit *audit, struct watched_link *link,
+ * Both may log errors, so the user gets a warning. Either end of the link may be the client. */
+static bool accept_fallback(struct audit *audit, const struct watched_link *link,
                             struct silence_loss loss)
 {
     const struct experiment_cluster *cluster = &audit->experiment->cluster;
@@ -92,10 +77,8 @@ static bool accept_fallback(struct audit *audit, struct watched_link *link,
         if (node_set_has(servers, loss.to))
             partners = servers & silence_find_new_partners(audit->setup.traffic, &loss);
     }
-    if (!successors && !(partners && is_calm(audit, link, partners | node_set_of(loss.from)))) {
-        link->is_silent = !partners || link->errors; /* Otherwise the log needs more time. */
+    if (!successors && !partners)
         return false;
-    }
     if (!findings->warning[0])
         snprintf(findings->warning, sizeof(findings->warning),
                  "since the faults, %s talks to %s instead of %s; check that this is an "
@@ -201,7 +184,7 @@ static void keep_silent_links(const struct audit *audit, struct watch *watch)
 {
     for (size_t i = watch->count; i-- > 0;) {
         struct watched_link *link = &watch->links[i];
-        if (!(link->is_silent || link->read_ns) ||
+        if (!link->is_silent ||
             silence_has_resumed(silence_link_at(audit->setup.traffic, link->from, link->to),
                                 audit->faults_end_ns, HISTORY_NEVER))
             *link = watch->links[--watch->count];

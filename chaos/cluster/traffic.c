@@ -1,6 +1,5 @@
 #include "chaos/cluster/traffic.h"
 
-#include <ctype.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -39,34 +38,6 @@ uint64_t traffic_sample(struct real_cluster *cluster, const struct silence_netwo
     }
     json_decref(response);
     return at_ns;
-}
-
-/* The name of a counter or a field, as in `errors: 0` or `"error": null`, reports no error. */
-static size_t count_word(const char *text, const char *word)
-{
-    size_t count = 0;
-    while ((text = strcasestr(text, word))) {
-        text += strlen(word);
-        count +=
-            !isalpha((unsigned char)*text) && !strspn(text, "=_") && strncmp(text, "\":", 2) != 0;
-    }
-    return count;
-}
-
-uint64_t traffic_count_errors(const struct real_cluster *cluster, size_t node,
-                              struct traffic_log *log)
-{
-    for (bool has_more = true; has_more;) {
-        struct text part = {0};
-        cluster_read_log(cluster, node, &log->position, &part);
-        if (log->has_begun)
-            log->errors +=
-                count_word(text_get(&part), "error") + count_word(text_get(&part), "exception");
-        has_more = part.length == CLUSTER_LOG_PART_BYTES;
-        text_free(&part);
-    }
-    log->has_begun = true;
-    return log->errors;
 }
 
 static bool have_same_command(const struct experiment_launch *a, const struct experiment_launch *b)

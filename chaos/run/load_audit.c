@@ -17,7 +17,6 @@
 #define PROGRESS_NS (2 * NS_PER_S)
 
 struct access {
-    struct traffic_log logs[EXPERIMENT_NODES_MAX];
     const struct load *load;
     const struct driver_setup *setup;
     struct nemesis *nemesis;
@@ -129,12 +128,6 @@ static void find_peers(void *context, node_set *peers)
     traffic_find_peers(access->load->cluster, peers);
 }
 
-static uint64_t count_errors(void *context, size_t node)
-{
-    struct access *access = context;
-    return traffic_count_errors(access->load->cluster, node, &access->logs[node]);
-}
-
 static const struct audit_operations operations = {.now_ns = now_ns,
                                                    .wait = wait_until,
                                                    .find_exits = find_exits,
@@ -143,8 +136,7 @@ static const struct audit_operations operations = {.now_ns = now_ns,
                                                    .probe = send_probe,
                                                    .responds = responds,
                                                    .sample_traffic = sample_traffic,
-                                                   .find_peers = find_peers,
-                                                   .count_errors = count_errors};
+                                                   .find_peers = find_peers};
 
 void load_measure_baseline(struct load *load, const struct driver_setup *setup)
 {

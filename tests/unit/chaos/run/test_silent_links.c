@@ -23,7 +23,7 @@ static struct behaviour {
     unsigned backoff_s;  /* It returns to the server this long after the fault, unless this is 0. */
     enum request beside; /* It always sends this to the other server, at a pace of its own. */
     enum request instead; /* From the fault on, it sends this to the other server for each job. */
-    bool logs_errors, has_peer;
+    bool has_peer;
     bool has_twin, twin_takes_over; /* A second worker uses the same server. */
     bool is_behind_twin; /* The twin sends it the jobs, and then fails over to the other server. */
     bool ends_later;     /* Without faults, its work would end during the audit. */
@@ -31,13 +31,13 @@ static struct behaviour {
     unsigned wrong_percent; /* Sever is known to misjudge at most this share. */
 } behaviours[] = {
     {"reconnects", .backoff_s = 1},
-    {"has a circuit breaker", .backoff_s = 30, .logs_errors = true, .wrong_percent = 1},
+    {"has a circuit breaker", .backoff_s = 30, .wrong_percent = 1},
     {"backs off for a minute", .backoff_s = 60, .wrong_percent = 1},
     {"finishes its work", .finishes = true},
     {"finishes its work sooner", .finishes = true, .ends_later = true, .wrong_percent = 1},
     {"is bypassed by its load balancer", .is_behind_twin = true, .wrong_percent = 2},
     {"moves to a replica", .instead = POST_JOB, .has_peer = true, .wrong_percent = 1},
-    {"moves to a new server", .instead = POST_JOB, .logs_errors = true, .wrong_percent = 1},
+    {"moves to a new server", .instead = POST_JOB, .wrong_percent = 1},
     {"moves to a new server with another protocol", .instead = QUERY, .wrong_percent = 1},
     {"moves to a server that it has checked", .beside = GET_HEALTH, .instead = POST_JOB,
      .wrong_percent = 1},
@@ -52,8 +52,8 @@ static struct behaviour {
     {"never reconnects beside a twin", .is_broken = true, .has_twin = true, .wrong_percent = 11},
     {"goes on without its cache", .is_broken = true, .beside = QUERY, .instead = QUERY,
      .wrong_percent = 4},
-    {"only reports errors", .is_broken = true, .instead = POST_OTHER, .logs_errors = true,
-     .wrong_percent = 4},
+    /* Sever takes this for a fallback. The row keeps that error in the published rate. */
+    {"only reports errors", .is_broken = true, .instead = POST_OTHER, .wrong_percent = 100},
 };
 
 struct world {
@@ -66,7 +66,7 @@ struct world {
         double next_s;
         unsigned count;
     } jobs, side;
-    uint64_t now_ns, errors, totals[NODES][NODES];
+    uint64_t now_ns, totals[NODES][NODES];
     enum request latest[NODES][NODES][4];
     struct silence_link links[NODES * NODES];
     struct silence_network network;
@@ -108,7 +108,6 @@ static void act(struct world *world, const struct source *source)
         exchange(world, WORKER, OTHER, does->instead);
         if (does->twin_takes_over && now_s > world->healed_s)
             exchange(world, TWIN, SERVER, POST_JOB);
-        world->errors += does->logs_errors;
     } else if (!does->finishes || now_s < world->finish_s) {
         exchange(world, WORKER, SERVER, POST_JOB);
     }
@@ -165,19 +164,13 @@ static void find_peers(void *context, node_set *peers)
         peers[SERVER] = peers[OTHER] |= peers[SERVER];
 }
 
-static uint64_t count_errors(void *context, size_t node)
-{
-    return node == WORKER ? ((struct world *)context)->errors : 0;
-}
-
 static void run(const struct experiment *experiment, struct world world, struct check_audit *found)
 {
     static const struct audit_operations operations = {.now_ns = now_ns,
                                                        .wait = wait_until,
                                                        .find_exits = find_exits,
                                                        .sample_traffic = sample_traffic,
-                                                       .find_peers = find_peers,
-                                                       .count_errors = count_errors};
+                                                       .find_peers = find_peers};
     const double times[] = {0, world.has_fault ? world.fault_s : world.end_s, world.healed_s,
                             world.end_s};
     struct check_period periods[3];
