@@ -60,8 +60,8 @@ static void find_busy_links(struct audit *audit, struct watch *watch)
     }
 }
 
-/* A server that gets other requests than the lost one may be a fallback, or a collector of errors.
- * Both may log errors, so the user gets a warning. Either end of the link may be the client. */
+/* The user gets a warning, because an encrypted report of an error looks like new work too. Either
+ * end of the link may be the client. */
 static bool accept_fallback(struct audit *audit, const struct watched_link *link,
                             struct silence_loss loss)
 {
@@ -191,14 +191,19 @@ static void keep_silent_links(const struct audit *audit, struct watch *watch)
     }
 }
 
-/* A deadline that is shorter than a link's normal pause does not decide anything about it. */
+/* A client that has recovered by the deadline may need a normal pause to show that. */
 static uint64_t find_deadline_ns(const struct audit *audit, const struct watch *watch)
 {
-    uint64_t patient_ns = audit->faults_end_ns + SILENCE_PATIENCE_NS;
-    for (size_t i = 0; i < watch->count; i++)
-        if (!watch->links[i].is_silent && patient_ns > audit->deadline_ns)
-            return patient_ns;
-    return audit->experiment->audit.states_limit ? audit->deadline_ns : patient_ns;
+    uint64_t patient_ns = audit->faults_end_ns + SILENCE_PATIENCE_NS, end_ns = 0;
+    for (size_t i = 0; i < watch->count; i++) {
+        const struct watched_link *link = &watch->links[i];
+        uint64_t own_ns = audit->experiment->audit.states_limit &&
+                                  (link->is_silent || audit->deadline_ns > patient_ns)
+                              ? audit->deadline_ns
+                              : patient_ns;
+        end_ns = own_ns + link->pause_ns > end_ns ? own_ns + link->pause_ns : end_ns;
+    }
+    return end_ns;
 }
 
 static void await_links(struct audit *audit, struct watch *watch)

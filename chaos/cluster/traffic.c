@@ -32,6 +32,9 @@ uint64_t traffic_sample(struct real_cluster *cluster, const struct silence_netwo
             continue;
         const json_t *kinds = json_object_get(json_object_get(response, "kinds"), name), *kind;
         silence_note(silence_link_at(network, from, to), at_ns, number_at(row, DATA_COLUMN));
+        const json_t *reports = json_object_get(json_object_get(response, "error_reports"), name);
+        silence_note_reports(silence_link_at(network, from, to),
+                             (uint64_t)json_integer_value(reports));
         for (size_t k = 0; (kind = json_array_get(kinds, k)); k++)
             silence_note_kind(silence_link_at(network, from, to), (uint32_t)number_at(kind, 0),
                               (uint32_t)number_at(kind, 1));

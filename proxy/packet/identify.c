@@ -1,7 +1,9 @@
 /* Finds the connection to which a packet belongs. */
 #include "proxy/packet/identify.h"
 
+#include <ctype.h>
 #include <netinet/in.h>
+#include <string.h>
 
 #include "proxy/base/random.h"
 #include "proxy/packet/bytes.h"
@@ -100,4 +102,41 @@ uint32_t identify_kind(const unsigned char *data, size_t length)
         verb = i < VERB_BYTES ? hash : verb;
     }
     return (verb << 16 | (uint16_t)hash) ?: 1;
+}
+
+bool identify_is_error_report(const unsigned char *data, size_t length)
+{
+    enum { SEARCHED_BYTES = 1024 };
+    static const char *const signs[] = {"error:",
+                                        "errors:",
+                                        "/error",
+                                        ":\"error\"",
+                                        ": \"error\"",
+                                        "=error",
+                                        "[error]",
+                                        "error(",
+                                        "[errno",
+                                        "exception:",
+                                        "traceback",
+                                        "x-sentry-auth",
+                                        "econnre",
+                                        " epipe",
+                                        "broken pipe",
+                                        "connection refused",
+                                        "connection reset",
+                                        "connection closed",
+                                        "connection lost",
+                                        "connection error",
+                                        "connection terminated",
+                                        "is closed",
+                                        "already closed",
+                                        "timed out"};
+    char text[SEARCHED_BYTES];
+    length = length < sizeof(text) ? length : sizeof(text);
+    for (size_t i = 0; i < length; i++)
+        text[i] = (char)tolower(data[i]);
+    for (size_t i = 0; length && i < sizeof(signs) / sizeof(*signs); i++)
+        if (memmem(text, length, signs[i], strlen(signs[i])))
+            return true;
+    return false;
 }

@@ -27,5 +27,8 @@ enum identify_purpose identify_purpose(const unsigned char *bytes, const struct 
  * bytes, as in "POST", and its lower half of the first twelve, as in "POST /orders". Only letters
  * count, because numbers and lengths vary. All encrypted data has the same kind. */
 uint32_t identify_kind(const unsigned char *data, size_t length);
+/* Returns whether the first kilobyte has the text of an error. The name of a field, such as
+ * `last_error`, is not enough. This is too slow to call for every packet. */
+bool identify_is_error_report(const unsigned char *data, size_t length);
 
 #endif

@@ -40,6 +40,12 @@ void silence_note_kind(struct silence_link *link, uint32_t verb, uint32_t reques
     *oldest = (struct silence_kind){verb, request, at_ns, at_ns};
 }
 
+void silence_note_reports(struct silence_link *link, uint64_t total)
+{
+    if (total > link->reports.total)
+        link->reports = (struct silence_sample){find_last(link, UINT64_MAX).at_ns, total};
+}
+
 /* Measures the recent pauses between the samples from this index on. A link that has been idle for
  * longer than the audit could wait for it begins anew. */
 static uint64_t find_pause_ns(const struct silence_link *link, size_t first, uint64_t at_ns)
@@ -150,35 +156,13 @@ static bool makes_up_for(const struct silence_network *network, const struct sil
     return 2 * gain > find_rate(silence_link_at(network, loss->from, loss->to), 0, loss->busy_ns);
 }
 
-/* The members of a cluster choose whom they talk to, so it is enough that both still take part.
- * Otherwise a link between peers must have become busy, or such links must have gained half of the
- * lost traffic. A second worker that only goes on as before has taken nothing over. */
-bool silence_has_moved(const struct silence_network *network, const node_set *peers,
-                       const struct silence_loss *loss)
-{
-    size_t count = network->node_count, from = loss->from, to = loss->to;
-    node_set senders = 0, receivers = 0;
-    double gain = 0;
-    for (size_t i = 0; i < count * count; i++) {
-        const struct silence_link *other = &network->links[i];
-        if (i == from * count + to || !node_set_has(peers[from], i / count) ||
-            !node_set_has(peers[to], i % count) || !find_present_pause_ns(other, loss))
-            continue;
-        if (!silence_find_pause_ns(other, loss->busy_ns))
-            return true;
-        gain += find_gain(network, other, loss);
-        senders |= node_set_of(i / count);
-        receivers |= node_set_of(i % count);
-    }
-    return (node_set_has(peers[from], to) && node_set_has(senders, from) &&
-            node_set_has(receivers, to)) ||
-           makes_up_for(network, loss, gain);
-}
-
+/* Compares what another server now gets from a client with the requests of its lost link. */
 struct likeness {
-    bool has_same;        /* The server now gets a request that the lost link has carried. */
-    bool has_new_same;    /* It did not get that request before the faults. */
-    bool has_new_similar; /* This is the same for a request that shares only the verb. */
+    bool has_same;    /* It gets a request that the lost link has carried. */
+    bool has_similar; /* It gets one with the same verb. */
+    bool has_any;
+    bool has_new_same, has_new_similar, has_new; /* It did not get these before the faults. */
+    bool has_reports; /* It gets reports of errors instead of the lost requests. */
 };
 
 static struct likeness compare_requests(const struct silence_network *network,
@@ -191,15 +175,64 @@ static struct likeness compare_requests(const struct silence_network *network,
     for (size_t i = 0; pause_ns && i < (size_t)SILENCE_KINDS_MAX * SILENCE_KINDS_MAX; i++) {
         const struct silence_kind *old = &lost->kinds[i / SILENCE_KINDS_MAX],
                                   *kind = &link->kinds[i % SILENCE_KINDS_MAX];
-        if (!old->last_ns || kind->verb != old->verb || kind->last_ns == kind->first_ns ||
+        if (!old->last_ns || kind->last_ns == kind->first_ns ||
             kind->last_ns + pause_ns < loss->now_ns)
             continue;
-        bool is_same = kind->request == old->request, is_new = kind->first_ns > loss->busy_ns;
+        bool is_similar = kind->verb == old->verb, is_new = kind->first_ns > loss->busy_ns;
+        bool is_same = is_similar && kind->request == old->request;
+        likeness.has_any = true;
+        likeness.has_new |= is_new;
+        likeness.has_similar |= is_similar;
+        likeness.has_new_similar |= is_new && is_similar;
         likeness.has_same |= is_same;
         likeness.has_new_same |= is_new && is_same;
-        likeness.has_new_similar |= is_new;
     }
+    likeness.has_reports = pause_ns && !likeness.has_same && !lost->reports.total &&
+                           link->reports.total > 1 &&
+                           link->reports.at_ns + pause_ns >= loss->now_ns;
     return likeness;
+}
+
+/* Returns the servers whose traffic shows that they are no peers of the lost one. They have never
+ * talked to it, and get reports of errors or only their usual requests in another protocol. */
+static node_set find_strangers(const struct silence_network *network,
+                               const struct silence_loss *loss)
+{
+    node_set strangers = 0;
+    for (size_t server = 0; server < network->node_count; server++) {
+        struct likeness likeness = compare_requests(network, loss, server);
+        bool is_as_usual = likeness.has_any && !likeness.has_similar && !likeness.has_new;
+        node_set_put(&strangers, server,
+                     (likeness.has_reports || is_as_usual) &&
+                         !silence_link_at(network, server, loss->to)->count &&
+                         !silence_link_at(network, loss->to, server)->count);
+    }
+    return strangers;
+}
+
+/* The members of a cluster choose whom they talk to, so it is enough that both still take part.
+ * Otherwise a link between peers must have become busy, or such links must have gained half of the
+ * lost traffic. A second worker that only goes on as before has taken nothing over. */
+bool silence_has_moved(const struct silence_network *network, const node_set *peers,
+                       const struct silence_loss *loss)
+{
+    size_t count = network->node_count, from = loss->from, to = loss->to;
+    node_set senders = 0, receivers = 0, strangers = find_strangers(network, loss);
+    double gain = 0;
+    for (size_t i = 0; i < count * count; i++) {
+        const struct silence_link *other = &network->links[i];
+        if (i == from * count + to || !node_set_has(peers[from] & ~strangers, i / count) ||
+            !node_set_has(peers[to] & ~strangers, i % count) || !find_present_pause_ns(other, loss))
+            continue;
+        if (!silence_find_pause_ns(other, loss->busy_ns))
+            return true;
+        gain += find_gain(network, other, loss);
+        senders |= node_set_of(i / count);
+        receivers |= node_set_of(i % count);
+    }
+    return (node_set_has(peers[from], to) && node_set_has(senders, from) &&
+            node_set_has(receivers, to)) ||
+           makes_up_for(network, loss, gain);
 }
 
 node_set silence_find_successors(const struct silence_network *network,
@@ -224,9 +257,10 @@ node_set silence_find_new_partners(const struct silence_network *network,
     node_set partners = 0;
     for (size_t node = 0; node < network->node_count; node++) {
         const struct silence_link *link = silence_link_at(network, loss->from, node);
+        struct likeness likeness = compare_requests(network, loss, node);
+        bool is_new = !count_until(link, loss->busy_ns) && find_present_pause_ns(link, loss);
         node_set_put(&partners, node,
-                     (!count_until(link, loss->busy_ns) && find_present_pause_ns(link, loss)) ||
-                         compare_requests(network, loss, node).has_new_similar);
+                     (is_new || likeness.has_new_similar) && !likeness.has_reports);
     }
     return partners;
 }

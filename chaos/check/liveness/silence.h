@@ -28,6 +28,7 @@ struct silence_link {
         uint32_t verb, request; /* They stand for words such as "POST" and "POST /orders". */
         uint64_t first_ns, last_ns;
     } kinds[SILENCE_KINDS_MAX];
+    struct silence_sample reports; /* the latest count of requests with the text of an error */
 };
 
 enum silence_state { SILENCE_BUSY, SILENCE_UNDECIDED, SILENCE_SILENT };
@@ -36,6 +37,8 @@ enum silence_state { SILENCE_BUSY, SILENCE_UNDECIDED, SILENCE_SILENT };
 void silence_note(struct silence_link *link, uint64_t at_ns, uint64_t total);
 /* Records the kind of a request in the link's latest data. */
 void silence_note_kind(struct silence_link *link, uint32_t verb, uint32_t request);
+/* Records how many of the link's requests have reported an error. */
+void silence_note_reports(struct silence_link *link, uint64_t total);
 /* Returns the longest pause that is normal for a link that was steadily busy at this time, or 0 if
  * it was not. */
 uint64_t silence_find_pause_ns(const struct silence_link *link, uint64_t at_ns);
@@ -75,7 +78,7 @@ bool silence_has_moved(const struct silence_network *network, const node_set *pe
 node_set silence_find_successors(const struct silence_network *network,
                                  const struct silence_loss *loss);
 /* Returns the nodes that have new work from the link's client. Either it had never used them, or
- * they get new requests with a verb of the lost ones. Those may also be reports of errors. */
+ * they get new requests with a verb of the lost ones. Reports of errors are no work. */
 node_set silence_find_new_partners(const struct silence_network *network,
                                    const struct silence_loss *loss);
 /* Returns whether the link's client has nothing to do, because its own clients have moved on. */

@@ -3,6 +3,7 @@
  * right verdict follows from the behaviour alone. FIRST_SEED selects other cases. */
 #include "tests/lib/test.h"
 
+#include <limits.h>
 #include <math.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -23,6 +24,7 @@ static struct behaviour {
     unsigned backoff_s;  /* It returns to the server this long after the fault, unless this is 0. */
     enum request beside; /* It always sends this to the other server, at a pace of its own. */
     enum request instead; /* From the fault on, it sends this to the other server for each job. */
+    unsigned reports;     /* This many of those requests have the text of an error. */
     bool has_peer;
     bool has_twin, twin_takes_over; /* A second worker uses the same server. */
     bool is_behind_twin; /* The twin sends it the jobs, and then fails over to the other server. */
@@ -31,14 +33,14 @@ static struct behaviour {
     unsigned wrong_percent; /* Sever is known to misjudge at most this share. */
 } behaviours[] = {
     {"reconnects", .backoff_s = 1},
-    {"has a circuit breaker", .backoff_s = 30, .wrong_percent = 1},
-    {"backs off for a minute", .backoff_s = 60, .wrong_percent = 1},
+    {"has a circuit breaker", .backoff_s = 30},
+    {"backs off for a minute", .backoff_s = 60},
     {"finishes its work", .finishes = true},
-    {"finishes its work sooner", .finishes = true, .ends_later = true, .wrong_percent = 1},
+    {"finishes its work sooner", .finishes = true, .ends_later = true},
     {"is bypassed by its load balancer", .is_behind_twin = true, .wrong_percent = 2},
-    {"moves to a replica", .instead = POST_JOB, .has_peer = true, .wrong_percent = 1},
-    {"moves to a new server", .instead = POST_JOB, .wrong_percent = 1},
-    {"moves to a new server with another protocol", .instead = QUERY, .wrong_percent = 1},
+    {"moves to a replica", .instead = POST_JOB, .has_peer = true},
+    {"moves to a new server", .instead = POST_JOB},
+    {"moves to a new server with another protocol", .instead = QUERY},
     {"moves to a server that it has checked", .beside = GET_HEALTH, .instead = POST_JOB,
      .wrong_percent = 1},
     {"moves to another API that it has checked", .beside = GET_HEALTH, .instead = POST_OTHER,
@@ -46,14 +48,22 @@ static struct behaviour {
     {"moves to a server that has shared the work", .beside = POST_JOB, .instead = POST_JOB,
      .wrong_percent = 2},
     {"leaves its work to a twin", .has_twin = true, .twin_takes_over = true, .wrong_percent = 2},
-    {"never reconnects", .is_broken = true, .wrong_percent = 4},
+    {"reports errors until it reconnects", .backoff_s = 30, .instead = POST_OTHER,
+     .reports = UINT_MAX},
+    {"tells its fallback about the error", .instead = POST_OTHER, .reports = 1},
+    {"adds the error to every moved job", .instead = POST_JOB, .reports = UINT_MAX},
+    {"never reconnects", .is_broken = true, .wrong_percent = 3},
     {"never reconnects, but uses another API", .is_broken = true, .beside = POST_OTHER,
-     .wrong_percent = 4},
-    {"never reconnects beside a twin", .is_broken = true, .has_twin = true, .wrong_percent = 11},
+     .wrong_percent = 3},
+    {"never reconnects beside a twin", .is_broken = true, .has_twin = true, .wrong_percent = 10},
     {"goes on without its cache", .is_broken = true, .beside = QUERY, .instead = QUERY,
-     .wrong_percent = 4},
-    /* Sever takes this for a fallback. The row keeps that error in the published rate. */
-    {"only reports errors", .is_broken = true, .instead = POST_OTHER, .wrong_percent = 100},
+     .wrong_percent = 3},
+    {"goes on without a cache beside its database", .is_broken = true, .beside = QUERY,
+     .instead = QUERY, .has_peer = true, .wrong_percent = 3},
+    {"only reports errors", .is_broken = true, .instead = POST_OTHER, .reports = UINT_MAX,
+     .wrong_percent = 3},
+    {"only reports errors to a peer", .is_broken = true, .instead = POST_OTHER, .reports = UINT_MAX,
+     .has_peer = true, .wrong_percent = 3},
 };
 
 struct world {
@@ -66,7 +76,7 @@ struct world {
         double next_s;
         unsigned count;
     } jobs, side;
-    uint64_t now_ns, totals[NODES][NODES];
+    uint64_t now_ns, reports, totals[NODES][NODES];
     enum request latest[NODES][NODES][4];
     struct silence_link links[NODES * NODES];
     struct silence_network network;
@@ -106,6 +116,7 @@ static void act(struct world *world, const struct source *source)
             exchange(world, TWIN, SERVER, POST_JOB);
     } else if (is_hit && now_s < world->healed_s + (does->backoff_s ?: NEVER)) {
         exchange(world, WORKER, OTHER, does->instead);
+        world->reports += world->reports < does->reports;
         if (does->twin_takes_over && now_s > world->healed_s)
             exchange(world, TWIN, SERVER, POST_JOB);
     } else if (!does->finishes || now_s < world->finish_s) {
@@ -133,6 +144,7 @@ static node_set sample_traffic(void *context)
         for (size_t k = 0; k < 4 && latest[k]; k++)
             silence_note_kind(&world->links[i], latest[k] >> 4, latest[k]);
     }
+    silence_note_reports(&world->links[WORKER * NODES + OTHER], world->reports);
     return 0;
 }
 
