@@ -101,6 +101,10 @@ static const struct option_row sweep_rows[] = {
      option_read_nonempty, SWEEP_AT(check)},
     {"--must-succeed", NULL, "treat any exit status other than 0 as a finding", option_read_flag,
      SWEEP_AT(must_succeed)},
+    {"--strict", NULL,
+     "with --server, require every subscriber to subscribe again, and do not pass without the "
+     "final tests",
+     option_read_flag, SWEEP_AT(is_strict)},
     {"--deadline", "DURATION",
      "treat a command, setup or check as hung after this time (default: 10s plus three times "
      "what it takes without faults)",
@@ -157,6 +161,9 @@ static int complete_plan(struct with_options *options, const struct option_words
     if (options->needs_sweep && !options->is_sweep)
         return error_set(error, -EINVAL,
                          "some of these options apply only to a sweep: add --sweep");
+    if (options->sweep.is_strict && !options->sweep.server)
+        return error_set_at(error, -EINVAL, "--strict",
+                            "this applies only to the sweep of a server: add --server");
     if (options->is_sweep && (options->fault_count || plan->is_random))
         return error_set_at(error, -EINVAL, "--sweep",
                             "a sweep injects one fault at a time: remove the other faults");

@@ -23,6 +23,8 @@ int sweep_background_find_slow_tasks(struct sweep *sweep, struct error *error)
     while (code == 0 && monotonic_now_ns() < sweep_strays_find_end_ns(strays) &&
            sweep_has_time(sweep))
         code = sweep_server_idle(runner, SWEEP_IDLE_NS / 4, error);
+    sweep->result.lacks_final_tests |=
+        monotonic_now_ns() < sweep_strays_find_end_ns(strays) && !sweep_has_time(sweep);
     sweep_tasks_forget_new(&runner->tasks, strays, now_ns);
     uint64_t period_ns = sweep_strays_find_period_ns(strays);
     runner->period_ns = period_ns > runner->period_ns ? period_ns : runner->period_ns;
@@ -103,32 +105,38 @@ static int reset_connections(struct sweep *sweep, uint64_t patience_ns, struct e
     struct sweep_injection *injection = &runner->lab.shared->injection;
     size_t missing[WITH_SERVICES_MAX];
     memcpy(missing, runner->subscribers, sizeof(missing));
+    bool had_lost_thread = sweep_runner_has_lost_thread(runner);
+    sweep->has_lost_thread = false;
     int code = sweep_inject_record(injection, &runner->daemon, error)
                    ?: sweep_server_reset(runner, &sweep->reset_count, error);
     uint64_t end_ns = monotonic_now_ns() + patience_ns;
     for (size_t round = 1; code == 0; round++) {
         code = sweep_server_wait(runner, POLL_NS, round % 5 == 0, error)
                    ?: find_unsubscribed(runner, missing, error);
+        sweep->has_lost_thread |= !had_lost_thread && sweep_runner_has_lost_thread(runner);
         if (!runner->silent || monotonic_now_ns() >= end_ns)
             break;
     }
     return code ?: sweep_inject_clear(injection, &runner->daemon, error);
 }
 
-/* A server may subscribe only on demand, but then it would not have connected yet. */
+/* A server may subscribe only on demand, but then it would neither have connected yet nor have
+ * left the error uncaught. Otherwise, only the user knows whether it misses messages. */
 static int judge_subscribers(struct sweep *sweep, uint64_t patience_ns, struct error *error)
 {
     struct sweep_runner *runner = &sweep->runner;
     unsigned services = sweep->unsubscribed;
     char time[UNITS_TEXT_MAX];
     int code = sweep_inject_count_connections(&runner->daemon, &sweep->open_count, error);
+    const char *evidence = sweep->has_lost_thread ? "had an uncaught exception, and "
+                           : sweep->open_count >= sweep->reset_count ? "reconnected, but "
+                                                                     : "";
     if (code < 0 || !services || sweep_is_finding(runner->outcome) ||
-        sweep->open_count < sweep->reset_count)
+        (!*evidence && !sweep->result.options->is_strict))
         return code;
     sweep_runner_conclude(runner, SWEEP_NO_RECOVERY, SWEEP_SERVER);
     text_clear(&runner->reason);
-    text_append(&runner->reason,
-                "the server reconnected, but did not subscribe to '%s' again within %s",
+    text_append(&runner->reason, "the server %sdid not subscribe to '%s' again within %s", evidence,
                 sweep->result.plan->services[__builtin_ctz(services)].name,
                 units_format_duration(patience_ns, time));
     return 0;

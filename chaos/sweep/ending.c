@@ -71,6 +71,7 @@ static int measure_baseline(struct sweep *sweep, bool renews_tasks, struct error
     /* The runs may have used up a stock or a rate limit, which can also outlast the server. */
     bool is_used_up = code == -ECANCELED && runner->outcome == SWEEP_FAILED;
     sweep->wears_out = is_used_up || sweep_series_find_outage(&series).kind >= OUTAGE_TOTAL;
+    sweep->result.lacks_final_tests |= sweep->wears_out;
     if (sweep->wears_out)
         text_append(&sweep->result.notes, "After many runs, the command also fails without faults, "
                                           "so the final tests were left out.\n");
@@ -117,6 +118,7 @@ static int search_for_leak(struct sweep *sweep, struct sweep_series series, stru
     while (code == 0 && !has_failed(sweep)) {
         struct sweep_point point = sweep_plan_repetition(
             &sweep->result, sweep->history, sweep->history_count, runner->waited_ns, &least);
+        sweep->result.lacks_final_tests |= point.request && !sweep_has_time(sweep);
         if (!point.request || misses >= SWEEP_POOL || !sweep_has_time(sweep))
             break;
         code = sweep_server_inject(runner, point, error);
@@ -184,6 +186,13 @@ static int confirm(struct sweep *sweep, uint64_t patience_ns, struct error *erro
 
 static void note_limits(struct sweep *sweep)
 {
+    if (sweep->result.lacks_final_tests && !sweep->wears_out)
+        text_append(&sweep->result.notes,
+                    "The final tests of the server were cut short (--time).\n");
+    if (sweep->runner.tasks.count == SWEEP_TASKS_MAX)
+        text_append(&sweep->result.notes,
+                    "Only the first %d kinds of background requests were watched.\n",
+                    SWEEP_TASKS_MAX);
     if (sweep->has_spared_poller)
         text_append(&sweep->result.notes,
                     "A poller got only a few faults, so a leak in it may have gone unnoticed.\n");
@@ -191,8 +200,7 @@ static void note_limits(struct sweep *sweep)
         text_append(&sweep->result.notes,
                     "Warning: after a reset, the server did not subscribe to '%s' again. Unless it "
                     "subscribes on\n"
-                    "demand, it misses messages. To test that, let --check send one and wait for "
-                    "its effect.\n",
+                    "demand, it misses messages. Add --strict to make this a finding.\n",
                     sweep->result.plan->services[__builtin_ctz(sweep->unsubscribed)].name);
     else if (sweep->open_count < sweep->reset_count)
         text_append(&sweep->result.notes,
@@ -239,6 +247,7 @@ int sweep_end(struct sweep *sweep, struct error *error)
     if (sweep_count(&sweep->result).findings || sweep->wears_out)
         return 0;
     if (!sweep_has_time(sweep)) {
+        sweep->result.lacks_final_tests = true;
         text_append(&sweep->result.notes,
                     "The final tests of the server were left out (--time).\n");
         return 0;

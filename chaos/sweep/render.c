@@ -65,7 +65,8 @@ static void append_service(const struct with_service *service, struct text *out)
     text_free(&value);
 }
 
-/* If a new server would number its requests differently, the line repeats the whole sweep. */
+/* The line repeats the whole sweep for the final tests, whose index follows the last cell, and if a
+ * new server would number its requests differently. */
 static void append_repeat(const struct sweep_result *result, size_t index, struct text *out)
 {
     static const char *const networks[] = {[WITH_LAB] = "lab", [WITH_ROUTES] = "routes"};
@@ -77,7 +78,7 @@ static void append_repeat(const struct sweep_result *result, size_t index, struc
         append_service(&plan->services[i], out);
     append_option("--network", networks[plan->network], out);
     text_append(out, " --sweep");
-    if (!result->warm_up_runs) {
+    if (!result->warm_up_runs && index < cell_count(result)) {
         text_append(out, " --only ");
         for (size_t i = 0; i < cell_at(result, index)->earlier_count; i++) {
             sweep_point_append(plan, cell_at(result, index)->earlier[i], out);
@@ -87,6 +88,8 @@ static void append_repeat(const struct sweep_result *result, size_t index, struc
     } else {
         text_append(out, "%s", options->faults ? " --faults " : "");
         sweep_faults_append(options->faults, out);
+        append_option("--only", options->only, out);
+        text_append(out, "%s", options->is_strict ? " --strict" : "");
     }
     append_option("--server", options->server, out);
     append_option("--setup", options->setup, out);
@@ -273,6 +276,16 @@ static void append_failures(const struct sweep_result *result, size_t first, str
     text_append(out, "\n\n");
 }
 
+static void append_warnings(const struct sweep_result *result, struct text *out)
+{
+    text_append(out, "%s", text_get(&result->notes));
+    if (result->has_given_up)
+        text_append(out, "Warning: the command reported a timeout. If it has given up by its own "
+                         "time limit, a hang of\n"
+                         "the server cannot be seen. In that case, remove that limit, and use "
+                         "--deadline instead.\n");
+}
+
 void sweep_render_text(const struct sweep_result *result, struct text *out)
 {
     struct sweep_totals totals = sweep_count(result);
@@ -289,7 +302,9 @@ void sweep_render_text(const struct sweep_result *result, struct text *out)
     if (result->final.run) {
         append_upper_case(sweep_outcome_name(result->final.outcome), out);
         plain_append_line(out, ": %s%s", result->final.reason, result->final.tail);
-        text_append(out, "  %s (see %s)\n\n", result->final_test, result->final.log);
+        text_append(out, "  %s (see %s)\n    ", result->final_test, result->final.log);
+        append_repeat(result, cell_count(result), out);
+        text_append(out, "\n\n");
     }
     append_upper_case(verdict_outcome_name(sweep_judge(result, &gaps)), out);
     text_append(out, ": of %zu point%s, %zu failed, %zu survived", totals.points,
@@ -302,12 +317,7 @@ void sweep_render_text(const struct sweep_result *result, struct text *out)
     text_append(out, " (%zu runs in %.1f s).\n", result->runs,
                 (double)result->duration_ns / NS_PER_S);
     plain_append(out, text_get(&gaps), gaps.length, PLAIN_LINES);
-    text_append(out, "%s", text_get(&result->notes));
-    if (result->has_given_up)
-        text_append(out, "Warning: the command reported a timeout. If it has given up by its own "
-                         "time limit, a hang of\n"
-                         "the server cannot be seen. In that case, remove that limit, and use "
-                         "--deadline instead.\n");
+    append_warnings(result, out);
     if (!result->options->check)
         text_append(out, "Without --check, a sweep cannot see a lost or duplicate write.\n");
     if (result->later_requests)
@@ -387,6 +397,9 @@ void sweep_render_json(const struct sweep_result *result, struct text *out)
                             json_pack("{s:s, s:s, s:s, s:s}", "when", result->final_test, "outcome",
                                       sweep_outcome_name(result->final.outcome), "reason",
                                       result->final.reason, "log", result->final.log));
+    text_clear(&gaps);
+    append_warnings(result, &gaps);
+    json_object_set_new(object, "warning", encode_text(text_get(&gaps)));
     char *json = memory_must(json_dumps(object, JSON_COMPACT));
     text_append(out, "%s\n", json);
     free(json);

@@ -142,6 +142,8 @@ static void append_coverage_gaps(const struct sweep_result *result, struct text 
                 gaps,
                 "No request to the service '%s' was listed. Check its --port, or remove it.\n",
                 result->plan->services[i].name);
+    if (result->options->is_strict && result->lacks_final_tests)
+        text_append(gaps, "The final tests are incomplete, but --strict requires them.\n");
     if (result->listing.is_truncated)
         text_append(gaps, "Only the first %zu requests were listed. Sweep a shorter scenario.\n",
                     result->listing.count);

@@ -60,6 +60,7 @@ struct sweep_result {
     size_t warm_up_runs; /* Unless this is 0, the listing is that of a server after so many runs. */
     bool has_given_up;   /* The command seems to have ended by a time limit of its own. */
     struct text notes;   /* These sentences say what the final tests could not show. */
+    bool lacks_final_tests;  /* They were left out or cut short. */
     struct sweep_cell final; /* It holds a finding of those tests (ending.h). */
     const char *final_test;  /* such as "after the last point" */
     struct sweep_error *errors;

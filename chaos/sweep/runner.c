@@ -107,6 +107,15 @@ void sweep_runner_append_tail(const struct sweep_runner *runner, enum sweep_phas
         process_append_last_error(path, out);
 }
 
+bool sweep_runner_has_lost_thread(const struct sweep_runner *runner)
+{
+    char path[PATH_MAX];
+    log_path(runner, SWEEP_SERVER, path);
+    return process_log_tail_has(path, "Exception in thread") ||           /* Python and Java */
+           process_log_tail_has(path, "exception was never retrieved") || /* asyncio */
+           process_log_tail_has(path, "terminated with exception");       /* Ruby */
+}
+
 /* ---- the outcome ----------------------------------------------------------------------------- */
 
 void sweep_runner_conclude(struct sweep_runner *runner, enum sweep_outcome outcome,

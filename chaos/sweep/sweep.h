@@ -34,7 +34,7 @@ struct sweep_options {
     const char *server, *setup, *check, *only, *out;
     unsigned faults; /* See point.h. */
     uint64_t timeout_ns, time_ns;
-    bool must_succeed, shows_requests, json;
+    bool must_succeed, is_strict, shows_requests, json;
 };
 
 /* Sweeps the command, whose words end with NULL, and prints the result. This process must have one

@@ -266,18 +266,22 @@ def test_a_poller_that_dies_is_found():
             ask('price')''')
 
 
-@pytest.mark.parametrize('connections, subscriptions, status', [(9, 9, 0), (9, 1, 1), (1, 1, 0)])
-def test_a_subscriber_without_messages_must_subscribe_again(connections, subscriptions, status):
+@pytest.mark.parametrize('connections, subscriptions, caught, options, status', [
+    (9, 9, 'OSError', ['--strict'], 0), (9, 1, 'OSError', [], 1), (1, 1, '', [], 1),
+    (1, 1, 'OSError', ['--strict'], 1), (1, 1, 'OSError', [], 0)],
+    ids=['correct', 'only reconnects', 'dies', 'gives up', 'may be on demand'])
+def test_a_subscriber_without_messages_must_subscribe_again(connections, subscriptions, caught,
+                                                            options, status):
     output = sweep_page(status, f'''
         def listen():
             for attempt in range({connections}):
-                with contextlib.suppress(OSError), connect() as link:
+                with contextlib.suppress({caught}), connect() as link:
                     if attempt < {subscriptions}:
                         ask('SUBSCRIBE news', link)
                     link.recv(64)
         threading.Thread(target=listen).start()
         def page():
-            ask('price')''')
+            ask('price')''', '--faults', 'request-lost', *options)
     assert ("did not subscribe to 'bank' again" in output) == (subscriptions == 1)
 
 
