@@ -105,6 +105,17 @@ int sweep_explain_miss(struct sweep *sweep, struct error *error)
     return SWEEP_AGAIN;
 }
 
+/* The worker of a job queue races with the end of the command, so a listing may have any part of
+ * its requests. Waiting for them makes every run slower, and is therefore the last resort. */
+static bool needs_longer_runs(const struct sweep *sweep)
+{
+    const struct sweep_result *result = &sweep->result;
+    struct sweep_totals totals = sweep_count(result);
+    return totals.of[SWEEP_NOT_REACHED] && !totals.of[SWEEP_UNCONFIRMED] &&
+           !result->options->only && !result->awaits_later_requests &&
+           (result->later_requests || sweep->is_erratic);
+}
+
 /* ---- the final tests ------------------------------------------------------------------------- */
 
 static int search_for_leak(struct sweep *sweep, struct sweep_series series, struct error *error)
@@ -251,6 +262,13 @@ int sweep_end(struct sweep *sweep, struct error *error)
         text_append(&sweep->result.notes,
                     "The final tests of the server were left out (--time).\n");
         return 0;
+    }
+    if (needs_longer_runs(sweep)) {
+        sweep->result.awaits_later_requests = true;
+        sweep->suspects_damage = false;
+        runner->steady = runner->unsteady = 0;
+        sweep_retire_server(sweep);
+        return SWEEP_AGAIN;
     }
     int code = sweep_server_start(runner, error);
     if (code < 0)

@@ -6,10 +6,11 @@
 #include "proxy/base/monotonic.h"
 
 #define SLOW_RUN_NS (500 * NS_PER_MS)
-/* Faults are no longer cheap once the recoveries from them have taken this long. */
+/* Faults are no longer cheap once the recoveries from them have taken this long, for each
+ * MANY_FAULTS. */
 #define CHEAP_NS (5 * NS_PER_S)
 enum { STREAK_MAX = 8, RELAPSE_RUNS = 3 * SWEEP_SERIES, SUSPICION_RUNS = 10 * SWEEP_SERIES };
-enum { FEW_FAULTS = 3 * SWEEP_POOL, FAULTS_MAX = 6 * SWEEP_POOL };
+enum { FEW_FAULTS = 3 * SWEEP_POOL, MANY_FAULTS = 6 * SWEEP_POOL };
 
 /* ---- recovery -------------------------------------------------------------------------------- */
 
@@ -138,8 +139,10 @@ struct sweep_point sweep_plan_repetition(const struct sweep_result *result,
         }
     }
     bool is_done = *least >= SWEEP_POOL && (least_own >= SWEEP_POOL || total >= FEW_FAULTS);
-    if (is_done || total >= FAULTS_MAX ||
-        waited_ns >= (total < SWEEP_POOL ? SWEEP_AFFORDABLE_NS : CHEAP_NS))
+    bool is_long = total >= MANY_FAULTS && total * result->usual_ns >= SWEEP_AFFORDABLE_NS;
+    if (is_done || (is_long && !result->options->is_strict) ||
+        waited_ns >=
+            (total < SWEEP_POOL ? SWEEP_AFFORDABLE_NS : CHEAP_NS * (1 + total / MANY_FAULTS)))
         best.request = NULL;
     return best;
 }

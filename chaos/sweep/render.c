@@ -78,7 +78,7 @@ static void append_repeat(const struct sweep_result *result, size_t index, struc
         append_service(&plan->services[i], out);
     append_option("--network", networks[plan->network], out);
     text_append(out, " --sweep");
-    if (!result->warm_up_runs && index < cell_count(result)) {
+    if (!result->warm_up_runs && !result->awaits_later_requests && index < cell_count(result)) {
         text_append(out, " --only ");
         for (size_t i = 0; i < cell_at(result, index)->earlier_count; i++) {
             sweep_point_append(plan, cell_at(result, index)->earlier[i], out);
@@ -320,7 +320,7 @@ void sweep_render_text(const struct sweep_result *result, struct text *out)
     append_warnings(result, out);
     if (!result->options->check)
         text_append(out, "Without --check, a sweep cannot see a lost or duplicate write.\n");
-    if (result->later_requests)
+    if (result->later_requests && !result->awaits_later_requests)
         text_append(out,
                     "After the command, the server sent %zu more request%s. To sweep those too, "
                     "let the command wait for them.\n",

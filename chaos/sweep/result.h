@@ -56,7 +56,8 @@ struct sweep_result {
     struct error error;       /* It is set if the sweep ended early. */
     struct error write_error; /* It is set if the files of the result could not be written. */
     bool has_lab;
-    size_t later_requests; /* A server has sent these after the command had ended. */
+    size_t later_requests;      /* A server has sent these after the command had ended. */
+    bool awaits_later_requests; /* They count as the command's. */
     size_t warm_up_runs; /* Unless this is 0, the listing is that of a server after so many runs. */
     bool has_given_up;   /* The command seems to have ended by a time limit of its own. */
     struct text notes;   /* These sentences say what the final tests could not show. */

@@ -153,6 +153,14 @@ static void pause_since(struct sweep_runner *runner, uint64_t start_ns)
     pause_for(runner, pause_ns < PAUSE_MAX_NS ? pause_ns : PAUSE_MAX_NS);
 }
 
+static int perform_command(struct sweep_runner *runner, struct error *error)
+{
+    int code = sweep_runner_perform(runner, SWEEP_COMMAND, error);
+    if (code == 0 && runner->result->awaits_later_requests)
+        pause_for(runner, AFTERMATH_NS);
+    return code;
+}
+
 /* A check may query the server, and meet a connection that the fault has broken. But a check that
  * reads wrong data may also repair it, as in a cache. It therefore gets only one attempt if the
  * command has succeeded on a pool that Sever has not reset, or if it may have got a late reply. */
@@ -178,7 +186,8 @@ static int try_once(struct sweep_runner *runner, enum sweep_phase *failed, struc
     int code = sweep_runner_perform(runner, *failed = SWEEP_SETUP, error);
     if (code < 0 || !sweep_has_succeeded(&endings[SWEEP_SETUP]))
         return code;
-    code = sweep_runner_perform(runner, *failed = SWEEP_COMMAND, error);
+    *failed = SWEEP_COMMAND;
+    code = perform_command(runner, error);
     bool has_served = sweep_has_succeeded(&endings[SWEEP_COMMAND]);
     if (code < 0 || endings[SWEEP_COMMAND].timed_out || (!has_served && !runner->has_had_fault))
         return code;
@@ -424,8 +433,8 @@ int sweep_server_inject(struct sweep_runner *runner, struct sweep_point point, s
     int code = sweep_runner_perform(runner, SWEEP_SETUP, error)
                    ?: sweep_inject_prepare(injection, &runner->daemon, error);
     if (code == 0 && !is_of_task)
-        code = sweep_runner_perform(runner, SWEEP_COMMAND, error)
-                   ?: sweep_inject_read(injection, &runner->daemon, error);
+        code =
+            perform_command(runner, error) ?: sweep_inject_read(injection, &runner->daemon, error);
     uint64_t wait_ns = injection->spares_first ? 2 * SWEEP_IDLE_NS : runner->period_ns;
     for (uint64_t end_ns = monotonic_now_ns() + wait_ns;
          code == 0 && is_of_task && !injection->has_fired && monotonic_now_ns() < end_ns;) {
@@ -454,7 +463,7 @@ static int run_command(struct sweep_runner *runner, struct error *error)
     uint64_t start_ns = monotonic_now_ns();
     for (;; pause_since(runner, start_ns)) {
         runner->age++;
-        int code = sweep_runner_perform(runner, SWEEP_COMMAND, error);
+        int code = perform_command(runner, error);
         if (code == 0 && injection->has_broken_pool)
             code = sweep_inject_read(injection, &runner->daemon, error);
         if (code < 0 || !injection->has_broken_pool || injection->has_fired || has_exited(runner) ||
@@ -519,7 +528,7 @@ int sweep_server_count_later_requests(struct sweep_runner *runner, size_t *count
     int code = sweep_inject_prepare(injection, &runner->daemon, error)
                    ?: sweep_runner_perform(runner, SWEEP_SETUP, error);
     if (code == 0)
-        code = sweep_runner_perform(runner, SWEEP_COMMAND, error)
+        code = perform_command(runner, error)
                    ?: sweep_inject_end(injection, &runner->daemon, 0, error);
     size_t before = injection->listing.count;
     pause_for(runner, AFTERMATH_NS);

@@ -336,7 +336,9 @@ static int run_passes(struct sweep *sweep, const struct only *only, struct error
             return code;
         terminal_print_line(stderr, "sever: the sweep starts again, because %s.",
                             sweep->suspects_damage ? "a fault may have done lasting damage"
-                                                   : "a warm server sends fewer requests");
+                            : sweep->result.awaits_later_requests
+                                ? "the server goes on working after the command"
+                                : "a warm server sends fewer requests");
         sweep_result_clear(&sweep->result);
         free(sweep->points);
         sweep->points = NULL;

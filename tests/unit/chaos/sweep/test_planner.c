@@ -97,18 +97,25 @@ static void a_failure_is_repeated_alone_and_then_after_the_earlier_faults(void *
 static void every_request_gets_enough_cheap_faults_to_empty_a_pool(void **state)
 {
     static struct sweep_result result;
-    struct sweep_point history[4 * SWEEP_POOL + 1];
+    static struct sweep_options options;
+    struct sweep_point history[9 * SWEEP_POOL + 1];
     size_t count = 0, least;
     (void)state;
-    result.listing.count = 4;
-    for (size_t i = 0; i < 4; i++)
+    result.options = &options;
+    result.usual_ns = 35 * NS_PER_MS;
+    result.listing.count = 9;
+    for (size_t i = 0; i < 9; i++)
         result.cells[i][SWEEP_SILENCE].outcome = result.cells[i][SWEEP_CLOSE].outcome = SWEEP_ERROR;
     while ((history[count] = sweep_plan_repetition(&result, history, count, 0, &least)).request) {
         assert_int_equal(history[count].fault, SWEEP_CLOSE);
-        assert_in_range(++count, 1, 4 * SWEEP_POOL);
+        assert_in_range(++count, 1, 9 * SWEEP_POOL);
     }
     assert_int_equal(least, SWEEP_POOL);
     assert_null(sweep_plan_repetition(&result, history, 2, 60 * NS_PER_S, &least).request);
+    result.usual_ns = NS_PER_S;
+    assert_null(sweep_plan_repetition(&result, history, count - 1, 0, &least).request);
+    options.is_strict = true;
+    assert_non_null(sweep_plan_repetition(&result, history, count - 1, 0, &least).request);
 }
 
 static struct sweep_listing listed, seen;
