@@ -167,14 +167,16 @@ static struct check_shortfall describe(const struct audit *audit, const struct w
     return shortfall;
 }
 
-static void report(struct audit *audit, const struct watch *watch)
+static void report(struct audit *audit, const struct watch *watch, bool of_clients)
 {
     for (size_t i = watch->count; i-- > 0;) {
-        struct check_shortfalls one = {{describe(audit, &watch->links[i])}, .count = 1};
+        const struct watched_link *link = &watch->links[i];
+        struct check_shortfalls one = {{describe(audit, link)}, .count = 1};
         one.at_ns = one.items->from_ns;
         one.node = one.items->node;
         snprintf(one.summary, sizeof(one.summary), "%s", one.items->summary);
-        if (watch->links[i].is_silent)
+        if (link->is_silent && of_clients == silence_is_from_client(silence_link_at(
+                                                 audit->setup.traffic, link->from, link->to)))
             check_shortfalls_merge(&audit->findings->silences, &one);
     }
 }
@@ -220,7 +222,8 @@ static void await_links(struct audit *audit, struct watch *watch)
         audit->pause_ns = SILENCE_SAMPLE_NS;
         watch->is_over = !audit_retry(audit, deadline_ns, reason.summary);
     }
-    report(audit, watch);
+    report(audit, watch, true); /* The summary names the first one. */
+    report(audit, watch, false);
     /* The control run excuses a link that needs the command's load. */
     if (silent && audit->experiment->workload.command.count && !audit->findings->warning[0])
         snprintf(audit->findings->warning, sizeof(audit->findings->warning),

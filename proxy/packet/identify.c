@@ -108,6 +108,9 @@ bool identify_is_error_report(const unsigned char *data, size_t length)
 {
     enum { SEARCHED_BYTES = 1024 };
     static const char *const signs[] = {"error:",
+                                        ".error",
+                                        ".failed",
+                                        "failures",
                                         "errors:",
                                         "/error",
                                         ":\"error\"",

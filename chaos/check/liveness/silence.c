@@ -4,6 +4,7 @@
 
 #include "proxy/base/array.h"
 #include "proxy/base/sorted.h"
+#include "proxy/fault/counters.h"
 
 #define SETTLING_NS NS_PER_S   /* Data that a fault has held up may arrive for this long, */
 enum { SETTLING_SAMPLES = 2 }; /* and one exchange may show in this many samples. */
@@ -32,12 +33,13 @@ void silence_note_kind(struct silence_link *link, uint32_t verb, uint32_t reques
     struct silence_kind *oldest = link->kinds;
     for (struct silence_kind *kind = link->kinds; kind < link->kinds + SILENCE_KINDS_MAX; kind++) {
         if (kind->last_ns && kind->verb == verb && kind->request == request) {
+            kind->repetitions += at_ns > kind->last_ns;
             kind->last_ns = at_ns;
             return;
         }
         oldest = kind->last_ns < oldest->last_ns ? kind : oldest;
     }
-    *oldest = (struct silence_kind){verb, request, at_ns, at_ns};
+    *oldest = (struct silence_kind){verb, request, at_ns, at_ns, 0};
 }
 
 void silence_note_reports(struct silence_link *link, uint64_t total)
@@ -165,6 +167,13 @@ struct likeness {
     bool has_reports; /* It gets reports of errors instead of the lost requests. */
 };
 
+/* A single request, such as a pool's farewell, stays among the latest ones for a few samples. */
+static bool is_lasting(const struct silence_kind *kind, const struct silence_loss *loss)
+{
+    return kind->repetitions >= FAULT_KINDS ||
+           (loss->is_overdue && kind->first_ns <= loss->healed_ns + loss->pause_ns);
+}
+
 static struct likeness compare_requests(const struct silence_network *network,
                                         const struct silence_loss *loss, size_t server)
 {
@@ -175,13 +184,12 @@ static struct likeness compare_requests(const struct silence_network *network,
     for (size_t i = 0; pause_ns && i < (size_t)SILENCE_KINDS_MAX * SILENCE_KINDS_MAX; i++) {
         const struct silence_kind *old = &lost->kinds[i / SILENCE_KINDS_MAX],
                                   *kind = &link->kinds[i % SILENCE_KINDS_MAX];
-        if (!old->last_ns || kind->last_ns == kind->first_ns ||
-            kind->last_ns + pause_ns < loss->now_ns)
+        if (!old->last_ns || !kind->repetitions || kind->last_ns + pause_ns < loss->now_ns)
             continue;
         bool is_similar = kind->verb == old->verb, is_new = kind->first_ns > loss->busy_ns;
         bool is_same = is_similar && kind->request == old->request;
         likeness.has_any = true;
-        likeness.has_new |= is_new;
+        likeness.has_new |= is_new && is_lasting(kind, loss);
         likeness.has_similar |= is_similar;
         likeness.has_new_similar |= is_new && is_similar;
         likeness.has_same |= is_same;
@@ -224,6 +232,9 @@ bool silence_has_moved(const struct silence_network *network, const node_set *pe
         if (i == from * count + to || !node_set_has(peers[from] & ~strangers, i / count) ||
             !node_set_has(peers[to] & ~strangers, i % count) || !find_present_pause_ns(other, loss))
             continue;
+        if (i % count == from && silence_is_from_client(silence_link_at(network, from, to)) &&
+            !silence_is_from_client(other))
+            continue; /* Responses to the client cannot stand in for its requests. */
         if (!silence_find_pause_ns(other, loss->busy_ns))
             return true;
         gain += find_gain(network, other, loss);
@@ -273,7 +284,7 @@ static bool has_lost_clients(const struct silence_network *network, struct silen
     node_set clients = 0;
     for (loss.from = 0; loss.from < network->node_count; loss.from++) {
         const struct silence_link *link = silence_link_at(network, loss.from, loss.to);
-        if (!link->kinds->last_ns || !silence_find_pause_ns(link, loss.busy_ns))
+        if (!silence_is_from_client(link) || !silence_find_pause_ns(link, loss.busy_ns))
             continue;
         clients |= node_set_of(loss.from);
         if (silence_find_successors(network, &loss) && find_gain(network, link, &loss) <= 0)
@@ -291,7 +302,7 @@ bool silence_is_relieved(const struct silence_network *network, const struct sil
         for (upstream.to = 0; upstream.to < network->node_count; upstream.to++)
             node_set_put(&idle, upstream.to, has_lost_clients(network, upstream, known));
     } while (idle != known);
-    return node_set_has(idle, silence_link_at(network, loss->from, loss->to)->kinds->last_ns
+    return node_set_has(idle, silence_is_from_client(silence_link_at(network, loss->from, loss->to))
                                   ? loss->from
                                   : loss->to);
 }

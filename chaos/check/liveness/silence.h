@@ -26,10 +26,15 @@ struct silence_link {
     /* These are the kinds of requests that it has carried most recently. Responses have none. */
     struct silence_kind {
         uint32_t verb, request; /* They stand for words such as "POST" and "POST /orders". */
-        uint64_t first_ns, last_ns;
+        uint64_t first_ns, last_ns, repetitions;
     } kinds[SILENCE_KINDS_MAX];
     struct silence_sample reports; /* the latest count of requests with the text of an error */
 };
+
+static inline bool silence_is_from_client(const struct silence_link *link)
+{
+    return link->kinds->last_ns != 0;
+}
 
 enum silence_state { SILENCE_BUSY, SILENCE_UNDECIDED, SILENCE_SILENT };
 

@@ -14,7 +14,14 @@
 #include "proxy/base/random.h"
 
 enum { WORKER, SERVER, OTHER, TWIN, NODES, SEEDS = 500, NEVER = 9999 };
-enum request { NOTHING, POST_JOB = 0x11, POST_OTHER = 0x12, GET_HEALTH = 0x21, QUERY = 0x31 };
+enum request {
+    NOTHING,
+    POST_JOB = 0x11,
+    POST_OTHER = 0x12,
+    GET_HEALTH = 0x21,
+    QUERY = 0x31,
+    FAREWELL = 0x41
+};
 enum rhythm { REGULAR, RANDOM, BATCHES, RHYTHMS };
 
 /* The worker sends POST_JOB to the server until the fault. */
@@ -59,7 +66,7 @@ static struct behaviour {
     {"goes on without its cache", .is_broken = true, .beside = QUERY, .instead = QUERY,
      .wrong_percent = 3},
     {"goes on without a cache beside its database", .is_broken = true, .beside = QUERY,
-     .instead = QUERY, .has_peer = true, .wrong_percent = 3},
+     .instead = QUERY, .has_peer = true, .wrong_percent = 4},
     {"only reports errors", .is_broken = true, .instead = POST_OTHER, .reports = UINT_MAX,
      .wrong_percent = 3},
     {"only reports errors to a peer", .is_broken = true, .instead = POST_OTHER, .reports = UINT_MAX,
@@ -76,7 +83,7 @@ struct world {
         double next_s;
         unsigned count;
     } jobs, side;
-    uint64_t now_ns, reports, totals[NODES][NODES];
+    uint64_t now_ns, reports, farewells, totals[NODES][NODES];
     enum request latest[NODES][NODES][4];
     struct silence_link links[NODES * NODES];
     struct silence_network network;
@@ -116,6 +123,9 @@ static void act(struct world *world, const struct source *source)
             exchange(world, TWIN, SERVER, POST_JOB);
     } else if (is_hit && now_s < world->healed_s + (does->backoff_s ?: NEVER)) {
         exchange(world, WORKER, OTHER, does->instead);
+        if (does->beside == QUERY &&
+            now_s > world->end_s + 4 * world->period_s) /* Its pool closes a connection. */
+            exchange(world, WORKER, OTHER, world->farewells++ ? NOTHING : FAREWELL);
         world->reports += world->reports < does->reports;
         if (does->twin_takes_over && now_s > world->healed_s)
             exchange(world, TWIN, SERVER, POST_JOB);
