@@ -9,73 +9,137 @@
 
 #define POLL_NS (100 * NS_PER_MS)
 
-int sweep_background_find_slow_tasks(struct sweep *sweep, struct error *error)
+static int watch_strays(struct sweep *sweep, struct error *error)
 {
-    struct sweep_runner *runner = &sweep->runner;
-    struct sweep_strays *strays = &runner->strays;
-    int code = 0;
-    sweep_strays_await(strays, &sweep->result.listing, &runner->start, runner->workers);
+    const struct sweep_strays *strays = &sweep->runner.strays;
     uint64_t end_ns = sweep_strays_find_end_ns(strays), now_ns = monotonic_now_ns();
+    int code = 0;
     if (end_ns > now_ns + SWEEP_SUSPICION_NS)
         terminal_print_line(
             stderr, "sever: the server may have a poller, so it is watched for up to %.0f s.",
             (double)(end_ns - now_ns) / NS_PER_S);
-    while (code == 0 && monotonic_now_ns() < sweep_strays_find_end_ns(strays) &&
-           sweep_has_time(sweep))
-        code = sweep_server_idle(runner, SWEEP_IDLE_NS / 4, error);
-    sweep->result.lacks_final_tests |=
-        monotonic_now_ns() < sweep_strays_find_end_ns(strays) && !sweep_has_time(sweep);
-    sweep_tasks_forget_new(&runner->tasks, strays, now_ns);
+    while (code == 0 && monotonic_now_ns() < sweep_strays_find_end_ns(strays)) {
+        if (!sweep_has_time(sweep)) {
+            sweep->result.lacks_final_tests = true;
+            break;
+        }
+        code = sweep_server_idle(&sweep->runner, SWEEP_IDLE_NS / 4, error);
+    }
+    return code;
+}
+
+/* A fault for the command may hit a poller that sends the same request, such as BEGIN, and end it
+ * before it is known. A new server is therefore watched until it is as old. */
+static int revive_tasks(struct sweep *sweep, struct error *error)
+{
+    struct sweep_runner *runner = &sweep->runner;
+    uint64_t age_ns = monotonic_now_ns() - runner->started_ns;
+    terminal_print_line(stderr,
+                        "sever: a fault may have hit a poller, so a new server is watched.");
+    sweep_retire_server(sweep);
+    return sweep_server_start(runner, error)
+               ?: sweep_server_idle(runner, age_ns < SWEEP_SLOWEST_NS ? age_ns : SWEEP_SLOWEST_NS,
+                                    error);
+}
+
+static bool has_poller(const struct sweep_tasks *tasks)
+{
+    for (size_t i = 0; i < tasks->count; i++)
+        if (tasks->items[i].runs_when_idle)
+            return true;
+    return false;
+}
+
+/* Pollers that run prepared statements can be told apart only on new connections. */
+int sweep_background_find_slow_tasks(struct sweep *sweep, struct error *error)
+{
+    struct sweep_runner *runner = &sweep->runner;
+    struct sweep_strays *strays = &runner->strays;
+    uint64_t began_ns = monotonic_now_ns();
+    int code = sweep->may_have_hit_task && sweep->has_no_leak && sweep_has_time(sweep)
+                   ? revive_tasks(sweep, error)
+                   : 0;
+    if (code < 0)
+        return code;
+    sweep_strays_await(strays, &sweep->result.listing, &runner->start, runner->workers);
+    code = watch_strays(sweep, error);
+    if (code == 0 && has_poller(&runner->tasks) &&
+        sweep_strays_await_prepared(strays, monotonic_now_ns()))
+        code = sweep_server_reset(runner, &sweep->reset_count, error) ?: watch_strays(sweep, error);
+    sweep_tasks_forget_new(&runner->tasks, strays, began_ns);
     uint64_t period_ns = sweep_strays_find_period_ns(strays);
     runner->period_ns = period_ns > runner->period_ns ? period_ns : runner->period_ns;
     return code;
 }
 
-/* A task may leak too. It recovers between the faults, and one that is slow gets no more. */
-static int repeat_fault(struct sweep *sweep, struct sweep_point point, uint64_t end_ns,
-                        struct error *error)
+static bool is_target(const struct sweep_task *task)
 {
-    struct sweep_injection *injection = &sweep->runner.lab.shared->injection;
-    size_t count = 1;
-    int code = 0;
-    injection->spares_first = true;
-    while (code == 0 && injection->has_fired && count < SWEEP_POOL && monotonic_now_ns() < end_ns &&
-           sweep_has_time(sweep)) {
-        code = sweep_server_inject(&sweep->runner, point, error);
-        count += injection->has_fired;
-    }
-    injection->spares_first = false;
-    sweep->has_spared_poller |= count < SWEEP_POOL;
-    return code;
+    return task->request.fingerprint && (task->runs_when_idle || !task->sightings.count);
+}
+
+/* Returns whether the two requests may be steps of one task. */
+static bool may_follow(const struct sweep_task *task, const struct sweep_task *previous)
+{
+    return previous && previous->sightings.samples[0].at_ns == task->sightings.samples[0].at_ns &&
+           previous->request.service == task->request.service &&
+           previous->request.connection == task->request.connection;
 }
 
 /* A task that borrows its connection from a pool might not notice a reset between its requests.
- * Each worker may run a copy of the task, and the others would hide the end of one. */
-static int fail_tasks(struct sweep *sweep, struct error *error)
+ * Each worker may run a copy of the task, and the others would hide the end of one. A task may
+ * succeed once before its next step fails. `leaders` gets a bit for each first step that was hit. */
+static int fail_tasks(struct sweep *sweep, uint64_t *leaders, struct error *error)
 {
     struct sweep_runner *runner = &sweep->runner;
+    struct sweep_injection *injection = &runner->lab.shared->injection;
     const struct sweep_task *previous = NULL;
-    uint64_t end_ns = monotonic_now_ns() + 2 * runner->period_ns;
-    uint64_t repetitions_end_ns = monotonic_now_ns() + SWEEP_AFFORDABLE_NS;
+    uint64_t end_ns = monotonic_now_ns() + 2 * runner->period_ns + SWEEP_AFFORDABLE_NS;
     int code = 0;
-    for (size_t i = 0; code == 0 && i < runner->tasks.count && monotonic_now_ns() < end_ns; i++) {
-        const struct sweep_task *task = &runner->tasks.items[i];
-        if (!task->runs_when_idle || !task->request.fingerprint ||
-            (previous && previous->sightings.samples[0].at_ns == task->sightings.samples[0].at_ns &&
-             previous->request.service == task->request.service &&
-             previous->request.connection == task->request.connection))
+    for (size_t turn = 0, count = runner->tasks.count; code == 0 && turn < 2 * count; turn++) {
+        size_t i = turn % count;
+        struct sweep_task *task = &runner->tasks.items[i];
+        /* Prepared statements come first, because another fault may end their task unseen. */
+        if (!is_target(task) || sweep_request_prepares(&task->request) != (turn < count))
             continue;
-        const struct sweep_point point = {&task->request, SWEEP_REQUEST_LOST};
-        for (size_t k = 0; code == 0 && k < runner->workers &&
-                           (k == 0 || runner->lab.shared->injection.has_fired);
-             k++)
-            code = sweep_server_inject(runner, point, error);
-        uint64_t began_ns = monotonic_now_ns();
-        if (code == 0 && runner->lab.shared->injection.has_fired)
-            code = repeat_fault(sweep, point, repetitions_end_ns, error);
-        end_ns += monotonic_now_ns() - began_ns; /* The other tasks still get their first fault. */
-        previous = task;
+        bool follows = injection->spares_first = may_follow(task, previous);
+        if (!sweep->result.options->is_strict && monotonic_now_ns() >= end_ns) {
+            sweep->has_spared_poller = true;
+            break;
+        }
+        for (size_t k = 0; code == 0 && k < runner->workers && (k == 0 || injection->has_fired);
+             k++) {
+            code = sweep_server_fail_task(runner, &task->request,
+                                          (1U + follows) * runner->period_ns, error);
+            task->runs_when_idle |= injection->has_fired;
+        }
+        *leaders |= (uint64_t)(injection->has_fired && !follows && turn >= count) << i;
+        previous = turn < count ? NULL : task;
     }
+    injection->spares_first = false;
+    return code;
+}
+
+/* A task may leak too. It recovers between the faults, and one that is slow gets no more. */
+static int repeat_faults(struct sweep *sweep, uint64_t tasks, struct error *error)
+{
+    struct sweep_runner *runner = &sweep->runner;
+    struct sweep_injection *injection = &runner->lab.shared->injection;
+    uint64_t end_ns = monotonic_now_ns() + SWEEP_AFFORDABLE_NS;
+    int code = 0;
+    injection->spares_first = true;
+    for (; code == 0 && tasks; tasks &= tasks - 1) {
+        const struct sweep_request *request = &runner->tasks.items[__builtin_ctzll(tasks)].request;
+        size_t count = 1;
+        for (; code == 0 && count < SWEEP_POOL && monotonic_now_ns() < end_ns &&
+               sweep_has_time(sweep);
+             count++) {
+            code = sweep_server_fail_task(runner, request, 2 * SWEEP_IDLE_NS, error);
+            if (!injection->has_fired)
+                break;
+        }
+        sweep->has_spared_poller |= count < SWEEP_POOL;
+    }
+    injection->spares_first = false;
     return code;
 }
 
@@ -145,10 +209,10 @@ static int judge_subscribers(struct sweep *sweep, uint64_t patience_ns, struct e
 int sweep_background_break(struct sweep *sweep, struct sweep_series series, struct error *error)
 {
     struct sweep_runner *runner = &sweep->runner;
-    uint64_t patience_ns = series.patience_ns;
+    uint64_t patience_ns = series.patience_ns, leaders = 0;
     sweep->result.final_test = "after a reset of all connections";
-    int code = fail_tasks(sweep, error) ?: reset_connections(sweep, series.patience_ns, error);
-    if (code < 0)
+    int code = fail_tasks(sweep, &leaders, error) ?: repeat_faults(sweep, leaders, error);
+    if (code < 0 || (code = reset_connections(sweep, patience_ns, error)) < 0)
         return code;
     sweep->unsubscribed = runner->silent;
     runner->doubts_subscribers |= runner->silent != 0;

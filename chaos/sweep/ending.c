@@ -134,6 +134,9 @@ static int search_for_leak(struct sweep *sweep, struct sweep_series series, stru
             break;
         code = sweep_server_inject(runner, point, error);
         misses = runner->lab.shared->injection.has_fired ? 0 : misses + 1;
+        sweep->may_have_hit_task |=
+            !misses && sweep_has_succeeded(&runner->endings[SWEEP_COMMAND]) !=
+                           (sweep_cell_of(sweep, point)->outcome == SWEEP_OK);
         if (!misses)
             ARRAY_APPEND(sweep->history, sweep->history_count, point);
         if (code == 0)
@@ -186,9 +189,12 @@ static int confirm(struct sweep *sweep, uint64_t patience_ns, struct error *erro
     int code = measure_baseline(sweep, true, error);
     if (sweep->has_no_leak) /* The tasks have had their test, which comes next. */
         sweep_tasks_keep_silent(&runner->tasks, &earlier);
-    sweep_tasks_free(&earlier);
     runner->outcome = SWEEP_OK;
-    if (code < 0 || sweep->wears_out || (code = outlast_jobs(runner, patience_ns, error)) < 0)
+    if (code == 0 && !sweep->wears_out)
+        code = outlast_jobs(runner, patience_ns, error);
+    sweep_tasks_add_prepared(&runner->tasks, &earlier);
+    sweep_tasks_free(&earlier);
+    if (code < 0 || sweep->wears_out)
         return code;
     return lacks_only_tasks && !runner->tasks.count
                ? 0
@@ -205,8 +211,9 @@ static void note_limits(struct sweep *sweep)
                     "Only the first %d kinds of background requests were watched.\n",
                     SWEEP_TASKS_MAX);
     if (sweep->has_spared_poller)
-        text_append(&sweep->result.notes,
-                    "A poller got only a few faults, so a leak in it may have gone unnoticed.\n");
+        text_append(
+            &sweep->result.notes,
+            "A poller got few or no faults, so a defect such as a leak may have gone unnoticed.\n");
     if (sweep->unsubscribed)
         text_append(&sweep->result.notes,
                     "Warning: after a reset, the server did not subscribe to '%s' again. Unless it "

@@ -327,16 +327,32 @@ static void blame_recovery(struct sweep_runner *runner, const struct sweep_serie
                     units_format_duration(sweep_server_find_patience_ns(runner), time));
 }
 
-/* Some tasks need load, and others run only while the server is idle, so the two alternate. */
+/* A statement is prepared only once on a connection, which may have been between two recordings. */
+static int renew_statements(struct sweep_runner *runner, struct error *error)
+{
+    struct sweep_injection *injection = &runner->lab.shared->injection;
+    const struct sweep_task *task = runner->tasks.items, *end = task + runner->tasks.count;
+    while (task < end && !(task->is_awaited && sweep_request_prepares(&task->request)))
+        task++;
+    if (task == end)
+        return 0;
+    int code = sweep_inject_record(injection, &runner->daemon, error)
+                   ?: sweep_inject_reset(injection, &runner->daemon, task->request.service, error);
+    pause_for(runner, SWEEP_IDLE_NS);
+    return code ?: end_recording(runner, true, error);
+}
+
+/* Some tasks need load, and others run only once the server has been idle for a while. */
 static int await_tasks(struct sweep_runner *runner, const struct sweep_series *series,
                        struct error *error)
 {
     struct sweep_series load = {0};
-    int code = 0;
+    int code = renew_statements(runner, error);
     uint64_t end_ns = monotonic_now_ns() + series->patience_ns;
     while (code == 0 && sweep_tasks_find_silent(&runner->tasks) && monotonic_now_ns() < end_ns)
-        code = sweep_server_sample(runner, &load, error)
-                   ?: sweep_server_idle(runner, SWEEP_IDLE_NS, error);
+        code =
+            sweep_server_sample(runner, &load, error)
+                ?: sweep_server_idle(runner, (load.count % 4 == 2 ? 3 : 1) * SWEEP_IDLE_NS, error);
     free(load.runs);
     runner->silent = sweep_tasks_find_silent(&runner->tasks);
     runner->lacks_tasks = code == 0 && runner->silent;
@@ -346,8 +362,10 @@ static int await_tasks(struct sweep_runner *runner, const struct sweep_series *s
     while (!task->is_awaited)
         task++;
     blame_recovery(runner, series, SWEEP_SERVER);
-    if (task->request.bytes && runner->result->options->shows_requests)
-        text_append(&runner->reason, " (%s)", task->request.preview);
+    if (task->request.bytes)
+        text_append(&runner->reason, " (%s)",
+                    runner->result->options->shows_requests ? task->request.preview
+                                                            : "--show-requests names it");
     return 0;
 }
 
@@ -419,25 +437,42 @@ static int await_recovery(struct sweep_runner *runner, struct error *error)
 
 /* ---- faults ---------------------------------------------------------------------------------- */
 
-int sweep_server_inject(struct sweep_runner *runner, struct sweep_point point, struct error *error)
+static int set_fault(struct sweep_runner *runner, struct sweep_point point, enum sweep_aim aim,
+                     struct error *error)
 {
     struct sweep_injection *injection = &runner->lab.shared->injection;
-    bool is_of_task = !point.request->number;
-    /* A request may look different on a new connection, so a miss changes the aim. */
-    bool has_missed = !is_of_task && injection->point.request == point.request &&
-                      !injection->has_fired && injection->aim == SWEEP_BY_CONTENT;
-    injection->aim = point.request->fingerprint && !has_missed ? SWEEP_BY_CONTENT : SWEEP_BY_TURN;
+    injection->aim = aim;
     injection->point = point;
     runner->has_had_fault = true;
     runner->age++;
-    int code = sweep_runner_perform(runner, SWEEP_SETUP, error)
-                   ?: sweep_inject_prepare(injection, &runner->daemon, error);
-    if (code == 0 && !is_of_task)
-        code =
-            perform_command(runner, error) ?: sweep_inject_read(injection, &runner->daemon, error);
-    uint64_t wait_ns = injection->spares_first ? 2 * SWEEP_IDLE_NS : runner->period_ns;
+    return sweep_runner_perform(runner, SWEEP_SETUP, error)
+               ?: sweep_inject_prepare(injection, &runner->daemon, error);
+}
+
+int sweep_server_inject(struct sweep_runner *runner, struct sweep_point point, struct error *error)
+{
+    struct sweep_injection *injection = &runner->lab.shared->injection;
+    /* A request may look different on a new connection, so a miss changes the aim. */
+    bool has_missed = injection->point.request == point.request && !injection->has_fired &&
+                      injection->aim == SWEEP_BY_CONTENT;
+    enum sweep_aim aim =
+        point.request->fingerprint && !has_missed ? SWEEP_BY_CONTENT : SWEEP_BY_TURN;
+    int code = set_fault(runner, point, aim, error) ?: perform_command(runner, error);
+    if (code < 0)
+        return code;
+    return sweep_inject_read(injection, &runner->daemon, error) ?: collect_recording(runner, error);
+}
+
+int sweep_server_fail_task(struct sweep_runner *runner, const struct sweep_request *request,
+                           uint64_t wait_ns, struct error *error)
+{
+    struct sweep_injection *injection = &runner->lab.shared->injection;
+    int code = set_fault(runner, (struct sweep_point){request, SWEEP_REQUEST_LOST},
+                         SWEEP_BY_CONTENT, error);
+    if (code == 0 && sweep_request_prepares(request))
+        code = sweep_inject_reset(injection, &runner->daemon, request->service, error);
     for (uint64_t end_ns = monotonic_now_ns() + wait_ns;
-         code == 0 && is_of_task && !injection->has_fired && monotonic_now_ns() < end_ns;) {
+         code == 0 && !injection->has_fired && monotonic_now_ns() < end_ns;) {
         pause_for(runner, POLL_MS * NS_PER_MS);
         code =
             require_server(runner, error) ?: sweep_inject_read(injection, &runner->daemon, error);

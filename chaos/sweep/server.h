@@ -35,8 +35,11 @@ int sweep_server_wait(struct sweep_runner *runner, uint64_t time_ns, bool has_lo
 /* Completes an empty series, awaits the tasks, and sets the outcome to ok or no recovery. */
 int sweep_server_await_series(struct sweep_runner *runner, struct sweep_series series,
                               struct error *error);
-/* Fails a request of the command or of a background task, without judging the result. */
+/* Fails a request of the command, without judging the result. */
 int sweep_server_inject(struct sweep_runner *runner, struct sweep_point point, struct error *error);
+/* Fails the request of a background task if it comes within this time. */
+int sweep_server_fail_task(struct sweep_runner *runner, const struct sweep_request *request,
+                           uint64_t wait_ns, struct error *error);
 /* Resets all connections to the services, and counts them. The caller removes the faults. */
 int sweep_server_reset(struct sweep_runner *runner, size_t *count, struct error *error);
 /* Makes a crash the outcome if the server has exited, and otherwise returns `code`. */

@@ -7,11 +7,11 @@
 #define UNSUBSCRIBE " unsubscribe punsubscribe sunsubscribe unlisten reset discard "
 #define BLOCK " blpop brpop blmove blmpop brpoplpush bzpopmin bzpopmax bzmpop xread xreadgroup "
 #define GREET " hello auth client select info ping "
+enum { HEADER_BYTES = 5 }; /* PostgreSQL's messages begin with their type and length. */
 
 /* A preview has a dot for each byte that is not printable. */
 static const char *find_command(const char *preview)
 {
-    enum { HEADER_BYTES = 5 }; /* PostgreSQL's messages begin with their type and length. */
     if (*preview == '*')
         return preview + strspn(preview, "*$.0123456789");
     if (strlen(preview) < HEADER_BYTES || !strchr("QP", *preview) || preview[1] != '.')
@@ -30,6 +30,17 @@ static bool is_among(const struct sweep_request *request, const char *commands)
         word[length++] = (char)tolower((unsigned char)*at);
     word[length] = ' ';
     return strstr(commands, word);
+}
+
+bool sweep_request_is_greeting(const struct sweep_request *request)
+{
+    return request->preview[0] == '*' && is_among(request, " hello auth client select ");
+}
+
+bool sweep_request_prepares(const struct sweep_request *request)
+{
+    return strncmp(request->preview, "P.", 2) == 0 && strlen(request->preview) > HEADER_BYTES &&
+           request->preview[HEADER_BYTES] != '.';
 }
 
 bool sweep_subscriptions_is_open(const struct sweep_listing *seen,
@@ -64,6 +75,39 @@ static bool may_subscribe(const struct sweep_request *request, const struct swee
     return is_longer || is_among(request, SUBSCRIBE) || is_among(request, BLOCK);
 }
 
+static bool has_equal(const struct sweep_listing *listing, const struct sweep_request *request)
+{
+    for (size_t i = 0; i < listing->count; i++)
+        if (sweep_requests_look_alike(request, &listing->requests[i]) &&
+            request->bytes == listing->requests[i].bytes)
+            return true;
+    return false;
+}
+
+static bool is_never_cancelled(const struct sweep_listing *start,
+                               const struct sweep_request *request)
+{
+    while (request && !request->is_closed && !is_among(request, UNSUBSCRIBE))
+        request = sweep_listing_find_next(start, request);
+    return !request;
+}
+
+/* A subscription that the start did not have may combine all channels. */
+static bool lacks_channel(const struct sweep_listing *seen, const struct sweep_listing *start,
+                          size_t service)
+{
+    const struct sweep_request *request;
+    for (request = seen->requests; request < seen->requests + seen->count; request++)
+        if (request->service == service && may_subscribe(request, start) &&
+            !has_equal(start, request))
+            return false;
+    for (request = start->requests; request < start->requests + start->count; request++)
+        if (request->service == service && is_among(request, SUBSCRIBE) &&
+            is_never_cancelled(start, request) && !has_equal(seen, request))
+            return true;
+    return false;
+}
+
 size_t sweep_subscriptions_count_renewed(const struct sweep_listing *seen,
                                          const struct sweep_listing *start, size_t service)
 {
@@ -76,5 +120,5 @@ size_t sweep_subscriptions_count_renewed(const struct sweep_listing *seen,
             request = sweep_listing_find_next(seen, request);
         count += request != NULL;
     }
-    return count;
+    return lacks_channel(seen, start, service) ? 0 : count;
 }

@@ -8,13 +8,17 @@
 
 #include "chaos/sweep/point.h"
 
+/* Returns whether the request only sets up a connection to Redis. */
+bool sweep_request_is_greeting(const struct sweep_request *request);
+/* Returns whether it prepares a named statement in PostgreSQL. Later executions all look alike. */
+bool sweep_request_prepares(const struct sweep_request *request);
 /* Returns whether a connection is still subscribed after this request. */
 bool sweep_subscriptions_is_open(const struct sweep_listing *seen,
                                  const struct sweep_request *request);
 /* Counts the connections to a service that are still subscribed at the end of a recording. */
 size_t sweep_subscriptions_count_open(const struct sweep_listing *seen, size_t service);
 /* Counts the connections that may have subscribed in a recording after a reset. `start` has the
- * requests with which the server has started. */
+ * requests with which the server has started. None counts while one of its channels is lacking. */
 size_t sweep_subscriptions_count_renewed(const struct sweep_listing *seen,
                                          const struct sweep_listing *start, size_t service);
 

@@ -1,5 +1,6 @@
 #include "chaos/sweep/traffic.h"
 
+#include <ctype.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -60,6 +61,24 @@ static bool shares_connection(const struct sweep_listing *listed, const struct s
     return false;
 }
 
+/* The name of a prepared statement may have a counter, which grows with each new connection. */
+static bool is_renamed(const struct sweep_request *known, const struct sweep_request *seen)
+{
+    enum { HEADER_BYTES = 6, MORE_DIGITS_MAX = 3 };
+    if (strncmp(known->preview, "B.", 2) != 0 || strncmp(seen->preview, "B.", 2) != 0 ||
+        known->bytes < HEADER_BYTES || seen->bytes - known->bytes > MORE_DIGITS_MAX)
+        return false;
+    const char *name = known->preview + HEADER_BYTES;
+    size_t length, end = strcspn(name, ".");
+    while (end && name[end - 1] == '_')
+        end--;
+    for (length = end; length && isxdigit((unsigned char)name[length - 1]);)
+        length--;
+    return length < end && strncmp(name, seen->preview + HEADER_BYTES, length) == 0 &&
+           strcspn(seen->preview + HEADER_BYTES, ".") - strcspn(name, ".") ==
+               seen->bytes - known->bytes;
+}
+
 /* A task that restarts may take a new identifier, which changes neither its verb nor its size. */
 static bool is_same_task(const struct sweep_request *known, const struct sweep_request *seen)
 {
@@ -97,8 +116,11 @@ void sweep_tasks_note(struct sweep_tasks *tasks, const struct sweep_listing *lis
 {
     for (size_t i = 0; i < seen->count; i++) {
         const struct sweep_request *request = &seen->requests[i];
-        if (is_farewell(request) || (!is_idle && is_listed(listed, request)))
+        if (is_farewell(request) || sweep_request_is_greeting(request) ||
+            (!is_idle && is_listed(listed, request)))
             continue;
+        for (size_t k = 0; is_idle && k < tasks->count; k++)
+            tasks->items[k].is_awaited &= !is_renamed(&tasks->items[k].request, request);
         struct sweep_task *task = find_task(tasks, request, now_ns);
         if (!task) {
             if (tasks->is_complete || tasks->count == SWEEP_TASKS_MAX ||
@@ -146,6 +168,15 @@ void sweep_tasks_keep_silent(struct sweep_tasks *tasks, const struct sweep_tasks
     tasks->count = kept;
 }
 
+void sweep_tasks_add_prepared(struct sweep_tasks *tasks, const struct sweep_tasks *earlier)
+{
+    for (const struct sweep_task *task = earlier->items; task < earlier->items + earlier->count;
+         task++)
+        if (task->is_awaited && sweep_request_prepares(&task->request) &&
+            !find_task(tasks, &task->request, 0) && tasks->count < SWEEP_TASKS_MAX)
+            tasks->items[tasks->count++] = (struct sweep_task){.request = task->request};
+}
+
 void sweep_tasks_free(struct sweep_tasks *tasks)
 {
     for (size_t i = 0; i < tasks->count; i++)
@@ -182,14 +213,16 @@ static bool may_be_listed(const struct sweep_listing *listed, const struct sweep
                                                         count_requests(listed, request->service));
 }
 
-/* One request stands for all that a connection has sent beside the command's. */
+/* One request stands for all that a connection has sent beside the command's, except for those that
+ * prepare a statement. */
 static bool is_last_unlisted(const struct sweep_listing *listed, const struct sweep_listing *seen,
                              const struct sweep_request *request)
 {
+    const struct sweep_request *later = request;
     if (!request->bytes || is_farewell(request) || may_be_listed(listed, seen, request))
         return false;
-    while ((request = sweep_listing_find_next(seen, request)))
-        if (!is_farewell(request) && !is_listed(listed, request))
+    while (!sweep_request_prepares(request) && (later = sweep_listing_find_next(seen, later)))
+        if (!is_farewell(later) && !is_listed(listed, later))
             return false;
     return true;
 }
@@ -224,10 +257,11 @@ void sweep_strays_note(struct sweep_strays *strays, const struct sweep_listing *
 {
     for (size_t i = 0; i < seen->count; i++) {
         const struct sweep_request *request = &seen->requests[i];
-        if (!is_last_unlisted(listed, seen, request) || is_inspection(listed, seen, request))
+        struct sweep_task *task = find_task(&strays->tasks, request, 0);
+        if (is_last_unlisted(listed, seen, request) && !is_inspection(listed, seen, request))
+            task = find_task(&strays->tasks, request, now_ns) ?: add_stray(&strays->tasks, request);
+        else if (task && !task->is_awaited)
             continue;
-        struct sweep_task *task =
-            find_task(&strays->tasks, request, now_ns) ?: add_stray(&strays->tasks, request);
         if (!task)
             continue;
         silence_note(&task->sightings, now_ns, now_ns);
@@ -295,6 +329,22 @@ void sweep_strays_await(struct sweep_strays *strays, const struct sweep_listing 
             strays->started_ns +
             (leaves_own_connection(listed, start, request) ? SWEEP_SLOWEST_NS : START_DUE_NS);
     }
+}
+
+bool sweep_strays_await_prepared(struct sweep_strays *strays, uint64_t now_ns)
+{
+    bool has_any = false;
+    for (size_t i = 0; i < strays->tasks.count; i++) {
+        struct sweep_task *task = &strays->tasks.items[i];
+        if (!sweep_request_prepares(&task->request))
+            continue;
+        has_any = task->is_awaited = true;
+        task->due_ns =
+            now_ns + (task->sightings.count
+                          ? limit_wait_ns(find_gap_ns(strays, &task->sightings) + SWEEP_IDLE_NS)
+                          : START_DUE_NS);
+    }
+    return has_any;
 }
 
 uint64_t sweep_strays_find_end_ns(const struct sweep_strays *strays)

@@ -37,6 +37,9 @@ void sweep_tasks_note(struct sweep_tasks *tasks, const struct sweep_listing *lis
 void sweep_tasks_keep_steady(struct sweep_tasks *tasks, uint64_t idle_ns, uint64_t loaded_ns);
 /* Keeps only the tasks that an earlier server has failed to resume. */
 void sweep_tasks_keep_silent(struct sweep_tasks *tasks, const struct sweep_tasks *earlier);
+/* Adds those of them that prepare a statement, which a server without faults does only once. They
+ * have no sighting, and count only if their fault fires. */
+void sweep_tasks_add_prepared(struct sweep_tasks *tasks, const struct sweep_tasks *earlier);
 void sweep_tasks_free(struct sweep_tasks *tasks);
 /* Requires another sighting of each task, and returns how long that would usually take at most. */
 uint64_t sweep_tasks_await(struct sweep_tasks *tasks, uint64_t period_ns);
@@ -58,6 +61,8 @@ void sweep_strays_note(struct sweep_strays *strays, const struct sweep_listing *
  * `start` never recur, so they get little time, unless they have left a connection of their own. */
 void sweep_strays_await(struct sweep_strays *strays, const struct sweep_listing *listed,
                         const struct sweep_listing *start, size_t workers);
+/* Gives more time to those that have prepared a statement, and returns whether there are any. */
+bool sweep_strays_await_prepared(struct sweep_strays *strays, uint64_t now_ns);
 /* Returns when the last one that has not recurred since then is overdue, or 0. */
 uint64_t sweep_strays_find_end_ns(const struct sweep_strays *strays);
 /* Returns the longest period of those that have recurred, with a margin, or 0. */

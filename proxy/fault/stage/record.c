@@ -12,13 +12,26 @@
 enum { PREVIEW };             /* the index of ruleset_fault.own */
 enum { NEXT_REQUEST, ENTRY }; /* indexes of fault_stage.own */
 
+/* A client of PostgreSQL may invent a new name each time it prepares the same statement. */
+static size_t skip_statement_name(const unsigned char *data, size_t length)
+{
+    enum { HEADER_BYTES = 5 };
+    size_t at = HEADER_BYTES;
+    if (length <= at || data[0] != 'P' || data[1] || !data[at])
+        return 0;
+    while (at < length && data[at])
+        at++;
+    return at + 1 < length && data[at + 1] ? at + 1 : 0;
+}
+
 uint32_t fault_request_fingerprint(const unsigned char *data, size_t length, bool sees_tls)
 {
     static const unsigned char tls_data[] = {23, 3, 3}; /* Two bytes of length follow (RFC 8446). */
     uint64_t hash = 0;
     if (sees_tls && length >= sizeof(tls_data) + 2 && memcmp(data, tls_data, sizeof(tls_data)) == 0)
         return (uint32_t)random_key_fold(1, (uint64_t)data[3] << 8 | data[4]);
-    for (size_t i = 0; i < length && i < FAULT_PREVIEW_MAX; i++)
+    size_t first = sees_tls ? skip_statement_name(data, length) : 0;
+    for (size_t i = first; i < length && i < first + FAULT_PREVIEW_MAX && (!first || data[i]); i++)
         if (data[i] < '0' || data[i] > '9')
             hash = random_key_fold(hash, data[i]);
     return (uint32_t)hash;

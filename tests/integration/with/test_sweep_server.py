@@ -255,6 +255,22 @@ def test_a_poller_that_leaks_is_found():
             ask('price')''')
 
 
+def test_each_poller_on_a_shared_connection_gets_a_fault():
+    assert "background traffic with 'bank' was missing" in sweep_page(1, '''
+        def poll():
+            expires = True
+            while not time.sleep(0.1):
+                with contextlib.suppress(OSError), connect() as link:
+                    ask('outbox', link)
+                    if expires:
+                        expires = False
+                        ask('expire sessions', link)
+                        expires = True
+        threading.Timer(1, poll).start()
+        def page():
+            ask('price')''')
+
+
 def test_a_poller_that_dies_is_found():
     assert "background traffic with 'bank' was missing" in sweep_page(1, '''
         def poll():

@@ -60,6 +60,37 @@ static void a_subscription_may_follow_a_greeting_in_one_piece(void **state)
     assert_int_equal(sweep_subscriptions_count_renewed(&seen, &start, 0), 1);
 }
 
+static size_t count_renewed(const char *first, const char *later)
+{
+    return sweep_subscriptions_count_renewed(record(&seen, later), record(&start, first), 0);
+}
+
+static void every_channel_must_be_renewed(void **state)
+{
+    (void)state;
+    assert_int_equal(count_renewed("LISTEN a,LISTEN b", "LISTEN a"), 0);
+    assert_int_equal(count_renewed("LISTEN a,LISTEN b", "LISTEN b,LISTEN a"), 1);
+    assert_int_equal(count_renewed("SUBSCRIBE a,SUBSCRIBE b", "SUBSCRIBE a b"), 1);
+    assert_int_equal(count_renewed("LISTEN a,LISTEN b,UNLISTEN b", "LISTEN a"), 1);
+}
+
+static void a_prepared_poller_is_known_by_its_text_and_may_get_a_longer_name(void **state)
+{
+    static struct sweep_tasks earlier, tasks;
+    (void)state;
+    record(&listed, "order");
+    record(&seen, GREETING ";P....stmt_f_.delete,B.....stmt_f_..E");
+    sweep_tasks_note(&earlier, &listed, &seen, true, NS_PER_S);
+    assert_int_equal(earlier.count, 2);
+    sweep_tasks_await(&earlier, NS_PER_S);
+    sweep_tasks_note(&earlier, &listed, record(&seen, "B.....stmt_10_..E"), true, 2 * NS_PER_S);
+    assert_false(earlier.items[1].is_awaited);
+    sweep_tasks_add_prepared(&tasks, &earlier);
+    assert_int_equal(tasks.count, 1);
+    assert_int_equal(sweep_tasks_await(&tasks, NS_PER_S), 0); /* Its fault has not fired. */
+    sweep_tasks_free(&earlier);
+}
+
 /* The server sends the `later` requests after five seconds. */
 static uint64_t find_end_s(const char *first, const char *later)
 {
@@ -112,6 +143,8 @@ int main(void)
         cmocka_unit_test(a_subscription_may_follow_a_greeting_in_one_piece),
         cmocka_unit_test(only_a_sign_of_a_poller_prolongs_a_sweep),
         cmocka_unit_test(a_new_server_owes_only_the_tasks_that_the_old_one_lost),
+        cmocka_unit_test(every_channel_must_be_renewed),
+        cmocka_unit_test(a_prepared_poller_is_known_by_its_text_and_may_get_a_longer_name),
     };
     return cmocka_run_group_tests_name("sweep/background", tests, NULL, NULL);
 }

@@ -48,6 +48,12 @@ static void an_encrypted_request_is_known_by_the_size_of_its_first_record(void *
     uint32_t fingerprint = fault_request_fingerprint(one, sizeof(one), true);
     assert_int_equal(fault_request_fingerprint(same, sizeof(same), true), fingerprint);
     assert_int_not_equal(fault_request_fingerprint(longer, sizeof(longer), true), fingerprint);
+    static const unsigned char first[] = "P\0\0\0\21s9\0select a\0\0\0D\0\0\0\10Ss9",
+                               again[] = "P\0\0\0\22s1f\0select a\0\0\0D\0\0\0\11Ss1f",
+                               other[] = "P\0\0\0\21s9\0select b\0\0\0D\0\0\0\10Ss9";
+    fingerprint = fault_request_fingerprint(first, sizeof(first), true);
+    assert_int_equal(fault_request_fingerprint(again, sizeof(again), true), fingerprint);
+    assert_int_not_equal(fault_request_fingerprint(other, sizeof(other), true), fingerprint);
 }
 
 static void similar_requests_of_open_and_new_connections_are_counted_together(void **state)
