@@ -9,6 +9,13 @@
 
 #define POLL_NS (100 * NS_PER_MS)
 
+static bool may_go_on(struct sweep *sweep)
+{
+    bool has_time = sweep_has_time(sweep);
+    sweep->result.lacks_final_tests |= !has_time;
+    return has_time;
+}
+
 static int watch_strays(struct sweep *sweep, struct error *error)
 {
     const struct sweep_strays *strays = &sweep->runner.strays;
@@ -18,13 +25,8 @@ static int watch_strays(struct sweep *sweep, struct error *error)
         terminal_print_line(
             stderr, "sever: the server may have a poller, so it is watched for up to %.0f s.",
             (double)(end_ns - now_ns) / NS_PER_S);
-    while (code == 0 && monotonic_now_ns() < sweep_strays_find_end_ns(strays)) {
-        if (!sweep_has_time(sweep)) {
-            sweep->result.lacks_final_tests = true;
-            break;
-        }
+    while (code == 0 && monotonic_now_ns() < sweep_strays_find_end_ns(strays) && may_go_on(sweep))
         code = sweep_server_idle(&sweep->runner, SWEEP_IDLE_NS / 4, error);
-    }
     return code;
 }
 
@@ -56,7 +58,7 @@ int sweep_background_find_slow_tasks(struct sweep *sweep, struct error *error)
     struct sweep_runner *runner = &sweep->runner;
     struct sweep_strays *strays = &runner->strays;
     uint64_t began_ns = monotonic_now_ns();
-    int code = sweep->may_have_hit_task && sweep->has_no_leak && sweep_has_time(sweep)
+    int code = sweep->may_have_hit_task && sweep->has_no_leak && may_go_on(sweep)
                    ? revive_tasks(sweep, error)
                    : 0;
     if (code < 0)
@@ -72,48 +74,52 @@ int sweep_background_find_slow_tasks(struct sweep *sweep, struct error *error)
     return code;
 }
 
-static bool is_target(const struct sweep_task *task)
-{
-    return task->request.fingerprint && (task->runs_when_idle || !task->sightings.count);
-}
+/* Requests get their faults in this order. Another fault might end a prepared task unseen. */
+enum step { STEP_PREPARED, STEP_FIRST, STEP_LATER, STEP_NONE };
 
-/* Returns whether the two requests may be steps of one task. */
-static bool may_follow(const struct sweep_task *task, const struct sweep_task *previous)
+/* Requests that first came together on one connection may be the steps of one task. */
+static enum step find_step(const struct sweep_tasks *tasks, const struct sweep_task *task)
 {
-    return previous && previous->sightings.samples[0].at_ns == task->sightings.samples[0].at_ns &&
-           previous->request.service == task->request.service &&
-           previous->request.connection == task->request.connection;
+    if (!task->request.fingerprint || (!task->runs_when_idle && task->sightings.count))
+        return STEP_NONE;
+    if (sweep_request_prepares(&task->request))
+        return STEP_PREPARED;
+    for (const struct sweep_task *other = tasks->items; other < task; other++)
+        if (other->runs_when_idle && other->request.fingerprint &&
+            !sweep_request_prepares(&other->request) &&
+            other->sightings.samples[0].at_ns == task->sightings.samples[0].at_ns &&
+            other->request.service == task->request.service &&
+            other->request.connection == task->request.connection)
+            return STEP_LATER;
+    return STEP_FIRST;
 }
 
 /* A task that borrows its connection from a pool might not notice a reset between its requests.
  * Each worker may run a copy of the task, and the others would hide the end of one. A task may
- * succeed once before its next step fails. `leaders` gets a bit for each first step that was hit. */
-static int fail_tasks(struct sweep *sweep, uint64_t *leaders, struct error *error)
+ * succeed once before a later step fails. `hits` gets a bit for each task whose faults fired. */
+static int fail_steps(struct sweep *sweep, enum step step, uint64_t *hits, struct error *error)
 {
     struct sweep_runner *runner = &sweep->runner;
     struct sweep_injection *injection = &runner->lab.shared->injection;
-    const struct sweep_task *previous = NULL;
     uint64_t end_ns = monotonic_now_ns() + 2 * runner->period_ns + SWEEP_AFFORDABLE_NS;
+    uint64_t wait_ns = (step == STEP_LATER ? 2 : 1) * runner->period_ns;
     int code = 0;
-    for (size_t turn = 0, count = runner->tasks.count; code == 0 && turn < 2 * count; turn++) {
-        size_t i = turn % count;
+    injection->spares_first = step == STEP_LATER;
+    for (size_t i = 0; code == 0 && i < runner->tasks.count; i++) {
         struct sweep_task *task = &runner->tasks.items[i];
-        /* Prepared statements come first, because another fault may end their task unseen. */
-        if (!is_target(task) || sweep_request_prepares(&task->request) != (turn < count))
+        if (find_step(&runner->tasks, task) != step)
             continue;
-        bool follows = injection->spares_first = may_follow(task, previous);
-        if (!sweep->result.options->is_strict && monotonic_now_ns() >= end_ns) {
+        if (monotonic_now_ns() >= end_ns &&
+            !(sweep->result.options->is_strict && may_go_on(sweep))) {
             sweep->has_spared_poller = true;
             break;
         }
         for (size_t k = 0; code == 0 && k < runner->workers && (k == 0 || injection->has_fired);
              k++) {
-            code = sweep_server_fail_task(runner, &task->request,
-                                          (1U + follows) * runner->period_ns, error);
+            code = sweep_server_fail_task(runner, &task->request, wait_ns, error);
             task->runs_when_idle |= injection->has_fired;
         }
-        *leaders |= (uint64_t)(injection->has_fired && !follows && turn >= count) << i;
-        previous = turn < count ? NULL : task;
+        *hits |= (uint64_t)injection->has_fired << i;
     }
     injection->spares_first = false;
     return code;
@@ -130,8 +136,7 @@ static int repeat_faults(struct sweep *sweep, uint64_t tasks, struct error *erro
     for (; code == 0 && tasks; tasks &= tasks - 1) {
         const struct sweep_request *request = &runner->tasks.items[__builtin_ctzll(tasks)].request;
         size_t count = 1;
-        for (; code == 0 && count < SWEEP_POOL && monotonic_now_ns() < end_ns &&
-               sweep_has_time(sweep);
+        for (; code == 0 && count < SWEEP_POOL && monotonic_now_ns() < end_ns && may_go_on(sweep);
              count++) {
             code = sweep_server_fail_task(runner, request, 2 * SWEEP_IDLE_NS, error);
             if (!injection->has_fired)
@@ -143,9 +148,26 @@ static int repeat_faults(struct sweep *sweep, uint64_t tasks, struct error *erro
     return code;
 }
 
-/* Sets `silent` to the services that still lack subscribers. A full recording is replaced. */
-static int find_unsubscribed(struct sweep_runner *runner, size_t *missing, struct error *error)
+static int fail_tasks(struct sweep *sweep, struct error *error)
 {
+    uint64_t hits[STEP_NONE] = {0};
+    int code = 0;
+    for (enum step step = 0; code == 0 && step < STEP_NONE; step++)
+        code = fail_steps(sweep, step, &hits[step], error);
+    return code ?: repeat_faults(sweep, hits[STEP_FIRST], error);
+}
+
+/* What a server owes after a reset. */
+struct renewal {
+    size_t missing[WITH_SERVICES_MAX];
+    bool is_renewed[SWEEP_REQUESTS_MAX]; /* for each request of its start */
+};
+
+/* Sets `silent` to the services that still lack subscribers. A full recording is replaced. */
+static int find_unsubscribed(struct sweep_runner *runner, struct renewal *renewal,
+                             struct error *error)
+{
+    size_t *missing = renewal->missing;
     struct sweep_injection *injection = &runner->lab.shared->injection;
     int code = sweep_inject_read_recording(injection, &runner->daemon, error);
     bool is_full = injection->latest.count > SWEEP_REQUESTS_MAX / 2;
@@ -153,7 +175,9 @@ static int find_unsubscribed(struct sweep_runner *runner, size_t *missing, struc
     for (size_t i = 0; i < injection->plan->service_count; i++) {
         size_t renewed = sweep_subscriptions_count_renewed(&injection->latest, &runner->start, i);
         size_t left = missing[i] > renewed ? missing[i] - renewed : 0;
-        runner->silent |= (unsigned)(left > 0) << i;
+        bool has_all = sweep_subscriptions_note_channels(&injection->latest, &runner->start, i,
+                                                         renewal->is_renewed);
+        runner->silent |= (unsigned)(left > 0 || (runner->subscribers[i] && !has_all)) << i;
         missing[i] = is_full ? left : missing[i];
     }
     if (code < 0 || !is_full)
@@ -167,20 +191,19 @@ static int reset_connections(struct sweep *sweep, uint64_t patience_ns, struct e
 {
     struct sweep_runner *runner = &sweep->runner;
     struct sweep_injection *injection = &runner->lab.shared->injection;
-    size_t missing[WITH_SERVICES_MAX];
-    memcpy(missing, runner->subscribers, sizeof(missing));
-    bool had_lost_thread = sweep_runner_has_lost_thread(runner);
-    sweep->has_lost_thread = false;
+    struct renewal renewal = {0};
+    memcpy(renewal.missing, runner->subscribers, sizeof(renewal.missing));
+    size_t lost_threads = sweep_runner_count_lost_threads(runner);
     int code = sweep_inject_record(injection, &runner->daemon, error)
                    ?: sweep_server_reset(runner, &sweep->reset_count, error);
     uint64_t end_ns = monotonic_now_ns() + patience_ns;
     for (size_t round = 1; code == 0; round++) {
         code = sweep_server_wait(runner, POLL_NS, round % 5 == 0, error)
-                   ?: find_unsubscribed(runner, missing, error);
-        sweep->has_lost_thread |= !had_lost_thread && sweep_runner_has_lost_thread(runner);
+                   ?: find_unsubscribed(runner, &renewal, error);
         if (!runner->silent || monotonic_now_ns() >= end_ns)
             break;
     }
+    sweep->has_lost_thread = sweep_runner_count_lost_threads(runner) > lost_threads;
     return code ?: sweep_inject_clear(injection, &runner->daemon, error);
 }
 
@@ -209,10 +232,10 @@ static int judge_subscribers(struct sweep *sweep, uint64_t patience_ns, struct e
 int sweep_background_break(struct sweep *sweep, struct sweep_series series, struct error *error)
 {
     struct sweep_runner *runner = &sweep->runner;
-    uint64_t patience_ns = series.patience_ns, leaders = 0;
+    uint64_t patience_ns = series.patience_ns;
     sweep->result.final_test = "after a reset of all connections";
-    int code = fail_tasks(sweep, &leaders, error) ?: repeat_faults(sweep, leaders, error);
-    if (code < 0 || (code = reset_connections(sweep, patience_ns, error)) < 0)
+    int code = fail_tasks(sweep, error) ?: reset_connections(sweep, patience_ns, error);
+    if (code < 0)
         return code;
     sweep->unsubscribed = runner->silent;
     runner->doubts_subscribers |= runner->silent != 0;

@@ -112,7 +112,7 @@ static bool needs_longer_runs(const struct sweep *sweep)
     const struct sweep_result *result = &sweep->result;
     struct sweep_totals totals = sweep_count(result);
     return totals.of[SWEEP_NOT_REACHED] && !totals.of[SWEEP_UNCONFIRMED] &&
-           !result->options->only && !result->awaits_later_requests &&
+           !result->options->only && !result->options->time_ns && !result->awaits_later_requests &&
            (result->later_requests || sweep->is_erratic);
 }
 
@@ -192,7 +192,8 @@ static int confirm(struct sweep *sweep, uint64_t patience_ns, struct error *erro
     runner->outcome = SWEEP_OK;
     if (code == 0 && !sweep->wears_out)
         code = outlast_jobs(runner, patience_ns, error);
-    sweep_tasks_add_prepared(&runner->tasks, &earlier);
+    if (!runner->doubts_subscribers) /* The resets for them would blur that evidence. */
+        sweep_tasks_add_prepared(&runner->tasks, &earlier);
     sweep_tasks_free(&earlier);
     if (code < 0 || sweep->wears_out)
         return code;
@@ -206,7 +207,8 @@ static void note_limits(struct sweep *sweep)
     if (sweep->result.lacks_final_tests && !sweep->wears_out)
         text_append(&sweep->result.notes,
                     "The final tests of the server were cut short (--time).\n");
-    if (sweep->runner.tasks.count == SWEEP_TASKS_MAX)
+    if (sweep->runner.tasks.count == SWEEP_TASKS_MAX ||
+        sweep->runner.strays.tasks.count == SWEEP_TASKS_MAX)
         text_append(&sweep->result.notes,
                     "Only the first %d kinds of background requests were watched.\n",
                     SWEEP_TASKS_MAX);

@@ -76,8 +76,8 @@ void sweep_runner_conclude(struct sweep_runner *runner, enum sweep_outcome outco
                            enum sweep_phase phase);
 /* Does that for what the command and the check have shown. */
 void sweep_runner_judge(struct sweep_runner *runner);
-/* Returns whether the end of the server's log says that an exception has ended a thread or task. */
-bool sweep_runner_has_lost_thread(const struct sweep_runner *runner);
+/* Counts the lines of the server's log which say that an exception has ended a thread or task. */
+size_t sweep_runner_count_lost_threads(const struct sweep_runner *runner);
 /* Appends ": " and the last error in a log, or else its last line, if it has one. */
 void sweep_runner_append_tail(const struct sweep_runner *runner, enum sweep_phase phase,
                               struct text *out);

@@ -156,8 +156,10 @@ static void pause_since(struct sweep_runner *runner, uint64_t start_ns)
 static int perform_command(struct sweep_runner *runner, struct error *error)
 {
     int code = sweep_runner_perform(runner, SWEEP_COMMAND, error);
-    if (code == 0 && runner->result->awaits_later_requests)
+    if (code == 0 && runner->result->awaits_later_requests) {
         pause_for(runner, AFTERMATH_NS);
+        runner->endings[SWEEP_COMMAND].duration_ns += AFTERMATH_NS;
+    }
     return code;
 }
 

@@ -34,7 +34,9 @@ static bool is_among(const struct sweep_request *request, const char *commands)
 
 bool sweep_request_is_greeting(const struct sweep_request *request)
 {
-    return request->preview[0] == '*' && is_among(request, " hello auth client select ");
+    return request->preview[0] == '*' &&
+           (is_among(request, " hello ") ||
+            (is_among(request, " client ") && strcasestr(request->preview, ".set")));
 }
 
 bool sweep_request_prepares(const struct sweep_request *request)
@@ -79,7 +81,7 @@ static bool has_equal(const struct sweep_listing *listing, const struct sweep_re
 {
     for (size_t i = 0; i < listing->count; i++)
         if (sweep_requests_look_alike(request, &listing->requests[i]) &&
-            request->bytes == listing->requests[i].bytes)
+            (sweep_request_prepares(request) || request->bytes == listing->requests[i].bytes))
             return true;
     return false;
 }
@@ -93,19 +95,25 @@ static bool is_never_cancelled(const struct sweep_listing *start,
 }
 
 /* A subscription that the start did not have may combine all channels. */
-static bool lacks_channel(const struct sweep_listing *seen, const struct sweep_listing *start,
-                          size_t service)
+bool sweep_subscriptions_note_channels(const struct sweep_listing *seen,
+                                       const struct sweep_listing *start, size_t service,
+                                       bool *is_renewed)
 {
-    const struct sweep_request *request;
-    for (request = seen->requests; request < seen->requests + seen->count; request++)
-        if (request->service == service && may_subscribe(request, start) &&
-            !has_equal(start, request))
-            return false;
-    for (request = start->requests; request < start->requests + start->count; request++)
-        if (request->service == service && is_among(request, SUBSCRIBE) &&
-            is_never_cancelled(start, request) && !has_equal(seen, request))
-            return true;
-    return false;
+    bool has_other = false, has_all = true;
+    for (size_t i = 0; i < seen->count; i++) {
+        const struct sweep_request *request = &seen->requests[i];
+        has_other |= request->service == service && may_subscribe(request, start) &&
+                     !is_among(request, BLOCK) && !has_equal(start, request);
+    }
+    for (size_t i = 0; i < start->count; i++) {
+        const struct sweep_request *request = &start->requests[i];
+        if (request->service != service || !is_among(request, SUBSCRIBE) ||
+            !is_never_cancelled(start, request))
+            continue;
+        is_renewed[i] |= has_other || has_equal(seen, request);
+        has_all &= is_renewed[i];
+    }
+    return has_all;
 }
 
 size_t sweep_subscriptions_count_renewed(const struct sweep_listing *seen,
@@ -120,5 +128,5 @@ size_t sweep_subscriptions_count_renewed(const struct sweep_listing *seen,
             request = sweep_listing_find_next(seen, request);
         count += request != NULL;
     }
-    return lacks_channel(seen, start, service) ? 0 : count;
+    return count;
 }

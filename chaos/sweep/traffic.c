@@ -246,7 +246,8 @@ static bool is_inspection(const struct sweep_listing *listed, const struct sweep
 
 static struct sweep_task *add_stray(struct sweep_tasks *tasks, const struct sweep_request *request)
 {
-    if (tasks->count == SWEEP_TASKS_MAX)
+    /* A migration may prepare many statements, which must leave room for a poller. */
+    if (tasks->count >= (sweep_request_prepares(request) ? SWEEP_TASKS_MAX / 2 : SWEEP_TASKS_MAX))
         return NULL;
     tasks->items[tasks->count] = (struct sweep_task){.request = *request};
     return &tasks->items[tasks->count++];
@@ -323,7 +324,7 @@ void sweep_strays_await(struct sweep_strays *strays, const struct sweep_listing 
             continue;
         struct sweep_task *task = add_stray(tasks, request);
         if (!task)
-            return;
+            continue;
         task->is_awaited = true;
         task->due_ns =
             strays->started_ns +

@@ -46,6 +46,7 @@ void silence_note_reports(struct silence_link *link, uint64_t total)
 {
     if (total > link->reports.total)
         link->reports = (struct silence_sample){find_last(link, UINT64_MAX).at_ns, total};
+    link->first_report_ns = link->first_report_ns ?: link->reports.at_ns;
 }
 
 /* Measures the recent pauses between the samples from this index on. A link that has been idle for
@@ -196,7 +197,7 @@ static struct likeness compare_requests(const struct silence_network *network,
         likeness.has_new_same |= is_new && is_same;
     }
     likeness.has_reports = pause_ns && !likeness.has_same && !lost->reports.total &&
-                           link->reports.total > 1 &&
+                           link->reports.total > 1 && link->first_report_ns > loss->busy_ns &&
                            link->reports.at_ns + pause_ns >= loss->now_ns;
     return likeness;
 }

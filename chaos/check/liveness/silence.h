@@ -29,6 +29,7 @@ struct silence_link {
         uint64_t first_ns, last_ns, repetitions;
     } kinds[SILENCE_KINDS_MAX];
     struct silence_sample reports; /* the latest count of requests with the text of an error */
+    uint64_t first_report_ns;
 };
 
 static inline bool silence_is_from_client(const struct silence_link *link)

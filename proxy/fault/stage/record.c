@@ -27,11 +27,13 @@ static size_t skip_statement_name(const unsigned char *data, size_t length)
 uint32_t fault_request_fingerprint(const unsigned char *data, size_t length, bool sees_tls)
 {
     static const unsigned char tls_data[] = {23, 3, 3}; /* Two bytes of length follow (RFC 8446). */
+    enum { STATEMENT_BYTES = 1024 };                    /* The queries of an ORM begin alike. */
     uint64_t hash = 0;
     if (sees_tls && length >= sizeof(tls_data) + 2 && memcmp(data, tls_data, sizeof(tls_data)) == 0)
         return (uint32_t)random_key_fold(1, (uint64_t)data[3] << 8 | data[4]);
     size_t first = sees_tls ? skip_statement_name(data, length) : 0;
-    for (size_t i = first; i < length && i < first + FAULT_PREVIEW_MAX && (!first || data[i]); i++)
+    size_t end = first ? first + STATEMENT_BYTES : FAULT_PREVIEW_MAX;
+    for (size_t i = first; i < length && i < end && (!first || data[i]); i++)
         if (data[i] < '0' || data[i] > '9')
             hash = random_key_fold(hash, data[i]);
     return (uint32_t)hash;

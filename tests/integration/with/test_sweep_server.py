@@ -304,3 +304,46 @@ def test_a_subscriber_without_messages_must_subscribe_again(connections, subscri
 def test_a_command_with_its_own_time_limit_gets_a_warning():
     assert 'given up by its own time limit' in sweep_page(
         0, 'page = lambda: ask("price")', '--faults', 'no-reply', curl=('-m', '1'))
+
+
+def test_a_poller_that_an_earlier_fault_has_ended_is_found():
+    assert "background traffic with 'bank' was missing" in sweep_page(1, '''
+        errors = []
+        def poll():
+            while len(errors) < 3:
+                if time.monotonic() > began + 5:
+                    ask('outbox')
+                time.sleep(0.2)
+        began = time.monotonic()
+        threading.Thread(target=poll).start()
+        def page():
+            try:
+                ask('price')
+            except OSError as error:
+                errors.append(error)
+                time.sleep(0.2)
+                if len(errors) != 3:  # The third one stands for a fault that the poller gets.
+                    raise''')
+
+
+def test_sever_waits_for_a_worker_whose_request_was_listed_by_chance():
+    assert 'PASS: of 2 points' in sweep_page(0, '''
+        quick = iter(range(4))
+        def page():
+            ask('price')
+            if next(quick, None) is not None:
+                return ask('mail')
+            ask('price')
+            threading.Timer(0.1, ask, ['mail']).start()''',
+                                             '--faults', 'late-request', '--setup', 'sleep 0.15')
+
+
+@pytest.mark.parametrize('options, status', [([], 0), (['--strict'], 3)], ids=['plain', 'strict'])
+def test_a_strict_sweep_needs_its_final_tests(options, status):
+    result = json.loads(sweep_page(status, '''
+        def page():
+            try:
+                ask('price')
+            except OSError:
+                time.sleep(1)''', '--faults', 'request-lost', '--time', '15s', '--json', *options))
+    assert '(--time)' in result['warning'], result

@@ -60,18 +60,20 @@ static void a_subscription_may_follow_a_greeting_in_one_piece(void **state)
     assert_int_equal(sweep_subscriptions_count_renewed(&seen, &start, 0), 1);
 }
 
-static size_t count_renewed(const char *first, const char *later)
+static bool has_all(const char *first, const char *later)
 {
-    return sweep_subscriptions_count_renewed(record(&seen, later), record(&start, first), 0);
+    bool is_renewed[4] = {0};
+    sweep_subscriptions_note_channels(record(&seen, later), record(&start, first), 0, is_renewed);
+    return sweep_subscriptions_note_channels(record(&seen, "LISTEN a"), &start, 0, is_renewed);
 }
 
 static void every_channel_must_be_renewed(void **state)
 {
     (void)state;
-    assert_int_equal(count_renewed("LISTEN a,LISTEN b", "LISTEN a"), 0);
-    assert_int_equal(count_renewed("LISTEN a,LISTEN b", "LISTEN b,LISTEN a"), 1);
-    assert_int_equal(count_renewed("SUBSCRIBE a,SUBSCRIBE b", "SUBSCRIBE a b"), 1);
-    assert_int_equal(count_renewed("LISTEN a,LISTEN b,UNLISTEN b", "LISTEN a"), 1);
+    assert_false(has_all("LISTEN a,LISTEN b", "LISTEN a;?XREAD jobs"));
+    assert_true(has_all("LISTEN a,LISTEN b", "LISTEN b"));
+    assert_true(has_all("LISTEN a;SUBSCRIBE b,SUBSCRIBE c", "SUBSCRIBE b c"));
+    assert_true(has_all("LISTEN a,LISTEN b,UNLISTEN b", ""));
 }
 
 static void a_prepared_poller_is_known_by_its_text_and_may_get_a_longer_name(void **state)

@@ -31,6 +31,8 @@ static void a_report_needs_the_text_of_an_error_and_not_only_a_field_for_one(voi
     assert_true(IS_REPORT("worker.errors:1|c"));
     assert_false(IS_REPORT("INSERT INTO jobs (body, last_error) VALUES ($1, NULL)"));
     assert_false(IS_REPORT("POST /v2 HTTP/1.1\r\nConnection: close\r\n\r\n{\"error\": null}"));
+    assert_false(IS_REPORT("SELECT j.error_count, j.failed_at FROM login_failures j"));
+    assert_false(IS_REPORT("last_error: null"));
     assert_false(IS_REPORT(""));
 }
 
