@@ -74,7 +74,7 @@ static bool accept_fallback(struct audit *audit, const struct watched_link *link
         loss.from = i ? link->to : link->from;
         loss.to = i ? link->from : link->to;
         successors = silence_find_successors(audit->setup.traffic, &loss);
-        if (node_set_has(servers, loss.to))
+        if (node_set_has(servers, loss.to) && !audit->experiment->audit.is_strict)
             partners = servers & silence_find_new_partners(audit->setup.traffic, &loss);
     }
     if (!successors && !partners)
@@ -82,10 +82,11 @@ static bool accept_fallback(struct audit *audit, const struct watched_link *link
     if (!findings->warning[0])
         snprintf(findings->warning, sizeof(findings->warning),
                  "since the faults, %s talks to %s instead of %s; check that this is an "
-                 "intended failover",
+                 "intended failover%s",
                  audit_node_name(audit, loss.from),
                  audit_node_name(audit, node_set_first(successors ?: partners)),
-                 audit_node_name(audit, loss.to));
+                 audit_node_name(audit, loss.to),
+                 successors ? "" : ", or add 'audit: {strict: true}'");
     return true;
 }
 

@@ -12,7 +12,7 @@
 
 int experiment_read_audit(const struct reader *reader, const struct document_node *map)
 {
-    static const char *const keys[] = {"within", "catch_up", "replicated", "read_back"};
+    static const char *const keys[] = {"within", "catch_up", "replicated", "read_back", "strict"};
     const struct experiment *experiment = reader->experiment;
     const struct document_node empty = {.kind = DOCUMENT_MAP}, *node;
     struct experiment_audit *audit = &reader->experiment->audit;
@@ -22,7 +22,7 @@ int experiment_read_audit(const struct reader *reader, const struct document_nod
         .reads_back = format_has(experiment, FORMAT_READS_BACK),
     };
     map = map ? map : &empty;
-    int result = reader_check_map(reader, map, "the audit", keys, 4, 0);
+    int result = reader_check_map(reader, map, "the audit", keys, 5, 0);
     if (!result && (node = document_get(map, "within")))
         result =
             reader_duration(reader, node, "within", 100 * NS_PER_MS, LONGEST_NS, &audit->within_ns);
@@ -30,6 +30,8 @@ int experiment_read_audit(const struct reader *reader, const struct document_nod
         result = reader_flag(reader, node, "replicated", &audit->is_replicated);
     if (!result && (node = document_get(map, "read_back")))
         result = reader_flag(reader, node, "read_back", &audit->reads_back);
+    if (!result && (node = document_get(map, "strict")))
+        result = reader_flag(reader, node, "strict", &audit->is_strict);
     audit->states_limit = !result && document_get(map, "within");
     audit->has_default_limits =
         !result && !document_get(map, "within") && !document_get(map, "catch_up");

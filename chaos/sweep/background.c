@@ -187,7 +187,8 @@ static int find_unsubscribed(struct sweep_runner *runner, struct renewal *renewa
 }
 
 /* A subscription is renewed only once, so one recording covers the reset and the whole wait. */
-static int reset_connections(struct sweep *sweep, uint64_t patience_ns, struct error *error)
+static int reset_connections(struct sweep *sweep, uint64_t patience_ns, size_t *count,
+                             struct error *error)
 {
     struct sweep_runner *runner = &sweep->runner;
     struct sweep_injection *injection = &runner->lab.shared->injection;
@@ -195,7 +196,7 @@ static int reset_connections(struct sweep *sweep, uint64_t patience_ns, struct e
     memcpy(renewal.missing, runner->subscribers, sizeof(renewal.missing));
     size_t lost_threads = sweep_runner_count_lost_threads(runner);
     int code = sweep_inject_record(injection, &runner->daemon, error)
-                   ?: sweep_server_reset(runner, &sweep->reset_count, error);
+                   ?: sweep_server_reset(runner, count, error);
     uint64_t end_ns = monotonic_now_ns() + patience_ns;
     for (size_t round = 1; code == 0; round++) {
         code = sweep_server_wait(runner, POLL_NS, round % 5 == 0, error)
@@ -229,17 +230,30 @@ static int judge_subscribers(struct sweep *sweep, uint64_t patience_ns, struct e
     return 0;
 }
 
+static bool has_subscriber(const struct sweep_runner *runner)
+{
+    for (size_t i = 0; i < WITH_SERVICES_MAX; i++)
+        if (runner->subscribers[i])
+            return true;
+    return false;
+}
+
 int sweep_background_break(struct sweep *sweep, struct sweep_series series, struct error *error)
 {
     struct sweep_runner *runner = &sweep->runner;
     uint64_t patience_ns = series.patience_ns;
     sweep->result.final_test = "after a reset of all connections";
-    int code = fail_tasks(sweep, error) ?: reset_connections(sweep, patience_ns, error);
+    int code = fail_tasks(sweep, error)
+                   ?: reset_connections(sweep, patience_ns, &sweep->reset_count, error);
+    /* A subscriber may guard only its first connection, and no point has broken that. */
+    if (code == 0 && !runner->silent && has_subscriber(runner))
+        code = sweep_server_wait(runner, SWEEP_IDLE_NS / 4, false, error)
+                   ?: reset_connections(sweep, patience_ns, &series.stale, error);
     if (code < 0)
         return code;
     sweep->unsubscribed = runner->silent;
     runner->doubts_subscribers |= runner->silent != 0;
-    series.stale = sweep->reset_count;
+    series.stale += sweep->reset_count;
     /* A task may need one period to notice the reset, and another to connect. */
     uint64_t periods_ns = sweep_tasks_await(&runner->tasks, runner->period_ns);
     series.patience_ns += patience_ns < SILENCE_PATIENCE_NS ? periods_ns : 0;

@@ -111,7 +111,8 @@ bool identify_is_error_report(const unsigned char *data, size_t length)
         "error:|errors:|/error|:\"error\"|: \"error\"|=error|[error]|error(|[errno|exception:|"
         "traceback (|x-sentry-auth|.failed\"|.failed:|.errors\"|.failures\"|.failures:|econnre|"
         " epipe|broken pipe|connection refused|connection reset|connection closed|connection lost|"
-        "connection error|connection terminated|is closed|already closed|timed out|";
+        "connection error|connection terminated|is closed|already closed|timed out|"
+        "dead-letter|deadletter|";
     char text[SEARCHED_BYTES];
     length = length < sizeof(text) ? length : sizeof(text);
     for (size_t i = 0; i < length; i++) /* No sign begins inside an identifier. */

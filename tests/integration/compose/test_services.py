@@ -376,6 +376,8 @@ def test_only_a_server_that_takes_over_the_work_is_a_fallback(before, after, sta
                                    health="true")})
     output = run(status, audit={"within": "3s"}, **LATE_KILL)
     assert ("talks to other instead of db" if status == PASS else "steadily before") in output
+    if "mail" in after:
+        assert "steadily before" in run(FAIL, audit={"within": "1s", "strict": True}, **LATE_KILL)
 
 
 def test_a_dead_worker_fails_although_the_workload_is_a_command():

@@ -284,7 +284,7 @@ def test_a_poller_that_dies_is_found():
 
 @pytest.mark.parametrize('connections, subscriptions, caught, options, status', [
     (9, 9, 'OSError', ['--strict'], 0), (9, 1, 'OSError', [], 1), (1, 1, '', [], 1),
-    (1, 1, 'OSError', ['--strict'], 1), (1, 1, 'OSError', [], 0)],
+    (2, 2, 'OSError', ['--strict'], 1), (1, 1, 'OSError', [], 0)],
     ids=['correct', 'only reconnects', 'dies', 'gives up', 'may be on demand'])
 def test_a_subscriber_without_messages_must_subscribe_again(connections, subscriptions, caught,
                                                             options, status):
@@ -298,7 +298,7 @@ def test_a_subscriber_without_messages_must_subscribe_again(connections, subscri
         threading.Thread(target=listen).start()
         def page():
             ask('price')''', '--faults', 'request-lost', *options)
-    assert ("did not subscribe to 'bank' again" in output) == (subscriptions == 1)
+    assert ("did not subscribe to 'bank' again" in output) == (subscriptions < 9)
 
 
 def test_a_command_with_its_own_time_limit_gets_a_warning():
