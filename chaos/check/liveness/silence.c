@@ -4,7 +4,6 @@
 
 #include "proxy/base/array.h"
 #include "proxy/base/sorted.h"
-#include "proxy/fault/counters.h"
 
 #define SETTLING_NS NS_PER_S   /* Data that a fault has held up may arrive for this long, */
 enum { SETTLING_SAMPLES = 2 }; /* and one exchange may show in this many samples. */
@@ -171,7 +170,8 @@ struct likeness {
 /* A single request, such as a pool's farewell, stays among the latest ones for a few samples. */
 static bool is_lasting(const struct silence_kind *kind, const struct silence_loss *loss)
 {
-    return kind->repetitions >= FAULT_KINDS ||
+    enum { LATEST_REQUESTS = 4 }; /* See FAULT_KINDS in proxy/fault/counters.h. */
+    return kind->repetitions >= LATEST_REQUESTS ||
            (loss->is_overdue && kind->first_ns <= loss->healed_ns + loss->pause_ns);
 }
 
