@@ -60,7 +60,7 @@ static void find_busy_links(struct audit *audit, struct watch *watch)
     }
 }
 
-/* The user gets a warning, because an encrypted report of an error looks like new work too. Either
+/* The user gets a warning, because an unlabelled report of an error looks like new work too. Either
  * end of the link may be the client. */
 static bool accept_fallback(struct audit *audit, const struct watched_link *link,
                             struct silence_loss loss)

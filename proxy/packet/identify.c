@@ -108,15 +108,13 @@ bool identify_is_error_report(const unsigned char *data, size_t length)
 {
     enum { SEARCHED_BYTES = 1024 };
     static const char signs[] =
-        "error:|errors:|/error|:\"error\"|: \"error\"|=error|[error]|error(|[errno|exception:|"
-        "traceback (|x-sentry-auth|.failed\"|.failed:|.errors\"|.failures\"|.failures:|econnre|"
-        " epipe|broken pipe|connection refused|connection reset|connection closed|connection lost|"
-        "connection error|connection terminated|is closed|already closed|timed out|"
-        "dead-letter|deadletter|";
+        "/error http/|/errors http/|/exceptions http/|x-sentry-auth|level\":\"error|"
+        "level\": \"error|level=error|.failed\"|.failed:|.errors\"|.errors:|.failures\"|"
+        ".failures:|\nerrors\r|\ndead-letter|\ndeadletter|";
     char text[SEARCHED_BYTES];
     length = length < sizeof(text) ? length : sizeof(text);
-    for (size_t i = 0; i < length; i++) /* No sign begins inside an identifier. */
-        text[i] = (char)(i && data[i - 1] == '_' ? '_' : tolower(data[i]));
+    for (size_t i = 0; i < length; i++)
+        text[i] = (char)tolower(data[i]);
     for (const char *sign = signs; length && *sign; sign += strcspn(sign, "|") + 1)
         if (memmem(text, length, sign, strcspn(sign, "|")))
             return true;

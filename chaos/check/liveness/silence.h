@@ -28,7 +28,7 @@ struct silence_link {
         uint32_t verb, request; /* They stand for words such as "POST" and "POST /orders". */
         uint64_t first_ns, last_ns, repetitions;
     } kinds[SILENCE_KINDS_MAX];
-    struct silence_sample reports; /* the latest count of requests with the text of an error */
+    struct silence_sample reports; /* the latest count of requests that report an error */
     uint64_t first_report_ns;
 };
 

@@ -364,10 +364,10 @@ def test_random_faults_wait_for_the_pace_of_a_slow_worker():
 
 
 @pytest.mark.parametrize("before, after, status", [
-    ("", "echo write: broken pipe", FAIL),
+    ("", "echo level=error broken pipe", FAIL),
     ("echo health | nc other 9000; ", "echo job", PASS),
     ("echo query | nc other 9000; ", "echo query", FAIL),
-    ("", "echo mail; echo error: using the fallback >&2", PASS)],
+    ("", "echo mail after a broken pipe; echo error: using the fallback >&2", PASS)],
     ids=["collector of errors", "same requests", "lost cache", "fallback that logs errors"])
 def test_only_a_server_that_takes_over_the_work_is_a_fallback(before, after, status):
     script = f"{before}{JOBS}while sleep 0.1; do {after}; done | nc other 9000"

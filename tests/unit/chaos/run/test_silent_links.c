@@ -31,7 +31,7 @@ static struct behaviour {
     unsigned backoff_s;  /* It returns to the server this long after the fault, unless this is 0. */
     enum request beside; /* It always sends this to the other server, at a pace of its own. */
     enum request instead; /* From the fault on, it sends this to the other server for each job. */
-    unsigned reports;     /* This many of those requests have the text of an error. */
+    unsigned reports;     /* This many of those requests are labelled as errors. */
     bool has_peer;
     bool has_twin, twin_takes_over; /* A second worker uses the same server. */
     bool is_behind_twin; /* The twin sends it the jobs, and then fails over to the other server. */

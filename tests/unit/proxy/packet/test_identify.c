@@ -23,10 +23,12 @@ static void the_upper_half_of_a_kind_stands_for_the_verb(void **state)
     assert_int_not_equal(KIND("*2\r\n$3\r\nGET") >> 16, KIND("\11\0\0\0\3select 1") >> 16);
 }
 
-static void a_report_needs_the_text_of_an_error_and_not_only_a_field_for_one(void **state)
+static void a_request_that_only_quotes_an_error_is_no_report(void **state)
 {
     (void)state;
-    assert_true(IS_REPORT("{\"message\": \"[Errno 32] Broken pipe\"}"));
+    assert_true(IS_REPORT("POST /api/errors HTTP/1.1"));
+    assert_true(IS_REPORT("*3\r\n$5\r\nLPUSH\r\n$11\r\ndead-letter\r\n"));
+    assert_false(IS_REPORT("{\"to\": \"x\", \"why\": \"error: [Errno 111] Connection refused\"}"));
     assert_true(IS_REPORT("\0\1{\"level\":\"ERROR\"}"));
     assert_true(IS_REPORT("worker.errors:1|c"));
     assert_false(IS_REPORT("INSERT INTO jobs (body, last_error) VALUES ($1, NULL)"));
@@ -41,7 +43,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(requests_that_differ_in_numbers_or_their_host_are_of_one_kind),
         cmocka_unit_test(the_upper_half_of_a_kind_stands_for_the_verb),
-        cmocka_unit_test(a_report_needs_the_text_of_an_error_and_not_only_a_field_for_one),
+        cmocka_unit_test(a_request_that_only_quotes_an_error_is_no_report),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
