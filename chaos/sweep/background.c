@@ -161,6 +161,7 @@ static int fail_tasks(struct sweep *sweep, struct error *error)
 struct renewal {
     size_t missing[WITH_SERVICES_MAX];
     bool is_renewed[SWEEP_REQUESTS_MAX]; /* for each request of its start */
+    bool lacks_subscriber;
 };
 
 /* Sets `silent` to the services that still lack subscribers. A full recording is replaced. */
@@ -172,12 +173,14 @@ static int find_unsubscribed(struct sweep_runner *runner, struct renewal *renewa
     int code = sweep_inject_read_recording(injection, &runner->daemon, error);
     bool is_full = injection->latest.count > SWEEP_REQUESTS_MAX / 2;
     runner->silent = 0;
+    renewal->lacks_subscriber = false;
     for (size_t i = 0; i < injection->plan->service_count; i++) {
         size_t renewed = sweep_subscriptions_count_renewed(&injection->latest, &runner->start, i);
         size_t left = missing[i] > renewed ? missing[i] - renewed : 0;
         bool has_all = sweep_subscriptions_note_channels(&injection->latest, &runner->start, i,
                                                          renewal->is_renewed);
         runner->silent |= (unsigned)(left > 0 || (runner->subscribers[i] && !has_all)) << i;
+        renewal->lacks_subscriber |= left > 0;
         missing[i] = is_full ? left : missing[i];
     }
     if (code < 0 || !is_full)
@@ -204,6 +207,7 @@ static int reset_connections(struct sweep *sweep, uint64_t patience_ns, size_t *
         if (!runner->silent || monotonic_now_ns() >= end_ns)
             break;
     }
+    sweep->lacks_subscriber = renewal.lacks_subscriber;
     sweep->has_lost_thread = sweep_runner_count_lost_threads(runner) > lost_threads;
     return code ?: sweep_inject_clear(injection, &runner->daemon, error);
 }
@@ -220,7 +224,7 @@ static int judge_subscribers(struct sweep *sweep, uint64_t patience_ns, struct e
                            : sweep->open_count >= sweep->reset_count ? "reconnected, but "
                                                                      : "";
     if (code < 0 || !services || sweep_is_finding(runner->outcome) ||
-        (!*evidence && !sweep->result.options->is_strict))
+        (!(*evidence && sweep->lacks_subscriber) && !sweep->result.options->is_strict))
         return code;
     sweep_runner_conclude(runner, SWEEP_NO_RECOVERY, SWEEP_SERVER);
     text_clear(&runner->reason);
