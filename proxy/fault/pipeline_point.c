@@ -37,13 +37,20 @@ static bool claim(const struct fault_pipeline *pipeline, const struct fault_stag
     return atomic_compare_exchange_strong(&state->owner, &owner, number + 1) || owner == number + 1;
 }
 
+/* A stored fault may have the fingerprint of a prepared statement together with its name. */
+static bool has_fingerprint(const unsigned char *data, size_t length, uint32_t fingerprint)
+{
+    return fingerprint == fault_request_fingerprint(data, length, true) ||
+           fingerprint == fault_request_fingerprint(data, length, false);
+}
+
 /* Counts a request for a fault with from_now, and returns whether it is the one that it awaits. */
 static bool is_awaited(const struct fault_pipeline *pipeline, const struct fault_stage *stage,
                        const unsigned char *data, size_t length)
 {
     const struct ruleset_point *point = &stage->spec->point;
     if (!pipeline->flow.states ||
-        (point->fingerprint && point->fingerprint != fault_request_fingerprint(data, length, true)))
+        (point->fingerprint && !has_fingerprint(data, length, point->fingerprint)))
         return false;
     struct fault_state *state = &pipeline->flow.states->by_slot[stage->fault_slot];
     return atomic_fetch_add(&state->requests, 1) + 1 == (point->request ?: 1);
