@@ -76,6 +76,7 @@ int sweep_background_find_slow_tasks(struct sweep *sweep, struct error *error)
 
 /* Requests get their faults in this order. Another fault might end a prepared task unseen. */
 enum step { STEP_PREPARED, STEP_FIRST, STEP_LATER, STEP_NONE };
+_Static_assert(SWEEP_TASKS_MAX <= 64, "a set of tasks has one bit for each");
 
 /* Requests that first came together on one connection may be the steps of one task. */
 static enum step find_step(const struct sweep_tasks *tasks, const struct sweep_task *task)
@@ -220,11 +221,13 @@ static int judge_subscribers(struct sweep *sweep, uint64_t patience_ns, struct e
     unsigned services = sweep->unsubscribed;
     char time[UNITS_TEXT_MAX];
     int code = sweep_inject_count_connections(&runner->daemon, &sweep->open_count, error);
+    bool has_reconnected = sweep->open_count >= sweep->reset_count;
+    bool is_proven = sweep->lacks_subscriber && (sweep->has_lost_thread || has_reconnected);
     const char *evidence = sweep->has_lost_thread ? "had an uncaught exception, and "
-                           : sweep->open_count >= sweep->reset_count ? "reconnected, but "
-                                                                     : "";
+                           : has_reconnected      ? "reconnected, but "
+                                                  : "";
     if (code < 0 || !services || sweep_is_finding(runner->outcome) ||
-        (!(*evidence && sweep->lacks_subscriber) && !sweep->result.options->is_strict))
+        (!is_proven && !sweep->result.options->is_strict))
         return code;
     sweep_runner_conclude(runner, SWEEP_NO_RECOVERY, SWEEP_SERVER);
     text_clear(&runner->reason);

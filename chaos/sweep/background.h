@@ -5,7 +5,8 @@
 
 #include "chaos/sweep/trial.h"
 
-/* Watches the idle server until each stray request (traffic.h) has recurred or is overdue. */
+/* Watches the idle server until each stray request (traffic.h) has recurred or is overdue.
+ * It may first replace the server, and may reset its connections. */
 int sweep_background_find_slow_tasks(struct sweep *sweep, struct error *error);
 /* Fails a request of each task, resets all connections, and waits until everything works again.
  * It leaves a finding in the runner. */

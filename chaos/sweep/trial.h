@@ -19,7 +19,7 @@ struct sweep {
     bool has_spared_poller; /* A poller has got too few faults to empty a pool. */
     bool has_lost_thread;   /* After the reset, the server has logged an uncaught exception. */
     bool may_have_hit_task; /* The same fault has failed the command only some of the time. */
-    bool lacks_subscriber;  /* Otherwise it may lack a channel, which it may not need any more. */
+    bool lacks_subscriber;  /* A whole subscriber is missing, and not only one of its channels. */
     bool is_erratic;        /* In the baseline, most runs differed in their number of requests. */
     unsigned unsubscribed;  /* The server has not subscribed to these services again. */
     size_t passes;          /* how often the requests have been listed */

@@ -29,7 +29,8 @@ struct fault_requests {
 
 /* Hashes the beginning of a request. It skips digits, so that requests which differ only in a
  * number look alike. Encrypted bytes never repeat, so with `sees_tls`, only the header of a TLS
- * record counts, which has its size. Faults with from_now use that. */
+ * record counts, which has its size. Faults with from_now use that. They also hash only the text
+ * of a statement that PostgreSQL prepares under a name. */
 uint32_t fault_request_fingerprint(const unsigned char *data, size_t length, bool sees_tls);
 
 /* Returns a number that no other fault has had, and that is never 0. */
