@@ -41,7 +41,8 @@ static bool claim(const struct fault_pipeline *pipeline, const struct fault_stag
 static bool has_fingerprint(const unsigned char *data, size_t length, uint32_t fingerprint)
 {
     return fingerprint == fault_request_fingerprint(data, length, true) ||
-           fingerprint == fault_request_fingerprint(data, length, false);
+           fingerprint == fault_request_fingerprint(data, length, false) ||
+           fingerprint == fault_request_size_fingerprint(length);
 }
 
 /* Counts a request for a fault with from_now, and returns whether it is the one that it awaits. */

@@ -39,14 +39,26 @@ uint32_t fault_request_fingerprint(const unsigned char *data, size_t length, boo
     return (uint32_t)hash;
 }
 
+uint32_t fault_request_size_fingerprint(size_t length)
+{
+    return (uint32_t)random_key_fold(2, length);
+}
+
+static void extend_preview(struct fault_request *entry, const struct fault_read *read,
+                           const struct ruleset_fault *spec)
+{
+    uint8_t length = entry->preview_length;
+    for (size_t i = 0; i < read->length && length < spec->own[PREVIEW].bytes; i++)
+        entry->preview[length++] = read->data[i];
+    atomic_store_explicit(&entry->preview_length, length, memory_order_release);
+}
+
 static void describe(struct fault_request *entry, const struct fault_read *read,
                      const struct ruleset_fault *spec)
 {
-    for (size_t i = 0; i < read->length && i < spec->own[PREVIEW].bytes; i++) {
-        unsigned char byte = read->data[i];
-        entry->preview[i] = (char)(byte >= ' ' && byte <= '~' ? byte : '.');
-    }
+    entry->first_length = entry->preview_length;
     entry->fingerprint = fault_request_fingerprint(read->data, read->length, spec->point.from_now);
+    entry->size_fingerprint = fault_request_size_fingerprint(read->length);
 }
 
 /* Either direction sees all data, so a fault on both records only upstream. */
@@ -78,6 +90,8 @@ static void observe(struct fault_stage *stage, const struct fault_pipeline *pipe
     if (stage->own[ENTRY] >= FAULT_REQUESTS_MAX)
         return;
     struct fault_request *entry = &log->entries[stage->own[ENTRY]];
+    if (read->is_from_client)
+        extend_preview(entry, read, stage->spec);
     relaxed_add(read->is_from_client ? &entry->bytes : &entry->reply_bytes, read->length);
     if (!is_new)
         return;

@@ -137,6 +137,8 @@ def record():
     assert plain[1]['fingerprint'] == plain[2]['fingerprint'] != plain[3]['fingerprint']
     assert not any('preview' in row for row in plain)
     assert [row['preview'] for row in shown[1:]] == ['get 1.', 'get 22.', '.put 12'], shown
+    assert bytes.fromhex(shown[3]['preview_hex']) == b'\xffput 12'
+    assert not any('preview_hex' in row for row in plain)
     assert not any('closed' in row for row in plain)
     peer.close()
     deadline = time.monotonic() + TIMEOUT_S

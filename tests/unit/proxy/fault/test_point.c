@@ -56,6 +56,33 @@ static void an_encrypted_request_is_known_by_the_size_of_its_first_record(void *
     assert_int_not_equal(fault_request_fingerprint(other, sizeof(other), true), fingerprint);
 }
 
+static void a_request_is_also_known_by_its_size_and_by_a_stored_fingerprint(void **state)
+{
+    (void)state;
+    static const unsigned char parse[] = "P\0\0\0\21s9\0select a";
+    const uint32_t fingerprints[] = {fault_request_size_fingerprint(sizeof(parse)),
+                                     fault_request_fingerprint(parse, sizeof(parse), false)};
+    for (size_t i = 0; i < COUNT_OF(fingerprints); i++) {
+        struct world *world = world_create(1);
+        world_add(world, at_request(fault_of("f", RULESET_RESET_PEER), 1));
+        world_fault(world, "f")->point.from_now = true;
+        world_fault(world, "f")->point.fingerprint = fingerprints[i];
+        world_publish(world);
+        struct world_flow *flow = world_connect(world, "n1", "r", 0);
+        say(world, flow, CLIENT, "other");
+        harness_run(flow->harness, world->now_ns);
+        assert_int_equal(flow->harness->end_count, 0);
+        say(world, flow, SERVER, "ok");
+        const struct fault_read read = {
+            .is_from_client = true, .data = parse, .length = sizeof(parse)};
+        fault_pipeline_observe(&flow->harness->pipeline, &read);
+        harness_push(flow->harness, sizeof(parse), world->now_ns);
+        harness_run(flow->harness, world->now_ns);
+        assert_int_equal(flow->harness->end_count, 1);
+        world_free(world);
+    }
+}
+
 static void similar_requests_of_open_and_new_connections_are_counted_together(void **state)
 {
     (void)state;
@@ -222,6 +249,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_timer_starts_at_the_request_and_survives_other_changes),
         cmocka_unit_test(an_encrypted_request_is_known_by_the_size_of_its_first_record),
+        cmocka_unit_test(a_request_is_also_known_by_its_size_and_by_a_stored_fingerprint),
         cmocka_unit_test(similar_requests_of_open_and_new_connections_are_counted_together),
         cmocka_unit_test(removing_a_fault_before_its_request_ends_no_connection),
         cmocka_unit_test(older_data_that_another_fault_has_delayed_passes),
