@@ -8,6 +8,7 @@
 #include "proxy/base/units.h"
 
 #define POLL_NS (100 * NS_PER_MS)
+enum { IDLE_ROUNDS = 5 };
 
 static bool may_go_on(struct sweep *sweep)
 {
@@ -81,13 +82,12 @@ _Static_assert(SWEEP_TASKS_MAX <= 64, "a set of tasks has one bit for each");
 /* Requests that first came together on one connection may be the steps of one task. */
 static enum step find_step(const struct sweep_tasks *tasks, const struct sweep_task *task)
 {
-    if (!task->request.fingerprint || (!task->runs_when_idle && task->sightings.count))
+    if (!task->request.bytes || (!task->runs_when_idle && task->sightings.count))
         return STEP_NONE;
     if (sweep_request_prepares(&task->request))
         return STEP_PREPARED;
     for (const struct sweep_task *other = tasks->items; other < task; other++)
-        if (other->runs_when_idle && other->request.fingerprint &&
-            !sweep_request_prepares(&other->request) &&
+        if (other->runs_when_idle && !sweep_request_prepares(&other->request) &&
             other->sightings.samples[0].at_ns == task->sightings.samples[0].at_ns &&
             other->request.service == task->request.service &&
             other->request.connection == task->request.connection)
@@ -117,7 +117,9 @@ static int fail_steps(struct sweep *sweep, enum step step, uint64_t *hits, struc
         }
         for (size_t k = 0; code == 0 && k < runner->workers && (k == 0 || injection->has_fired);
              k++) {
-            code = sweep_server_fail_task(runner, &task->request, wait_ns, error);
+            code = sweep_server_fail_task(runner, task, wait_ns, error);
+            sweep->has_spared_poller |=
+                k == 0 && !injection->has_fired && task->sightings.count > 2;
             task->runs_when_idle |= injection->has_fired;
         }
         *hits |= (uint64_t)injection->has_fired << i;
@@ -135,11 +137,11 @@ static int repeat_faults(struct sweep *sweep, uint64_t tasks, struct error *erro
     int code = 0;
     injection->spares_first = true;
     for (; code == 0 && tasks; tasks &= tasks - 1) {
-        const struct sweep_request *request = &runner->tasks.items[__builtin_ctzll(tasks)].request;
+        const struct sweep_task *task = &runner->tasks.items[__builtin_ctzll(tasks)];
         size_t count = 1;
         for (; code == 0 && count < SWEEP_POOL && monotonic_now_ns() < end_ns && may_go_on(sweep);
              count++) {
-            code = sweep_server_fail_task(runner, request, 2 * SWEEP_IDLE_NS, error);
+            code = sweep_server_fail_task(runner, task, 2 * SWEEP_IDLE_NS, error);
             if (!injection->has_fired)
                 break;
         }
@@ -158,11 +160,20 @@ static int fail_tasks(struct sweep *sweep, struct error *error)
     return code ?: repeat_faults(sweep, hits[STEP_FIRST], error);
 }
 
+static bool has_subscriber(const struct sweep_runner *runner)
+{
+    for (size_t i = 0; i < WITH_SERVICES_MAX; i++)
+        if (runner->subscribers[i])
+            return true;
+    return false;
+}
+
 /* What a server owes after a reset. */
 struct renewal {
     size_t missing[WITH_SERVICES_MAX];
     bool is_renewed[SWEEP_REQUESTS_MAX]; /* for each request of its start */
     bool lacks_subscriber;
+    unsigned abandoned; /* See sweep_traffic_find_abandoned. */
 };
 
 /* Sets `silent` to the services that still lack subscribers. A full recording is replaced. */
@@ -184,6 +195,9 @@ static int find_unsubscribed(struct sweep_runner *runner, struct renewal *renewa
         renewal->lacks_subscriber |= left > 0;
         missing[i] = is_full ? left : missing[i];
     }
+    if (!has_poller(&runner->tasks)) /* It would explain both a connection and an exception. */
+        renewal->abandoned = sweep_traffic_find_abandoned(injection->listed, &runner->start,
+                                                          &injection->latest, renewal->is_renewed);
     if (code < 0 || !is_full)
         return code;
     return sweep_inject_clear(injection, &runner->daemon, error)
@@ -201,14 +215,26 @@ static int reset_connections(struct sweep *sweep, uint64_t patience_ns, size_t *
     size_t lost_threads = sweep_runner_count_lost_threads(runner);
     int code = sweep_inject_record(injection, &runner->daemon, error)
                    ?: sweep_server_reset(runner, count, error);
-    uint64_t end_ns = monotonic_now_ns() + patience_ns;
+    uint64_t reset_ns = monotonic_now_ns();
+    bool was_waiting = false; /* A thread has ended by the reset alone, without any load. */
     for (size_t round = 1; code == 0; round++) {
-        code = sweep_server_wait(runner, POLL_NS, round % 5 == 0, error)
+        code = sweep_server_wait(runner, POLL_NS, round % IDLE_ROUNDS == 0, error)
                    ?: find_unsubscribed(runner, &renewal, error);
-        if (!runner->silent || monotonic_now_ns() >= end_ns)
+        if (renewal.abandoned && round < IDLE_ROUNDS && !has_subscriber(runner))
+            was_waiting = sweep_runner_count_lost_threads(runner) > lost_threads;
+        runner->silent |= was_waiting ? renewal.abandoned : 0;
+        if (monotonic_now_ns() - reset_ns >= (runner->silent      ? patience_ns
+                                              : renewal.abandoned ? SWEEP_SUSPICION_NS
+                                                                  : 0))
             break;
     }
-    sweep->lacks_subscriber = renewal.lacks_subscriber;
+    sweep->lacks_subscriber = renewal.lacks_subscriber || was_waiting;
+    sweep->abandoned = renewal.abandoned;
+    for (size_t i = 0; i < runner->start.count; i++) {
+        size_t service = runner->start.requests[i].service;
+        sweep->result.resumed |= (unsigned)(renewal.is_renewed[i] || runner->subscribers[service])
+                                 << service;
+    }
     sweep->has_lost_thread = sweep_runner_count_lost_threads(runner) > lost_threads;
     return code ?: sweep_inject_clear(injection, &runner->daemon, error);
 }
@@ -231,18 +257,12 @@ static int judge_subscribers(struct sweep *sweep, uint64_t patience_ns, struct e
         return code;
     sweep_runner_conclude(runner, SWEEP_NO_RECOVERY, SWEEP_SERVER);
     text_clear(&runner->reason);
+    if (!sweep->has_lost_thread) /* The log's last error would be that of another fault. */
+        text_clear(&runner->tail);
     text_append(&runner->reason, "the server %sdid not subscribe to '%s' again within %s", evidence,
                 sweep->result.plan->services[__builtin_ctz(services)].name,
                 units_format_duration(patience_ns, time));
     return 0;
-}
-
-static bool has_subscriber(const struct sweep_runner *runner)
-{
-    for (size_t i = 0; i < WITH_SERVICES_MAX; i++)
-        if (runner->subscribers[i])
-            return true;
-    return false;
 }
 
 int sweep_background_break(struct sweep *sweep, struct sweep_series series, struct error *error)
@@ -264,6 +284,13 @@ int sweep_background_break(struct sweep *sweep, struct sweep_series series, stru
     /* A task may need one period to notice the reset, and another to connect. */
     uint64_t periods_ns = sweep_tasks_await(&runner->tasks, runner->period_ns);
     series.patience_ns += patience_ns < SILENCE_PATIENCE_NS ? periods_ns : 0;
+    unsigned awaited = sweep_tasks_find_silent(&runner->tasks);
     code = sweep_server_await_series(runner, series, error);
+    for (size_t i = 0; i < runner->tasks.count; i++) {
+        const struct sweep_task *task = &runner->tasks.items[i];
+        if (!task->is_awaited && task->sightings.count > 1)
+            sweep->result.resumed |= awaited & 1U << task->request.service;
+    }
+    sweep->result.resumed &= ~sweep->unsubscribed;
     return code ?: judge_subscribers(sweep, patience_ns, error);
 }

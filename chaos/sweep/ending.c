@@ -212,6 +212,14 @@ static void note_limits(struct sweep *sweep)
         text_append(&sweep->result.notes,
                     "Only the first %d kinds of background requests were watched.\n",
                     SWEEP_TASKS_MAX);
+    unsigned unlisted = sweep->result.resumed;
+    for (size_t i = 0; i < sweep->result.listing.count; i++)
+        unlisted &= ~(1U << sweep->result.listing.requests[i].service);
+    for (; unlisted; unlisted &= unlisted - 1)
+        text_append(&sweep->result.notes,
+                    "The command does not use '%s', so only the server's background work with it "
+                    "was tested.\n",
+                    sweep->result.plan->services[__builtin_ctz(unlisted)].name);
     if (sweep->has_spared_poller)
         text_append(
             &sweep->result.notes,
@@ -222,6 +230,13 @@ static void note_limits(struct sweep *sweep)
                     "subscribes on\n"
                     "demand, it misses messages. Add --strict to make this a finding.\n",
                     sweep->result.plan->services[__builtin_ctz(sweep->unsubscribed)].name);
+    else if (sweep->abandoned)
+        text_append(
+            &sweep->result.notes,
+            "The server kept an idle connection to '%s' whose requests Sever cannot read. "
+            "If that is a\n"
+            "subscriber, turn TLS off, or let --check send it a message and wait for the effect.\n",
+            sweep->result.plan->services[__builtin_ctz(sweep->abandoned)].name);
     else if (sweep->open_count < sweep->reset_count)
         text_append(&sweep->result.notes,
                     "After a reset, the server reopened %zu of %zu connections. A pool may do "

@@ -6,7 +6,9 @@
 #include <errno.h>
 #include <poll.h>
 #include <stdio.h>
+#include <stdlib.h>
 
+#include "chaos/sweep/brokers.h"
 #include "proxy/base/json_text.h"
 #include "proxy/base/monotonic.h"
 
@@ -18,7 +20,7 @@
 /* What a client sends this soon is no sign of a timeout. */
 #define SAME_REQUEST_NS (50 * NS_PER_MS)
 #define FAULT_PATH "/v1/faults/sweep"
-enum { DRAIN_POLL_MS = 5 };
+enum { DRAIN_POLL_MS = 5, RECORDED_BYTES = 64 };
 
 static uint64_t number_at(const json_t *object, const char *key)
 {
@@ -138,11 +140,11 @@ int sweep_inject_record(struct sweep_injection *injection, struct with_daemon *d
 {
     int code = 0;
     for (size_t i = 0; code == 0 && i < injection->plan->service_count; i++) {
-        json_t *body = json_pack(
-            "{s:o, s:s, s:o, s:i, s:b}", "name", json_sprintf("requests-%zu", i), "type", "record",
-            "link", json_sprintf(WITH_APP "->%s", injection->plan->services[i].name),
-            "preview_bytes", injection->wants_previews ? SWEEP_PREVIEW_BYTES : 0, "from_now",
-            injection->has_server);
+        json_t *body = json_pack("{s:o, s:s, s:o, s:i, s:b}", "name",
+                                 json_sprintf("requests-%zu", i), "type", "record", "link",
+                                 json_sprintf(WITH_APP "->%s", injection->plan->services[i].name),
+                                 "preview_bytes", injection->wants_previews ? RECORDED_BYTES : 0,
+                                 "from_now", injection->has_server);
         code = with_daemon_send(daemon, "POST", "/v1/faults", body, NULL, error);
     }
     return code;
@@ -166,6 +168,16 @@ int sweep_inject_prepare(void *context, struct with_daemon *daemon, struct error
 
 /* ---- reading severd -------------------------------------------------------------------------- */
 
+static void read_intent(const struct sweep_listing *listing, struct sweep_request *request,
+                        const char *hex)
+{
+    unsigned char data[RECORDED_BYTES] = {0};
+    size_t length = 0;
+    for (; length < sizeof(data) && hex[0] && hex[1]; hex += 2)
+        data[length++] = (unsigned char)strtoul((const char[]){hex[0], hex[1], 0}, NULL, 16);
+    sweep_broker_read(request, sweep_listing_find_previous(listing, request), data, length);
+}
+
 static int read_requests(struct with_daemon *daemon, size_t service, struct sweep_listing *listing,
                          struct error *error)
 {
@@ -187,8 +199,10 @@ static int read_requests(struct with_daemon *daemon, size_t service, struct swee
                                    .bytes = number_at(item, "bytes"),
                                    .reply_bytes = number_at(item, "reply_bytes"),
                                    .fingerprint = number_at(item, "fingerprint"),
+                                   .size_fingerprint = number_at(item, "size_fingerprint"),
                                    .is_closed = json_is_true(json_object_get(item, "closed"))};
         snprintf(request->preview, sizeof(request->preview), "%s", json_text_at(item, "preview"));
+        read_intent(listing, request, json_text_at(item, "preview_hex"));
     }
     json_decref(response);
     return code;

@@ -34,6 +34,9 @@ enum sweep_aim {
 };
 enum { SWEEP_CONNECTION_AIMS = SWEEP_ANY_CONNECTION + 1 };
 
+enum sweep_broker { SWEEP_NO_BROKER, SWEEP_MQTT, SWEEP_AMQP };
+enum sweep_intent { SWEEP_NO_INTENT, SWEEP_SUBSCRIBES, SWEEP_MAY_SUBSCRIBE, SWEEP_UNSUBSCRIBES };
+
 struct sweep_request {
     size_t service; /* an index into the plan's services */
     /* Both count from 1, and request 0 is the server's greeting. Under --server, a pool chooses the
@@ -43,6 +46,9 @@ struct sweep_request {
     uint64_t bytes, reply_bytes;
     /* This is 0 if it varies between runs. It is never shown, as it could reveal a password. */
     uint64_t fingerprint;
+    uint64_t size_fingerprint; /* A fault can aim at this if the content varies. */
+    enum sweep_broker broker;  /* See brokers.h. */
+    enum sweep_intent intent;
     bool is_first;  /* It is the first one of its connection. */
     bool is_closed; /* Its connection has ended after it. */
     char preview[SWEEP_PREVIEW_BYTES + 1];

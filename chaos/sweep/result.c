@@ -137,11 +137,14 @@ static void append_coverage_gaps(const struct sweep_result *result, struct text 
                     "send the same requests in each run.\n",
                     result->options->server ? "server" : "command");
     for (size_t i = 0; !result->options->only && i < result->plan->service_count; i++)
-        if (!is_used[i] && strcmp(result->plan->services[i].name, WITH_OTHER) != 0)
+        if (!is_used[i] && !(result->resumed & 1U << i) &&
+            !sweep_is_finding(result->final.outcome) &&
+            strcmp(result->plan->services[i].name, WITH_OTHER) != 0)
             text_append(
                 gaps,
-                "No request to the service '%s' was listed. Check its --port, or remove it.\n",
-                result->plan->services[i].name);
+                "No request to the service '%s' was listed. Check its --port, %sor remove it.\n",
+                result->plan->services[i].name,
+                result->options->server ? "let the command use it, " : "");
     if (result->options->is_strict && result->lacks_final_tests)
         text_append(gaps, "The final tests are incomplete, but --strict requires them.\n");
     if (result->listing.is_truncated)

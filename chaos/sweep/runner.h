@@ -31,6 +31,7 @@ struct sweep_runner {
     const char *log_prefix; /* The runs after a fault must not replace the logs of that run. */
     struct sweep_listing start; /* what this server has sent until the end of its warm-up */
     struct sweep_strays strays;
+    struct sweep_request task_request; /* The latest fault for a task was aimed at this. */
 
     /* These say what counts as a server's recovery. */
     struct usual usual;

@@ -465,9 +465,13 @@ int sweep_server_inject(struct sweep_runner *runner, struct sweep_point point, s
     return sweep_inject_read(injection, &runner->daemon, error) ?: collect_recording(runner, error);
 }
 
-int sweep_server_fail_task(struct sweep_runner *runner, const struct sweep_request *request,
+int sweep_server_fail_task(struct sweep_runner *runner, const struct sweep_task *task,
                            uint64_t wait_ns, struct error *error)
 {
+    struct sweep_request *request = &runner->task_request;
+    *request = task->request;
+    if (task->varies)
+        request->fingerprint = request->size_fingerprint;
     struct sweep_injection *injection = &runner->lab.shared->injection;
     int code = set_fault(runner, (struct sweep_point){request, SWEEP_REQUEST_LOST},
                          SWEEP_BY_CONTENT, error);

@@ -38,7 +38,7 @@ int sweep_server_await_series(struct sweep_runner *runner, struct sweep_series s
 /* Fails a request of the command, without judging the result. */
 int sweep_server_inject(struct sweep_runner *runner, struct sweep_point point, struct error *error);
 /* Fails the request of a background task if it comes within this time. */
-int sweep_server_fail_task(struct sweep_runner *runner, const struct sweep_request *request,
+int sweep_server_fail_task(struct sweep_runner *runner, const struct sweep_task *task,
                            uint64_t wait_ns, struct error *error);
 /* Resets all connections to the services, and counts them. The caller removes the faults. */
 int sweep_server_reset(struct sweep_runner *runner, size_t *count, struct error *error);

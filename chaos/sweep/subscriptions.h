@@ -2,7 +2,8 @@
  *
  * While no message arrives, such a connection looks like an idle one in a pool, which need not be
  * reopened. Only its request shows the difference, so this knows the commands of Redis and
- * PostgreSQL. Other subscribers are found by their messages or heartbeats (traffic.h). */
+ * PostgreSQL, and those of brokers.h. Other subscribers are found by their messages, their
+ * heartbeats or a connection of their own (traffic.h). */
 #ifndef SEVER_CHAOS_SWEEP_SUBSCRIPTIONS_H
 #define SEVER_CHAOS_SWEEP_SUBSCRIPTIONS_H
 
@@ -12,6 +13,8 @@
 bool sweep_request_is_greeting(const struct sweep_request *request);
 /* Returns whether it prepares a named statement in PostgreSQL. Later executions all look alike. */
 bool sweep_request_prepares(const struct sweep_request *request);
+/* Returns whether it has a protocol whose subscriptions are known. */
+bool sweep_request_is_understood(const struct sweep_request *request);
 /* Returns whether a connection is still subscribed after this request. */
 bool sweep_subscriptions_is_open(const struct sweep_listing *seen,
                                  const struct sweep_request *request);

@@ -132,6 +132,7 @@ void sweep_tasks_note(struct sweep_tasks *tasks, const struct sweep_listing *lis
         }
         silence_note(&task->sightings, now_ns, now_ns); /* It counts once in each listing. */
         task->runs_when_idle |= is_idle && request->bytes;
+        task->varies = task->request.fingerprint != request->fingerprint;
         task->is_awaited = false;
     }
 }
@@ -301,6 +302,27 @@ static bool leaves_own_connection(const struct sweep_listing *listed,
     return true;
 }
 
+unsigned sweep_traffic_find_abandoned(const struct sweep_listing *listed,
+                                      const struct sweep_listing *start,
+                                      const struct sweep_listing *seen, bool *is_renewed)
+{
+    unsigned services = 0, renewed = 0;
+    for (size_t i = 0; i < start->count; i++) {
+        const struct sweep_request *request = &start->requests[i];
+        if (sweep_request_is_understood(request) || !is_last_unlisted(listed, start, request) ||
+            !leaves_own_connection(listed, start, request) ||
+            sweep_subscriptions_count_open(start, request->service))
+            continue;
+        for (size_t k = 0; k < seen->count; k++)
+            is_renewed[i] |= seen->requests[k].service == request->service &&
+                             seen->requests[k].bytes == request->bytes &&
+                             !shares_connection(listed, seen, &seen->requests[k]);
+        services |= 1U << request->service;
+        renewed |= (unsigned)is_renewed[i] << request->service;
+    }
+    return services & ~renewed;
+}
+
 static uint64_t limit_wait_ns(uint64_t time_ns)
 {
     return time_ns < SWEEP_SLOWEST_NS ? time_ns : SWEEP_SLOWEST_NS;
@@ -320,7 +342,8 @@ void sweep_strays_await(struct sweep_strays *strays, const struct sweep_listing 
     for (const struct sweep_request *request = start->requests;
          request < start->requests + start->count; request++) {
         if (!is_last_unlisted(listed, start, request) ||
-            sweep_subscriptions_is_open(start, request) || find_task(tasks, request, 0))
+            (!request->broker && sweep_subscriptions_is_open(start, request)) ||
+            find_task(tasks, request, 0))
             continue;
         struct sweep_task *task = add_stray(tasks, request);
         if (!task)

@@ -16,6 +16,7 @@ struct sweep_task {
     struct sweep_request request;
     struct silence_link sightings;
     bool runs_when_idle, is_awaited;
+    bool varies;     /* Its latest request had the same size, but another content. */
     uint64_t due_ns; /* A stray request is no task unless it has recurred by then. */
 };
 
@@ -58,7 +59,8 @@ struct sweep_strays {
 void sweep_strays_note(struct sweep_strays *strays, const struct sweep_listing *listed,
                        const struct sweep_listing *seen, uint64_t now_ns);
 /* Requires another sighting of each. Call it once for each server. Most requests of the server's
- * `start` never recur, so they get little time, unless they have left a connection of their own. */
+ * `start` never recur, so they get little time, unless they have left a connection of their own.
+ * That includes a broker's subscriber, whose heartbeats or messages may show meanwhile. */
 void sweep_strays_await(struct sweep_strays *strays, const struct sweep_listing *listed,
                         const struct sweep_listing *start, size_t workers);
 /* Gives more time to those that have prepared a statement, and returns whether there are any. */
@@ -70,5 +72,12 @@ uint64_t sweep_strays_find_period_ns(const struct sweep_strays *strays);
 /* A request that first showed while they were awaited has no known period, so it is no task. */
 void sweep_tasks_forget_new(struct sweep_tasks *tasks, struct sweep_strays *strays,
                             uint64_t since_ns);
+
+/* Under TLS or in an unknown protocol, any last request on a connection of the server's own may be
+ * a subscription. Sets is_renewed[i] if `seen` repeats such a request i of the start, and returns
+ * the services at which none has been repeated yet. */
+unsigned sweep_traffic_find_abandoned(const struct sweep_listing *listed,
+                                      const struct sweep_listing *start,
+                                      const struct sweep_listing *seen, bool *is_renewed);
 
 #endif

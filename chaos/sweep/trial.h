@@ -22,6 +22,7 @@ struct sweep {
     bool lacks_subscriber;  /* A whole subscriber is missing, and not only one of its channels. */
     bool is_erratic;        /* In the baseline, most runs differed in their number of requests. */
     unsigned unsubscribed;  /* The server has not subscribed to these services again. */
+    unsigned abandoned;     /* It may have had a subscriber there that Sever cannot read. */
     size_t passes;          /* how often the requests have been listed */
     size_t reset_count;     /* The final tests have reset this many connections, */
     size_t open_count;      /* and this many were open afterwards. */

@@ -271,12 +271,14 @@ def test_each_poller_on_a_shared_connection_gets_a_fault():
             ask('price')''')
 
 
-def test_a_poller_that_dies_is_found():
-    assert "background traffic with 'bank' was missing" in sweep_page(1, '''
+@pytest.mark.parametrize('line, period', [('"charge 1"', 3), ('os.urandom(9).hex()', 0.3)],
+                         ids=['slow', 'random'])
+def test_a_poller_that_dies_is_found(line, period):
+    assert "background traffic with 'bank' was missing" in sweep_page(1, f'''
         def poll():
             while True:
-                ask('charge 1')
-                time.sleep(3)
+                ask({line})
+                time.sleep({period})
         threading.Thread(target=poll).start()
         def page():
             ask('price')''')
@@ -299,6 +301,24 @@ def test_a_subscriber_without_messages_must_subscribe_again(connections, subscri
         def page():
             ask('price')''', '--faults', 'request-lost', *options)
     assert ("did not subscribe to 'bank' again" in output) == (subscriptions < 9)
+
+
+@pytest.mark.parametrize('line, caught, status, message', [
+    ('SUBSCRIBE news', 'OSError', 0, "The command does not use 'feed'"),
+    ('watch news', '', 1, "uncaught exception, and did not subscribe to 'feed' again")],
+    ids=['correct', 'dies in an unknown protocol'])
+def test_a_service_may_have_only_a_subscriber(line, caught, status, message):
+    with socket.create_server(('127.0.0.1', 0)) as feed:
+        port = feed.getsockname()[1]
+        assert message in sweep_page(status, f'''
+            def listen():
+                while True:
+                    link = socket.create_connection(('127.0.0.1', {port}))
+                    with contextlib.suppress({caught}), link:
+                        ask('{line}', link)
+            threading.Thread(target=listen).start()
+            def page():
+                ask('price')''', '--faults', 'request-lost', '--port', f'feed={port}')
 
 
 def test_a_command_with_its_own_time_limit_gets_a_warning():

@@ -6,7 +6,7 @@
 
 #include "chaos/sweep/subscriptions.h"
 #include "chaos/sweep/traffic.h"
-#include "proxy/base/random.h"
+#include "proxy/fault/requests.h"
 
 static struct sweep_listing listed, start, seen;
 
@@ -25,7 +25,8 @@ static const struct sweep_listing *record(struct sweep_listing *listing, const c
         text += strspn(text, "?!");
         request->bytes = strcspn(text, ",;");
         snprintf(request->preview, sizeof(request->preview), "%.*s", (int)request->bytes, text);
-        request->fingerprint = random_key_fold_text(0, request->preview);
+        request->fingerprint =
+            fault_request_fingerprint((const unsigned char *)text, request->bytes, true);
         text += request->bytes;
         connection += *text == ';';
         number = *text == ';' ? 1 : number + 1;
@@ -74,6 +75,24 @@ static void every_channel_must_be_renewed(void **state)
     assert_true(has_all("LISTEN a,LISTEN b", "LISTEN b"));
     assert_true(has_all("LISTEN a;SUBSCRIBE b,SUBSCRIBE c", "SUBSCRIBE b c"));
     assert_true(has_all("LISTEN a,LISTEN b,UNLISTEN b", ""));
+    assert_false(has_all("LISTEN a;LISTEN s1,LISTEN s2", "LISTEN s1,LISTEN s1"));
+    assert_true(has_all("LISTEN a;LISTEN s1,LISTEN s2,LISTEN s2", "LISTEN s3,LISTEN s4"));
+    assert_true(has_all("LISTEN a;!LISTEN s1;LISTEN s2", "LISTEN s2"));
+}
+
+static bool is_abandoned(const char *first, const char *later)
+{
+    bool is_renewed[8] = {0};
+    return sweep_traffic_find_abandoned(record(&listed, "order"), record(&start, first),
+                                        record(&seen, later), is_renewed);
+}
+
+static void an_unknown_request_on_a_connection_of_its_own_may_be_a_subscription(void **state)
+{
+    (void)state;
+    assert_true(is_abandoned("hi,order;hi,watch", "hi,order;hi"));
+    assert_false(is_abandoned("hi,order;hi,watch;hi,migrate", "hi,watch"));
+    assert_false(is_abandoned("hi,order;hi;hi,!watch;hi,Q....create table", ""));
 }
 
 static void a_prepared_poller_is_known_by_its_text_and_may_get_a_longer_name(void **state)
@@ -145,6 +164,7 @@ int main(void)
         cmocka_unit_test(a_subscription_may_follow_a_greeting_in_one_piece),
         cmocka_unit_test(only_a_sign_of_a_poller_prolongs_a_sweep),
         cmocka_unit_test(a_new_server_owes_only_the_tasks_that_the_old_one_lost),
+        cmocka_unit_test(an_unknown_request_on_a_connection_of_its_own_may_be_a_subscription),
         cmocka_unit_test(every_channel_must_be_renewed),
         cmocka_unit_test(a_prepared_poller_is_known_by_its_text_and_may_get_a_longer_name),
     };
