@@ -156,14 +156,16 @@ static bool is_other_store(const char *image)
 {
     static const char names[] =
         " activemq activemq-artemis activemq-classic aerospike aerospike-server arangodb "
-        "azure-sql-edge cassandra ceph chroma cockroach confluent-local consul couchbase "
-        "couchbase/server couchdb cp-kafka cp-server cp-zookeeper crate db2 dgraph dragonfly "
-        "dynamodb-local eclipse-mosquitto elasticsearch elasticsearch-oss emqx eventstore ferretdb "
-        "firebird foundationdb garage hazelcast ignite influxdb kafka kafka-native keydb kvrocks "
-        "loki meilisearch memcached memgraph milvus mssql/server nats nats-streaming neo4j nsq "
-        "opensearch oracle-free oracle-xe prometheus pulsar qdrant questdb ravendb redpanda "
-        "rethinkdb rocketmq rqlite scylla seaweedfs solr surrealdb tidb tikv typesense vault "
-        "victoria-metrics weaviate yugabyte zookeeper ";
+        "azure-sql-edge azurite beanstalkd cassandra ceph chroma cockroach confluent-local consul "
+        "couchbase couchbase/server couchdb cp-kafka cp-server cp-zookeeper crate db2 dgraph "
+        "dragonfly druid dynamodb-local eclipse-mosquitto elasticmq elasticsearch "
+        "elasticsearch-oss emqx eventstore faktory ferretdb firebird foundationdb garage gearmand "
+        "hazelcast hbase hivemq-ce ignite influxdb kafka kafka-native keydb kvrocks lavinmq "
+        "localstack loki manticore meilisearch memcached memgraph milvus mosquitto mssql/server "
+        "nats nats-streaming neo4j nsq opensearch oracle-free oracle-xe orientdb pinot prometheus "
+        "pulsar qdrant questdb ravendb redpanda rethinkdb rocketmq rqlite scylla seaweedfs solr "
+        "surrealdb tarantool tdengine tidb tikv typesense vault vernemq victoria-metrics weaviate "
+        "yugabyte zookeeper ";
     for (const char *at = image; at; at = strchr(at, '/')) {
         char word[64];
         at += *at == '/';
