@@ -107,13 +107,18 @@ static void show_status(void *context)
 {
     struct runner *runner = context;
     uint64_t now_ns = monotonic_now_ns();
+    bool is_log = !has_status_line(&runner->options->run);
     char line[96];
-    if (now_ns < runner->status_ns)
+    if (now_ns < (is_log ? (runner->status_ns ?: runner->began_ns) + 60 * NS_PER_S
+                         : runner->status_ns + NS_PER_S))
         return;
-    runner->status_ns = now_ns + NS_PER_S;
+    runner->status_ns = now_ns;
     snprintf(line, sizeof(line), "%zu of %zu runs done in %" PRIu64 " s, %zu failed", runner->done,
              runner->count, (now_ns - runner->began_ns) / NS_PER_S, runner->failed);
-    terminal_show_status(stdout, line);
+    if (is_log)
+        terminal_print_line(stderr, "%s", line);
+    else
+        terminal_show_status(stdout, line);
 }
 
 static bool take_run(void *context, struct child_result *result)
@@ -185,13 +190,14 @@ static void run_tests(const struct suite_options *options, struct suite *suite,
         terminal_print_line(stderr, "%zu run%s, at most %u at a time, with files in %s",
                             runner.count, runner.count == 1 ? "" : "s", jobs, suite->directory);
     for (; runner.count > 0; plan_next_round(&runner))
-        children_run(&(struct planner){.context = &runner,
-                                       .next = next_run,
-                                       .work = do_run,
-                                       .take = take_run,
-                                       .show_progress = has_status ? show_status : NULL,
-                                       .jobs = jobs,
-                                       .takes_any_order = true});
+        children_run(&(struct planner){
+            .context = &runner,
+            .next = next_run,
+            .work = do_run,
+            .take = take_run,
+            .show_progress = options->run.quiet || options->run.json ? NULL : show_status,
+            .jobs = jobs,
+            .takes_any_order = true});
     if (has_status)
         terminal_show_status(stdout, "");
     free(runner.runs);
