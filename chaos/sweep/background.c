@@ -1,5 +1,6 @@
 #include "chaos/sweep/background.h"
 
+#include <ctype.h>
 #include <string.h>
 
 #include "chaos/sweep/server.h"
@@ -173,6 +174,8 @@ struct renewal {
     size_t missing[WITH_SERVICES_MAX];
     bool is_renewed[SWEEP_REQUESTS_MAX]; /* for each request of its start */
     bool lacks_subscriber;
+    bool has_poller;    /* It would explain both a connection of its own and an exception. */
+    bool was_waiting;   /* A thread has ended by the reset alone, without any load. */
     unsigned abandoned; /* See sweep_traffic_find_abandoned. */
 };
 
@@ -195,9 +198,10 @@ static int find_unsubscribed(struct sweep_runner *runner, struct renewal *renewa
         renewal->lacks_subscriber |= left > 0;
         missing[i] = is_full ? left : missing[i];
     }
-    if (!has_poller(&runner->tasks)) /* It would explain both a connection and an exception. */
-        renewal->abandoned = sweep_traffic_find_abandoned(injection->listed, &runner->start,
-                                                          &injection->latest, renewal->is_renewed);
+    if (!renewal->has_poller)
+        renewal->abandoned =
+            sweep_traffic_find_abandoned(injection->listed, &runner->start, &injection->latest,
+                                         renewal->was_waiting, renewal->is_renewed);
     if (code < 0 || !is_full)
         return code;
     return sweep_inject_clear(injection, &runner->daemon, error)
@@ -210,25 +214,24 @@ static int reset_connections(struct sweep *sweep, uint64_t patience_ns, size_t *
 {
     struct sweep_runner *runner = &sweep->runner;
     struct sweep_injection *injection = &runner->lab.shared->injection;
-    struct renewal renewal = {0};
+    struct renewal renewal = {.has_poller = sweep->has_had_poller};
     memcpy(renewal.missing, runner->subscribers, sizeof(renewal.missing));
     size_t lost_threads = sweep_runner_count_lost_threads(runner);
     int code = sweep_inject_record(injection, &runner->daemon, error)
                    ?: sweep_server_reset(runner, count, error);
     uint64_t reset_ns = monotonic_now_ns();
-    bool was_waiting = false; /* A thread has ended by the reset alone, without any load. */
     for (size_t round = 1; code == 0; round++) {
         code = sweep_server_wait(runner, POLL_NS, round % IDLE_ROUNDS == 0, error)
                    ?: find_unsubscribed(runner, &renewal, error);
         if (renewal.abandoned && round < IDLE_ROUNDS && !has_subscriber(runner))
-            was_waiting = sweep_runner_count_lost_threads(runner) > lost_threads;
-        runner->silent |= was_waiting ? renewal.abandoned : 0;
+            renewal.was_waiting = sweep_runner_count_lost_threads(runner) > lost_threads;
+        runner->silent |= renewal.was_waiting ? renewal.abandoned : 0;
         if (monotonic_now_ns() - reset_ns >= (runner->silent      ? patience_ns
                                               : renewal.abandoned ? SWEEP_SUSPICION_NS
                                                                   : 0))
             break;
     }
-    sweep->lacks_subscriber = renewal.lacks_subscriber || was_waiting;
+    sweep->lacks_subscriber = renewal.lacks_subscriber || renewal.was_waiting;
     sweep->abandoned = renewal.abandoned;
     for (size_t i = 0; i < runner->start.count; i++) {
         size_t service = runner->start.requests[i].service;
@@ -270,6 +273,7 @@ int sweep_background_break(struct sweep *sweep, struct sweep_series series, stru
     struct sweep_runner *runner = &sweep->runner;
     uint64_t patience_ns = series.patience_ns;
     sweep->result.final_test = "after a reset of all connections";
+    sweep->has_had_poller |= has_poller(&runner->tasks);
     int code = fail_tasks(sweep, error)
                    ?: reset_connections(sweep, patience_ns, &sweep->reset_count, error);
     /* A subscriber may guard only its first connection, and no point has broken that. */
@@ -288,9 +292,12 @@ int sweep_background_break(struct sweep *sweep, struct sweep_series series, stru
     code = sweep_server_await_series(runner, series, error);
     for (size_t i = 0; i < runner->tasks.count; i++) {
         const struct sweep_task *task = &runner->tasks.items[i];
-        if (!task->is_awaited && task->sightings.count > 1)
+        /* An unreadable request might be only the heartbeat of a lost subscription. */
+        bool is_readable = !task->request.bytes || sweep_request_is_understood(&task->request) ||
+                           isalpha((unsigned char)*task->request.preview);
+        if (is_readable && !task->is_awaited && task->sightings.count > 1)
             sweep->result.resumed |= awaited & 1U << task->request.service;
     }
-    sweep->result.resumed &= ~sweep->unsubscribed;
+    sweep->result.resumed &= ~(sweep->unsubscribed | sweep->abandoned);
     return code ?: judge_subscribers(sweep, patience_ns, error);
 }

@@ -231,12 +231,11 @@ static void note_limits(struct sweep *sweep)
                     "demand, it misses messages. Add --strict to make this a finding.\n",
                     sweep->result.plan->services[__builtin_ctz(sweep->unsubscribed)].name);
     else if (sweep->abandoned)
-        text_append(
-            &sweep->result.notes,
-            "The server kept an idle connection to '%s' whose requests Sever cannot read. "
-            "If that is a\n"
-            "subscriber, turn TLS off, or let --check send it a message and wait for the effect.\n",
-            sweep->result.plan->services[__builtin_ctz(sweep->abandoned)].name);
+        text_append(&sweep->result.notes,
+                    "The server kept an idle connection to '%s' under TLS or in an unknown "
+                    "protocol. If that is\n"
+                    "a subscriber, let --check send it a message and wait for the effect.\n",
+                    sweep->result.plan->services[__builtin_ctz(sweep->abandoned)].name);
     else if (sweep->open_count < sweep->reset_count)
         text_append(&sweep->result.notes,
                     "After a reset, the server reopened %zu of %zu connections. A pool may do "

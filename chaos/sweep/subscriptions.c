@@ -41,8 +41,11 @@ bool sweep_request_is_greeting(const struct sweep_request *request)
 
 bool sweep_request_prepares(const struct sweep_request *request)
 {
+    const char *name = request->preview + HEADER_BYTES;
+    /* A query of MySQL begins with its length, which may look like that type of message. */
+    bool is_mysql = request->bytes == 'P' + 4 && name[strcspn(name, ". ")] == ' ';
     return strncmp(request->preview, "P.", 2) == 0 && strlen(request->preview) > HEADER_BYTES &&
-           request->preview[HEADER_BYTES] != '.';
+           *name != '.' && !is_mysql;
 }
 
 bool sweep_request_is_understood(const struct sweep_request *request)
@@ -67,8 +70,7 @@ bool sweep_subscriptions_is_open(const struct sweep_listing *seen,
         return false;
     if (!request->reply_bytes && is_among(request, BLOCK))
         return true;
-    while (request && find_intent(request) != SWEEP_SUBSCRIBES &&
-           find_intent(request) != SWEEP_UNSUBSCRIBES)
+    while (request && !find_intent(request))
         request = sweep_listing_find_previous(seen, request);
     return request && find_intent(request) == SWEEP_SUBSCRIBES;
 }
@@ -90,13 +92,20 @@ static bool may_subscribe(const struct sweep_request *request, const struct swee
                      request->bytes > SWEEP_PREVIEW_BYTES;
     for (size_t i = 0; is_longer && i < start->count; i++)
         is_longer = start->requests[i].bytes != request->bytes;
-    return is_longer || request->intent || is_among(request, SUBSCRIBE) || is_among(request, BLOCK);
+    return is_longer || request->intent == SWEEP_MAY_SUBSCRIBE ||
+           find_intent(request) == SWEEP_SUBSCRIBES || is_among(request, BLOCK);
 }
 
-static bool is_equal(const struct sweep_request *request, const struct sweep_request *other)
+/* A fingerprint ignores digits, but "shard1" and "shard2" are different channels. */
+static bool has_equal(const struct sweep_listing *listing, const struct sweep_request *request)
 {
-    return sweep_requests_look_alike(request, other) &&
-           (sweep_request_prepares(request) || request->bytes == other->bytes);
+    for (size_t i = 0; i < listing->count; i++)
+        if (sweep_requests_look_alike(request, &listing->requests[i]) &&
+            (sweep_request_prepares(request) ||
+             (request->bytes == listing->requests[i].bytes &&
+              strcmp(request->preview, listing->requests[i].preview) == 0)))
+            return true;
+    return false;
 }
 
 static bool is_never_cancelled(const struct sweep_listing *start,
@@ -105,24 +114,6 @@ static bool is_never_cancelled(const struct sweep_listing *start,
     while (request && !request->is_closed && !is_among(request, UNSUBSCRIBE))
         request = sweep_listing_find_next(start, request);
     return !request;
-}
-
-/* A fingerprint ignores digits, as in "shard1" and "shard2". A new number may replace an old one,
- * so this counts the different channels that look alike. */
-static size_t count_channels(const struct sweep_listing *listing,
-                             const struct sweep_request *request)
-{
-    size_t count = 0;
-    for (size_t i = 0; i < listing->count; i++) {
-        const struct sweep_request *other = &listing->requests[i];
-        bool is_new = is_equal(request, other) && is_never_cancelled(listing, other);
-        for (size_t k = 0; is_new && k < i; k++)
-            is_new = !is_equal(request, &listing->requests[k]) ||
-                     !is_never_cancelled(listing, &listing->requests[k]) ||
-                     strcmp(listing->requests[k].preview, other->preview) != 0;
-        count += is_new;
-    }
-    return count;
 }
 
 /* A subscription that the start did not have may combine all channels. */
@@ -134,16 +125,14 @@ bool sweep_subscriptions_note_channels(const struct sweep_listing *seen,
     for (size_t i = 0; i < seen->count; i++) {
         const struct sweep_request *request = &seen->requests[i];
         has_other |= request->service == service && may_subscribe(request, start) &&
-                     !is_among(request, BLOCK) && !count_channels(start, request);
+                     !is_among(request, BLOCK) && !has_equal(start, request);
     }
     for (size_t i = 0; i < start->count; i++) {
         const struct sweep_request *request = &start->requests[i];
         if (request->service != service || !is_among(request, SUBSCRIBE) ||
             !is_never_cancelled(start, request))
             continue;
-        is_renewed[i] |=
-            has_other || count_channels(seen, request) >=
-                             (sweep_request_prepares(request) ? 1 : count_channels(start, request));
+        is_renewed[i] |= has_other || has_equal(seen, request);
         has_all &= is_renewed[i];
     }
     return has_all;

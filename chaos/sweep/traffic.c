@@ -70,6 +70,8 @@ static bool is_renamed(const struct sweep_request *known, const struct sweep_req
         return false;
     const char *name = known->preview + HEADER_BYTES;
     size_t length, end = strcspn(name, ".");
+    if (!name[end]) /* Such a long name has a hash instead of a counter. */
+        return false;
     while (end && name[end - 1] == '_')
         end--;
     for (length = end; length && isxdigit((unsigned char)name[length - 1]);)
@@ -304,7 +306,8 @@ static bool leaves_own_connection(const struct sweep_listing *listed,
 
 unsigned sweep_traffic_find_abandoned(const struct sweep_listing *listed,
                                       const struct sweep_listing *start,
-                                      const struct sweep_listing *seen, bool *is_renewed)
+                                      const struct sweep_listing *seen, bool accepts_any,
+                                      bool *is_renewed)
 {
     unsigned services = 0, renewed = 0;
     for (size_t i = 0; i < start->count; i++) {
@@ -315,7 +318,7 @@ unsigned sweep_traffic_find_abandoned(const struct sweep_listing *listed,
             continue;
         for (size_t k = 0; k < seen->count; k++)
             is_renewed[i] |= seen->requests[k].service == request->service &&
-                             seen->requests[k].bytes == request->bytes &&
+                             (accepts_any || seen->requests[k].bytes == request->bytes) &&
                              !shares_connection(listed, seen, &seen->requests[k]);
         services |= 1U << request->service;
         renewed |= (unsigned)is_renewed[i] << request->service;

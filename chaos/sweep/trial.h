@@ -16,6 +16,7 @@ struct sweep {
     bool suspects_damage;   /* The points are tried again to find the one that has done it. */
     bool wears_out;         /* After many runs, the command fails without faults. */
     bool has_no_leak;       /* The server has survived the repeated faults. */
+    bool has_had_poller;    /* One has run on this server or an earlier one. */
     bool has_spared_poller; /* A poller has got too few faults to empty a pool. */
     bool has_lost_thread;   /* After the reset, the server has logged an uncaught exception. */
     bool may_have_hit_task; /* The same fault has failed the command only some of the time. */

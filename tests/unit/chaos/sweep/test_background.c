@@ -59,6 +59,10 @@ static void a_subscription_may_follow_a_greeting_in_one_piece(void **state)
     assert_int_equal(sweep_subscriptions_count_renewed(record(&seen, GREETING), &start, 0), 0);
     record(&seen, GREETING "..SUBSCRIBE a");
     assert_int_equal(sweep_subscriptions_count_renewed(&seen, &start, 0), 1);
+    record(&seen, "close");
+    *seen.requests =
+        (struct sweep_request){.number = 1, .broker = SWEEP_AMQP, .intent = SWEEP_UNSUBSCRIBES};
+    assert_int_equal(sweep_subscriptions_count_renewed(&seen, &start, 0), 0);
 }
 
 static bool has_all(const char *first, const char *later)
@@ -84,7 +88,7 @@ static bool is_abandoned(const char *first, const char *later)
 {
     bool is_renewed[8] = {0};
     return sweep_traffic_find_abandoned(record(&listed, "order"), record(&start, first),
-                                        record(&seen, later), is_renewed);
+                                        record(&seen, later), false, is_renewed);
 }
 
 static void an_unknown_request_on_a_connection_of_its_own_may_be_a_subscription(void **state)

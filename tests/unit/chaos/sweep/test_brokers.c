@@ -48,6 +48,9 @@ static void a_session_or_an_unrecorded_packet_may_renew_a_subscription(void **st
 {
     (void)state;
     assert_int_equal(READ(0, CONNECT("\0")).intent, SWEEP_MAY_SUBSCRIBE);
+    assert_int_equal(READ(0, "\x10\15\0\4MQTT\5\0\0\74\0\0\0").intent, SWEEP_NO_INTENT);
+    assert_int_equal(READ(SWEEP_AMQP, METHOD("\0\74\0\50"), .bytes = 90, .reply_bytes = 21).intent,
+                     SWEEP_NO_INTENT);
     assert_int_equal(READ(SWEEP_MQTT, PUBLISH, .bytes = 8, .reply_bytes = 5).intent,
                      SWEEP_MAY_SUBSCRIBE);
     assert_int_equal(READ(SWEEP_MQTT, PUBLISH, .bytes = 8, .reply_bytes = 2).intent,
