@@ -158,6 +158,7 @@ static int fail_tasks(struct sweep *sweep, struct error *error)
     int code = 0;
     for (enum step step = 0; code == 0 && step < STEP_NONE; step++)
         code = fail_steps(sweep, step, &hits[step], error);
+    sweep->result.has_failed_task = hits[STEP_PREPARED] || hits[STEP_FIRST] || hits[STEP_LATER];
     return code ?: repeat_faults(sweep, hits[STEP_FIRST], error);
 }
 

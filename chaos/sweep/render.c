@@ -302,7 +302,9 @@ void sweep_render_text(const struct sweep_result *result, struct text *out)
     if (result->final.run) {
         append_upper_case(sweep_outcome_name(result->final.outcome), out);
         plain_append_line(out, ": %s%s", result->final.reason, result->final.tail);
-        text_append(out, "  %s (see %s)\n    ", result->final_test, result->final.log);
+        text_append(out, "  %s%s (see %s)\n    ", result->final_test,
+                    result->has_failed_task ? ", or a failed background request before it" : "",
+                    result->final.log);
         append_repeat(result, cell_count(result), out);
         text_append(out, "\n\n");
     }

@@ -62,6 +62,7 @@ struct sweep_result {
     bool has_given_up;   /* The command seems to have ended by a time limit of its own. */
     struct text notes;   /* These sentences say what the final tests could not show. */
     bool lacks_final_tests;  /* They were left out or cut short. */
+    bool has_failed_task;    /* The last of them has failed a background request. */
     unsigned resumed;        /* In them, background work with these services has recovered. */
     struct sweep_cell final; /* It holds a finding of those tests (ending.h). */
     const char *final_test;  /* such as "after the last point" */
