@@ -10,6 +10,7 @@
 struct watched_link {
     size_t from, to;
     uint64_t busy_ns, pause_ns;
+    uint64_t restored_ns; /* Unless this is 0, any data after this time is enough. */
     bool is_silent;
 };
 
@@ -17,6 +18,7 @@ struct watch {
     struct watched_link *links; /* These have not recovered yet. */
     size_t count;
     bool is_over;
+    node_set left_down; /* These nodes do not excuse the remaining links. */
     uint64_t probed_ns[AUDIT_PROBES + EXPERIMENT_PROBES_MAX];
     node_set peers[EXPERIMENT_NODES_MAX]; /* They are looked up only if they are needed. */
 };
@@ -96,7 +98,8 @@ static const struct watched_link *review(struct audit *audit, struct watch *watc
     const struct audit_setup *setup = &audit->setup;
     const struct watched_link *silent = NULL;
     node_set finished = setup->operations->sample_traffic(setup->context);
-    node_set nodes = audit_is_excused(audit) ? 0 : audit_find_obliged(audit) & ~finished;
+    bool is_excused = audit_is_excused(audit) && audit->down != watch->left_down;
+    node_set nodes = is_excused ? 0 : audit_find_obliged(audit) & ~finished;
     size_t kept = 0;
     now_ns = now_ns ?: audit_now_ns(audit);
     for (size_t i = 0; i < watch->count; i++) {
@@ -108,7 +111,9 @@ static const struct watched_link *review(struct audit *audit, struct watch *watc
             silence_judge(silence_link_at(setup->traffic, link.from, link.to), link.pause_ns,
                           loss.healed_ns, now_ns);
         if (state == SILENCE_BUSY || !node_set_has(nodes, link.from) ||
-            !node_set_has(nodes, link.to))
+            !node_set_has(nodes, link.to) ||
+            (link.restored_ns &&
+             silence_have_talked(setup->traffic, link.from, link.to, link.restored_ns)))
             continue;
         if (!watch->peers[0])
             setup->operations->find_peers(setup->context, watch->peers);
@@ -168,11 +173,23 @@ static struct check_shortfall describe(const struct audit *audit, const struct w
     return shortfall;
 }
 
+/* Returns the time of the run since which one of the nodes has always been down. */
+static uint64_t find_loss_ns(const struct audit *audit, node_set nodes)
+{
+    const struct check_period *periods = audit->timeline.periods;
+    size_t first = audit->timeline.count - 1;
+    while (first && (nodes &= ~(periods[first - 1].alive | periods[first - 1].restarting)))
+        first--;
+    return periods[first].begin_ns - periods->begin_ns;
+}
+
 static void report(struct audit *audit, const struct watch *watch, bool of_clients)
 {
     for (size_t i = watch->count; i-- > 0;) {
         const struct watched_link *link = &watch->links[i];
         struct check_shortfalls one = {{describe(audit, link)}, .count = 1};
+        one.items->left_down = watch->left_down;
+        one.items->left_down_ns = find_loss_ns(audit, watch->left_down);
         one.at_ns = one.items->from_ns;
         one.node = one.items->node;
         snprintf(one.summary, sizeof(one.summary), "%s", one.items->summary);
@@ -194,16 +211,63 @@ static void keep_silent_links(const struct audit *audit, struct watch *watch)
     }
 }
 
+/* Returns the end of the last fault that has hit the link while it was busy, or 0. */
+static uint64_t find_restored_ns(const struct audit *audit, const struct watched_link *link)
+{
+    const struct silence_link *own = silence_link_at(audit->setup.traffic, link->from, link->to);
+    node_set ends = node_set_of(link->from) | node_set_of(link->to);
+    for (size_t i = audit->timeline.count; i-- > 0;) {
+        const struct check_period *period = &audit->timeline.periods[i];
+        if ((ends & ~(period->alive | period->restarting) || !period->only_nodes) &&
+            silence_find_pause_ns(own, period->begin_ns))
+            return period->end_ns;
+    }
+    return 0;
+}
+
+/* A node that was left down may have caused any link's work, so the control run kills it too. That
+ * run cannot show whether a client needs a missing server to reconnect, or whether another fault
+ * has destroyed the remaining work. So only clients may be missing, and reconnecting is enough. */
+static void keep_broken_links(struct audit *audit, struct watch *watch)
+{
+    const struct silence_network *traffic = audit->setup.traffic;
+    node_set nodes =
+        audit_find_obliged(audit) & ~audit->setup.operations->sample_traffic(audit->setup.context);
+    node_set servers = silence_find_servers(traffic); /* Routes do not reveal them. */
+    bool lacks_only_clients = servers && !(audit->down & (servers | audit->up));
+    watch->left_down = audit->down;
+    for (size_t i = watch->count; i-- > 0;) {
+        struct watched_link *link = &watch->links[i];
+        link->restored_ns = lacks_only_clients ? find_restored_ns(audit, link) : 0;
+        if (link->restored_ns &&
+            !silence_have_talked(traffic, link->from, link->to, link->restored_ns))
+            continue;
+        if (node_set_has(nodes, link->from) && node_set_has(nodes, link->to) &&
+            !audit->findings->warning[0] &&
+            silence_judge(silence_link_at(traffic, link->from, link->to), link->pause_ns, 0,
+                          traffic->end_ns) == SILENCE_SILENT)
+            snprintf(audit->findings->warning, sizeof(audit->findings->warning),
+                     "%s no longer sends data to %s, perhaps because %s was left down; restart it "
+                     "to test that link",
+                     audit_node_name(audit, link->from), audit_node_name(audit, link->to),
+                     audit_node_name(audit, node_set_first(audit->down)));
+        *link = watch->links[--watch->count];
+    }
+}
+
 /* A client that has recovered by the deadline may need a normal pause to show that. */
 static uint64_t find_deadline_ns(const struct audit *audit, const struct watch *watch)
 {
     uint64_t patient_ns = audit->faults_end_ns + SILENCE_PATIENCE_NS, end_ns = 0;
+    uint64_t stated_ns = watch->left_down
+                             ? audit->findings->began_ns + audit->experiment->audit.within_ns
+                             : audit->deadline_ns;
     for (size_t i = 0; i < watch->count; i++) {
         const struct watched_link *link = &watch->links[i];
-        uint64_t own_ns = audit->experiment->audit.states_limit &&
-                                  (link->is_silent || audit->deadline_ns > patient_ns)
-                              ? audit->deadline_ns
-                              : patient_ns;
+        uint64_t own_ns =
+            audit->experiment->audit.states_limit && (link->is_silent || stated_ns > patient_ns)
+                ? stated_ns
+                : patient_ns;
         end_ns = own_ns + link->pause_ns > end_ns ? own_ns + link->pause_ns : end_ns;
     }
     return end_ns;
@@ -274,11 +338,16 @@ void audit_traffic(struct audit *audit)
     if (!audit->setup.traffic)
         return;
     find_busy_links(audit, &watch);
-    if (audit->setup.silent->watched_ns)
+    bool serves = findings->service == CHECK_SERVICE_RESUMED && !findings->serves_in_part &&
+                  !findings->violation[0];
+    if (audit->setup.silent->watched_ns) {
         measure_links(audit, &watch);
-    else if (healed_ns && healed_ns != HISTORY_NEVER &&
-             findings->service == CHECK_SERVICE_RESUMED && !findings->serves_in_part &&
-             !findings->violation[0])
+    } else if (serves && healed_ns && healed_ns != HISTORY_NEVER) {
         await_links(audit, &watch);
+    } else if (serves && audit->down && !audit->crashed && findings->service_is_expected &&
+               audit->timeline.periods[audit->timeline.count - 1].only_nodes) {
+        keep_broken_links(audit, &watch);
+        await_links(audit, &watch);
+    }
     free(watch.links);
 }

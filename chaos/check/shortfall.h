@@ -37,6 +37,8 @@ struct check_shortfall {
  * from the end of the load. */
     bool is_silent;
     uint64_t silent_ns, watched_ns;
+    node_set left_down;    /* These nodes may explain that, so the control run kills them, */
+    uint64_t left_down_ns; /* at this time. */
     /* Instead, this named command has worked on this node at this time, but does so no longer. */
     char command[CHECK_COMMAND_NAME_MAX];
     uint64_t command_at_ns;

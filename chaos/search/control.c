@@ -9,7 +9,9 @@
 #include "chaos/search/project_view.h"
 #include "chaos/search/repeat.h"
 #include "chaos/verdict/shortfalls.h"
+#include "chaos/verdict/verdict.h"
 #include "proxy/base/array.h"
+#include "proxy/base/monotonic.h"
 
 #define BARE_DIRECTORY "control+2"     /* No node can have these names. */
 #define VIEW_DIRECTORY ".control+view" /* Test runners do not search hidden directories. */
@@ -19,7 +21,9 @@ struct control {
     struct private_view *view;
     const struct run_result *failed;
     bool is_bare;
-    const char *name; /* the subdirectory for its files */
+    const char *name;        /* the subdirectory for its files */
+    const json_t *left_down; /* It kills these nodes, as the first run did, */
+    uint64_t left_down_ns;   /* at this time. */
 };
 
 static bool is_command(const struct experiment_step *step)
@@ -76,6 +80,31 @@ static bool name_nodes(const struct control *control, struct experiment_step *st
     return nodes != 0;
 }
 
+static void insert_step(struct experiment_step step, struct experiment *copy)
+{
+    size_t place = copy->step_count;
+    ARRAY_APPEND(copy->steps, copy->step_count, step);
+    for (; place > 0 && copy->steps[place - 1].at_ns > step.at_ns; place--)
+        copy->steps[place] = copy->steps[place - 1];
+    copy->steps[place] = step;
+}
+
+static void add_kill(const struct control *control, struct experiment *copy)
+{
+    struct experiment_step step = {.at_ns = control->left_down_ns / NS_PER_MS * NS_PER_MS,
+                                   .action = EXPERIMENT_KILL,
+                                   .group_count = 1};
+    step.at_ns = step.at_ns < copy->duration_ns ? step.at_ns : copy->duration_ns - NS_PER_MS;
+    step.groups = memory_allocate_zeroed(1, sizeof(*step.groups));
+    for (size_t i = 0; i < json_array_size(control->left_down); i++) {
+        struct experiment_selector named = {.kind = EXPERIMENT_NODE_NAMED};
+        snprintf(named.name, sizeof(named.name), "%s",
+                 json_string_value(json_array_get(control->left_down, i)));
+        ARRAY_APPEND(step.groups->members, step.groups->count, named);
+    }
+    insert_step(step, copy);
+}
+
 /* Runs a command of the random nemesis once if it may be impossible to repeat. Like any replay, the
  * control run tries it again at its end. Other nodes may have the roles now. */
 static void add_doubted_command(const struct control *control, struct experiment_step step,
@@ -95,11 +124,7 @@ static void add_doubted_command(const struct control *control, struct experiment
     step.groups = memory_allocate_zeroed(1, sizeof(*step.groups));
     step.group_count = 1;
     ARRAY_APPEND(step.groups->members, step.groups->count, member);
-    size_t place = copy->step_count;
-    ARRAY_APPEND(copy->steps, copy->step_count, step);
-    for (; place > 0 && copy->steps[place - 1].at_ns > step.at_ns; place--)
-        copy->steps[place] = copy->steps[place - 1];
-    copy->steps[place] = step;
+    insert_step(step, copy);
 }
 
 static int write_experiment(const struct control *control, struct text *text, struct error *error)
@@ -117,6 +142,8 @@ static int write_experiment(const struct control *control, struct text *text, st
     }
     for (size_t i = 0; !control->is_bare && i < copy.command_count; i++)
         add_doubted_command(control, copy.commands[i], &copy);
+    if (control->left_down)
+        add_kill(control, &copy);
     return experiment_write(text_get(&context->text), context->text.length, &copy, NULL, 0, text,
                             error);
 }
@@ -175,12 +202,20 @@ struct run_result control_run(struct run_context *context, struct private_view *
                               const struct run_result *failed, bool is_bare)
 {
     struct control control = {context, view, failed, is_bare,
-                              is_bare ? BARE_DIRECTORY : name_directory(context)};
+                              .name = is_bare ? BARE_DIRECTORY : name_directory(context)};
+    /* Any other question needs a run without faults, which then cannot judge those links. */
+    bool has_others = is_bare || verdict_open_suspects(failed);
+    const json_t *left_down = shortfalls_find_left_down(failed, &control.left_down_ns, &has_others);
+    control.left_down = has_others ? NULL : left_down;
     struct run_result result = repeat_in_child(
         context,
         is_bare ? "running again without the faults and 'run' steps, to check the test itself"
-                : "running again without the faults, to check the test itself",
+        : control.left_down
+            ? "running again without the temporary faults, to check the silent links"
+            : "running again without the faults, to check the test itself",
         do_run, &control);
+    if (left_down && has_others)
+        shortfalls_forget_links(result.baseline);
     repeat_discard(context, VIEW_DIRECTORY);
     repeat_discard(context, BARE_DIRECTORY);
     return result;

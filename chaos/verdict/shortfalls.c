@@ -98,15 +98,44 @@ void shortfalls_add_silent_links(const struct experiment *experiment,
     }
 }
 
+const json_t *shortfalls_find_left_down(const struct run_result *result, uint64_t *at_ns,
+                                        bool *has_others)
+{
+    const json_t *nodes = NULL;
+    for (size_t i = 0; i < result->expectation_count; i++) {
+        const json_t *items = json_object_get(result->expectations[i].shortfalls, "items"), *item;
+        for (size_t k = 0; (item = json_array_get(items, k)); k++) {
+            const json_t *own = json_object_get(item, "left_down");
+            *has_others |= !own;
+            *at_ns = own ? number_at(item, "left_down_ns") : *at_ns;
+            nodes = own ?: nodes;
+        }
+    }
+    return nodes;
+}
+
+void shortfalls_forget_links(json_t *baseline)
+{
+    json_t *nodes = json_object_get(baseline, "nodes");
+    for (void *at = json_object_iter(nodes); at; at = json_object_iter_next(nodes, at))
+        json_object_del(json_object_iter_value(at), "pauses_ns");
+}
+
+static json_t *encode_nodes(const struct experiment *experiment, node_set nodes)
+{
+    json_t *names = json_array();
+    for (size_t node = 0; node < experiment->cluster.node_count; node++)
+        if (node_set_has(nodes, node))
+            json_array_append_new(names, json_string(experiment->cluster.nodes[node]));
+    return names;
+}
+
 json_t *shortfalls_encode(const struct experiment *experiment, const struct check_result *result)
 {
     const struct check_shortfalls *all = &result->shortfalls;
     json_t *items = json_array();
     for (const struct check_shortfall *item = all->items; item < all->items + all->count; item++) {
-        json_t *nodes = json_array();
-        for (size_t node = 0; node < experiment->cluster.node_count; node++)
-            if (node_set_has(item->candidates, node))
-                json_array_append_new(nodes, json_string(experiment->cluster.nodes[node]));
+        json_t *nodes = encode_nodes(experiment, item->candidates);
         json_array_append_new(
             items,
             json_pack("{s:s, s:b, s:b, s:s, s:I, s:s, s:b, s:b, s:o, s:I, s:f, s:s, s:b, s:I, s:I}",
@@ -117,6 +146,11 @@ json_t *shortfalls_encode(const struct experiment *experiment, const struct chec
                       (json_int_t)item->servers, "excuse", item->excuse, "summary", item->summary,
                       "silent", item->is_silent, "silent_ns", (json_int_t)item->silent_ns,
                       "watched_ns", (json_int_t)item->watched_ns));
+        if (item->left_down)
+            json_object_update_new(json_array_get(items, json_array_size(items) - 1),
+                                   json_pack("{s:o, s:I}", "left_down",
+                                             encode_nodes(experiment, item->left_down),
+                                             "left_down_ns", (json_int_t)item->left_down_ns));
     }
     return json_pack("{s:o, s:b}", "items", items, "has_more", all->has_more);
 }
@@ -253,8 +287,10 @@ void shortfalls_decide(struct result_expectation *item, const json_t *baseline)
         describe_command(verdict, json_text_at(worst, "command"), &item->summary);
     else if (verdict == CHECK_FAIL && json_is_true(json_object_get(worst, "silent")))
         text_append(&item->summary,
-                    "%s; without faults that link stays busy, so check that the client reconnects",
-                    json_text_at(worst, "summary"));
+                    "%s; %s that link stays busy, so check that the client reconnects",
+                    json_text_at(worst, "summary"),
+                    json_object_get(worst, "left_down") ? "without the temporary faults"
+                                                        : "without faults");
     else
         describe_service(verdict, json_text_at(worst, "summary"), &item->summary);
     const json_t *violation = json_object_get(worst, "violation");

@@ -16,6 +16,12 @@ json_t *shortfalls_encode_rates(const struct experiment *experiment,
 void shortfalls_add_silent_links(const struct experiment *experiment,
                                  const struct result_expectation *expectation,
                                  struct check_silent_links *links);
+/* Returns the names of the nodes whose absence may explain the silent links, or NULL, and sets the
+ * time of their loss. It sets `has_others` if another shortfall needs the control run too. */
+const json_t *shortfalls_find_left_down(const struct run_result *result, uint64_t *at_ns,
+                                        bool *has_others);
+/* Makes a baseline excuse all silent links. */
+void shortfalls_forget_links(json_t *baseline);
 /* Returns the keys of the baseline that describe the links from this node. */
 json_t *shortfalls_encode_links(const struct experiment *experiment,
                                 const struct check_baseline *baseline, size_t node);

@@ -94,6 +94,23 @@ bool silence_has_resumed(const struct silence_link *link, uint64_t healed_ns, ui
            count > count_until(link, healed_ns + SETTLING_NS) + 1;
 }
 
+node_set silence_find_servers(const struct silence_network *network)
+{
+    node_set servers = 0;
+    for (size_t from = 0; from < network->node_count; from++)
+        for (size_t to = 0; to < network->node_count; to++)
+            if (silence_is_from_client(silence_link_at(network, from, to)))
+                servers |= node_set_of(to);
+    return servers;
+}
+
+bool silence_have_talked(const struct silence_network *network, size_t one, size_t other,
+                         uint64_t since_ns)
+{
+    return find_last(silence_link_at(network, one, other), UINT64_MAX).at_ns > since_ns ||
+           find_last(silence_link_at(network, other, one), UINT64_MAX).at_ns > since_ns;
+}
+
 /* ---- work that has moved --------------------------------------------------------------------- */
 
 /* Returns the normal pause of a link that has kept sending since the faults, or else 0. It may

@@ -68,6 +68,12 @@ static inline struct silence_link *silence_link_at(const struct silence_network 
     return &network->links[from * network->node_count + to];
 }
 
+/* Returns the nodes that have received a request. */
+node_set silence_find_servers(const struct silence_network *network);
+/* Returns whether either node has sent the other any data after this time. */
+bool silence_have_talked(const struct silence_network *network, size_t one, size_t other,
+                         uint64_t since_ns);
+
 /* Describes a link that was busy at `busy_ns`, but is not at `now_ns`. */
 struct silence_loss {
     size_t from, to;

@@ -354,6 +354,29 @@ def test_the_audit_waits_for_a_worker_that_backs_off():
     assert "control run" not in run(PASS, audit={}, **LATE_KILL)
 
 
+ON_DEMAND = "while sleep 0.1 && echo ask | nc lease 9000 | grep -q held; do echo job; done"
+LEASE = ("read line; [ x$line = xrenew ] && touch /tmp/renewed; "
+         "[ $(($(date +%s) - $(date +%s -r /tmp/renewed || date +%s))) -gt 4 ] || echo held")
+
+
+@pytest.mark.parametrize("script, left_at, status, message", [
+    (JOBS, "2s", FAIL, "steadily before"), (JOBS, "7s", FAIL, "steadily before"),
+    (JOBS + "until echo waiting | nc db 7000; do sleep 1; done; ", "2s", PASS, "serves again"),
+    (ON_DEMAND + " | nc db 7000; ", "2s", PASS, "without the temporary faults")],
+    ids=["never reconnects", "was silent before", "runs out of work", "depends on it"])
+def test_a_client_that_was_left_down_does_not_excuse_all_links(script, left_at, status, message):
+    after = {"db": "healthy", "lease": "healthy"}
+    write_stack({"db": database(),
+                 "lease": service(f"exec nc -ll -p 9000 -e sh -c '{LEASE}'", expose=["9000"],
+                                  health="echo ask | nc localhost 9000"),
+                 "worker": service(script + IDLE, after=after, health="true"),
+                 "other": service("while sleep 0.2; do echo renew | nc lease 9000; done",
+                                  after=after, health="true")})
+    steps = [{"at": left_at, "kill": "other"}, {"at": "4s", "kill": "db", "for": "1s"}]
+    assert message in run(status, audit={"within": "3s"}, duration="10s", expect=["serves again"],
+                          timeline=sorted(steps, key=lambda step: step["at"]))
+
+
 def test_random_faults_wait_for_the_pace_of_a_slow_worker():
     write_worker("while echo job; do sleep 1.7; done | nc db 7000; " + IDLE)
     # This seed begins with a background latency, and then kills the database.
