@@ -107,8 +107,10 @@ const json_t *shortfalls_find_left_down(const struct run_result *result, uint64_
         for (size_t k = 0; (item = json_array_get(items, k)); k++) {
             const json_t *own = json_object_get(item, "left_down");
             *has_others |= !own;
-            *at_ns = own ? number_at(item, "left_down_ns") : *at_ns;
-            nodes = own ?: nodes;
+            if (own) {
+                *at_ns = number_at(item, "left_down_ns");
+                nodes = own;
+            }
         }
     }
     return nodes;
