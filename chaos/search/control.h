@@ -1,5 +1,6 @@
 /* A control run repeats an experiment without its faults, to tell a broken test from a failure of
- * the system. chaos/verdict/verdict.h has the rules.
+ * the system. chaos/verdict/verdict.h has the rules. If it only has to judge silent links, it also
+ * kills the clients that the first run has left down.
  *
  * A real control run works in a private view of the user's directories, as they were before the
  * first run. A guest has a view of its own, so neither of its runs leaves anything behind. */

@@ -86,7 +86,8 @@ void sweep_broker_read(struct sweep_request *request, const struct sweep_request
         request->intent = packet.intent ?: request->intent;
         at += packet.size;
     }
-    /* Only the reply hints at the packets that were not recorded, unless it may still be due. */
+    /* Only the reply hints at the packets that were not recorded. If they follow the greeting,
+     * their reply may come later. */
     if (request->intent || at >= request->bytes)
         return;
     if (!previous)
