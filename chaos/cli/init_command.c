@@ -10,6 +10,7 @@
 
 #include "chaos/cli/init_compose.h"
 #include "chaos/cli/init_files.h"
+#include "chaos/cli/init_workers.h"
 #include "chaos/cli/wrap_options.h"
 #include "chaos/experiment/experiment.h"
 #include "chaos/run/directory.h"
@@ -219,6 +220,35 @@ static int write_for_command(const struct wrap_options *options, const struct in
     return code;
 }
 
+/* Beside a line `web`, the other servers are usually stores, which do not speak HTTP. */
+static void append_for_localhost(const struct wrap_options *options, const struct procfile *file,
+                                 struct text *out)
+{
+    json_t *cluster = wrap_encode_cluster(options);
+    text_append(out,
+                "# This experiment injects random faults. LOCALHOST.md describes its cluster.\n"
+                "format: %d\nname: localhost\nduration: 30s\ncluster:\n",
+                EXPERIMENT_FORMAT);
+    append_cluster(cluster, out);
+    text_append(
+        out,
+        "  # Each run begins without these files. List the data that the servers have left here.\n"
+        "  fresh: []\n"
+        "  # List the helpers, which get no requests and do not count towards the majority.\n"
+        "  # without_clients: {proxy: non-voting}\n"
+        "workload: {}\n"
+        "nemesis: random\n"
+        "# A probe shows whether a node serves. {port} is each node's own first port.\n"
+        "# probes:\n"
+        "#   health: {get: \"http://localhost:{port}/\"%s}\n"
+        "expect:\n%s"
+        "  - no node crashes\n"
+        "  - if tested, serves again\n",
+        procfile_find_node(file, "web") ? ", nodes: [web]" : "",
+        options->role ? "  - at most one leader within 2s\n" : "");
+    json_decref(cluster);
+}
+
 /* The servers run in the experiment's directory, so the file is written right here. */
 static int write_for_localhost(const struct wrap_options *options, struct error *error)
 {
@@ -230,34 +260,26 @@ static int write_for_localhost(const struct wrap_options *options, struct error 
                          "--localhost --nodes 3 -- COMMAND, without --out and --client");
     struct text text = {0};
     struct experiment parsed = {0};
-    json_t *cluster = wrap_encode_cluster(options);
-    text_append(&text,
-                "# This experiment injects random faults. LOCALHOST.md describes its cluster.\n"
-                "format: %d\nname: localhost\nduration: 30s\ncluster:\n",
-                EXPERIMENT_FORMAT);
-    append_cluster(cluster, &text);
-    text_append(
-        &text,
-        "  # Each run begins without these files. List the data that the servers have left here.\n"
-        "  fresh: []\n"
-        "  # List the helpers, and the nodes that open no port.\n"
-        "  # without_clients: {worker: non-voting}\n"
-        "# A probe shows whether a node serves. {port} is each node's own first port.\n"
-        "# probes:\n"
-        "#   health: {get: \"http://localhost:{port}/\"}\n"
-        "workload: {}\n"
-        "nemesis: random\n"
-        "expect:\n%s"
-        "  - no node crashes\n"
-        "  - if tested, serves again\n",
-        options->role ? "  - at most one leader within 2s\n" : "");
-    int code = wrap_make_cluster(options, &parsed, error)
-                   ?: init_write_file(AT_FDCWD, &(struct init_file){"chaos.yaml", text.data, false},
-                                      error);
-    if (code == 0)
+    struct procfile file = {0};
+    node_set workers = 0;
+    int code = wrap_make_cluster(options, &parsed, error);
+    if (code == 0 && options->procfile)
+        code = procfile_read(options->procfile, PROCFILE_COMMANDS, &file, error);
+    if (code == 0) {
+        workers = init_workers_of_procfile(&parsed, &file);
+        append_for_localhost(options, &file, &text);
+        init_workers_suggest(&parsed, workers, true, &text);
+        code =
+            init_write_file(AT_FDCWD, &(struct init_file){"chaos.yaml", text.data, false}, error);
+    }
+    if (code == 0) {
+        for (char *rest = file.warnings.data; rest && *rest;)
+            terminal_print_line(stderr, "sever: warning: %s", strsep(&rest, "\n"));
+        init_workers_print(&parsed, workers);
         printf("chaos.yaml\nAdd a probe, and run it with: sever run chaos.yaml\n");
+    }
     experiment_free(&parsed);
-    json_decref(cluster);
+    procfile_free(&file);
     text_free(&text);
     return code;
 }

@@ -8,6 +8,7 @@
 
 #include "chaos/cli/init_files.h"
 #include "chaos/cli/init_stores.h"
+#include "chaos/cli/init_workers.h"
 #include "chaos/compose/compose.h"
 #include "chaos/run/directory.h"
 #include "chaos/run/project.h"
@@ -89,6 +90,8 @@ static void compose_files(const char *file, const char *directory, json_t *side,
     compose_append_key(real ?: file, relative, side, &key);
     text_append(&files[0].name, "chaos.yaml");
     compose_append_experiment(text_get(&key), &files[0].content);
+    init_workers_suggest(stores->experiment, init_workers_of_compose(stores->experiment), false,
+                         &files[0].content);
     for (size_t i = 0; i < stores->count; i++) {
         text_append(&files[1 + i].name, "chaos-%s.yaml",
                     stores->experiment->cluster.nodes[node_set_first(stores->items[i].nodes)]);
@@ -143,6 +146,7 @@ static void print_summary(const struct init_stores *stores, json_t *side,
     }
     for (const char *at = text_get(&stores->notes), *end; (end = strchr(at, '\n')); at = end + 1)
         terminal_print_line(stderr, "%.*s", (int)(end - at), at);
+    init_workers_print(stores->experiment, init_workers_of_compose(stores->experiment));
     if (!stores->count)
         terminal_print_line(stderr, "Found no store that Sever knows, so no experiment checks "
                                     "data. SYSTEMS.md explains how to name or describe one.");

@@ -74,10 +74,10 @@ static json_t *encode_nodes(const struct wrap_options *options, const json_t *li
 {
     json_t *nodes = json_object();
     struct procfile file = {0};
-    if (options->procfile)
-        procfile_read(options->procfile, PROCFILE_COMMANDS, &file, NULL);
-    for (size_t i = 0; i < file.count; i++)
-        add_node(nodes, file.lines[i].key, strlen(file.lines[i].key));
+    bool has_lines =
+        options->procfile && procfile_read(options->procfile, PROCFILE_COMMANDS, &file, NULL) == 0;
+    for (size_t i = 0; has_lines && i < file.count; i++)
+        add_node(nodes, file.lines[i].node, strlen(file.lines[i].node));
     procfile_free(&file);
     add_numbered_nodes(nodes, (long)json_integer_value(listed));
     for (size_t i = 0; i < json_array_size(listed); i++)

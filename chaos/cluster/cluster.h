@@ -37,9 +37,9 @@ typedef int (*cluster_startup_fn)(void *context, uint64_t for_ns, struct error *
 
 struct cluster_setup {
     const struct experiment *experiment; /* It must outlive the cluster. */
-    /* This is the experiment's own section, to which a cluster on localhost adds what it finds.
+    /* This is the same experiment, to which a cluster on localhost adds what it finds.
      * That includes new nodes if it `may_grow`. */
-    struct experiment_cluster *discovered;
+    struct experiment *discovered;
     bool is_wrapped, may_grow;
     const char *directory; /* the absolute path of the run's directory, which must exist */
     /* This descriptor of the directory must outlive the cluster. Sever opens its own files

@@ -303,7 +303,9 @@ void services_warn_of_unchecked(const struct real_cluster *cluster, struct text 
 {
     const struct experiment *experiment = cluster->experiment;
     struct text names = {0};
-    if (!experiment->cluster.is_stack || experiment->workload.command.count)
+    bool has_services =
+        experiment->cluster.is_stack || experiment_has_procfile(&experiment->cluster);
+    if (!has_services || experiment->workload.command.count)
         return;
     published_warn_of_errors(cluster, warnings);
     for (size_t i = 0; i < cluster->node_count; i++)
@@ -312,7 +314,7 @@ void services_warn_of_unchecked(const struct real_cluster *cluster, struct text 
     if (names.length)
         text_append(warnings,
                     "nothing checked %s, so only an exit or a closed port is noticed there: add a "
-                    "health check, a probe or a workload\n",
-                    text_get(&names));
+                    "%sprobe or a workload\n",
+                    text_get(&names), experiment->cluster.localhost ? "" : "health check, a ");
     text_free(&names);
 }

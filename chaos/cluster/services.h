@@ -1,4 +1,5 @@
-/* Makes the services of a Compose file start, finish and restart as they would under Docker.
+/* Makes the services of a Compose file start, finish and restart as they would under Docker. The
+ * lines of a Procfile finish and are reported in the same way (chaos/experiment/service.h).
  *
  * Compose has no key for a one-shot service. A service without ports and without a health check may
  * therefore finish with status 0. Like a node on standby, it then has no processes but counts as
@@ -13,7 +14,7 @@
 
 #include "chaos/cluster/cluster.h"
 
-struct service_state { /* All of this is zero for a node that is not from a Compose file. */
+struct service_state { /* All of this is zero for a node that is not a service or a line. */
     bool is_store, may_finish;
     bool is_restart_scripted; /* See stack_is_restart_scripted. */
     bool is_named_like_job, has_outlasted_startup;

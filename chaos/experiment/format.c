@@ -33,6 +33,7 @@ static const struct {
     [FORMAT_TERMINALS] = {8, "tty and stdin_open have no effect"},
     [FORMAT_SERVICE_NEEDS_REQUEST] = {9, "open ports are enough for 'serves again'"},
     [FORMAT_FOLLOWS_REDIRECTS] = {9, "the probe GET / follows no redirect"},
+    [FORMAT_FINDS_WORKERS] = {10, "a Procfile's lines get longer to open a port"},
 };
 
 bool format_has(const struct experiment *experiment, enum format_rule rule)
@@ -132,6 +133,7 @@ void format_describe(const struct experiment *experiment, struct text *out)
         [FORMAT_AWAITS_SERVICES] = has_services,
         [FORMAT_PACES_HEALTH] = experiment->probe_count && experiment->probes->is_health,
         [FORMAT_TERMINALS] = has_services,
+        [FORMAT_FINDS_WORKERS] = experiment_has_procfile(cluster),
         [FORMAT_FOLLOWS_REDIRECTS] = has_services && format_has(experiment, FORMAT_PROBES_PORTS),
         [FORMAT_SERVICE_NEEDS_REQUEST] = experiment_asks_nothing(experiment) &&
                                          experiment_expects(experiment, EXPECT_SERVES_AGAIN),

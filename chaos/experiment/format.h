@@ -40,6 +40,7 @@ enum format_rule {
     FORMAT_TERMINALS,          /* The keys `tty` and `stdin_open` of a service apply. */
     FORMAT_SERVICE_NEEDS_REQUEST, /* Open ports alone do not test `serves again`. */
     FORMAT_FOLLOWS_REDIRECTS,     /* The probe of a published port follows those at its start. */
+    FORMAT_FINDS_WORKERS,         /* A Procfile's line without a port soon counts as a worker. */
     FORMAT_RULES,
 };
 

@@ -13,6 +13,11 @@
 
 enum { PATH_BYTES_MAX = 1024 };
 
+bool experiment_has_procfile(const struct experiment_cluster *cluster)
+{
+    return cluster->localhost && cluster->localhost->procfile;
+}
+
 bool experiment_server_has_port(const struct experiment_server *server, uint16_t port)
 {
     for (size_t i = 0; i < server->port_count; i++)
@@ -75,7 +80,7 @@ static int check_keys(const struct reader *reader, const struct document_node *m
                        "nodes: {n1: 7001, n2: 7002}, and use them as {port}")
                ?: refuse_keys(reader, map,
                               " files init also first start user private subnet dns membership "
-                              "compose health jobs image after aliases hostname address optional ",
+                              "compose health image after aliases hostname address optional ",
                               "does not apply on localhost, where the cluster starts as it does "
                               "without Sever: remove it");
 }
@@ -156,6 +161,18 @@ static int read_fresh(const struct reader *reader, const struct document_node *l
     return result;
 }
 
+static int read_jobs(const struct reader *reader, const struct document_node *list)
+{
+    struct experiment_localhost *own = reader->experiment->cluster.localhost;
+    if (!own->procfile)
+        return reader_refuse(reader, list,
+                             "on localhost, 'jobs' names lines of a Procfile: use 'once' instead");
+    int result = reader_check_list(reader, list, "jobs", 0, EXPERIMENT_NODES_MAX);
+    for (size_t i = 0; !result && i < list->count; i++)
+        result = reader_add_node(reader, list->items[i], "jobs", &own->jobs);
+    return result;
+}
+
 static int accept_argument(const struct reader *reader, const struct document_node *argument)
 {
     (void)reader;
@@ -200,6 +217,8 @@ int experiment_read_localhost(const struct reader *reader, const struct document
         result = experiment_read_command(reader, part, "launcher", accept_argument, &own->launcher);
     if (!result && (part = document_get(map, "procfile")))
         result = read_path(reader, part, &own->procfile);
+    if (!result && (part = document_get(map, "jobs")))
+        result = read_jobs(reader, part);
     if (!result && (part = document_get(map, "data")))
         result = read_data(reader, part);
     return !result && (part = document_get(map, "fresh")) ? read_fresh(reader, part) : result;
@@ -252,7 +271,7 @@ size_t experiment_edit_localhost(const struct experiment_cluster *cluster,
                                  struct text texts[LOCALHOST_EDITS],
                                  struct experiment_edit edits[LOCALHOST_EDITS])
 {
-    static const char *const keys[] = {"nodes", "without_clients", "launcher", "fresh"};
+    static const char *const keys[] = {"nodes", "without_clients", "launcher", "fresh", "jobs"};
     const struct experiment_localhost *own = cluster->localhost;
     for (size_t i = 0; i < LOCALHOST_EDITS; i++)
         text_append(&texts[i], i < 2 ? "{" : "[");
@@ -263,6 +282,8 @@ size_t experiment_edit_localhost(const struct experiment_cluster *cluster,
                 k != i && experiment_server_has_port(&own->servers[k], own->servers[i].ports[0]);
         append_word(&texts[0], cluster->nodes[i]);
         append_server(&texts[0], &own->servers[i], shares_port);
+        if (node_set_has(own->jobs, i))
+            append_word(&texts[4], cluster->nodes[i]);
         if (!node_set_has(cluster->clientless, i))
             continue;
         append_word(&texts[1], cluster->nodes[i]);

@@ -3,13 +3,14 @@
 #define SEVER_CHAOS_EXPERIMENT_LOCALHOST_H
 
 #include "chaos/experiment/limits.h"
+#include "chaos/experiment/node_set.h"
 #include "chaos/experiment/template.h"
 #include "chaos/experiment/write.h"
 #include "proxy/base/address.h"
 #include "proxy/fault/ruleset.h"
 
 #define LOCALHOST_LAUNCHER "launcher" /* severd's name for the processes that belong to no node */
-enum { SERVER_PORTS_MAX = 8, LOCALHOST_FRESH_MAX = 4096, LOCALHOST_EDITS = 4 };
+enum { SERVER_PORTS_MAX = 8, LOCALHOST_FRESH_MAX = 4096, LOCALHOST_EDITS = 5 };
 
 /* A server belongs to the node if it has one of these ports, or this argument. */
 struct experiment_server {
@@ -27,10 +28,12 @@ struct experiment_localhost {
     /* These paths are relative to the experiment's directory. The first two may be NULL. */
     char *procfile, *data[EXPERIMENT_NODES_MAX];
     struct experiment_words fresh;
+    node_set jobs; /* These lines of the Procfile finish during the startup. */
 };
 
 struct experiment_cluster;
 
+bool experiment_has_procfile(const struct experiment_cluster *cluster);
 bool experiment_server_has_port(const struct experiment_server *server, uint16_t port);
 /* Returns the number that an entry of the cluster's `ports` has on this node, in any cluster. */
 uint16_t experiment_port_of(const struct experiment_cluster *cluster, size_t node, size_t port);

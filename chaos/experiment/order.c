@@ -83,7 +83,8 @@ int experiment_read_jobs(const struct reader *reader, const struct document_node
     char names[EXPERIMENT_NODES_MAX][RULESET_NAME_MAX];
     node_set jobs = 0, load = 0;
     size_t count = 0;
-    int result = find_jobs(reader, map, &jobs);
+    /* The jobs of a Procfile remain nodes, and experiment_read_localhost reads them. */
+    int result = document_get(map, "procfile") ? 0 : find_jobs(reader, map, &jobs);
     if (!result && find_service(reader))
         result = find_load(reader, find_service(reader), &load);
     if (result)

@@ -24,6 +24,7 @@ static int read_nodes(const struct reader *reader, const struct document_node *v
     for (size_t i = 0; !result && i < (list ? value->count : 1); i++)
         result = reader_add_node(reader, list ? value->items[i] : value, "nodes", &nodes);
     probe->workload.skipped_nodes = ~nodes;
+    probe->names_nodes = true;
     if (!result && (nodes & clients->clientless) && clients->side == EXPERIMENT_WITH_NODE &&
         !probe->client.on_node && !reader_adopts(reader))
         return reader_refuse(reader, value,

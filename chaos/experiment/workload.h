@@ -81,8 +81,9 @@ struct experiment_workload {
 struct experiment_probe {
     struct experiment_workload workload;
     struct experiment_client client;
-    bool is_health; /* It runs the health check of each node, and has no client. */
-    bool is_ports;  /* It asks the published ports, and has no client. A run adds it last. */
+    bool is_health;   /* It runs the health check of each node, and has no client. */
+    bool is_ports;    /* It asks the published ports, and has no client. A run adds it last. */
+    bool names_nodes; /* It has the key `nodes`. */
 };
 
 /* Returns the nodes to which the clients are assigned round-robin. */

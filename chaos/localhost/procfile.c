@@ -1,17 +1,30 @@
+/* Both files are read as foreman reads them. In .env, Sever also understands what a shell and the
+ * dotenv libraries agree on: `export`, comments after a value, and quoted values of several lines.
+ * Like foreman, it expands no variables there. */
 #include "chaos/localhost/procfile.h"
 
+#include <ctype.h>
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
+#include "chaos/experiment/localhost.h"
+#include "chaos/experiment/service.h"
 #include "proxy/base/array.h"
 #include "proxy/base/text_file.h"
 
 #define WORD "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789_"
 #define SPACE " \t\r"
+#define EXPECTED_COMMAND "expected a label and a command, such as web: ./server --port 8000"
 
-enum { FILE_BYTES_MAX = 1 << 20 };
+enum { FILE_BYTES_MAX = 1 << 20, STEM_MAX = RULESET_NAME_MAX - 8 };
+
+struct parser {
+    struct procfile *file;
+    const char *path;
+    unsigned number; /* the number of the current line */
+};
 
 bool procfile_is_named(const char *path)
 {
@@ -20,64 +33,205 @@ bool procfile_is_named(const char *path)
            strcmp(suffix, ".yml") != 0 && strcmp(suffix, ".json") != 0;
 }
 
-static char *trim(char *text)
+static const char *skip_space(const char *at)
 {
-    size_t length = strlen(text += strspn(text, SPACE));
-    while (length && strchr(SPACE, text[length - 1]))
-        text[--length] = '\0';
-    return text;
+    return at + strspn(at, SPACE);
 }
 
-/* Both functions return what is wrong with the line, or NULL. */
-static const char *add_command(struct procfile *file, char *line)
+static const char *trim_end(const char *start, const char *end)
 {
-    char *label = trim(strsep(&line, ":"));
-    if (!line || !*label || label[strspn(label, WORD "-.")] || !*(line = trim(line)))
-        return "expected a label and a command, such as web: ./server --port 8000";
+    while (end > start && strchr(SPACE, end[-1]))
+        end--;
+    return end;
+}
+
+static char *copy_trimmed(const char *start, const char *end)
+{
+    return memory_must(strndup(start, (size_t)(trim_end(start, end) - start)));
+}
+
+static void warn(const struct parser *parser, const char *what)
+{
+    text_append(&parser->file->warnings, "%s:%u: %s\n", basename(parser->path), parser->number,
+                what);
+}
+
+/* ---- commands -------------------------------------------------------------------------------- */
+
+/* Returns the end of the line. */
+static const char *read_command(const struct parser *parser, const char *label)
+{
+    const char *end = strchrnul(label, '\n');
+    const char *colon = skip_space(label + strspn(label, WORD "-."));
+    if (colon == label || *colon != ':' || skip_space(colon + 1) == end) {
+        warn(parser, "this line is skipped: " EXPECTED_COMMAND);
+        return end;
+    }
+    const struct procfile_line line = {.key = copy_trimmed(label, colon),
+                                       .value = copy_trimmed(skip_space(colon + 1), end)};
+    ARRAY_APPEND(parser->file->lines, parser->file->count, line);
+    return end;
+}
+
+const struct procfile_line *procfile_find_node(const struct procfile *file, const char *node)
+{
     for (size_t i = 0; i < file->count; i++)
-        if (strcmp(file->lines[i].key, label) == 0)
-            return "an earlier line has this label: give each line its own";
-    ARRAY_APPEND(file->lines, file->count,
-                 (struct experiment_pair){memory_copy_text(label), memory_copy_text(line)});
+        if (file->lines[i].node && strcmp(file->lines[i].node, node) == 0)
+            return &file->lines[i];
     return NULL;
 }
 
-static const char *add_variable(struct procfile *file, char *line)
+/* Each node has a directory of its name, beside the run's own directory `clocks`. */
+static bool is_available(const struct procfile *file, const char *name)
 {
-    line += strncmp(line, "export ", 7) == 0 ? 7 : 0;
-    char *name = trim(strsep(&line, "="));
-    if (!line || !*name || name[strspn(name, WORD ".")])
-        return "expected a variable, such as PORT=8000";
-    line = trim(line);
-    bool is_quoted = *line == '"' || *line == '\'';
-    char *end = is_quoted ? strrchr(line + 1, *line) : strstr(line, " #");
-    if (is_quoted && !end)
-        return "the closing quote is missing: write the value on one line";
-    if (end)
-        *end = '\0';
-    ARRAY_APPEND(file->lines, file->count,
-                 (struct experiment_pair){memory_copy_text(name),
-                                          memory_copy_text(is_quoted ? line + 1 : trim(line))});
+    if (!isalnum((unsigned char)*name) || strlen(name) >= RULESET_NAME_MAX)
+        return false;
+    if (strcmp(name, LOCALHOST_LAUNCHER) == 0 || strcmp(name, "clocks") == 0)
+        return false;
+    return !service_name_is_taken(name) && !procfile_find_node(file, name);
+}
+
+/* Appends a number to the label, as the translation of a Compose file does. */
+static char *make_name(const struct procfile *file, const char *label)
+{
+    const char *stem = label + strspn(label, "-_.");
+    char name[RULESET_NAME_MAX + TEXT_DECIMAL_MAX] = "";
+    char separator = strcmp(stem, "client") == 0 ? '_' : '-';
+    for (unsigned number = 1; !is_available(file, name); number++)
+        snprintf(name, sizeof(name), "%.*s%c%u", STEM_MAX, *stem ? stem : "line", separator,
+                 number);
+    return memory_copy_text(name);
+}
+
+/* The usable labels come first, so that no new name displaces one of them. */
+static void name_nodes(struct procfile *file)
+{
+    for (size_t i = 0; i < file->count; i++)
+        if (is_available(file, file->lines[i].key))
+            file->lines[i].node = memory_copy_text(file->lines[i].key);
+    for (size_t i = 0; i < file->count; i++)
+        if (!file->lines[i].node)
+            file->lines[i].node = make_name(file, file->lines[i].key);
+}
+
+/* ---- variables ------------------------------------------------------------------------------- */
+
+/* Returns whether a value ends here, because its line ends or a comment begins. */
+static bool ends_value(const char *at)
+{
+    const char *next = skip_space(at);
+    return !*next || *next == '\n' || (*next == '#' && next > at);
+}
+
+/* Returns the next quote of the same kind that is not escaped, or NULL. */
+static const char *find_next_quote(const char *quote)
+{
+    for (const char *at = quote + 1; *at; at++) {
+        if (*at == *quote)
+            return at;
+        if (*quote == '"' && *at == '\\' && at[1])
+            at++;
+    }
     return NULL;
+}
+
+/* Returns the quote that ends the value, or NULL if there is none. */
+static const char *find_closing_quote(const char *opening)
+{
+    const char *quote = find_next_quote(opening), *end = strchrnul(opening, '\n');
+    if (quote && ends_value(quote + 1))
+        return quote;
+    /* Within one line, foreman also accepts inner quotes, and a backslash before the last one. */
+    for (; quote && quote < end; quote = find_next_quote(quote))
+        if (ends_value(quote + 1))
+            return quote;
+    const char *last = trim_end(opening, end) - 1;
+    return last > opening && *last == *opening ? last : NULL;
+}
+
+static char *unquote(const char *opening, const char *closing)
+{
+    char *value = memory_allocate_zeroed((size_t)(closing - opening), 1), *out = value;
+    for (const char *at = opening + 1; at < closing; at++) {
+        bool is_escaped = *opening == '"' && *at == '\\' && at + 1 < closing;
+        if (is_escaped)
+            at++;
+        if (at[0] == '\r' && at[1] == '\n')
+            at++;
+        if (is_escaped && *at == 'n')
+            *out++ = '\n';
+        else if (!is_escaped || *at != '\n') /* A backslash joins two lines. */
+            *out++ = *at;
+    }
+    return value;
+}
+
+/* Reads what follows the equals sign, and returns the end of its last line. */
+static const char *read_value(const struct parser *parser, const char *text, char **value)
+{
+    const char *start = skip_space(text), *end = text;
+    if (*start == '"' || *start == '\'') {
+        const char *closing = find_closing_quote(start);
+        if (closing) {
+            *value = unquote(start, closing);
+            return strchrnul(closing, '\n');
+        }
+        warn(parser, "no quote ends this value, so it keeps its quotes, as it does under foreman");
+    }
+    while (!ends_value(end))
+        end = skip_space(end) + 1;
+    *value = end > start ? copy_trimmed(start, end) : memory_copy_text("");
+    return strchrnul(end, '\n');
+}
+
+/* Returns the end of the variable's last line. */
+static const char *read_variable(const struct parser *parser, const char *name)
+{
+    if (strncmp(name, "export", 6) == 0 && isblank((unsigned char)name[6]))
+        name = skip_space(name + 6);
+    const char *equals = skip_space(name + strspn(name, WORD "."));
+    if (equals == name || *equals != '=') {
+        warn(parser, "this line is skipped: expected a variable, such as PORT=8000");
+        return strchrnul(name, '\n');
+    }
+    struct procfile_line line = {.key = copy_trimmed(name, equals)};
+    const char *end = read_value(parser, equals + 1, &line.value);
+    ARRAY_APPEND(parser->file->lines, parser->file->count, line);
+    return end;
+}
+
+/* ---- files ----------------------------------------------------------------------------------- */
+
+static void read_lines(struct parser *parser, const char *at, enum procfile_kind kind)
+{
+    while (*(at = skip_space(at))) {
+        const char *end = strchrnul(at, '\n');
+        if (at < end && *at != '#')
+            end = kind == PROCFILE_COMMANDS ? read_command(parser, at) : read_variable(parser, at);
+        for (; at <= end && *at; at++)
+            parser->number += *at == '\n';
+    }
 }
 
 int procfile_parse(const char *text, size_t length, const char *path, enum procfile_kind kind,
                    struct procfile *file, struct error *error)
 {
-    char place[ERROR_PLACE_MAX], *copy = memory_must(strndup(text, length));
-    const char *wrong = strlen(copy) < length ? "the file is not text: save it as UTF-8" : NULL;
-    unsigned number = 0;
     *file = (struct procfile){0};
-    for (char *rest = copy + text_mark_length(copy, strlen(copy)); rest && !wrong; number++) {
-        char *line = trim(strsep(&rest, "\n"));
-        if (*line && *line != '#')
-            wrong = kind == PROCFILE_COMMANDS ? add_command(file, line) : add_variable(file, line);
-    }
+    if (memchr(text, '\0', length))
+        return error_set_at(error, -EINVAL, path, "the file is not text: save it as UTF-8");
+    char *copy = memory_must(strndup(text, length));
+    read_lines(&(struct parser){file, path, 1}, copy + text_mark_length(copy, length), kind);
     free(copy);
-    if (!wrong && kind == PROCFILE_COMMANDS && !file->count)
-        wrong = "the file has no commands: add a line such as web: ./server --port 8000";
-    snprintf(place, sizeof(place), "%s:%u", path, number ?: 1);
-    return wrong ? error_set_at(error, -EINVAL, place, "%s", wrong) : 0;
+    if (kind == PROCFILE_VARIABLES)
+        return 0;
+    if (!file->count)
+        return error_set_at(error, -EINVAL, path, "the file has no commands: " EXPECTED_COMMAND);
+    if (file->count > EXPERIMENT_NODES_MAX)
+        return error_set_at(error, -EINVAL, path,
+                            "a cluster has at most %d nodes: remove some lines",
+                            EXPERIMENT_NODES_MAX);
+    name_nodes(file);
+    return 0;
 }
 
 int procfile_read(const char *path, enum procfile_kind kind, struct procfile *file,
@@ -96,6 +250,8 @@ void procfile_free(struct procfile *file)
     for (size_t i = 0; i < file->count; i++) {
         free(file->lines[i].key);
         free(file->lines[i].value);
+        free(file->lines[i].node);
     }
     free(file->lines);
+    text_free(&file->warnings);
 }

@@ -5,22 +5,34 @@
 #include <stdbool.h>
 
 #include "chaos/experiment/template.h"
+#include "proxy/base/text.h"
 
 enum procfile_kind { PROCFILE_COMMANDS, PROCFILE_VARIABLES };
 
+struct procfile_line {
+    char *key, *value; /* a label with its command, or a variable with its value */
+    char *node; /* A command's node has the label as its name, unless no node can have that. */
+};
+
 struct procfile {
-    struct experiment_pair *lines; /* labels with their commands, or names with their values */
+    struct procfile_line *lines;
     size_t count;
+    /* Each line of this text names a line of the file that was skipped or is ambiguous. It quotes
+     * nothing, because the file may have secrets. */
+    struct text warnings;
 };
 
 /* Returns whether the path ends in a name such as Procfile or Procfile.dev. */
 bool procfile_is_named(const char *path);
 
-/* An error gives the path and the line. Call procfile_free even after a failure. */
+/* Call procfile_free even after a failure. */
 int procfile_parse(const char *text, size_t length, const char *path, enum procfile_kind kind,
                    struct procfile *file, struct error *error);
 int procfile_read(const char *path, enum procfile_kind kind, struct procfile *file,
                   struct error *error);
 void procfile_free(struct procfile *file);
+
+/* Returns the line that starts this node, or NULL. */
+const struct procfile_line *procfile_find_node(const struct procfile *file, const char *node);
 
 #endif

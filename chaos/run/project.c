@@ -343,8 +343,8 @@ static int read_labels(const char *directory, const char *name, char **labels, s
     char *path = join(directory, name);
     json_t *list = json_array();
     int code = procfile_read(path, PROCFILE_COMMANDS, &file, error);
-    for (size_t i = 0; i < file.count; i++)
-        json_array_append_new(list, json_string(file.lines[i].key));
+    for (size_t i = 0; code == 0 && i < file.count; i++)
+        json_array_append_new(list, json_string(file.lines[i].node));
     *labels = memory_must(json_dumps(list, 0));
     json_decref(list);
     procfile_free(&file);

@@ -326,7 +326,7 @@ static int create_cluster(struct run *run, struct error *error)
     const struct run_wrap *wrap = run->context->options.wrap;
     struct cluster_setup setup = {
         .experiment = experiment,
-        .discovered = &run->context->experiment.cluster,
+        .discovered = &run->context->experiment,
         .is_wrapped = wrap != NULL,
         .may_grow = run_lacks_load(run),
         .subnet = wrap ? wrap->subnet : NULL,

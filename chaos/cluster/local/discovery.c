@@ -11,6 +11,7 @@
 
 #include "chaos/cluster/local/disks.h"
 #include "chaos/cluster/local/localhost_internal.h"
+#include "chaos/cluster/local/procfile_nodes.h"
 
 /* Servers that open their ports within the first of these times are numbered together. A launcher
  * that is still at work gets one of the other two after its latest server. */
@@ -133,6 +134,7 @@ int discovery_take(struct real_cluster *cluster, struct error *error)
     if (self->finds_helpers)
         section->clientless = section->non_voters = section->unqueried =
             helpers == node_set_all(cluster->node_count) ? 0 : helpers;
+    procfile_nodes_classify(cluster);
     code = code ?: cluster_clients_prepare(cluster, error);
     flock(self->gate, LOCK_UN);
     return code;
@@ -158,6 +160,8 @@ static size_t find_missing(const struct real_cluster *cluster, bool is_patient)
     for (size_t i = 0; i < self->view.other_count; i++)
         spare += !self->view.others[i].is_shared;
     for (; node < cluster->node_count; node++) {
+        if (procfile_nodes_include(cluster, node)) /* It has had its own wait. */
+            continue;
         bool is_up = self->view.nodes[node].is_found && census_is_running(self->census, node);
         bool needs_no_port = cluster->nodes[node].arguments &&
                              (self->grows || node_set_has(self->section->clientless, node) ||
@@ -216,7 +220,8 @@ static int await_servers(struct real_cluster *cluster, uint64_t deadline_ns, str
         uint64_t now_ns = monotonic_now_ns(), quiet_ns = now_ns - self->view.changed_ns;
         busy_ns = is_busy ? now_ns : busy_ns;
         bool is_idle = now_ns - busy_ns >= QUIET_NS / 2 && quiet_ns >= QUIET_NS;
-        bool is_patient = quiet_ns < (self->grows ? BUSY_WRAP_NS : BUSY_RUN_NS);
+        bool waits_briefly = self->grows || procfile_nodes_are_settled(cluster);
+        bool is_patient = quiet_ns < (waits_briefly ? BUSY_WRAP_NS : BUSY_RUN_NS);
         bool is_complete = self->view.changed_ns &&
                            (cluster->node_count || self->view.other_count) &&
                            find_missing(cluster, is_patient) == cluster->node_count;
@@ -246,7 +251,8 @@ int localhost_start(struct real_cluster *cluster, uint64_t deadline_ns, struct e
     if (code == 0 && own->launcher.count && !own->is_shell)
         code = localhost_start_launcher(cluster, 0, error);
     if (code == 0 && !own->is_shell)
-        code = await_servers(cluster, deadline_ns, error);
+        code = procfile_nodes_await(cluster, deadline_ns, error)
+                   ?: await_servers(cluster, deadline_ns, error);
     return code ?: discovery_take(cluster, error);
 }
 
@@ -319,6 +325,8 @@ bool discovery_describe_node(const struct real_cluster *cluster, size_t node, st
     const struct experiment_server *open = &view->nodes[node].open;
     const char *command = view->nodes[node].command;
     struct text ports = {0};
+    if (procfile_nodes_describe(cluster, node, out))
+        return cluster->nodes[node].service.is_finished;
     for (size_t i = 0; i < server->port_count; i++)
         if (!open->port_count || experiment_server_has_port(open, server->ports[i]))
             text_append(&ports, "%s:%u",

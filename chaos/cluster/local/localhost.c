@@ -26,7 +26,8 @@ static int acquire(struct real_cluster *cluster, const struct cluster_setup *set
                    struct error *error)
 {
     struct localhost *self = localhost_of(cluster);
-    self->section = setup->discovered;
+    self->experiment = setup->discovered;
+    self->section = &setup->discovered->cluster;
     self->began_ns = wall_now_ns();
     self->is_wrapped = setup->is_wrapped;
     self->grows = setup->may_grow;

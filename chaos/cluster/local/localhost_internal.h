@@ -11,6 +11,7 @@
 #include "chaos/localhost/procfile.h"
 
 struct localhost {
+    struct experiment *experiment;
     struct experiment_cluster *section;
     bool is_wrapped, grows, finds_helpers;
     int gate;         /* See WIRE_LAB_GATE_SUFFIX. */

@@ -74,7 +74,7 @@ static void use_procfile(const struct localhost *self, const char *name, struct 
         first =
             strcmp(self->variables.lines[i].key, "PORT") ? first : self->variables.lines[i].value;
     for (size_t i = 0; i < self->procfile.count && !node->arguments; i++) {
-        if (strcmp(self->procfile.lines[i].key, name) != 0)
+        if (strcmp(self->procfile.lines[i].node, name) != 0)
             continue;
         const char *const words[] = {"/bin/sh", "-c", self->procfile.lines[i].value};
         for (size_t k = 0; k < 3; k++)
@@ -82,6 +82,10 @@ static void use_procfile(const struct localhost *self, const char *name, struct 
         text_format_decimal((first ? strtol(first, NULL, 10) : FIRST_PORT) + PORT_STEP * (int64_t)i,
                             port);
         environment_add_value(&node->environment, "PORT", port);
+        struct text process = {0};
+        text_append(&process, "%s.1", self->procfile.lines[i].key);
+        environment_add_value(&node->environment, "PS", process.data);
+        text_free(&process);
     }
 }
 
@@ -137,9 +141,9 @@ static int read_procfile(struct real_cluster *cluster, struct error *error)
     if (code == 0 && stat(variables.data, &status) == 0 && S_ISREG(status.st_mode))
         code = procfile_read(variables.data, PROCFILE_VARIABLES, &self->variables, error);
     for (size_t i = 0; code == 0 && i < self->procfile.count; i++)
-        if (!experiment_find_nodes(self->section, self->procfile.lines[i].key))
+        if (!experiment_find_nodes(self->section, self->procfile.lines[i].node))
             code = error_set_at(error, -EINVAL, path, "'%s' is not a node: add it to cluster.nodes",
-                                self->procfile.lines[i].key);
+                                self->procfile.lines[i].node);
     if (code == 0 && cluster->extra_count)
         code = error_set(error, -EINVAL,
                          "a Procfile takes no further arguments: add them to its lines");

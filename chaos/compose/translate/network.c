@@ -3,18 +3,11 @@
 #include <string.h>
 
 #include "chaos/compose/translate/internal.h"
-#include "chaos/experiment/reader.h"
+#include "chaos/experiment/limits.h"
+#include "chaos/experiment/service.h"
 #include "proxy/base/json_text.h"
 
 enum { NODE_PORTS_MAX = 8 }; /* This many are enough to tell whether a node is up. */
-
-/* The lab's own nodes are called gateway, client-1, client-2 and so on. */
-static bool is_taken(const char *name)
-{
-    const char *number = strncmp(name, "client-", 7) == 0 ? name + 7 : "";
-    return reader_is_reserved(name) || strcmp(name, "gateway") == 0 ||
-           (*number && !number[strspn(number, "0123456789")]);
-}
 
 json_t *compose_name_nodes(const char *name, const json_t *keys)
 {
@@ -22,7 +15,7 @@ json_t *compose_name_nodes(const char *name, const json_t *keys)
                               ?: json_object_get(json_object_get(keys, "deploy"), "replicas");
     json_int_t count = scale ? json_integer_value(scale) : keys != NULL;
     json_t *names = json_array();
-    if (count == 1 && !is_taken(name))
+    if (count == 1 && !service_name_is_taken(name))
         json_array_append_new(names, json_string(name));
     else
         for (int i = 1; i <= count && i <= EXPERIMENT_NODES_MAX + 1; i++)

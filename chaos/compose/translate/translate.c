@@ -7,6 +7,7 @@
 
 #include "chaos/compose/translate/internal.h"
 #include "chaos/experiment/limits.h"
+#include "chaos/experiment/service.h"
 #include "proxy/base/json_text.h"
 #include "proxy/base/secret.h"
 #include "proxy/base/units.h"
@@ -131,19 +132,6 @@ static json_t *make_node(const struct service *service)
     return node;
 }
 
-static bool is_named_like_job(const char *name)
-{
-    static const char *const stems[] = {"bootstrap", "creat",     "flyway", "init", "liquibase",
-                                        "migrat",    "provision", "seed",   "setup"};
-    for (const char *word = name; *word; word += strspn(word, "-_.")) {
-        for (size_t i = 0; i < sizeof(stems) / sizeof(stems[0]); i++)
-            if (strncmp(word, stems[i], strlen(stems[i])) == 0)
-                return true;
-        word += strcspn(word, "-_.");
-    }
-    return false;
-}
-
 /* Returns whether another service waits for its health or for its completion. */
 static bool is_awaited(const struct service *service)
 {
@@ -162,7 +150,7 @@ static bool is_awaited(const struct service *service)
 static json_t *guess_job(const struct service *service, const json_t *node)
 {
     const json_t *keys = service->keys, *health = json_object_get(node, "health");
-    bool has_name = is_named_like_job(service->name);
+    bool has_name = service_is_named_like_job(service->name);
     if (json_array_size(json_object_get(keys, "ports")) ||
         json_array_size(json_object_get(keys, "expose")) ||
         strcmp(json_text_at(json_object_get(node, "restart"), "when"), "always") == 0)

@@ -237,8 +237,8 @@ def test_a_start_without_servers_is_explained():
     assert 'no server has opened' in sever(2, 'wrap', '--localhost', '--', 'true')
     assert 'was not found' in sever(2, 'wrap', '--localhost', '--', 'missing-program')
     assert 'do not apply on localhost' in sever(2, 'wrap', '--localhost', '--port', '1')
-    Path('Procfile').write_text('a: true\nno label\n')
-    assert 'Procfile:2: expected a label' in sever(2, 'wrap', 'Procfile')
+    Path('Procfile').write_text('no label\n')
+    assert 'has no commands: expected a label' in sever(2, 'wrap', 'Procfile')
 
 
 def test_servers_in_one_process_get_a_warning():

@@ -1,0 +1,139 @@
+/* Tests how a Procfile and its .env are read. */
+#include <string.h>
+
+#include "chaos/experiment/service.h"
+#include "chaos/localhost/procfile.h"
+#include "tests/lib/test.h"
+
+static struct procfile parse(const char *text, enum procfile_kind kind)
+{
+    struct procfile file;
+    assert_int_equal(procfile_parse(text, strlen(text), "project/file", kind, &file, NULL), 0);
+    return file;
+}
+
+static void check_values(const char *const (*cases)[2])
+{
+    for (; (*cases)[0]; cases++) {
+        struct text text = {0};
+        text_append(&text, "%s\nB=\"next\"", (*cases)[0]);
+        struct procfile file = parse(text.data, PROCFILE_VARIABLES);
+        assert_int_equal(file.count, 2);
+        assert_string_equal(file.lines[0].key, "A");
+        assert_string_equal(file.lines[0].value, (*cases)[1]);
+        assert_string_equal(file.lines[1].value, "next");
+        procfile_free(&file);
+        text_free(&text);
+    }
+}
+
+static void values_are_those_of_foreman(void **state)
+{
+    (void)state;
+    static const char *const cases[][2] = {{"A=", ""},
+                                           {"A=\"\"", ""},
+                                           {"A=a b=c\r", "a b=c"},
+                                           {"A=#fff", "#fff"},
+                                           {"A=$HOME\\n", "$HOME\\n"},
+                                           {"A='a\\n # b'", "a\\n # b"},
+                                           {"A='it's'", "it's"},
+                                           {"A=\"one\\ntwo\"", "one\ntwo"},
+                                           {"A=\"[\\\"a\\\", \\$\\\\]\"", "[\"a\", $\\]"},
+                                           {"A=\"{\"a\":\"#b\"}\"", "{\"a\":\"#b\"}"},
+                                           {"A=\"C:\\\"", "C:\\"},
+                                           {"A=\"open", "\"open"},
+                                           {"A=\"a\"b", "\"a\"b"},
+                                           {NULL, NULL}};
+    check_values(cases);
+}
+
+static void comments_exports_and_long_values_are_read(void **state)
+{
+    (void)state;
+    static const char *const cases[][2] = {{"A=\"sync\" # or \"async\"", "sync"},
+                                           {"A='a' # it's", "a"},
+                                           {"A=a\t# b", "a"},
+                                           {"A= # none", ""},
+                                           {" export A = a ", "a"},
+                                           {"A=\"a\r\n\n# b\nC=c\" # d", "a\n\n# b\nC=c"},
+                                           {"A='\n\"a\"\n'", "\n\"a\"\n"},
+                                           {"A=\"a\\\nb\"", "ab"},
+                                           {"A=\"a\\\\n\"", "a\\n"},
+                                           {NULL, NULL}};
+    check_values(cases);
+}
+
+static void a_skipped_line_is_named_but_not_quoted(void **state)
+{
+    (void)state;
+    struct procfile file = parse("A='a\nb'\n\n# c\nhunter2\nB=b\n", PROCFILE_VARIABLES);
+    assert_int_equal(file.count, 2);
+    assert_string_equal(text_get(&file.warnings),
+                        "file:5: this line is skipped: expected a variable, such as PORT=8000\n");
+    procfile_free(&file);
+    file = parse("empty:\nweb:./server a:b\n", PROCFILE_COMMANDS);
+    assert_int_equal(file.count, 1);
+    assert_string_equal(file.lines[0].value, "./server a:b");
+    assert_non_null(strstr(text_get(&file.warnings), "file:1: this line is skipped"));
+    procfile_free(&file);
+}
+
+static void every_label_gets_a_name_of_its_own(void **state)
+{
+    (void)state;
+    static const char *const cases[][2] = {{"leader", "leader-2"},
+                                           {"leader-1", "leader-1"},
+                                           {"launcher", "launcher-1"},
+                                           {"web", "web"},
+                                           {"web", "web-1"},
+                                           {"_web", "web-2"},
+                                           {"-", "line-1"},
+                                           {"client-1", "client-1-1"},
+                                           {"_client", "client_1"},
+                                           {"7", "7"}};
+    enum { COUNT = sizeof(cases) / sizeof(cases[0]) };
+    struct text text = {0};
+    for (size_t i = 0; i < COUNT; i++)
+        text_append(&text, "%s: true\n", cases[i][0]);
+    text_append(&text, "%0100d: true\n", 1);
+    struct procfile file = parse(text.data, PROCFILE_COMMANDS);
+    for (size_t i = 0; i < COUNT; i++)
+        assert_string_equal(file.lines[i].node, cases[i][1]);
+    assert_int_equal(strlen(file.lines[COUNT].node), 58);
+    procfile_free(&file);
+    text_free(&text);
+}
+
+static void labels_and_commands_suggest_a_kind(void **state)
+{
+    (void)state;
+    static const struct {
+        const char *label, *command;
+        enum service_kind kind;
+    } cases[] = {
+        {"release", "./migrate $PORT", SERVICE_JOB},
+        {"db_setup", "./run", SERVICE_JOB},
+        {"release", "./migrate && sleep infinity", SERVICE_UNKNOWN},
+        {"web-2", "./run", SERVICE_SERVER},
+        {"worker1", "./run -p ${PORT:-80}", SERVICE_SERVER},
+        {"webpack", "./run $PORTAL", SERVICE_UNKNOWN},
+        {"shop", "gunicorn --workers 2 shop", SERVICE_UNKNOWN},
+        {"web_worker", "./run", SERVICE_WORKER},
+        {"mail", "bundle exec sidekiq", SERVICE_WORKER},
+        {"flower", "celery flower --port=5555", SERVICE_UNKNOWN},
+    };
+    for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++)
+        assert_int_equal(service_guess_kind(cases[i].label, cases[i].command), cases[i].kind);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(values_are_those_of_foreman),
+        cmocka_unit_test(comments_exports_and_long_values_are_read),
+        cmocka_unit_test(a_skipped_line_is_named_but_not_quoted),
+        cmocka_unit_test(every_label_gets_a_name_of_its_own),
+        cmocka_unit_test(labels_and_commands_suggest_a_kind),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
