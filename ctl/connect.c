@@ -22,6 +22,8 @@ static void await_discovery(struct session *session, const char *socket)
     struct text path = {0};
     text_append(&path, "%s" WIRE_LAB_GATE_SUFFIX, socket);
     int gate = open(path.data, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
+    if (gate >= 0 && getenv(WIRE_LAB_LAUNCHER_VARIABLE))
+        (void)!truncate(path.data, 1);
     text_free(&path);
     session->is_localhost = gate >= 0;
     if (gate < 0)

@@ -3,6 +3,7 @@
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "chaos/experiment/experiment.h"
 #include "chaos/localhost/procfile.h"
@@ -19,6 +20,20 @@ static bool are_assignments(const char *const *words, size_t count)
     return true;
 }
 
+static int check_launcher_options(const struct wrap_options *options, struct error *error)
+{
+    bool has_command = options->localhost && options->command_count;
+    if (!has_command && (options->until_exit || options->terminal))
+        return error_set(error, -EINVAL, "%s needs --localhost, and a command after --",
+                         options->until_exit ? "--until-exit" : "--terminal");
+    if (options->until_exit && (options->once || options->json))
+        return error_set(error, -EINVAL,
+                         "with --until-exit, the command sets up and uses the cluster itself: "
+                         "leave out %s",
+                         options->once ? "--once" : "--json");
+    return 0;
+}
+
 int localhost_check_options(struct wrap_options *options, struct error *error)
 {
     struct procfile file = {0};
@@ -27,6 +42,8 @@ int localhost_check_options(struct wrap_options *options, struct error *error)
         options->file = NULL;
         options->localhost = true;
     }
+    if (check_launcher_options(options, error) < 0)
+        return -EINVAL;
     options->disks |= options->data_count > 0;
     if (!options->localhost)
         return options->node_count || options->data_count
@@ -112,6 +129,10 @@ void localhost_encode_options(const struct wrap_options *options, json_t *cluste
     else
         json_object_set_new(cluster, "launcher",
                             options->command_count ? json_incref(command) : json_string("bash"));
+    /* With --json, the terminal belongs to the program that has started Sever. */
+    bool is_in_terminal = isatty(STDIN_FILENO) && !options->json;
+    if (options->terminal || (is_in_terminal && !options->procfile))
+        json_object_set_new(cluster, "terminal", json_true());
     json_object_del(cluster, "command");
     for (size_t i = 0; i < options->data_count; i++)
         json_object_setn_new(data, options->data[i], strcspn(options->data[i], "="),

@@ -6,7 +6,6 @@
 
 #include <errno.h>
 #include <fcntl.h>
-#include <poll.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -27,10 +26,6 @@
 #include "proxy/base/kernel.h"
 #include "proxy/base/monotonic.h"
 
-#define STOP_TIMEOUT_NS (10 * NS_PER_S)
-#define PROGRESS_NS (2 * NS_PER_S)
-enum { END_PAUSE_MS = 20 };
-
 /* ---- while the cluster runs ------------------------------------------------------------------ */
 
 static int on_created(void *context, struct real_cluster *cluster, struct error *error)
@@ -42,8 +37,10 @@ static int on_created(void *context, struct real_cluster *cluster, struct error 
     wrap_print_warnings(text_get(&warnings));
     text_free(&warnings);
     wrap->has_lab = cluster_type_of(wrap->run.experiment.cluster.network)->creates_namespaces;
+    if (wrap->run.experiment.cluster.localhost)
+        return wrap_launcher_prepare(wrap, error);
     if (wrap->has_lab)
-        return wrap->run.experiment.cluster.localhost ? 0 : wrap_publish_ports(wrap, error);
+        return wrap_publish_ports(wrap, error);
     printf("This machine allows no lab, so the cluster runs on routes, which carry only TCP.\n"
            "sever doctor explains how to enable labs.\n");
     return 0;
@@ -54,15 +51,15 @@ static int on_started(void *context, struct real_cluster *cluster, struct error 
     struct wrap *wrap = context;
     const char *advice = run_images_advise(&wrap->run.experiment);
     const struct experiment_localhost *localhost = wrap->run.experiment.cluster.localhost;
+    (void)cluster;
     wrap_files_note_start(&wrap->localhost.files);
     int code = wrap_print_lab(wrap, error);
-    kernel_close(&wrap->json_fd);
     if (advice)
         terminal_print_wrapped("sever: warning: ", "%s", advice);
-    if (code < 0 || !localhost || !localhost->is_shell)
-        return code;
-    int terminal = wrap_terminal_open(wrap->run.directory_fd, &wrap->localhost.terminal, error);
-    return terminal < 0 ? terminal : discovery_start_shell(cluster, terminal, error);
+    if (code == 0 && localhost)
+        code = wrap_launcher_start(wrap, error);
+    kernel_close(&wrap->output_fd);
+    return code;
 }
 
 static size_t count_nodes(const struct real_cluster *cluster, enum cluster_node_state state)
@@ -130,7 +127,8 @@ static bool on_tick(void *context, struct real_cluster *cluster, const struct ne
                     const struct nemesis_exit *exit)
 {
     struct wrap *wrap = context;
-    bool ends = exit && severd_responds(cluster) && ends_with_exit(wrap, nemesis, exit);
+    bool follows_exit = exit && !wrap->options.until_exit;
+    bool ends = follows_exit && severd_responds(cluster) && ends_with_exit(wrap, nemesis, exit);
     if (ends)
         printf("every command has ended\n");
     for (size_t i = 0; ends && i < cluster_node_count(cluster); i++)
@@ -138,7 +136,7 @@ static bool on_tick(void *context, struct real_cluster *cluster, const struct ne
     if (!wrap->partitioned_ns && is_partitioned(nemesis))
         wrap->partitioned_ns = monotonic_now_ns();
     if (wrap->run.experiment.cluster.localhost)
-        ends |= wrap_localhost_follow(wrap, is_partitioned(nemesis));
+        ends |= wrap_localhost_follow(wrap, nemesis, is_partitioned(nemesis));
     wrap_survey(wrap);
     if (monotonic_now_ns() >= wrap->reaped_ns + NS_PER_S) {
         wrap->reaped_ns = monotonic_now_ns();
@@ -148,49 +146,11 @@ static bool on_tick(void *context, struct real_cluster *cluster, const struct ne
     return ends || signals_ask_to_finish();
 }
 
-static node_set find_running(const struct real_cluster *cluster)
-{
-    node_set nodes = 0;
-    for (size_t i = 0; i < cluster_node_count(cluster); i++)
-        node_set_put(&nodes, i, cluster_node_state(cluster, i) == CLUSTER_RUNNING);
-    return nodes;
-}
-
-static void print_waiting(const struct real_cluster *cluster, node_set nodes)
-{
-    printf("Waiting for");
-    for (size_t i = 0; i < cluster_node_count(cluster); i++) {
-        if (node_set_has(nodes, i))
-            printf(" %s", cluster_node_name(cluster, i));
-    }
-    printf(" to exit. Press Ctrl-C again to send SIGKILL.\n");
-    fflush(stdout);
-}
-
-/* Asks the nodes to exit. Waits until they have, until 10 s have passed, or for another signal. */
-static void terminate(struct real_cluster *cluster, node_set nodes)
-{
-    char what[CLUSTER_EXIT_TEXT_MAX];
-    uint64_t began_ns = monotonic_now_ns(), printed_ns = began_ns;
-    cluster_terminate(cluster, nodes);
-    while ((nodes &= find_running(cluster)) && !signals_count() &&
-           monotonic_now_ns() - began_ns < STOP_TIMEOUT_NS) {
-        if (monotonic_now_ns() - printed_ns >= PROGRESS_NS) {
-            printed_ns = monotonic_now_ns();
-            print_waiting(cluster, nodes);
-        }
-        while (cluster_poll_exit(cluster, what, sizeof(what)) >= 0)
-            ;
-        poll(NULL, 0, END_PAUSE_MS);
-    }
-}
-
-/* The other nodes may need a helper while they shut down. */
+/* wrap_launcher_end stops a cluster on localhost, also if it has a load or has failed to start. */
 static void stop_nodes(void *context, struct real_cluster *cluster)
 {
     struct wrap *wrap = context;
     const struct experiment_cluster *section = &wrap->run.experiment.cluster;
-    node_set helpers = section->localhost ? section->non_voters : 0;
     uint64_t intact_bytes[EXPERIMENT_NODES_MAX];
     struct text warnings = {0};
     wrap_terminal_end_input(wrap->localhost.terminal);
@@ -200,9 +160,10 @@ static void stop_nodes(void *context, struct real_cluster *cluster)
     cluster_warn_of_long_logs(cluster, &warnings, intact_bytes);
     wrap_print_warnings(text_get(&warnings));
     text_free(&warnings);
-    run_wrap_choose_probes(&wrap->run, cluster);
-    terminate(cluster, ~helpers);
-    terminate(cluster, helpers);
+    if (!wrap->options.until_exit)
+        run_wrap_choose_probes(&wrap->run, cluster);
+    if (!section->localhost)
+        wrap_stop(wrap);
 }
 
 /* ---- before and after ------------------------------------------------------------------------ */
@@ -233,12 +194,13 @@ static void create_record(struct wrap *wrap)
     text_free(&socket_path);
 }
 
-/* Reserves standard output for the line of JSON, and sends all other text to standard error. */
+/* Reserves standard output for JSON or a test suite, and sends our text to standard error. */
 static int reserve_output(struct wrap *wrap, struct error *error)
 {
-    wrap->json_fd = fcntl(STDOUT_FILENO, F_DUPFD_CLOEXEC, STDERR_FILENO + 1);
-    if (wrap->json_fd < 0 || dup2(STDERR_FILENO, STDOUT_FILENO) < 0)
-        return error_set(error, -errno, "--json needs an open standard output and standard error");
+    wrap->output_fd = fcntl(STDOUT_FILENO, F_DUPFD_CLOEXEC, STDERR_FILENO + 1);
+    if (wrap->output_fd < 0 || dup2(STDERR_FILENO, STDOUT_FILENO) < 0)
+        return error_set(error, -errno, "%s needs an open standard output and standard error",
+                         wrap->options.json ? "--json" : "--until-exit");
     return 0;
 }
 
@@ -289,12 +251,16 @@ static void print_test(const struct wrap *wrap, const char *file)
     if (faccessat(wrap->run.directory_fd, "replay.yaml", F_OK, 0) == 0) {
         print_test_command(&word);
         warn_of_gaps(wrap);
-        wrap_print_line("", "You can copy that file into your project, and commit it.");
+        if (wrap_launcher_warn_of_test(wrap))
+            wrap_print_line("",
+                            "Check that file for secrets before you copy it into your project.");
+        else
+            wrap_print_line("", "You can copy that file into your project, and commit it.");
         wrap_print_line("", "Requests that you sent by hand are not replayed: %s.",
                         wrap->hooks.probes.length
                             ? "the test has a probe in their place"
                             : "the test has only its probes and its workload");
-    } else {
+    } else if (!wrap->options.until_exit) {
         wrap_print_line("", "There is no test, because %s could not be written.", file);
     }
     text_free(&word);
@@ -359,6 +325,7 @@ static void open_run(struct wrap *wrap)
                                     .on_started = on_started,
                                     .on_tick = on_tick,
                                     .on_end = stop_nodes,
+                                    .on_leaving = wrap_launcher_end,
                                     .on_stopped = wrap_localhost_finish};
     bool has_extra = options->file && options->command_count;
     run_context_open(&wrap->run,
@@ -372,14 +339,14 @@ static void open_run(struct wrap *wrap)
 
 int cli_wrap(int argc, char **argv)
 {
-    struct wrap wrap = {.json_fd = -1};
+    struct wrap wrap = {.output_fd = -1};
     struct error error = {0};
     enum verdict_outcome outcome = VERDICT_CANNOT_RUN;
     int code = wrap_parse_options(&wrap_command_line, argc, argv, &wrap.options, &error);
     if (code != 0)
         return command_stop(&wrap_command_line, code, &error);
     bool had_directory = wrap.options.out && access(wrap.options.out, F_OK) == 0;
-    code = wrap.options.json ? reserve_output(&wrap, &error) : 0;
+    code = wrap.options.json || wrap.options.until_exit ? reserve_output(&wrap, &error) : 0;
     open_run(&wrap);
     if (code == 0)
         code = wrap.run.abort_fd = signals_open(&error);
@@ -392,11 +359,13 @@ int cli_wrap(int argc, char **argv)
         terminal_print_error(&error);
     else
         outcome = perform(&wrap, had_directory);
-    kernel_close(&wrap.json_fd);
+    kernel_close(&wrap.output_fd);
     signals_close();
     run_context_free(&wrap.run);
     json_decref(wrap.stack);
     text_free(&wrap.text);
     text_free(&wrap.survey.warnings);
+    if (wrap.options.until_exit && outcome == VERDICT_PASS)
+        return wrap.localhost.exit_status;
     return (int)terminal_end_output(outcome);
 }

@@ -23,7 +23,10 @@ struct wrap_localhost {
     struct wrap_terminal *terminal;
     struct text lines[EXPERIMENT_NODES_MAX]; /* what has been printed about each node */
     size_t node_count;
-    bool has_explained_helpers, has_launcher_ended;
+    bool has_explained_helpers, has_launcher_ended, has_seen_fault;
+    bool has_answers;       /* The user has answered a prompt of a script. */
+    bool script_has_called; /* A script has used severctl or a fixture. */
+    int exit_status;        /* the launcher's, as a shell would report it */
 };
 
 struct wrap {
@@ -33,7 +36,7 @@ struct wrap {
     struct real_cluster *cluster;
     struct text text; /* the text of the experiment */
     json_t *stack;    /* This is NULL without a Compose file. See chaos/experiment/stack.h. */
-    int json_fd;      /* With --json, this is the original standard output. */
+    int output_fd;    /* With --json or --until-exit, this is the original standard output. */
     struct wrap_record record;
     struct wrap_survey survey;
     struct wrap_localhost localhost;
@@ -51,6 +54,8 @@ int wrap_publish_ports(struct wrap *wrap, struct error *error);
 int wrap_print_lab(struct wrap *wrap, struct error *error);
 /* Prints a warning about nodes that share a file or seem to run outside the lab, when it is due. */
 void wrap_survey(struct wrap *wrap);
+/* Asks the nodes and the launcher to exit, and waits for them for a limited time. */
+void wrap_stop(struct wrap *wrap);
 void wrap_print_warnings(const char *lines);
 /* Prints the label and a line on standard output, and wraps them if that is a terminal. */
 void wrap_print_line(const char *label, const char *format, ...)
@@ -61,8 +66,17 @@ void wrap_localhost_prepare(struct wrap *wrap);
 void wrap_localhost_describe(const struct wrap *wrap, struct wire_lab *made);
 /* Prints the nodes that are new or have changed. */
 void wrap_localhost_print_nodes(struct wrap *wrap);
-/* Call this at each tick. It returns true once the user has left the shell. */
-bool wrap_localhost_follow(struct wrap *wrap, bool is_partitioned);
+/* Call this at each tick. It returns true once the user has left the shell, or the test suite has ended. */
+bool wrap_localhost_follow(struct wrap *wrap, const struct nemesis *nemesis, bool is_partitioned);
 void wrap_localhost_finish(void *context);
+
+/* On localhost, call these before and after the cluster starts. */
+int wrap_launcher_prepare(struct wrap *wrap, struct error *error);
+int wrap_launcher_start(struct wrap *wrap, struct error *error);
+/* The next two ignore other clusters. This one stops the launcher and its nodes. */
+void wrap_launcher_end(void *context);
+/* Prints what the user must know about the recorded launcher. Returns whether it may contain
+ * secrets. */
+bool wrap_launcher_warn_of_test(const struct wrap *wrap);
 
 #endif

@@ -8,6 +8,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "chaos/cli/wrap_shell.h"
 #include "chaos/experiment/localhost.h"
 #include "proxy/base/memory.h"
 #include "proxy/base/monotonic.h"
@@ -182,9 +183,10 @@ static json_t *find_changed(const struct wrap_files *files, const json_t *after,
 /* The commands may hold secrets, so the key is their FNV-1a hash. Their pauses do not count. */
 static void append_key(const char *directory, const char *commands, struct text *key)
 {
+    static const char wait[] = "\n" WRAP_SHELL_WAIT;
     uint64_t hash = 0xcbf29ce484222325;
     for (const char *at = commands; *at; at++) {
-        if (strncmp(at, "\nsleep ", 7) == 0)
+        if (strncmp(at, "\nsleep ", 7) == 0 || strncmp(at, wait, strlen(wait)) == 0)
             at += strcspn(at + 1, "\n");
         else
             hash = (hash ^ (unsigned char)*at) * 0x100000001b3;

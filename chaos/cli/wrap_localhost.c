@@ -7,6 +7,7 @@
 #include "chaos/cli/wrap.h"
 #include "chaos/cli/wrap_shell.h"
 #include "chaos/cluster/local/discovery.h"
+#include "chaos/nemesis/nemesis.h"
 #include "chaos/process/process.h"
 #include "chaos/run/directory.h"
 #include "proxy/base/text_file.h"
@@ -20,6 +21,7 @@ void wrap_localhost_prepare(struct wrap *wrap)
     else
         directory_of_file(wrap->options.file, &own->files.directory, NULL);
     own->files.results = wrap->run.absolute;
+    experiment->cluster.localhost->is_suite = wrap->options.until_exit;
     wrap_files_begin(&own->files);
     if (!wrap->options.localhost || wrap->options.procfile)
         return;
@@ -74,13 +76,25 @@ void wrap_localhost_print_nodes(struct wrap *wrap)
     own->node_count = cluster->node_count;
 }
 
-bool wrap_localhost_follow(struct wrap *wrap, bool is_partitioned)
+static void note_first_fault(struct wrap *wrap, const struct nemesis *nemesis)
+{
+    size_t count;
+    nemesis_records(nemesis, &count);
+    if (count && !wrap->localhost.has_seen_fault)
+        wrap_shell_note(wrap->run.directory_fd, WRAP_SHELL_FAULT);
+    wrap->localhost.has_seen_fault |= count > 0;
+}
+
+bool wrap_localhost_follow(struct wrap *wrap, const struct nemesis *nemesis, bool is_partitioned)
 {
     const struct experiment_cluster *cluster = &wrap->run.experiment.cluster;
     struct wrap_localhost *own = &wrap->localhost;
     struct text warnings = {0};
     char described[64];
     int status;
+    bool ends_with_launcher = cluster->localhost->is_shell || cluster->localhost->is_suite;
+    if (cluster->localhost->is_shell)
+        note_first_fault(wrap, nemesis);
     if (own->node_count < cluster->node_count) {
         wrap->survey.pause_ns = 0;
         if (is_partitioned)
@@ -90,14 +104,14 @@ bool wrap_localhost_follow(struct wrap *wrap, bool is_partitioned)
     wrap_localhost_print_nodes(wrap);
     discovery_take_notices(wrap->cluster, &warnings);
     bool runs = discovery_launcher_runs(wrap->cluster, &status);
-    if (status && !own->has_launcher_ended && !cluster->localhost->is_shell)
+    if (status && !own->has_launcher_ended && !ends_with_launcher)
         text_append(
             &warnings, "the launcher has ended, %s (its log: %s/" CLUSTER_LAUNCHER_LOG ")\n",
             process_describe_status(status, described, sizeof(described)), wrap->run.directory);
     own->has_launcher_ended = !runs;
     wrap_print_warnings(text_get(&warnings));
     text_free(&warnings);
-    return !runs && cluster->localhost->is_shell;
+    return !runs && ends_with_launcher;
 }
 
 static void record_shell(const struct wrap *wrap, struct experiment_words *launcher,
@@ -106,7 +120,8 @@ static void record_shell(const struct wrap *wrap, struct experiment_words *launc
     struct text history = {0}, script = {0};
     text_file_read_beneath(wrap->run.directory_fd, wrap->run.directory, WRAP_SHELL_HISTORY,
                            EXPERIMENT_TEXT_MAX, &history, NULL);
-    wrap_shell_append_script(history.data, &script, warnings);
+    wrap_shell_append_script(history.data, wrap->run.experiment.cluster.localhost, &script,
+                             warnings);
     text_append(&script, "wait\n");
     while (launcher->count > 2) /* What remains is "bash -c". */
         free(launcher->items[--launcher->count]);
@@ -138,7 +153,8 @@ void wrap_localhost_finish(void *context)
     own->terminal = NULL;
     if (section && section->is_shell)
         record_shell(wrap, &section->launcher, &warnings);
-    if (section && own->files.before && wrap->run.report.observed.history)
+    bool has_test = wrap->run.report.observed.history && !wrap->options.until_exit;
+    if (section && own->files.before && has_test)
         record_data(wrap, &warnings);
     if (wrap->run.report.observed.record_count)
         wrap_print_warnings(text_get(&warnings));

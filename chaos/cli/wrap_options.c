@@ -30,6 +30,10 @@ const struct option_row wrap_cluster_options[] = {
     {"--localhost", NULL,
      "Run COMMAND once, in this directory. Each server that it starts on localhost becomes a node.",
      option_read_flag, AT(localhost)},
+    {"--terminal", NULL,
+     "On localhost, give COMMAND a terminal even if Sever has none. A script that starts tmux "
+     "needs one.",
+     option_read_flag, AT(terminal)},
     {"--node", "NAME=PORTS",
      "On localhost, make one node of the servers with these ports, such as db1=5432,8008. Can be "
      "repeated.",
@@ -86,6 +90,10 @@ static const struct option_row lab_options[] = {
     {"--load", NULL,
      "Also run the workload and the probes of FILE, and give the verdict at the end.",
      option_read_flag, AT(load)},
+    {"--until-exit", NULL,
+     "On localhost, end when COMMAND ends, and return its exit status. Use it for a test suite "
+     "that starts and stops its own servers.",
+     option_read_flag, AT(until_exit)},
     {"--page", "PORT", "Serve a web UI for injecting faults on 127.0.0.1:PORT.",
      option_read_integer, AT(page_port), .minimum = 1, .maximum = UINT16_MAX},
     {"--out", "DIR",
@@ -130,7 +138,7 @@ const struct command_line wrap_command_line = {
              "severctl restart NODE starts it again. sever wrap ends when the last node exits\n"
              "by itself, unless a partition is active at that time.\n"
              "\n"
-             "Exit status (with --load, it is that of sever run):\n"
+             "Exit status (that of sever run with --load, and that of COMMAND with --until-exit):\n"
              "  0  It was stopped by a signal, or every command exited with status 0.\n"
              "  1  All commands have ended, and at least one of them failed.\n"
              "  2  The cluster could not be run.\n",

@@ -28,7 +28,7 @@ struct wrap_options {                        /* points into argv */
     const char *once;                        /* a shell command, or NULL */
     const char *role;                        /* a URL or a shell command, or NULL */
     bool privileged, one_by_one, json, disks, load;
-    bool localhost;
+    bool localhost, terminal, until_exit;
     const char *procfile; /* It implies `localhost`, and leaves `file` NULL. */
     const char *node[EXPERIMENT_NODES_MAX], *data[EXPERIMENT_NODES_MAX]; /* "NAME=VALUE" */
     size_t node_count, data_count;

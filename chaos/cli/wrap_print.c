@@ -230,6 +230,8 @@ static int describe_network(const struct wrap *wrap, struct wire_lab *made, stru
 static void print_localhost(struct wrap *wrap)
 {
     const struct experiment_localhost *own = wrap->run.experiment.cluster.localhost;
+    if (own->is_suite)
+        return;
     printf("\n");
     if (own->is_shell)
         printf("Start each server in this shell, with & at the end of its command. It becomes a "
@@ -257,7 +259,7 @@ int wrap_print_lab(struct wrap *wrap, struct error *error)
         print_ending(wrap, "Ctrl-C");
     }
     if (code == 0 && wrap->options.json)
-        code = wrap_json_write(wrap->json_fd, wrap->cluster, made, wrap->run.absolute,
+        code = wrap_json_write(wrap->output_fd, wrap->cluster, made, wrap->run.absolute,
                                wrap->options.page_port, error);
     free(made);
     return code;

@@ -10,23 +10,34 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/ioctl.h>
+#include <sys/mman.h>
 #include <termios.h>
 #include <unistd.h>
 
 #include "chaos/cli/wrap_shell.h"
+#include "chaos/cluster/local/discovery.h"
 #include "chaos/process/streams.h"
 #include "proxy/base/kernel.h"
 #include "proxy/base/memory.h"
+#include "proxy/base/monotonic.h"
 
-enum { LINE_BYTES = 4096, PAUSE_MS = 50, LAST_READS_MAX = 64 };
+#define PROMPT_NS (500 * NS_PER_MS)
+#define SCREEN_SWITCH "\033[?1049" /* With h, this selects the alternate screen, and l leaves it. */
+enum { LINE_BYTES = 4096, PROMPT_BYTES = 256, PAUSE_MS = 50, LAST_READS_MAX = 64 };
 
 struct wrap_terminal {
-    int master, slave, history;
+    enum wrap_terminal_user user;
+    int master, slave, screen;
+    int file;             /* the history of a shell, or else the launcher's log */
+    int own_output, held; /* While our output goes to `held`, the first is where it belongs. */
+    size_t matched;       /* The output so far ends with this much of SCREEN_SWITCH. */
+    off_t log_size;
+    uint64_t prompt_ns; /* when the end of the log counts as a prompt, or 0 */
     pthread_t thread;
     bool has_thread;
-    atomic_bool ends_input, stops;
-    struct termios original, raw; /* the modes of the user's terminal */
-    bool is_raw;
+    atomic_bool ends_input, stops, has_answers;
+    struct termios original; /* the modes of the user's terminal */
+    bool is_raw, is_full_screen, has_prompted;
     unsigned char typed[LINE_BYTES], answer[LINE_BYTES];
     size_t typed_length,
         answer_length; /* What is typed waits until the shell's terminal has room. */
@@ -36,8 +47,7 @@ struct wrap_terminal {
 
 static void end_answer(struct wrap_terminal *self)
 {
-    dprintf(self->history, WRAP_SHELL_ANSWER "%.*s\n", (int)self->answer_length,
-            (char *)self->answer);
+    dprintf(self->file, WRAP_SHELL_ANSWER "%.*s\n", (int)self->answer_length, (char *)self->answer);
     self->answer_length = 0;
 }
 
@@ -66,6 +76,12 @@ static void edit_answer(struct wrap_terminal *self, const cc_t *keys, unsigned c
 static void record(struct wrap_terminal *self)
 {
     struct termios modes = {0};
+    if (self->is_full_screen)
+        return;
+    if (self->has_prompted)
+        atomic_store(&self->has_answers, true);
+    if (self->user != WRAP_TERMINAL_SHELL)
+        return;
     tcgetattr(self->master, &modes);
     if (!(modes.c_lflag & ECHO)) {
         bool ends_line = memchr(self->typed, '\r', self->typed_length) ||
@@ -73,7 +89,7 @@ static void record(struct wrap_terminal *self)
         self->answer_length = 0;
         if (ends_line &&
             (modes.c_lflag & ICANON || tcgetpgrp(self->master) != tcgetsid(self->master)))
-            dprintf(self->history, WRAP_SHELL_HIDDEN "\n");
+            dprintf(self->file, WRAP_SHELL_HIDDEN "\n");
         return;
     }
     for (size_t i = 0; i < self->typed_length; i++)
@@ -91,21 +107,115 @@ static void copy_size(const struct wrap_terminal *self)
         ioctl(self->master, TIOCSWINSZ, &size);
 }
 
+static void write_all(int fd, const char *bytes, ssize_t length)
+{
+    for (ssize_t at = 0, written = 0; at < length && written >= 0; at += written)
+        written = write(fd, bytes + at, (size_t)(length - at));
+}
+
+static void hold_own_output(struct wrap_terminal *self)
+{
+    if (self->held >= 0 || self->own_output < 0 || !isatty(self->own_output))
+        return;
+    self->held = memfd_create("output", MFD_CLOEXEC);
+    if (self->held >= 0)
+        dup2(self->held, STDOUT_FILENO);
+}
+
+static void release_own_output(struct wrap_terminal *self)
+{
+    char bytes[LINE_BYTES];
+    if (self->held < 0)
+        return;
+    flockfile(stdout);
+    dup2(self->own_output, STDOUT_FILENO);
+    lseek(self->held, 0, SEEK_SET);
+    for (ssize_t length; (length = read(self->held, bytes, sizeof(bytes))) > 0;)
+        write_all(STDOUT_FILENO, bytes, length);
+    funlockfile(stdout);
+    kernel_close(&self->held);
+}
+
+static void follow_screen(struct wrap_terminal *self, char byte)
+{
+    bool is_complete = self->matched == strlen(SCREEN_SWITCH);
+    if (is_complete && (byte == 'h' || byte == 'l')) {
+        self->is_full_screen = byte == 'h';
+        if (self->is_full_screen && self->user == WRAP_TERMINAL_SHELL)
+            dprintf(self->file, WRAP_SHELL_FULL_SCREEN "\n");
+    }
+    if (!is_complete && byte == SCREEN_SWITCH[self->matched])
+        self->matched++;
+    else
+        self->matched = byte == SCREEN_SWITCH[0];
+}
+
+static bool is_in_background(void)
+{
+    pid_t foreground = tcgetpgrp(STDIN_FILENO);
+    return foreground > 0 && foreground != getpgrp();
+}
+
 /* Sever's own lines need the terminal's output processing, so that is off only while a program such
- * as an editor wants it. Returns whether there was output. */
+ * as an editor wants it. The user's shell changes the modes whenever it has suspended Sever. */
+static void update_modes(struct wrap_terminal *self)
+{
+    struct termios wanted = self->original, inner = self->original, present;
+    bool was_raw = self->is_raw;
+    self->is_raw = false;
+    if (is_in_background() || tcgetattr(STDIN_FILENO, &present) < 0)
+        return;
+    if (atomic_load(&self->ends_input)) {
+        if (was_raw)
+            tcsetattr(STDIN_FILENO, TCSANOW, &self->original);
+        return;
+    }
+    cfmakeraw(&wanted);
+    tcgetattr(self->master, &inner);
+    if (self->user == WRAP_TERMINAL_SHELL || self->is_full_screen) {
+        wanted.c_oflag = inner.c_oflag;
+    } else {
+        wanted.c_oflag = self->original.c_oflag;
+        wanted.c_lflag |= ISIG;
+    }
+    bool is_set = present.c_lflag == wanted.c_lflag && present.c_oflag == wanted.c_oflag;
+    self->is_raw = is_set || tcsetattr(STDIN_FILENO, TCSANOW, &wanted) == 0;
+}
+
+/* Returns whether there was output. A script in the background must not draw over other work. */
 static bool copy_output(struct wrap_terminal *self)
 {
     char bytes[LINE_BYTES];
-    struct termios modes;
     ssize_t length = read(self->master, bytes, sizeof(bytes));
-    if (self->is_raw && tcgetattr(self->master, &modes) == 0 &&
-        modes.c_oflag != self->raw.c_oflag) {
-        self->raw.c_oflag = modes.c_oflag;
-        tcsetattr(STDIN_FILENO, TCSANOW, &self->raw);
-    }
-    for (ssize_t at = 0, written = 0; at < length && written >= 0; at += written)
-        written = write(STDOUT_FILENO, bytes + at, (size_t)(length - at));
+    if (self->user == WRAP_TERMINAL_SCRIPT && is_in_background())
+        return length > 0;
+    for (ssize_t i = 0; i < length; i++)
+        follow_screen(self, bytes[i]);
+    update_modes(self);
+    if (self->is_full_screen)
+        hold_own_output(self);
+    write_all(self->screen, bytes, length);
+    if (!self->is_full_screen)
+        release_own_output(self);
     return length > 0;
+}
+
+/* A line that stays unfinished at the end of the log is probably a question. */
+static void show_prompt(struct wrap_terminal *self)
+{
+    char tail[PROMPT_BYTES + 1] = "";
+    off_t size = lseek(self->file, 0, SEEK_END);
+    if (size != self->log_size)
+        self->prompt_ns = monotonic_now_ns() + PROMPT_NS;
+    self->log_size = size;
+    if (!self->prompt_ns || monotonic_now_ns() < self->prompt_ns)
+        return;
+    self->prompt_ns = 0;
+    (void)!pread(self->file, tail, PROMPT_BYTES, size > PROMPT_BYTES ? size - PROMPT_BYTES : 0);
+    const char *newline = strrchr(tail, '\n'), *line = newline ? newline + 1 : tail;
+    self->has_prompted = *line != '\0';
+    if (self->has_prompted)
+        dprintf(self->screen, "\r%s", line);
 }
 
 static void copy_input(struct wrap_terminal *self, bool is_readable)
@@ -124,61 +234,76 @@ static void copy_input(struct wrap_terminal *self, bool is_readable)
     }
 }
 
-static void restore_modes(struct wrap_terminal *self)
-{
-    if (self->is_raw)
-        tcsetattr(STDIN_FILENO, TCSANOW, &self->original);
-    self->is_raw = false;
-}
-
 static void *relay(void *context)
 {
     struct wrap_terminal *self = context;
     sigset_t all;
     sigfillset(&all);
     pthread_sigmask(SIG_SETMASK, &all, NULL);
-    tcsetpgrp(STDIN_FILENO, getpgrp()); /* A program such as timeout puts us in the background. */
-    self->raw = self->original;
-    cfmakeraw(&self->raw);
-    self->raw.c_oflag = self->original.c_oflag;
-    self->is_raw = tcsetattr(STDIN_FILENO, TCSANOW, &self->raw) == 0;
+    if (self->user ==
+        WRAP_TERMINAL_SHELL) /* A program such as timeout runs us in the background. */
+        tcsetpgrp(STDIN_FILENO, getpgrp());
     while (!atomic_load(&self->stops)) {
-        if (atomic_load(&self->ends_input))
-            restore_modes(self);
+        update_modes(self);
         struct pollfd polled[] = {
             {.fd = self->is_raw && !self->typed_length ? STDIN_FILENO : -1, .events = POLLIN},
             {.fd = self->master, .events = POLLIN}};
         poll(polled, 2, PAUSE_MS);
         copy_size(self);
-        copy_input(self, polled[0].revents != 0);
+        copy_input(self, polled[0].revents && !is_in_background());
         copy_output(self);
+        if (self->user == WRAP_TERMINAL_SCRIPT && self->is_raw && !self->is_full_screen)
+            show_prompt(self);
     }
-    restore_modes(self);
+    wrap_terminal_end_input(self);
     for (int i = 0; i < LAST_READS_MAX && copy_output(self); i++)
         continue;
+    if (self->is_full_screen) /* The program was killed. */
+        dprintf(self->screen, SCREEN_SWITCH "l");
+    release_own_output(self);
     return NULL;
 }
 
-int wrap_terminal_open(int directory_fd, struct wrap_terminal **terminal, struct error *error)
+/* Returns 0 or -errno. */
+static int open_descriptors(struct wrap_terminal *self, int directory_fd)
 {
-    int ends[2] = {-1, -1}, code = 0;
+    bool is_shell = self->user == WRAP_TERMINAL_SHELL;
+    int ends[2] = {-1, -1};
+    int screen = is_shell || isatty(STDOUT_FILENO) ? STDOUT_FILENO : STDIN_FILENO;
+    self->held = -1;
+    self->screen = fcntl(screen, F_DUPFD_CLOEXEC, STDERR_FILENO + 1);
+    self->own_output = fcntl(STDOUT_FILENO, F_DUPFD_CLOEXEC, STDERR_FILENO + 1);
+    self->file = openat(directory_fd, is_shell ? WRAP_SHELL_HISTORY : CLUSTER_LAUNCHER_LOG,
+                        O_RDWR | O_CREAT | O_APPEND | O_NOFOLLOW | O_CLOEXEC, 0600);
+    int result = self->file < 0 ? -1 : streams_open_output(true, ends);
+    self->master = ends[0];
+    self->slave = ends[1];
+    result = result ?: tcgetattr(STDIN_FILENO, &self->original);
+    result = result ?: tcsetattr(self->slave, TCSANOW, &self->original);
+    result = result ?: fcntl(self->master, F_SETFL, O_NONBLOCK);
+    return result < 0 ? -errno : 0;
+}
+
+int wrap_terminal_open(int directory_fd, enum wrap_terminal_user user,
+                       struct wrap_terminal **terminal, struct error *error)
+{
     if (!isatty(STDIN_FILENO))
         return 0;
     struct wrap_terminal *self = *terminal = memory_allocate_zeroed(1, sizeof(*self));
-    self->history = openat(directory_fd, WRAP_SHELL_HISTORY,
-                           O_WRONLY | O_CREAT | O_APPEND | O_NOFOLLOW | O_CLOEXEC, 0600);
-    if (self->history < 0 || streams_open_output(true, ends) < 0 ||
-        tcgetattr(STDIN_FILENO, &self->original) < 0 ||
-        tcsetattr(ends[1], TCSANOW, &self->original) < 0 || fcntl(ends[0], F_SETFL, O_NONBLOCK) < 0)
-        code = -errno;
-    self->master = ends[0];
-    self->slave = ends[1];
+    self->user = user;
+    int code = open_descriptors(self, directory_fd);
     copy_size(self);
     code = code ?: -pthread_create(&self->thread, NULL, relay, self);
     self->has_thread = code == 0;
-    return code
-               ? error_set(error, code, "cannot open a terminal for the shell: %s", strerror(-code))
-               : self->slave;
+    if (code < 0)
+        return error_set(error, code, "cannot open a terminal for the launcher: %s",
+                         strerror(-code));
+    return self->slave;
+}
+
+bool wrap_terminal_has_answers(const struct wrap_terminal *terminal)
+{
+    return terminal && atomic_load(&terminal->has_answers);
 }
 
 void wrap_terminal_end_input(struct wrap_terminal *terminal)
@@ -196,6 +321,8 @@ void wrap_terminal_close(struct wrap_terminal *terminal)
         pthread_join(terminal->thread, NULL);
     kernel_close(&terminal->master);
     kernel_close(&terminal->slave);
-    kernel_close(&terminal->history);
+    kernel_close(&terminal->file);
+    kernel_close(&terminal->screen);
+    kernel_close(&terminal->own_output);
     free(terminal);
 }

@@ -108,6 +108,23 @@ static node_set find_finished(void *context)
     return services_find_finished(cluster_of(context));
 }
 
+/* A test suite stops its servers with signals or requests, after which they may exit with any
+ * status. Only the signal of a program error shows a crash. */
+static void excuse_suites_stop(const struct real_cluster *cluster, int status,
+                               struct cluster_exit *exit)
+{
+    static const int errors[] = {SIGABRT, SIGBUS, SIGFPE, SIGILL, SIGSEGV, SIGSYS, SIGTRAP};
+    const struct experiment_localhost *localhost = cluster->experiment->cluster.localhost;
+    char described[64];
+    exit->is_intended = localhost && localhost->is_suite && !exit->node_survives;
+    for (size_t i = 0; i < sizeof(errors) / sizeof(errors[0]); i++)
+        if (WIFSIGNALED(status) && WTERMSIG(status) == errors[i])
+            exit->is_intended = false;
+    if (exit->is_intended)
+        snprintf(exit->what, sizeof(exit->what), "has stopped, %s",
+                 process_describe_status(status, described, sizeof(described)));
+}
+
 static bool poll_exit(void *context, struct cluster_exit *exit)
 {
     struct real_cluster *cluster = cluster_of(context);
@@ -136,6 +153,7 @@ static bool poll_exit(void *context, struct cluster_exit *exit)
     exit->has_segfaulted =
         !exit->node_survives &&
         (exit->status == 128 + SIGSEGV || (WIFSIGNALED(status) && WTERMSIG(status) == SIGSEGV));
+    excuse_suites_stop(cluster, status, exit);
     return true;
 }
 

@@ -322,7 +322,8 @@ static const char *const cluster_keys[] = {"nodes",
                                            "launcher",
                                            "procfile",
                                            "data",
-                                           "fresh"};
+                                           "fresh",
+                                           "terminal"};
 enum { KEYS = sizeof(cluster_keys) / sizeof(cluster_keys[0]), REQUIRED = 1 };
 
 int experiment_read_cluster(const struct reader *reader, const struct document_node *node)

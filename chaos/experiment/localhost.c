@@ -199,7 +199,7 @@ int experiment_read_localhost(const struct reader *reader, const struct document
     struct experiment_cluster *cluster = &reader->experiment->cluster;
     const struct document_node *part = document_get(map, "overrides");
     if (!cluster_type_of(cluster->network)->runs_in_project)
-        return refuse_keys(reader, map, " launcher procfile data fresh ",
+        return refuse_keys(reader, map, " launcher terminal procfile data fresh ",
                            "needs 'network: localhost'");
     make_room(cluster);
     struct experiment_localhost *own = cluster->localhost;
@@ -215,6 +215,11 @@ int experiment_read_localhost(const struct reader *reader, const struct document
                              "the names launcher and gateway are reserved: choose another name");
     if (!result && (part = document_get(map, "launcher")))
         result = experiment_read_command(reader, part, "launcher", accept_argument, &own->launcher);
+    if (!result && (part = document_get(map, "terminal")))
+        result =
+            own->launcher.count
+                ? reader_flag(reader, part, "terminal", &own->has_terminal)
+                : reader_refuse(reader, part, "'terminal' applies only to a 'launcher': remove it");
     if (!result && (part = document_get(map, "procfile")))
         result = read_path(reader, part, &own->procfile);
     if (!result && (part = document_get(map, "jobs")))

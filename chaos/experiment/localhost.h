@@ -24,6 +24,8 @@ struct experiment_server {
 struct experiment_localhost {
     struct experiment_words launcher; /* It may be empty. Its words are not templates. */
     bool is_shell;                    /* The launcher is the user's interactive shell. */
+    bool is_suite; /* It is a test suite, which starts and stops servers as it likes. */
+    bool has_terminal;
     struct experiment_server servers[EXPERIMENT_NODES_MAX];
     /* These paths are relative to the experiment's directory. The first two may be NULL. */
     char *procfile, *data[EXPERIMENT_NODES_MAX];

@@ -187,7 +187,7 @@ static int take_exec(struct census *census, struct call *call)
         text_free(&path);
         return pass_to_tracer(call, page_provide(census, program_executed(call->program)));
     }
-    if (call->program == call->watch->root)
+    if (call->program == call->watch->root && !census->setup.keeps_output)
         call->program->output = read_inode(call->pid, "fd/2");
     struct program *program = program_create(census, call->program, call->pid);
     program->command = (struct command){.path = path.data,

@@ -26,7 +26,8 @@ struct census;
 struct census_setup {
     pid_t init_pid, gateway_pid; /* the inits of the lab's first two nodes */
     bool publishes;              /* The servers' ports are opened on the host too. */
-    const char *log_path;        /* the launcher's log */
+    bool keeps_output;    /* The launcher writes to the user's streams, and not to its log. */
+    const char *log_path; /* the launcher's log */
     /* These two must outlive the census. The page is that of the lab's first node. */
     const char *page_path;
     const struct experiment_words *log_patterns;

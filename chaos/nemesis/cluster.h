@@ -91,10 +91,11 @@ struct cluster_outcome {
 struct cluster_exit {
     size_t node;
     uint64_t at_ns;
-    int status;                       /* The exit status, or -1 if a signal ended it. */
-    bool was_killed;                  /* It got SIGKILL, as from the kernel's OOM killer. */
-    bool has_segfaulted;              /* It got SIGSEGV, which is no way to react to an error. */
-    bool node_survives;               /* Only one of its processes has crashed. */
+    int status;          /* The exit status, or -1 if a signal ended it. */
+    bool was_killed;     /* It got SIGKILL, as from the kernel's OOM killer. */
+    bool has_segfaulted; /* It got SIGSEGV, which is no way to react to an error. */
+    bool is_intended;    /* The test suite that has started the node may have stopped it. */
+    bool node_survives;  /* Only one of its processes has crashed. */
     char what[CLUSTER_EXIT_TEXT_MAX]; /* For example, "ended by itself, exit status 3". */
     char message[CHECK_MESSAGE_MAX];  /* What the process itself gave as the reason, or "". */
 };

@@ -190,6 +190,9 @@ size_t external_end_faults(struct nemesis *nemesis, size_t *first)
     *first = nemesis->played;
     nemesis_note_exits(nemesis);
     size_t count = begin_ends(nemesis, false);
+    const struct experiment_localhost *localhost = nemesis->setup.experiment->cluster.localhost;
+    if (localhost && localhost->is_suite) /* The suite could not stop a server that we start. */
+        return count;
     return count + begin_ends(nemesis, true);
 }
 

@@ -314,7 +314,7 @@ static struct nemesis_exit note_exit(struct nemesis *nemesis, const struct clust
                                  .status = exit->status,
                                  .reports_no_quorum = reports_no_quorum(nemesis, exit)};
     if (restart == RESTART_NONE)
-        found.excused = gave_up_on_disk || is_excused(nemesis, exit);
+        found.excused = exit->is_intended || gave_up_on_disk || is_excused(nemesis, exit);
     if (found.restarts) {
         const struct restart_policy *policy =
             experiment_restart_of(&nemesis->setup.experiment->cluster, node);

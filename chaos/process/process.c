@@ -269,6 +269,8 @@ static void child_main(const struct process_setup *setup, pid_t parent, int log_
         ioctl(setup->input, TIOCSCTTY, 0);
     else
         setpgid(0, 0);
+    if (setup->is_foreground_job)
+        tcsetpgrp(setup->input, getpid());
     prctl(PR_SET_PDEATHSIG, SIGKILL);
     if (getppid() != parent)
         /* The parent died before the prctl. In a lab, the node init covers this case. */
@@ -285,9 +287,10 @@ static void child_main(const struct process_setup *setup, pid_t parent, int log_
         ioctl(log_fd, TIOCSCTTY, 0);
     int input = setup->input ? setup->input : open("/dev/null", O_RDONLY);
     int output = setup->output ? setup->output : log_fd;
+    int errors = setup->errors ? setup->errors : log_fd;
     if (setup->before_exec)
         setup->before_exec();
-    if (input >= 0 && dup2(input, 0) == 0 && dup2(output, 1) == 1 && dup2(log_fd, 2) == 2)
+    if (input >= 0 && dup2(input, 0) == 0 && dup2(output, 1) == 1 && dup2(errors, 2) == 2)
         execute(setup, parent);
     report_failure(report_fd);
     _exit(127);
@@ -384,7 +387,10 @@ static void reaper_main(const struct process_setup *setup, pid_t parent, int log
     sigset_t all;
     sigfillset(&all);
     sigprocmask(SIG_SETMASK, &all, NULL);
-    setpgid(0, 0); /* Ctrl-C at the terminal must not reach the reaper. */
+    if (setup->is_foreground_job && setsid() > 0)
+        ioctl(setup->input, TIOCSCTTY, 0);
+    else
+        setpgid(0, 0); /* Ctrl-C at the terminal must not reach the reaper. */
     /* A sanitizer's prctl takes a lock, which another thread may have held during the fork. */
     syscall(SYS_prctl, PR_SET_NAME, "sever-guard");
     prctl(PR_SET_PDEATHSIG, setup->cleans_up ? SIGTERM : SIGUSR1);
@@ -406,6 +412,8 @@ static void reaper_main(const struct process_setup *setup, pid_t parent, int log
     writer.matches_fd = REAPER_MATCHES;
     log_writer_set_patterns(&writer, setup->log_patterns, setup->log_pattern_count);
     reaper_watch(shared, setup, &output);
+    if (setup->is_foreground_job) /* Our exit sends SIGHUP to the foreground. */
+        tcsetpgrp(open("/dev/tty", O_RDWR | O_CLOEXEC), getpid());
     reaper_finish_log(output, setup->shares_node);
     _exit(0);
 }

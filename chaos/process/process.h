@@ -82,9 +82,13 @@ struct process_setup {
     bool privileged; /* It keeps the capabilities that reach beyond the node (wire/lab_entry.h). */
     int input;       /* its standard input, or 0 for /dev/null */
     int output;      /* its standard output, or 0 for the log */
+    int errors;      /* its standard error, or 0 for the log */
     bool has_terminal;   /* Its three streams are a pseudoterminal, which leads to the log. */
     bool has_open_input; /* Its standard input is empty, but never ends. */
     bool leads_session;  /* `input` is a terminal, which becomes its controlling terminal. */
+    /* This is like `leads_session`, but the reaper leads the session, as a shell would. The exit of
+     * the process therefore sends no SIGHUP to its background jobs. */
+    bool is_foreground_job;
     /* The process runs in this image of its node, unless it is NULL. The image's directory and user
      * then apply, and the program is looked up in the PATH of `environment`. */
     const struct lab_image *image;

@@ -17,6 +17,8 @@ int replay_file_write(const struct run_context *context, struct error *error)
     struct experiment_edit edits[LOCALHOST_EDITS + 1] = {
         {"cluster", "network", experiment_network_name(replay.cluster.network)}};
     struct text text = {0}, values[LOCALHOST_EDITS] = {0};
+    if (replay.cluster.localhost && replay.cluster.localhost->is_suite)
+        return 0; /* A test suite repeats its faults itself. */
     replay.failure = regression_record(&context->result, &context->experiment.failure);
     replay.seed = report->options.seed;
     replay.arguments =

@@ -732,6 +732,8 @@ static void perform(struct run *run)
     if (code < 0)
         report_set_run_error(&run->context->report, &error);
     announce_shutdown(run);
+    if (wrap && run->cluster)
+        wrap->on_leaving(wrap->context);
     /* A page gets its verdict from severd, which therefore stays until that is known. */
     bool shows_verdict = run->live && run->context->options.page_port && !run_lacks_load(run);
     if (shows_verdict && !run->context->holds)

@@ -21,7 +21,8 @@ struct run_wrap {
                     const struct nemesis_exit *exit);
     /* This may stop the nodes gently, after their exits have been recorded. */
     void (*on_end)(void *context, struct real_cluster *cluster);
-
+    /* This is called before a cluster is destroyed, even if it has failed to start. */
+    void (*on_leaving)(void *context);
     void (*on_stopped)(void *context); /* This is called before the test is written. */
     bool has_begun;                    /* The directory has logs that are worth keeping. */
     struct text probes;                /* the section that run_wrap_choose_probes has written */

@@ -82,6 +82,11 @@ unsigned signals_count(void)
     return (unsigned)count;
 }
 
+int signals_first(void)
+{
+    return asked_with ?: caught;
+}
+
 void signals_die(void)
 {
     if (!caught)

@@ -21,6 +21,8 @@ bool signals_ask_to_finish(void);
 const atomic_bool *signals_stop(void);
 /* Returns the number of signals that were caught. */
 unsigned signals_count(void);
+/* Returns the signal that asked to finish, or else the one that was caught, or 0. */
+int signals_first(void);
 /* Raises the caught signal again, so that a calling script is interrupted too. Returns if no signal
  * was caught. */
 void signals_die(void);

@@ -1,8 +1,10 @@
 #include "ctl/input/ports.h"
 
+#include <stdlib.h>
 #include <string.h>
 
 #include "proxy/base/json_text.h"
+#include "proxy/wire/lab.h"
 
 /* Returns the length of a word such as :7001 at this place of a list or link, or 0. */
 static size_t measure_port(const char *word, const char *at)
@@ -29,11 +31,22 @@ static int append_node(struct session *session, const char *port, size_t length,
     return code ? SESSION_REFUSED : 0;
 }
 
+/* A launcher may have started a server a moment ago, which a fault must not miss. If this request
+ * fails, the command's own request reports why. */
+static void await_new_servers(struct session *session)
+{
+    json_t *body = json_pack("{s:s, s:s}", "for", "discovery", "within", "4s");
+    wire_client_request(session->client, "POST", "/v1/wait", body, NULL, &(struct error){0});
+    json_decref(body);
+}
+
 int ports_resolve(struct session *session, struct arguments *arguments, struct text *words)
 {
     /* The pattern of `wait log` is no list of nodes. */
     bool has_pattern = arguments->word_count > 2 && strcmp(arguments->words[1], "log") == 0;
     int code = 0;
+    if (getenv(WIRE_LAB_LAUNCHER_VARIABLE))
+        await_new_servers(session);
     for (size_t i = has_pattern ? 3 : 1; code == 0 && i < arguments->word_count; i++) {
         for (const char *word = arguments->words[i], *at = word; code == 0 && *at;) {
             size_t length = measure_port(word, at);

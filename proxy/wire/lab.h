@@ -136,5 +136,8 @@ json_t *wire_encode_lab_connection(const struct wire_lab_connection *connection)
  * locks it while it adds nodes, and severctl waits for the lock, so that no fault misses one of
  * them. */
 #define WIRE_LAB_GATE_SUFFIX ".lock"
+/* This variable is set for the launcher of a wrap. A client that has it makes the file one byte
+ * long, so that sever stops waiting for the launcher, which is now waiting for sever. */
+#define WIRE_LAB_LAUNCHER_VARIABLE "SEVER_LAUNCHER"
 
 #endif

@@ -12,6 +12,7 @@
 #include "chaos/cluster/local/disks.h"
 #include "chaos/cluster/local/localhost_internal.h"
 #include "chaos/cluster/local/procfile_nodes.h"
+#include "chaos/localhost/launcher.h"
 
 /* Servers that open their ports within the first of these times are numbered together. A launcher
  * that is still at work gets one of the other two after its latest server. */
@@ -140,14 +141,30 @@ int discovery_take(struct real_cluster *cluster, struct error *error)
     return code;
 }
 
-bool discovery_has_news(struct real_cluster *cluster)
+static bool read_news(struct real_cluster *cluster)
 {
     struct localhost *self = localhost_of(cluster);
     census_read(self->census, &self->view, &self->notices);
     bool has_news = self->view.other_count && cluster->node_count < EXPERIMENT_NODES_MAX;
     for (size_t i = 0; i < cluster->node_count; i++)
         has_news |= has_changed(cluster, i);
-    return self->grows && has_news && monotonic_now_ns() >= self->view.changed_ns + QUIET_NS;
+    return self->grows && has_news;
+}
+
+bool discovery_has_news(struct real_cluster *cluster)
+{
+    return read_news(cluster) &&
+           monotonic_now_ns() >= localhost_of(cluster)->view.changed_ns + QUIET_NS;
+}
+
+bool discovery_is_pending(struct real_cluster *cluster)
+{
+    struct census *census = localhost_of(cluster)->census;
+    bool is_pending = census_has_young_port(census) || read_news(cluster);
+    for (size_t i = 0; i < cluster->node_count && !is_pending; i++)
+        is_pending =
+            census_is_running(census, i) == (cluster_node_state(cluster, i) == CLUSTER_DOWN);
+    return is_pending;
 }
 
 /* ---- the start ------------------------------------------------------------------------------- */
@@ -228,6 +245,8 @@ static int await_servers(struct real_cluster *cluster, uint64_t deadline_ns, str
         bool is_late = now_ns >= deadline_ns && (!self->grows || self->view.changed_ns);
         if ((code = cluster_check_alive(cluster, error)) < 0)
             return code;
+        if (self->grows && !self->section->once.count && launcher_has_called(cluster))
+            return 0; /* The launcher is waiting for us. */
         if (is_complete && (self->grows || !status) && (is_idle || !is_patient || is_late))
             return 0;
         bool may_come = runs ? is_patient || !self->view.changed_ns || !self->grows
@@ -243,25 +262,21 @@ static int await_servers(struct real_cluster *cluster, uint64_t deadline_ns, str
 int localhost_start(struct real_cluster *cluster, uint64_t deadline_ns, struct error *error)
 {
     const struct experiment_localhost *own = cluster->experiment->cluster.localhost;
+    bool starts_later = own->is_shell || own->is_suite;
     int code = 0;
     for (size_t i = 0; code == 0 && i < cluster->node_count; i++)
         code = cluster_begin_disk(cluster, i, error);
     for (size_t i = 0; code == 0 && i < cluster->node_count; i++)
         code = cluster->nodes[i].arguments ? cluster_start_node(cluster, i, error) : 0;
-    if (code == 0 && own->launcher.count && !own->is_shell)
-        code = localhost_start_launcher(cluster, 0, error);
-    if (code == 0 && !own->is_shell)
+    if (code == 0 && own->launcher.count && !starts_later)
+        code = launcher_start(cluster, error);
+    if (code == 0 && !starts_later)
         code = procfile_nodes_await(cluster, deadline_ns, error)
                    ?: await_servers(cluster, deadline_ns, error);
     return code ?: discovery_take(cluster, error);
 }
 
 /* ---- while the cluster runs ------------------------------------------------------------------ */
-
-int discovery_start_shell(struct real_cluster *cluster, int terminal, struct error *error)
-{
-    return localhost_start_launcher(cluster, terminal, error);
-}
 
 bool discovery_has_returned(struct real_cluster *cluster, size_t node)
 {

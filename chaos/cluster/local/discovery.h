@@ -15,8 +15,8 @@ int discovery_take(struct real_cluster *cluster, struct error *error);
  * then adopts the running processes. */
 bool discovery_has_returned(struct real_cluster *cluster, size_t node);
 
-/* Starts a launcher that is a shell. It gets this pseudoterminal, or with 0 our own streams. */
-int discovery_start_shell(struct real_cluster *cluster, int terminal, struct error *error);
+/* Returns whether a server has started or exited, and the nodes do not show that yet. */
+bool discovery_is_pending(struct real_cluster *cluster);
 /* *status gets the launcher's wait status, or 0 if there is none yet. */
 bool discovery_launcher_runs(struct real_cluster *cluster, int *status);
 

@@ -17,6 +17,7 @@
 
 #include "chaos/cluster/local/lab.h"
 #include "chaos/cluster/local/localhost_internal.h"
+#include "chaos/process/hidden_terminal.h"
 #include "proxy/base/json_text.h"
 #include "proxy/base/kernel.h"
 #include "proxy/base/sock_diag.h"
@@ -73,6 +74,7 @@ static int start_census(struct real_cluster *cluster, const struct wire_lab *mad
                                        .gateway_pid =
                                            wire_lab_find_node(made, WIRE_LAB_GATEWAY)->pid,
                                        .publishes = self->is_wrapped,
+                                       .keeps_output = self->section->localhost->is_suite,
                                        .log_path = self->log_path.data,
                                        .page_path = self->page,
                                        .log_patterns = &cluster->log_patterns};
@@ -130,7 +132,11 @@ int localhost_add_node(struct real_cluster *cluster, size_t index, struct error 
  * severd. */
 static void end_processes(struct real_cluster *cluster)
 {
-    census_destroy(localhost_of(cluster)->census);
+    struct localhost *self = localhost_of(cluster);
+    if (self->census && !self->is_wrapped) /* A wrap has stopped its launcher already. */
+        launcher_end(cluster);
+    census_destroy(self->census);
+    hidden_terminal_close(self->hidden_terminal);
 }
 
 static void release(struct real_cluster *cluster)

@@ -6,6 +6,7 @@
 
 #include "chaos/cluster/local/discovery.h"
 #include "chaos/cluster/local/internal.h"
+#include "chaos/cluster/local/launcher.h"
 #include "chaos/experiment/experiment.h"
 #include "chaos/localhost/census.h"
 #include "chaos/localhost/procfile.h"
@@ -20,6 +21,8 @@ struct localhost {
     char *page;
     char directory[PATH_MAX]; /* The commands run here. */
     struct procfile procfile, variables;
+    struct launcher_streams streams;
+    struct hidden_terminal *hidden_terminal;
     struct census *census;
     struct census_view view;
     struct text log_path, notices;
@@ -38,8 +41,9 @@ int localhost_add_node(struct real_cluster *cluster, size_t node, struct error *
 int localhost_prepare_node(struct real_cluster *cluster, size_t node, struct error *error);
 /* Derives the node's addresses from its entry in the experiment. */
 void localhost_set_place(struct real_cluster *cluster, size_t node);
-/* discovery_start_shell describes `terminal`. */
-int localhost_start_launcher(struct real_cluster *cluster, int terminal, struct error *error);
+/* Adds our own environment, and what the census needs. `page` is a node's clock page, or NULL. */
+void localhost_complete_environment(const struct real_cluster *cluster, const char *page,
+                                    char ***words);
 
 /* These implement the operations of struct cluster_backend. */
 int localhost_start(struct real_cluster *cluster, uint64_t deadline_ns, struct error *error);

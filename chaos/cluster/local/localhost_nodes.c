@@ -3,7 +3,6 @@
 #include "chaos/cluster/nodes.h"
 
 #include <errno.h>
-#include <fcntl.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -32,8 +31,8 @@ static char *locate(const struct real_cluster *cluster, const char *name)
 }
 
 /* The library also repeats the calls that a signal interrupts while they wait for the census. */
-static void complete_environment(const struct real_cluster *cluster, const char *page,
-                                 char ***words)
+void localhost_complete_environment(const struct real_cluster *cluster, const char *page,
+                                    char ***words)
 {
     const struct procfile *variables = &localhost_of(cluster)->variables;
     for (size_t i = variables->count; i-- > 0;)
@@ -123,7 +122,7 @@ int localhost_prepare_node(struct real_cluster *cluster, size_t i, struct error 
                                          &node->arguments, error)
                    ?: find_program(cluster, &node->arguments, "cluster.command", error);
     use_procfile(localhost_of(cluster), section->nodes[i], node);
-    complete_environment(cluster, node->local->clock.page, &node->environment);
+    localhost_complete_environment(cluster, node->local->clock.page, &node->environment);
     return code == 0 && section->has_disks && section->localhost->data[i]
                ? make_data_directory(cluster, i, error)
                : code;
@@ -173,40 +172,6 @@ int localhost_launch(const struct real_cluster *cluster, size_t node, struct pro
                               : census_start_node(self->census, node, setup, process, error);
 }
 
-int localhost_start_launcher(struct real_cluster *cluster, int terminal, struct error *error)
-{
-    struct localhost *self = localhost_of(cluster);
-    const struct experiment_words *command = &self->section->localhost->launcher;
-    bool is_shell = self->section->localhost->is_shell;
-    char **arguments = NULL, **environment = NULL;
-    for (size_t i = 0; i < command->count; i++)
-        placeholders_add_word(&arguments, memory_copy_text(command->items[i]));
-    int code = find_program(cluster, &arguments, self->is_wrapped ? "" : "cluster.launcher", error)
-                   ?: placeholders_expand_pairs(self->section, cluster->places, 0,
-                                                cluster->directory, self->section->environment,
-                                                self->section->environment_count,
-                                                "cluster.environment", &environment, error);
-    if (is_shell) /* The user may run severctl there. */
-        environment_add_value(&environment, "SEVER_TOKEN", cluster->token);
-    complete_environment(cluster, NULL, &environment);
-    int input = is_shell ? fcntl(terminal ?: STDIN_FILENO, F_DUPFD_CLOEXEC, STDERR_FILENO + 1) : -1;
-    const struct process_setup setup = {.arguments = arguments,
-                                        .environment = environment,
-                                        .directory = self->directory,
-                                        .log_path = self->log_path.data,
-                                        .input = input < 0 ? 0 : input,
-                                        .output = is_shell ? terminal ?: STDOUT_FILENO : 0,
-                                        .leads_session = terminal != 0,
-                                        .before_exec = is_shell ? NULL : cluster->prepare_server,
-                                        .clock.page = self->page,
-                                        .privileged = self->section->privileged};
-    code = code ?: census_start_launcher(self->census, &setup, error);
-    kernel_close(&input);
-    placeholders_free_words(arguments);
-    placeholders_free_words(environment);
-    return code;
-}
-
 const char *localhost_refuse_step(const struct real_cluster *cluster,
                                   const struct experiment_step *step, size_t node)
 {
@@ -239,6 +204,8 @@ static bool has_ended(struct real_cluster *cluster, size_t node, char *what, siz
 {
     if (!nodes_local.has_ended(cluster, node, what, size))
         return false;
+    if (localhost_of(cluster)->section->localhost->is_suite)
+        return true;
     int status = cluster->nodes[node].process.status;
     bool was_stopped = !status || status == PROCESS_STATUS_UNKNOWN || WTERMSIG(status) == SIGTERM ||
                        WTERMSIG(status) == SIGINT || WTERMSIG(status) == SIGPIPE;

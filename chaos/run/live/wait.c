@@ -3,6 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "chaos/cluster/local/discovery.h"
 #include "chaos/nemesis/select.h"
 #include "chaos/run/live/internal.h"
 #include "proxy/base/json_text.h"
@@ -176,6 +177,18 @@ static int poll_port(struct live *live, struct live_request *request, json_t **r
     return 0;
 }
 
+/* A launcher may never stop opening ports, so the end of the time is no error. */
+static int poll_discovery(struct live *live, struct live_request *request, json_t **result,
+                          struct error *error)
+{
+    bool has_time = monotonic_now_ns() + NS_PER_S < request->deadline_ns;
+    if (has_time && live->setup.experiment->cluster.localhost &&
+        discovery_is_pending(live->cluster))
+        return error_set(error, -EAGAIN, "the launcher is still starting servers");
+    *result = name_nodes(live, find_candidates(live, request));
+    return 0;
+}
+
 static bool find_line(struct log_pattern *pattern, const struct text *lines, struct text *found)
 {
     for (const char *at = text_get(lines), *end = at + lines->length; at < end;) {
@@ -245,7 +258,8 @@ static int check_roles(struct live *live, struct live_request *request, struct e
 static const struct live_handler conditions[] = {{"leader", check_roles, poll_leader},
                                                  {"ready", begin_ready, poll_ready},
                                                  {"log", begin_search, poll_log},
-                                                 {"port", NULL, poll_port}};
+                                                 {"port", NULL, poll_port},
+                                                 {"discovery", NULL, poll_discovery}};
 
 static const struct live_handler *find_condition(const struct live_request *request)
 {

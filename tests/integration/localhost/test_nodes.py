@@ -216,7 +216,8 @@ def test_a_terminal_records_echoed_answers_and_lets_a_server_read_its_input():
     assert subprocess.run(['grep', '-r', 'hunter2', '../out']).returncode == 1
     os.remove('../answer')
     script = re.search(r'"python3 reader.py.*"', Path('../out/replay.yaml').read_text())[0]
-    subprocess.run(['bash', '-c', 'python3() { :; }; sleep() { :; }; ' + json.loads(script)],
+    stubs = 'python3() { :; }; sleep() { :; }; grep() { :; }; '
+    subprocess.run(['bash', '-c', stubs + json.loads(script)],
                    stdin=subprocess.DEVNULL, check=True)
     assert Path('../answer').read_text() == "it's so\n"
 

@@ -1,0 +1,207 @@
+#include "chaos/cluster/local/launcher.h"
+
+#include <fcntl.h>
+#include <poll.h>
+#include <signal.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "chaos/cluster/environment.h"
+#include "chaos/cluster/local/localhost_internal.h"
+#include "chaos/localhost/launcher.h"
+#include "chaos/process/hidden_terminal.h"
+#include "proxy/base/kernel.h"
+#include "proxy/base/kernel_file.h"
+#include "proxy/wire/lab.h"
+
+#define TRAP_TIMEOUT_NS (3 * NS_PER_S)
+enum { PAUSE_MS = 20 };
+
+/* ---- starting -------------------------------------------------------------------------------- */
+
+/* The kernel refuses to execute a text without a #! line, and a shell then interprets it. */
+static bool needs_shell(const char *program)
+{
+    char head[80];
+    int fd = open(program, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
+    ssize_t length = fd < 0 ? 0 : read(fd, head, sizeof(head));
+    kernel_close(&fd);
+    return length >= 2 && memcmp(head, "#!", 2) != 0 && !memchr(head, '\0', (size_t)length);
+}
+
+static int make_arguments(const struct real_cluster *cluster, char ***words, struct error *error)
+{
+    const struct localhost *self = localhost_of(cluster);
+    const struct experiment_words *command = &self->section->localhost->launcher;
+    char *program = cluster_find_client_program(cluster, command->items[0],
+                                                self->is_wrapped ? "" : "cluster.launcher", error);
+    if (!program)
+        return error->code;
+    if (needs_shell(program))
+        placeholders_add_word(words,
+                              process_find_program("bash", NULL) ?: memory_copy_text("/bin/sh"));
+    placeholders_add_word(words, program);
+    for (size_t i = 1; i < command->count; i++)
+        placeholders_add_word(words, memory_copy_text(command->items[i]));
+    for (size_t i = 0; i < cluster->extra_count; i++)
+        placeholders_add_word(words, memory_copy_text(cluster->extra_arguments[i]));
+    return 0;
+}
+
+/* A tmux server that runs already would start the launcher's windows outside the cluster. */
+static void avoid_users_tmux(const struct real_cluster *cluster, char ***environment)
+{
+    char socket[PATH_MAX];
+    snprintf(socket, sizeof(socket), "%s/tmux-%u/default", getenv("TMUX_TMPDIR") ?: "/tmp",
+             (unsigned)getuid());
+    if (getenv("TMUX"))
+        environment_add_value(environment, "TMUX", "");
+    if (localhost_of(cluster)->is_wrapped && access(socket, F_OK) == 0)
+        environment_add_value(environment, "TMUX_TMPDIR", cluster->directory);
+}
+
+static void add_control_variables(const struct real_cluster *cluster, char ***environment)
+{
+    struct text url = {0};
+    text_append(&url, "unix:%s/severd.sock", cluster->directory);
+    environment_add_value(environment, "SEVER_URL", url.data);
+    environment_add_value(environment, "SEVER_TOKEN", cluster->token);
+    environment_add_value(environment, WIRE_LAB_LAUNCHER_VARIABLE, "1");
+    text_free(&url);
+}
+
+static int make_environment(const struct real_cluster *cluster, char ***environment,
+                            struct error *error)
+{
+    const struct localhost *self = localhost_of(cluster);
+    int code = placeholders_expand_pairs(
+        self->section, cluster->places, 0, cluster->directory, self->section->environment,
+        self->section->environment_count, "cluster.environment", environment, error);
+    if (self->is_wrapped)
+        add_control_variables(cluster, environment);
+    if (self->hidden_terminal) /* In CI, this variable is often missing or "dumb". */
+        environment_add_value(environment, "TERM", "xterm");
+    avoid_users_tmux(cluster, environment);
+    localhost_complete_environment(cluster, NULL, environment);
+    return code;
+}
+
+static int provide_terminal(struct localhost *self, struct error *error)
+{
+    if (!self->section->localhost->has_terminal || self->streams.input)
+        return 0;
+    int fd = hidden_terminal_open(&self->hidden_terminal, error);
+    if (fd < 0)
+        return fd;
+    self->streams.input = fd;
+    self->streams.is_terminal = true;
+    return 0;
+}
+
+void launcher_set_streams(struct real_cluster *cluster, struct launcher_streams streams)
+{
+    localhost_of(cluster)->streams = streams;
+}
+
+int launcher_start(struct real_cluster *cluster, struct error *error)
+{
+    struct localhost *self = localhost_of(cluster);
+    bool is_shell = self->section->localhost->is_shell;
+    char **arguments = NULL, **environment = NULL;
+    int code = make_arguments(cluster, &arguments, error);
+    code = code ?: provide_terminal(self, error);
+    code = code ?: make_environment(cluster, &environment, error);
+    const struct process_setup setup = {.arguments = arguments,
+                                        .environment = environment,
+                                        .directory = self->directory,
+                                        .log_path = self->log_path.data,
+                                        .input = self->streams.input,
+                                        .output = self->streams.output,
+                                        .errors = self->streams.errors,
+                                        .leads_session = self->streams.is_terminal && is_shell,
+                                        .is_foreground_job = self->streams.is_terminal && !is_shell,
+                                        .before_exec = is_shell ? NULL : cluster->prepare_server,
+                                        .clock.page = self->page,
+                                        .privileged = self->section->privileged};
+    code = code ?: census_start_launcher(self->census, &setup, error);
+    placeholders_free_words(arguments);
+    placeholders_free_words(environment);
+    return code;
+}
+
+bool launcher_has_called(const struct real_cluster *cluster)
+{
+    struct stat gate;
+    return fstat(localhost_of(cluster)->gate, &gate) == 0 && gate.st_size > 0;
+}
+
+/* ---- stopping -------------------------------------------------------------------------------- */
+
+/* A script's background jobs do so, unless they install a handler. */
+static bool ignores_interrupt(pid_t pid)
+{
+    static const char key[] = "\nSigIgn:";
+    char path[64], text[4096];
+    snprintf(path, sizeof(path), "/proc/%d/status", (int)pid);
+    const char *line = strstr(kernel_file_read(path, text, sizeof(text)), key);
+    return line && strtoull(line + strlen(key), NULL, 16) >> (SIGINT - 1) & 1;
+}
+
+static bool is_in_scope(const struct real_cluster *cluster, const struct census_process *process,
+                        enum launcher_scope scope)
+{
+    bool has_node = process->node >= 0;
+    size_t node = (size_t)process->node;
+    if (scope == LAUNCHER_OTHERS)
+        return !has_node || cluster_node_state(cluster, node) == CLUSTER_DOWN;
+    if (scope == LAUNCHER_SCRIPTS)
+        return process->is_foreground && !has_node;
+    bool is_helper = has_node && node_set_has(cluster->experiment->cluster.non_voters, node);
+    return process->is_foreground && !is_helper && !ignores_interrupt(process->stat.pid);
+}
+
+/* The caller frees the array. */
+static size_t list_scope(struct real_cluster *cluster, enum launcher_scope scope,
+                         struct census_process **processes)
+{
+    size_t all = census_list_processes(localhost_of(cluster)->census, processes), count = 0;
+    for (size_t i = 0; i < all; i++)
+        if (is_in_scope(cluster, &(*processes)[i], scope))
+            (*processes)[count++] = (*processes)[i];
+    return count;
+}
+
+/* A stopped process has to continue before it can handle the signal. */
+size_t launcher_signal(struct real_cluster *cluster, enum launcher_scope scope, int number)
+{
+    struct census_process *processes;
+    size_t count = list_scope(cluster, scope, &processes);
+    for (size_t i = 0; number && i < count; i++) {
+        kill(processes[i].stat.pid, number);
+        if (processes[i].stat.state == 'T')
+            kill(processes[i].stat.pid, SIGCONT);
+    }
+    free(processes);
+    return count;
+}
+
+void launcher_append_names(struct real_cluster *cluster, enum launcher_scope scope,
+                           struct text *names)
+{
+    struct census_process *processes;
+    size_t count = list_scope(cluster, scope, &processes);
+    for (size_t i = 0; i < count; i++)
+        text_append(names, "%s%s", names->length ? ", " : "", processes[i].stat.name);
+    free(processes);
+}
+
+void launcher_end(struct real_cluster *cluster)
+{
+    uint64_t deadline_ns = monotonic_now_ns() + TRAP_TIMEOUT_NS;
+    launcher_signal(cluster, LAUNCHER_SCRIPTS, SIGTERM);
+    while (discovery_launcher_runs(cluster, &(int){0}) && monotonic_now_ns() < deadline_ns)
+        poll(NULL, 0, PAUSE_MS);
+}

@@ -1,0 +1,33 @@
+/* Starts and signals the launcher of a cluster on localhost as a user's shell would. No other
+ * cluster may be passed. */
+#ifndef SEVER_CHAOS_CLUSTER_LOCAL_LAUNCHER_H
+#define SEVER_CHAOS_CLUSTER_LOCAL_LAUNCHER_H
+
+#include "chaos/cluster/cluster.h"
+
+/* These descriptors are borrowed. With 0, the input never ends, and the output goes to the log. */
+struct launcher_streams {
+    int input, output, errors;
+    bool is_terminal; /* `input` is a pseudoterminal that no session has yet. */
+};
+
+void launcher_set_streams(struct real_cluster *cluster, struct launcher_streams streams);
+/* The cluster starts its launcher itself, unless that is a shell or a test suite. */
+int launcher_start(struct real_cluster *cluster, struct error *error);
+/* Returns whether a process of the launcher has used severctl or a fixture. */
+bool launcher_has_called(const struct real_cluster *cluster);
+
+enum launcher_scope {
+    LAUNCHER_FOREGROUND, /* its process group, without helpers and whatever ignores SIGINT */
+    LAUNCHER_SCRIPTS,    /* its process group, without the nodes */
+    LAUNCHER_OTHERS,     /* all processes that belong to no running node */
+};
+/* Sends a signal to these processes unless `number` is 0, and returns how many there are. */
+size_t launcher_signal(struct real_cluster *cluster, enum launcher_scope scope, int number);
+/* Appends the names of these processes, with commas. */
+void launcher_append_names(struct real_cluster *cluster, enum launcher_scope scope,
+                           struct text *names);
+/* Sends SIGTERM to the launcher's scripts, and gives their traps a few seconds. */
+void launcher_end(struct real_cluster *cluster);
+
+#endif
