@@ -5,7 +5,7 @@ Any other program is one job. schedule.py decides when a job starts. The summary
 each failure, and lists each skip and each repetition with its reason. Its last line is
 "LABEL: N passed, N failed, N skipped"."""
 import argparse
-import os
+import json
 import signal
 import sys
 import tempfile
@@ -41,7 +41,9 @@ def parse_options():
     parser.add_argument('-s', dest='strict', action='store_true',
                         help='fail on a skip or repetition that expected.txt does not list')
     parser.add_argument('-d', dest='durations', type=Path,
-                        help='write the measured times to this file, in the form of durations.txt')
+                        help='add the measured times to this file, in the form of durations.txt')
+    parser.add_argument('-r', dest='results', type=Path,
+                        help="write each job's result to this file, as JSON")
     parser.add_argument('programs', nargs='+', metavar='PROGRAM[::CASE]')
     return parser.parse_args()
 
@@ -83,6 +85,7 @@ def main():
     sys.stdout.reconfigure(line_buffering=True, errors='replace')
     with tempfile.TemporaryDirectory() as cache:
         Job.prepare(options.programs, cache)
+        jobs = []
         try:
             jobs = find_jobs(options, summary)
             summary.await_jobs(jobs)
@@ -91,9 +94,12 @@ def main():
         except KeyboardInterrupt:
             summary.print_failures()
             return 128 + signal.SIGINT
+        finally:
+            if options.durations:
+                schedule.add_durations(jobs, options.durations)
     rotation.report_omitted((job.name for job in jobs if job.pid is None), rotation.LATE)
-    if options.durations and os.access(options.durations.parent, os.W_OK):
-        schedule.write_durations(jobs, options.durations)
+    if options.results:
+        options.results.write_text(json.dumps(summary.results))
     return 0 if summary.finish() else 1
 
 

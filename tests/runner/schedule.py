@@ -29,10 +29,16 @@ def is_split(job):
         not job.case and not has_rule('whole', job)
 
 
-def write_durations(jobs, path):
-    seconds = {job.name: job.seconds for job in jobs if job.seconds >= RECORDED_S_MIN}
+def add_durations(jobs, path):
+    """Keeps the times of the other jobs, so that the parts of a suite add up to one list."""
+    if not os.access(path if path.exists() else path.parent, os.W_OK):
+        return
+    rows = tables.read_file(path, 2) if path.exists() else []
+    seconds = {name: int(number) for number, name in rows}
+    seconds |= {job.name: job.seconds for job in jobs if job.status == 0}
+    names = sorted(name for name in seconds if seconds[name] >= RECORDED_S_MIN)
     lines = ['# These jobs take about this many seconds. CONTRIBUTING.md explains the list.',
-             *(f'{seconds[name]:.0f} {name}' for name in sorted(seconds))]
+             *(f'{seconds[name]:.0f} {name}' for name in names)]
     path.write_text('\n'.join(lines) + '\n')
 
 

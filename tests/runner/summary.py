@@ -17,21 +17,30 @@ class Summary:
         self.passed = self.failed = self.skipped = 0
         self.failures, self.notes = [], collections.Counter()
         self.jobs_left, self.outcomes = collections.Counter(), collections.defaultdict(list)
+        self.results = []
 
     def await_jobs(self, jobs):
         self.jobs_left.update(job.program for job in jobs)
+
+    def add_result(self, job, result, failure=''):
+        target = f'{job.program}::{job.case}' if job.case else job.program
+        self.results.append({'name': job.name, 'target': target, 'result': result,
+                             'failure': failure})
 
     def add_failure(self, job, outcome):
         self.failed += len(outcome.failed) or 1
         headline = f'  FAIL  {job.name} (exit {job.status})'
         print(headline)
         self.failures.append(f'{headline}\n{outcome.describe_failure()}')
+        self.add_result(job, 'fail', self.failures[-1])
 
     def add(self, job, outcome):
         self.passed += outcome.passed
         self.skipped += outcome.skipped
         self.notes.update(outcome.notes)
-        if not outcome.is_good:
+        if outcome.is_good:
+            self.add_result(job, 'pass' if outcome.passed else 'skip')
+        else:
             self.add_failure(job, outcome)
         job.output = ''  # Every later job is a fork of this process, so it should stay small.
         self.jobs_left[job.program] -= 1

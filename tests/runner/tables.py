@@ -4,8 +4,12 @@ from pathlib import Path
 
 
 def read(name, columns):
+    return read_file(Path(__file__).with_name(name), columns)
+
+
+def read_file(path, columns):
     """Returns the rows without comments. Only the last column may contain spaces."""
-    lines = Path(__file__).with_name(name).read_text().splitlines()
+    lines = path.read_text().splitlines()
     return [line.split(maxsplit=columns - 1) for line in lines if line and line[0] != '#']
 
 

@@ -1,4 +1,5 @@
 """Tests tests/runner on a copy, with shell scripts and Python files as the test programs."""
+import json
 import os
 import re
 import shutil
@@ -131,6 +132,21 @@ def test_no_case_starts_after_the_deadline() -> None:
     output = run(0, write_program('integration/test_i', a=':', b=':'))
     assert 'the time limit was reached\n      integration/test_i (2)' in output
     assert not Path('started').exists()
+
+
+def test_durations_are_added_to_those_of_earlier_runs() -> None:
+    Path('times').write_text('7 integration/test_i::slow\n9 unit/test_other\n')
+    run(1, '-d', 'times', write_program('integration/test_i', new='sleep 2', slow='false'))
+    lines = Path('times').read_text().splitlines()
+    assert lines[1].endswith(' integration/test_i::new')
+    assert lines[2:] == ['7 integration/test_i::slow', '9 unit/test_other']
+
+
+def test_the_results_are_written_as_json() -> None:
+    program = write_program('integration/test_i', a=':', b='false', c='return 2')
+    run(1, '-r', 'results', program)
+    assert {row['target']: row['result'] for row in json.loads(Path('results').read_text())} == {
+        f'{program}::a': 'pass', f'{program}::b': 'fail', f'{program}::c': 'skip'}
 
 
 def test_the_printed_command_repeats_only_the_failed_case():
