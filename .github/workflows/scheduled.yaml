@@ -16,6 +16,7 @@ jobs:
           - {runner: ubuntu-24.04, targets: test-images}
           - {runner: ubuntu-24.04, targets: test-systems}
           - {runner: ubuntu-24.04, targets: virtual truth}
+          - {runner: ubuntu-24.04, targets: virtual compare-release}
           - {runner: ubuntu-24.04, targets: virtual test-dist}
           - {runner: ubuntu-24.04-arm, targets: test-dist}
     runs-on: ${{ matrix.runner }}

@@ -1,0 +1,112 @@
+"""Decides which differences between two results of a job break a promise. It runs no program."""
+import re
+from collections.abc import Iterator
+from dataclasses import dataclass, field
+from typing import Any
+
+PASS = 'pass'
+SLOWDOWN_FACTOR, SLOWDOWN_S = 1.5, 10
+UNSTABLE_MEMBER = 'details'  # The manual says that its contents may change.
+
+
+@dataclass
+class Result:
+    verdict: str
+    seconds: float = 0
+    document: dict[str, Any] = field(default_factory=dict)  # The job has printed this JSON.
+    log: str = ''
+
+    def expectations(self) -> dict[str, dict[str, Any]]:
+        entries = self.document.get('expectations') or []
+        return {entry.get('expectation'): entry for entry in entries}
+
+    def count_passes(self) -> int:
+        verdicts = [entry.get('verdict') for entry in self.expectations().values()]
+        return [self.verdict, *verdicts].count(PASS)
+
+
+@dataclass
+class Correction:
+    """corrected.yaml explains the members."""
+    releases: list[str]
+    jobs: list[str]
+    subject: str
+    defect: str
+
+    def __post_init__(self) -> None:
+        if not isinstance(self.releases, list) or not isinstance(self.jobs, list):
+            raise ValueError('releases and jobs must be lists')
+        if not all(re.fullmatch('[0-9a-f]{8,}', release) for release in self.releases):
+            raise ValueError('a release must be a commit with at least eight digits')
+        if not self.defect.strip():
+            raise ValueError('the defect must not be empty')
+
+    def excuses(self, release: str, job: str, subject: str) -> bool:
+        if not release.startswith(tuple(self.releases)):
+            return False
+        return matches(self.subject, subject) and any(matches(one, job) for one in self.jobs)
+
+
+def matches(pattern: str, text: str) -> bool:
+    return re.fullmatch('.*'.join(map(re.escape, pattern.split('*'))), text) is not None
+
+
+def time_limit_s(old: Result) -> float:
+    return SLOWDOWN_FACTOR * old.seconds + SLOWDOWN_S
+
+
+def lost_members(old: Any, candidates: list[Any], path: str) -> Iterator[str]:
+    """Yields the paths of the members of `old` that none of the candidates has.
+
+    The length and the order of an array are data. Each of its old items is therefore compared with
+    all new items together, and an array that has become empty has lost nothing."""
+    if isinstance(old, dict):
+        objects = [one for one in candidates if isinstance(one, dict)]
+        for name, value in old.items():
+            values = [one[name] for one in objects if name in one]
+            if not values:
+                yield f'{path}.{name}'
+            elif name != UNSTABLE_MEMBER:
+                yield from lost_members(value, values, f'{path}.{name}')
+    elif isinstance(old, list):
+        arrays = [one for one in candidates if isinstance(one, list)]
+        if not arrays:
+            yield f'{path}[]'
+        elif items := [item for array in arrays for item in array]:
+            for item in old:
+                yield from lost_members(item, items, f'{path}[]')
+
+
+def compare_members(old: Result, new: Result) -> Iterator[str]:
+    """Members such as `violation` depend on the verdict, so only equal verdicts are compared."""
+    if old.verdict == new.verdict:
+        document = dict(old.document)
+        document.pop('warnings', None)  # It is present only if there are any.
+        if 'expectations' in document:
+            document['expectations'] = []
+        yield from lost_members(document, [new.document], '')
+    for name, before in old.expectations().items():
+        after = new.expectations().get(name, {})
+        if after.get('verdict') == before['verdict']:
+            yield from lost_members(before, [after], '.expectations[]')
+
+
+def find_differences(old: Result, new: Result, must_pass: bool = False) -> dict[str, str]:
+    """Returns a description for the subject of each difference.
+
+    A job that must pass is reported even if the release fails it too, because it would otherwise
+    stop testing anything without notice."""
+    found = {}
+    if new.verdict != PASS and (old.verdict == PASS or must_pass):
+        found['verdict'] = f"it was '{old.verdict}', and is '{new.verdict}'"
+    for name, before in old.expectations().items():
+        after = new.expectations().get(name, {})
+        if before['verdict'] == PASS and after.get('verdict') != PASS:
+            found[name] = f"it was 'pass', and is '{after.get('verdict', 'missing')}'"
+    for path in compare_members(old, new):
+        found[f'member {path}'] = 'it has disappeared'
+    # A failure may end a job early, so its time says nothing about that of a pass.
+    is_time_comparable = old.verdict in (PASS, new.verdict)
+    if is_time_comparable and new.seconds > time_limit_s(old):
+        found['time'] = f'it was {old.seconds:.0f} s, and is {new.seconds:.0f} s'
+    return found

@@ -1,0 +1,13 @@
+# A proxy holds requests while its backend restarts, and answers each within its timeout.
+name: held requests
+duration: 12s
+cluster:
+  network: lab
+  nodes: [db, web]
+  overrides:
+    db: {command: redis-server --protected-mode no, ports: {redis: 6379}}
+    web: {command: "python3 {experiment_dir}/web.py HoldingProxy db", ports: {http: 8080}, after: [db]}
+probes:
+  page: {get: "http://{address}:8080/", nodes: [web], every: 250ms, timeout: 10s}
+timeline: [{at: 3s, kill: db, for: 3s}]
+expect: [availability at least 100%, 100% of probes within 8s]

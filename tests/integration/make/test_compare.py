@@ -1,0 +1,154 @@
+"""Tests `make compare-release`, in a repository whose sever is a shell script."""
+import os
+import runpy
+import shutil
+import subprocess
+from pathlib import Path
+
+REQUIRES = ['git', 'make']
+TESTS = Path(__file__).resolve().parents[2]
+DECISION = runpy.run_path(f'{TESTS}/compare/decision.py')
+Result, find_differences = DECISION['Result'], DECISION['find_differences']
+ONE_JOB = ['simulated', '-k', 'simulated/001']
+MAKEFILE = '''all build-tests: build/bin/sever
+build/bin/sever: sever; install -D sever $@; echo $(CURDIR) >>$(TMPDIR)/builds
+'''
+RELEASE_TESTS = '''import os
+def run(word): assert os.system(f'$SEVER_BIN_DIR/sever {word}') == 0
+def test_kept(): run('kept')
+def test_lost(): run('lost')
+def test_never(): run('never')
+'''
+
+
+def git(*words: str) -> str:
+    return subprocess.check_output(['git', '-c', 'user.name=test', '-c', 'user.email=t@localhost',
+                                    '-c', 'gc.auto=0', *words], text=True).strip()
+
+
+def commit(script: str) -> str:
+    Path('sever').write_text(f'#!/bin/sh\n{script}\n')
+    subprocess.check_call(['install', '-D', 'sever', 'build/bin/sever'])
+    git('add', '.')
+    git('commit', '-m', 'Change')
+    return git('rev-parse', 'HEAD')
+
+
+def create_repository(old_script: str, new_script: str) -> str:
+    """Returns the commit of the release."""
+    for name in 'compare', 'runner', 'lib':
+        shutil.copytree(TESTS / name, f'tests/{name}')
+    shutil.copy(TESTS / 'run.sh', 'tests')
+    os.makedirs('tests/integration/run')
+    Path('tests/integration/run/test_old.py').write_text(RELEASE_TESTS)
+    Path('Makefile').write_text(MAKEFILE)
+    Path('.gitignore').write_text('build\n')
+    git('init')
+    release = commit(old_script)
+    Path('tests/compare/release.txt').write_text(release)
+    shutil.rmtree('tests/integration')
+    commit(new_script)
+    return release
+
+
+def compare(status: int, *words: str) -> str:
+    done = subprocess.run(['tests/compare/main.py', *words], text=True, stdout=subprocess.PIPE,
+                          stderr=subprocess.STDOUT,
+                          env=os.environ | {'XDG_CACHE_HOME': os.environ['TMPDIR']})
+    assert done.returncode == status, done.stdout
+    return done.stdout
+
+
+def with_expectations(**verdicts: str):
+    entries = [{'expectation': name, 'verdict': verdict, f'only_if_{verdict}': 1}
+               for name, verdict in verdicts.items()]
+    return Result('fail', document={'expectations': entries})
+
+
+def test_only_a_lost_pass_is_a_difference() -> None:
+    for verdict in 'fail', 'unknown', 'cannot run', 'skip':
+        assert [*find_differences(Result('pass'), Result(verdict))] == ['verdict']
+        assert not find_differences(Result(verdict), Result('pass'))
+        assert not find_differences(Result('fail'), Result(verdict))
+    assert [*find_differences(Result('fail'), Result('fail'), must_pass=True)] == ['verdict']
+    old = with_expectations(kept='pass', lost='pass', gone='pass', mended='fail')
+    new = with_expectations(mended='pass', lost='unknown', kept='pass')
+    assert [*find_differences(old, new)] == ['lost', 'gone']
+
+
+def test_a_member_may_appear_or_change_but_not_disappear() -> None:
+    entry = {'expectation': 'e', 'verdict': 'pass'}
+    for old, new, paths in [
+            ({'a': 1}, {'a': 2, 'b': 3}, []),
+            ({'a': None}, {}, ['.a']),
+            ({'a': {'b': 1}}, {'a': None}, ['.a.b']),
+            ({'a': [{'b': 1}, {'c': 1}]}, {'a': [{'c': 1}, {'b': 1}]}, []),
+            ({'a': [{'b': 1, 'c': 1}]}, {'a': [{'c': 1}]}, ['.a[].b']),
+            ({'a': [{'b': 1}]}, {'a': []}, []),
+            ({'a': [1]}, {'a': 1}, ['.a[]']),
+            ({'details': {'a': 1}, 'warnings': ['a']}, {'details': {}}, []),
+            ({'expectations': [entry | {'a': 1}]}, {'expectations': [entry]},
+             ['.expectations[].a'])]:
+        found = find_differences(Result('pass', document=old), Result('pass', document=new))
+        assert [*found] == [f'member {path}' for path in paths]
+
+
+def test_a_job_may_take_half_as_long_again_plus_ten_seconds() -> None:
+    assert not find_differences(Result('pass', 20), Result('pass', 40))
+    assert [*find_differences(Result('pass', 20), Result('pass', 41))] == ['time']
+    assert not find_differences(Result('cannot run', 0), Result('pass', 41))
+
+
+def test_a_break_is_found_and_each_commit_is_built_once() -> None:
+    create_repository('exit 0', 'exit 3')
+    assert "simulated/001: verdict: it was 'pass', and is 'unknown'" in compare(1, *ONE_JOB)
+    commit('true')
+    compare(0, *ONE_JOB)
+    compare(1, '--new', 'HEAD~', *ONE_JOB)
+    assert len(Path('../builds').read_text().split()) == 2
+
+
+def test_a_difference_that_does_not_repeat_is_only_reported() -> None:
+    create_repository('exit 0', f'! mkdir {Path.cwd()}/once')
+    assert 'unstable  simulated/001' in compare(0, *ONE_JOB)
+
+
+def test_a_correction_excuses_only_its_release_job_and_subject() -> None:
+    release = create_repository('exit 0', 'exit 1')
+    entry = {'releases': [release[:8]], 'jobs': ['simulated/00*'], 'subject': 'verdict',
+             'defect': 'The node loses writes.'}
+    for status, change in [(0, {}), (1, {'releases': ['00000000']}), (1, {'subject': 'time'}),
+                           (1, {'jobs': ['simulated/002']}), (2, {'defect': ''}), (2, {'a': 'b'})]:
+        Path('tests/compare/corrected.yaml').write_text(str([entry | change]))
+        assert (entry['defect'] in compare(status, *ONE_JOB)) == (status == 0)
+
+
+def test_the_old_programs_run_only_the_old_tests_that_fail() -> None:
+    create_repository('echo $1 >>$TMPDIR/old; [ $1 != never ]', '[ $1 = kept ]')
+    output = compare(1, 'integration')
+    assert 'FAIL  integration/run/test_old::test_lost' in output and 'breaks 1 of 3' in output
+    assert 'not compared  integration/run/test_old::test_never' in output
+    assert sorted(Path('../old').read_text().split()) == ['lost', 'lost', 'never']
+    assert 'breaks 0 of 1' in compare(0, 'integration', '-k', 'test_old::test_kept')
+
+
+def test_a_comparison_that_would_prove_nothing_is_refused() -> None:
+    create_repository('exit 2', 'exit 0')
+    assert 'cannot differ' in compare(2, '--release', 'HEAD')
+    assert 'cannot differ' in compare(2, '--new', 'HEAD~')
+    assert 'has no commit' in compare(2, '--release', 'v9')
+    assert 'selects no job' in compare(2, 'simulated', '-k', 'nothing')
+    assert 'passes nothing' in compare(2, 'simulated')
+    git('clone', '--depth=1', Path.cwd().as_uri(), '../shallow')
+    os.chdir('../shallow')
+    assert 'history is missing' in compare(2)
+
+
+def test_a_forgotten_default_first_warns_and_then_fails() -> None:
+    create_repository('exit 0', 'true')
+    branch = git('symbolic-ref', 'HEAD')
+    empty = f'commit {branch}\ncommitter test <t@localhost> 0 +0000\ndata 0\n'
+    for status, text in (0, 'WARNING'), (2, '601 commits old'):
+        subprocess.run(['git', 'fast-import', '--quiet'], text=True, check=True,
+                       input=f'{empty}from {branch}^0\n{299 * empty}')
+        assert text in compare(status, *ONE_JOB)
