@@ -1,53 +1,40 @@
 #!/bin/bash
 # `make ci` runs these stages, continues after a failure, and lists all results at the end.
 #   usage: tests/ci.sh [--plan] [STAGE...]
-# --plan only prints what would run. SLICE=N selects the slice of the rotating stages, and
-# CI_MINUTES is the time after which they start no more tests. ALL=1 runs them whole, without a limit.
+# --plan only prints what would run. SLICE=N selects the order and the parts of the optional stages,
+# and CI_MINUTES is the time after which they start no more tests. ALL=1 runs them whole, without a limit.
 set -u
 cd "$(dirname "$0")/.."
 export WERROR=${WERROR-1} STRICT=${STRICT-1}
 
-# A stage has its turn when SLICE % PERIOD is PHASE, and each turn takes the next of its PARTS.
-# A stage without these numbers always runs whole, however long that takes.
-#   NAME        PERIOD PHASE PARTS
-TABLE='
-    build
-    test
-    test-all
-    guests
-    lint
-    asan-unit   1      0     1
-    asan        1      0     6
-    virtual     1      0     10
-    tsan        2      0     1
-    truth       2      1     10
-    systems     4      0     7
-    images      4      1     6
-    dist        4      2     1
-    kubernetes  4      3     7'
-COMMAND_LIMIT_S=600
-PAUSE_S=7200
-OUT_OF_TIME=124
+# Only a machine that lacks something omits a required stage. Those that mostly wait come first, so
+# that the others can be prepared in the meantime.
+REQUIRED=(build test test-all guests dist-smoke systems-smoke images-smoke kubernetes-smoke
+    tsan compare asan-unit lint)
+# The slice selects the optional stage that goes first, and one part of each. No number of parts may
+# share a factor with the number of these stages, or else some parts would never go first.
+OPTIONAL=(asan systems virtual kubernetes truth images dist)
+declare -A PARTS=([asan]=6 [systems]=10 [virtual]=10 [kubernetes]=8 [truth]=10 [images]=6 [dist]=1)
+# A smoke test that takes this long has hung, and so has an optional stage this long after the deadline.
+HUNG_S=900
 make=(make --no-print-directory)
 jobs=-j$(nproc)
 
 die() { echo "ci: $*" >&2; exit 2; }
+has_history() { [ "$(git rev-parse --is-shallow-repository 2>/dev/null)" = false ]; }
+is_optional() { [ -n "${PARTS[$1]-}" ]; }
+is_late() { [ -n "$deadline" ] && ((EPOCHSECONDS >= deadline)); }
 
-# The slice is the number of long pauses between commits. A fix that follows a run thus gets the
-# same slice, and the next series of commits gets the next one. Without a history, it changes daily.
+# The slice is the number of commits. Without a history, it changes daily.
 find_slice() {
-    if [ "$(git rev-parse --is-shallow-repository 2>/dev/null)" = false ]; then
-        git log --first-parent --format=%ct |
-            awk -v pause=$PAUSE_S 'later - $1 > pause { count++ } { later = $1 } END { print count + 0 }'
-    else
-        echo $((EPOCHSECONDS / 86400))
-    fi
+    if has_history; then git rev-list --count HEAD; else echo $((EPOCHSECONDS / 86400)); fi
 }
 
 # Prints the first thing that a stage needs and this machine lacks.
-find_obstacle() { # STAGE
+find_missing() { # STAGE
     local need needs=
-    case $1 in
+    case ${1%-smoke} in
+    compare) needs='git-history' ;;
     virtual) needs='x86-64' ;;
     truth) needs='namespaces /dev/fuse' ;;
     systems) needs='root namespaces /dev/fuse apt-get' ;;
@@ -58,6 +45,7 @@ find_obstacle() { # STAGE
     for need in $needs; do
         case $need in
         x86-64) [ "$(uname -m)" = x86_64 ] ;;
+        git-history) has_history ;;
         root) [ "$(id -u)" = 0 ] ;;
         namespaces) unshare --map-root-user --net --pid --fork --mount-proc true ;;
         cgroups) [ -w /sys/fs/cgroup/cgroup.procs ] || [ -w /sys/fs/cgroup/memory/cgroup.procs ] ;;
@@ -69,13 +57,9 @@ find_obstacle() { # STAGE
     done
 }
 
-# Interrupts the command when its time is over. It must stop at its first failure, so that the
-# interruption cannot hide one.
-with_time_limit() { # COMMAND...
-    [ -n "$deadline" ] || { "$@"; return; }
-    local status left=$((deadline - EPOCHSECONDS))
-    ((left > 0)) || return $OUT_OF_TIME
-    timeout --signal INT --kill-after 90 $((left < COMMAND_LIMIT_S ? left : COMMAND_LIMIT_S)) "$@" &
+with_timeout() { # SECONDS COMMAND...
+    local status
+    timeout --verbose --signal INT --kill-after 90 "$@" &
     limited=$!
     wait $limited
     status=$? limited=
@@ -84,16 +68,13 @@ with_time_limit() { # COMMAND...
 
 # The command starts no test after the deadline, and lists those that are left.
 with_deadline() { # COMMAND...
-    TEST_DEADLINE=$deadline "$@" || return
-    ! is_late || return $OUT_OF_TIME
+    [ -n "$deadline" ] || { "$@"; return; }
+    local left=$((deadline > EPOCHSECONDS ? deadline - EPOCHSECONDS : 0))
+    TEST_DEADLINE=$deadline with_timeout $((left + HUNG_S)) "$@"
 }
 
-is_late() { [ -n "$deadline" ] && ((EPOCHSECONDS >= deadline)); }
-
-run_sanitized() { # VARIABLE...
-    with_time_limit tests/progress.sh "the tests with $1" "${make[@]}" "$jobs" "$@" build-tests &&
-        with_deadline "${make[@]}" "$@" check
-}
+smoke_test() { with_timeout $HUNG_S "${make[@]}" "$@"; }
+build_tests() { tests/progress.sh "the tests with $1" "${make[@]}" "$jobs" "$@" build-tests; }
 
 run_stage() { # STAGE
     case $1 in
@@ -103,22 +84,39 @@ run_stage() { # STAGE
     test) "${make[@]}" test ;;
     test-all) "${make[@]}" SUITE=slow test-all ;;
     guests) "${make[@]}" --keep-going SUITE=slow check-guests check-commands ;;
+    dist-smoke) smoke_test DIST_SUITES=trixie test-dist ;;
+    systems-smoke) smoke_test CASES=mariadb test-systems ;;
+    images-smoke) smoke_test CASES=test_servers_answer_as_under_docker test-images ;;
+    kubernetes-smoke) smoke_test CASES=test_raftkv_survives_a_kill_and_a_pause test-kubernetes ;;
+    tsan) build_tests CONFIG=tsan && "${make[@]}" CONFIG=tsan check ;;
+    compare) "${make[@]}" "$jobs" PARTS=simulated compare-release ;;
+    asan-unit) build_tests CONFIG=asan SUITE=quick && "${make[@]}" CONFIG=asan SUITE=quick check ;;
     lint) "${make[@]}" lint ;;
-    asan-unit) run_sanitized CONFIG=asan SUITE=quick ;;
-    asan) run_sanitized CONFIG=asan SUITE=slow ;;
-    tsan) run_sanitized CONFIG=tsan ;;
+    asan) build_tests CONFIG=asan SUITE=slow && with_deadline "${make[@]}" CONFIG=asan SUITE=slow check ;;
     virtual) with_deadline "${make[@]}" SUITE=slow test-virtual ;;
     truth) with_deadline "${make[@]}" "$jobs" truth ;;
-    *) with_time_limit "${make[@]}" "test-$1" ;;
+    *) with_deadline "${make[@]}" "test-$1" ;;
     esac
 }
 
-# The processor time that the tests leave idle fills lint's cache and compiles the sanitized tests.
-# Their stages finish that work, and report its errors.
-start_background() {
+# Prints a command that does a part of a stage's work in advance, if there is one. The stage itself
+# finishes that work, and reports its errors.
+print_preparation() { # STAGE
+    case $1 in
+    tsan) echo "make $jobs CONFIG=tsan build-tests" ;;
+    compare) echo 'tests/compare/main.py --prepare' ;;
+    asan-unit) echo "make $jobs CONFIG=asan SUITE=quick build-tests" ;;
+    lint) echo 'tests/lint/run.sh cppcheck clang-tidy' ;;
+    esac
+}
+
+# Prepares these stages with the processor time that the tests leave idle.
+start_background() { # STAGE...
+    local stage script
+    script=$(for stage; do print_preparation "$stage"; done)
+    [ -n "$script" ] || return 0
     set -m # It gets its own process group, so that all of it can be stopped at once.
-    nice -n 19 chrt -i 0 sh -c "tests/lint/run.sh cppcheck clang-tidy; make $jobs CONFIG=asan build-tests" \
-        </dev/null >/dev/null 2>&1 &
+    nice -n 19 chrt -i 0 sh -c "$script" </dev/null >/dev/null 2>&1 &
     set +m
     background=$!
     disown
@@ -130,59 +128,82 @@ stop_background() {
     background=
 }
 
-# Runs a row of the table if it is due, and sets `result`.
-run_row() { # STAGE [PERIOD PHASE PARTS]
-    local part='' obstacle began=$SECONDS
-    if [ $# = 4 ] && [ "${ALL-}" != 1 ]; then
-        result="left out, because its next turn is slice $((slice + ($3 + $2 - slice % $2) % $2))"
-        ((slice % $2 == $3)) || return
+# A stage and its own preparation must never write the same files at once. The build leaves no idle
+# time, and installs files that all configurations share.
+update_background() { # STAGE LATER_STAGE...
+    [ -z "$(print_preparation "$1")" ] || stop_background
+    [ "$1" = build ] || [ -n "$background" ] || start_background "${@:2}"
+}
+
+# Prints the wall time, the CPU time, and the part of that with a low priority, in seconds. They are
+# those of the whole machine, because a shell's own counters miss daemons and containers.
+read_clocks() {
+    awk -v wall=$SECONDS -v hz="$(getconf CLK_TCK)" \
+        '$1 == "cpu" { printf "%d %d %d\n", wall, ($2 + $3 + $4 + $7 + $8) / hz, $3 / hz }' /proc/stat
+}
+
+describe_time_since() { # CLOCKS
+    local before now
+    read -ra before <<<"$1"
+    read -ra now < <(read_clocks)
+    echo "$((now[0] - before[0])) s; $((now[1] - before[1])) s of CPU, $((now[2] - before[2])) in the background"
+}
+
+# Runs a stage unless there is a reason to leave it out, and sets `result`.
+try_stage() { # STAGE LATER_STAGE...
+    local part='' missing clocks parts=${PARTS[$1]-1}
+    missing=$(find_missing "$1")
+    if [ -n "$missing" ]; then
+        result="left out, because it needs $missing"
+        return
+    elif is_optional "$1" && is_late; then
         result='left out, because the time limit was reached'
-        ! is_late || return
-        (($4 == 1)) || part=$((slice / $2 % $4 + 1))/$4
+        return
     fi
-    obstacle=$(find_obstacle "$1")
-    result="left out, because it needs $obstacle"
-    [ -z "$obstacle" ] || return
-    result="would run${part:+ (part $part)}"
-    ! $is_plan || return
+    if ((parts > 1)) && [ "${ALL-}" != 1 ]; then part=$((slice % parts + 1))/$parts; fi
+    if $is_plan; then
+        result="would run${part:+ (part $part)}"
+        return
+    fi
     printf '\n== ci: %s\n' "$1${part:+ (part $part)}"
-    case $1 in
-    test) [ -n "$chosen" ] || start_background ;;
-    lint) stop_background ;;
-    esac
-    TEST_PART=$part run_stage "$1"
-    case $? in
-    0) result=passed ;;
-    "$OUT_OF_TIME") result='INCOMPLETE: it reached the time limit without a failure' ;;
-    *) result=FAILED failed+=" $1" ;;
-    esac
-    result+=" (${part:+part $part, }$((SECONDS - began)) s)"
+    clocks=$(read_clocks)
+    update_background "$@"
+    if ! TEST_PART=$part run_stage "$1"; then
+        result=FAILED failed+=" $1"
+    elif is_optional "$1" && is_late; then
+        result='reached the time limit without a failure'
+    else
+        result=passed
+    fi
+    result+=" (${part:+part $part; }$(describe_time_since "$clocks"))"
+    echo "ci: $1 $result"
 }
 
 is_plan=false
 [ "${1-}" != --plan ] || { is_plan=true; shift; }
-stages=$(awk 'NF { printf " %s", $1 }' <<<"$TABLE")
+known="${REQUIRED[*]} ${OPTIONAL[*]}"
 for stage; do
-    [[ "$stages " = *" $stage "* ]] || die "there is no stage '$stage'. The stages are:$stages"
+    [[ " $known " = *" $stage "* ]] || die "there is no stage '$stage'. The stages are: $known"
 done
-slice=${SLICE:-$(find_slice)} minutes=${CI_MINUTES:-39}
+slice=${SLICE:-$(find_slice)} minutes=${CI_MINUTES:-45}
 for number in "$slice" "$minutes"; do
     [[ $number =~ ^(0|[1-9][0-9]*)$ ]] || die "SLICE and CI_MINUTES must be whole numbers, not '$number'"
 done
-chosen=$* background='' limited='' failed='' results=() deadline=$((EPOCHSECONDS + 60 * minutes))
+background='' limited='' failed='' results=() deadline=$((EPOCHSECONDS + 60 * minutes))
 [ "${ALL-}" != 1 ] || deadline=
 trap 'stop_background; [ -z "$limited" ] || { kill -INT $limited; wait $limited; }' EXIT
 trap 'exit 130' INT TERM
 
-mapfile -s 1 -t rows <<<"$TABLE"
-for row in "${rows[@]}"; do
-    read -ra words <<<"$row"
-    [[ " ${chosen:-$stages} " = *" ${words[0]} "* ]] || continue
-    run_row "${words[@]}"
-    results+=("${words[0]}" "$result")
+first=$((slice % ${#OPTIONAL[@]})) stages=()
+for stage in "${REQUIRED[@]}" "${OPTIONAL[@]:first}" "${OPTIONAL[@]:0:first}"; do
+    [[ " ${*:-$known} " != *" $stage "* ]] || stages+=("$stage")
+done
+for index in "${!stages[@]}"; do
+    try_stage "${stages[@]:index}"
+    results+=("${stages[index]}" "$result")
 done
 printf '\n== ci: slice %s\n' "$slice"
-printf '  %-11s %s\n' "${results[@]}"
+printf '  %-17s %s\n' "${results[@]}"
 if [ -n "$failed" ]; then
     echo "ci: FAILED. To repeat the failed stages, run: ${ALL:+ALL=$ALL }SLICE=$slice tests/ci.sh$failed"
     exit 1

@@ -103,22 +103,23 @@ STRAY_TESTS = $(filter-out $(TEST_SOURCES),$(shell grep -rlE --include='*.c' --i
 ifeq ($(CONFIG)$(ONLY),tsan)
 THREADS := proxy/api/% proxy/capture/% proxy/clock/% proxy/daemon/% proxy/io/% proxy/lab/% proxy/wire/% \
     proxy/packet/test_ring proxy/packet/test_threads proxy/stream/test_dial chaos/cluster/% chaos/process/% chaos/driver/% \
-    chaos/run/% chaos/search/% chaos/cli/% ctl/lib/test_session
+    chaos/run/% chaos/search/% chaos/cli/% chaos/localhost/% chaos/with/% ctl/lib/test_session
 ONE_THREAD := proxy/io/test_filter proxy/wire/test_codec% chaos/run/test_verdicts chaos/driver/external/test_commands
 THREADS_TOGETHER := adopt adopt_targets capture connections contract lab run debug_log torture
+THREADED_COMMANDS := localhost with
 sim_ALL :=
 platform_ALL :=
 conformance_ALL :=
 unit_ALL := $(filter $(THREADS:%=$(BUILD)/tests/unit/%),$(unit_ALL))
 unit_ALL := $(filter-out $(ONE_THREAD:%=$(BUILD)/tests/unit/%),$(unit_ALL))
-integration_ALL := $(filter $(addprefix %/test_,$(THREADS_TOGETHER)),$(integration_ALL))
+integration_ALL := $(filter $(addprefix %/test_,$(THREADS_TOGETHER)) $(THREADED_COMMANDS:%=tests/integration/%/%),$(integration_ALL))
 endif
 
 # These run whole examples in real time, with deadlines that are meant for the release build. Shorter
 # tests cover the same code under the sanitizer. A sanitizer build is never distributed,
 # so test_dist is omitted too, like the other tests of scripts. ONLY=integration runs them all.
 ifeq ($(CONFIG)$(ONLY),asan)
-RELEASE_ONLY := clusters clusters_postgres clusters_redis documents durability equivalence lessons truth dist kernel_build lint runner selection
+RELEASE_ONLY := clusters clusters_postgres clusters_redis compare documents durability equivalence lessons truth dist kernel_build lint runner selection
 integration_ALL := $(filter-out $(foreach name,$(RELEASE_ONLY),%/test_$(name) %/test_$(name).py),$(integration_ALL))
 endif
 
@@ -147,7 +148,7 @@ $(error SUITE is '$(SUITE)': write quick or slow)
 endif
 
 # $(call run_tests,LABEL,PROGRAMS,OPTIONS) passes TIMES, JOBS and STRICT on to the runner.
-run_tests = $(RUN_ENV) tests/run.sh -l $(1) $(3) $(addprefix -n ,$(TIMES)) \
+run_tests = $(RUN_ENV) tests/run.sh -l $(1) -d $(BUILD)/durations.txt $(3) $(addprefix -n ,$(TIMES)) \
     $(addprefix -j ,$(JOBS)) $(if $(filter 1,$(STRICT)),-s) $(2)
 SLOW_TESTS = $(strip $(foreach kind,$(SLOW_KINDS),$($(kind)_ALL)))
 PROGRAM_TESTS = $(strip $(commands_ALL) $(SLOW_TESTS))
@@ -161,7 +162,7 @@ build-tests: $(if $(PROGRAM_TESTS),$(PROGRAMS) $(EXTRA_OUTPUTS)) $(filter $(BUIL
 check: build-tests ## run the unit, simulation, integration and browser tests of this CONFIG
 	$(if $(STRAY_TESTS),$(error nothing runs the tests in $(STRAY_TESTS): see "Where things are" in .github/CONTRIBUTING.md))
 	$(if $(UNAFFECTED),@echo '$(CONFIG): $(words $(UNAFFECTED)) test files are left out. No change since $(TEST_SINCE) affects them.')
-	$(if $(TESTS),@$(call run_tests,$(CONFIG),$(TESTS),$(if $(ONLY)$(SUITE),,-d $(BUILD)/durations.txt)))
+	$(if $(TESTS),@$(call run_tests,$(CONFIG),$(TESTS)))
 ifeq ($(CONFIG)$(ONLY)$(filter slow,$(SUITE)),asan)
 	@$(MAKE) --no-print-directory check-fuzz
 build-tests: $(FUZZERS)
@@ -177,7 +178,7 @@ test-all: ## run those, and the integration, conformance and browser tests
 	@tests/progress.sh 'the tests' $(MAKE) --no-print-directory -j$(UNIT_JOBS) build-all
 	@$(MAKE) --no-print-directory check
 
-ci: deps ## run make test-all, the guest tests, lint, and a slice of the sanitized and long suites: all stages, or STAGES
+ci: deps ## run make test-all, lint, the sanitizers, and a part of every other suite: all stages, or STAGES
 	@WERROR=$(WERROR) tests/ci.sh $(STAGES)
 
 .PHONY: build-all

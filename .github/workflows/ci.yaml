@@ -12,7 +12,7 @@ jobs:
     runs-on: ${{ matrix.runner }}
     timeout-minutes: 120
     steps:
-      # The history selects the slice of the long suites.
+      # The history selects the slice of the long suites, and contains the release to compare with.
       - uses: actions/checkout@v6
         with: {persist-credentials: false, fetch-depth: 0}
       - uses: ./.github/actions/debian

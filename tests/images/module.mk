@@ -7,7 +7,8 @@ test-images: virtual ## compare container images under Sever and under Docker (a
 	@$(MAKE) --no-print-directory -j$(UNIT_JOBS) check-images
 check-images: all $(BUILD)/images/layout/index.json
 	@.ci/deps image
-	@tests/images/run.sh $(BUILD) env PYTHONPATH='$(CURDIR)/tests/lib' TEST_PART=$(TEST_PART) pytest-3 -v \
-	    -p rotation $(if $(TEST_PART),--exitfirst) -p no:cacheprovider --tb=short $(if $(CASES),-k '$(CASES)') tests/images
+	@tests/images/run.sh $(BUILD) env PYTHONPATH='$(CURDIR)/tests/lib' TEST_PART=$(TEST_PART) \
+	    TEST_DEADLINE=$(TEST_DEADLINE) pytest-3 -v --durations=0 --durations-min=10 \
+	    -p rotation -p no:cacheprovider --tb=short $(if $(CASES),-k '$(CASES)') tests/images
 bench-images: all virtual ## measure what images add to the start of a stack and to the cost of a seed
 	@PATH="$(abspath $(BUILD))/bin:$$PATH" python3 -B tests/images/measure.py

@@ -16,5 +16,5 @@ export SEVER_IMAGE=$SEVER_BUILD_DIR/sever-image.tar
 "$here/cluster.sh" up
 trap '"$here/cluster.sh" down' EXIT
 "$here/../../.ci/image" "$SEVER_BUILD_DIR" >/dev/null
-"$here/cluster.sh" run env PYTHONPATH="$here/../lib" TEST_PART="${TEST_PART-}" pytest-3 -v \
-    -p rotation ${TEST_PART:+--exitfirst} --basetemp "$SEVER_BUILD_DIR/kubernetes/results" "$@"
+"$here/cluster.sh" run env PYTHONPATH="$here/../lib" pytest-3 -v --durations=0 --durations-min=10 \
+    -p rotation --basetemp "$SEVER_BUILD_DIR/kubernetes/results" "$@"

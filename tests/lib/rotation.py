@@ -47,3 +47,9 @@ def pytest_collection_modifyitems(items: list[Any]) -> None:
     if items and not selected:
         pytest.exit(f'Part {PART} has no tests.', 0)
     items[:] = selected
+
+
+def pytest_runtest_setup() -> None:
+    import pytest
+    if is_late():
+        pytest.skip(LATE)

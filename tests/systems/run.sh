@@ -1,16 +1,20 @@
 #!/bin/bash
 # Runs the examples of the system files that have a client, each with a safe and an unsafe setting.
 # It also runs the examples of a new address, a slow node and read errors.
-#   usage: tests/systems/run.sh BUILD
+#   usage: tests/systems/run.sh BUILD [EXAMPLE...]
 #
 # The servers that Debian lacks are installed into BUILD/systems. Without micromamba, their examples
-# are left out. TEST_PART=2/7 runs only the second of every seven examples.
+# are left out. TEST_PART=2/7 runs only the second of every seven examples, and none starts after
+# TEST_DEADLINE, which is in seconds since 1970.
 set -euo pipefail
 build=$(realpath "$1")
 tools=$build/systems
 cd "$(dirname "$0")/../../examples"
 export PATH=$build/bin:$PATH
 status=0
+shift
+[ $# != 0 ] || set -- clickhouse galera mariadb rabbitmq minio mongodb mysql \
+    nginx etcd/slow-node.yaml sqlite/read-error.yaml
 
 run_example() {
     sever test --no-skips --out "$results/${1%/*}" "$1" || status=1
@@ -33,10 +37,12 @@ run_with_packages() {
 results=$(mktemp -d -t sever-systems.XXXXXX)
 chmod 755 "$results"
 part=${TEST_PART:-1/1} index=0
-for example in clickhouse galera mariadb rabbitmq minio mongodb mysql \
-    nginx etcd/slow-node.yaml sqlite/read-error.yaml; do
+for example; do
     if ((index++ % ${part#*/} + 1 != ${part%/*})); then
         echo "  left out: $example, because this run takes only part $part"
+        continue
+    elif [ -n "${TEST_DEADLINE-}" ] && ((EPOCHSECONDS >= TEST_DEADLINE)); then
+        echo "  left out: $example, because the time limit was reached"
         continue
     fi
     case $example in

@@ -1,12 +1,15 @@
 """Tests the stages of tests/ci.sh with a mock of make, and the progress of a build."""
+import math
 import os
 import re
 import shutil
 import subprocess
+import sys
 from pathlib import Path
 
 REQUIRES = ['git', 'make']
 TESTS = Path(__file__).resolve().parents[2]
+OPTIONAL = ['asan', 'dist', 'images', 'kubernetes', 'systems', 'truth', 'virtual']
 
 
 def run(status: int, *words: str, **variables: str) -> str:
@@ -25,41 +28,77 @@ def setup_function() -> None:
     os.makedirs('tests/lint')
     for name in 'ci.sh', 'progress.sh':
         shutil.copy(TESTS / name, 'tests')
+    for name in 'nice', 'chrt':  # The tests must not depend on idle time.
+        mock(name, 'shift 2; exec "$@"')
+
+
+def commit() -> None:
+    run(0, 'git', 'init')
+    run(0, 'git', '-c', 'user.name=test', '-c', 'user.email=test@localhost', 'commit',
+        '--allow-empty', '-m', 'Change')
+
+
+def read_results(output: str) -> dict[str, str]:
+    return dict(re.findall(r'(?m)^  (\S+) +(.*)', output.partition('== ci: slice')[2]))
 
 
 def test_all_stages_run_and_all_failures_are_reported() -> None:
     mock('make', 'case "$*" in *" test" | *" lint") exit 2 ;; esac')
     mock('tests/lint/run.sh', 'exec sleep 1000')  # The work in the background must be stopped.
     output = run(1, 'tests/ci.sh', SLICE='3')
-    assert re.search(r'test-all +passed', output) and re.search(r'asan +passed \(part 4/', output)
-    assert re.search(r'tsan +left out, because its next turn is slice 4', output)
+    assert re.match(r'passed \(\d+ s; \d+ s of CPU', read_results(output)['test-all'])
+    assert read_results(output)['asan'].startswith('passed (part 4/')
     assert output.endswith('SLICE=3 tests/ci.sh test lint\n')
     assert 'no stage' in run(2, 'tests/ci.sh', 'tset')
 
 
-def test_successive_slices_take_every_part() -> None:
+def test_a_stage_is_prepared_beside_earlier_stages_but_not_beside_itself() -> None:
+    mock('tests/lint/run.sh', 'exec flock lock sh -c "touch began; exec sleep 1000"')
+    mock('make', 'case "$*" in *" test") until [ -e began ]; do sleep 0.1; done ;;\n'
+                 '*" lint") flock --nonblock lock true ;; esac')
+    run(0, 'tests/ci.sh', 'test', 'lint')
+
+
+def test_every_part_goes_first_in_some_slice() -> None:
     mock('make', 'case "$*" in *check) echo "$TEST_PART" >>parts ;; esac')
-    for number in range(10, 16):
-        run(0, 'tests/ci.sh', 'asan', SLICE=str(number))
+    orders = [list(read_results(run(0, 'tests/ci.sh', '--plan', SLICE=str(number))))
+              for number in range(len(OPTIONAL))]
+    firsts = [order[order.index('lint') + 1] for order in orders]
+    assert sorted(firsts) == OPTIONAL
+    for turn in range(6):
+        run(0, 'tests/ci.sh', 'asan', SLICE=str(firsts.index('asan') + turn * len(OPTIONAL)))
     assert sorted(Path('parts').read_text().split()) == [f'{part}/6' for part in range(1, 7)]
+    for count in re.findall(r'part \d+/(\d+)', run(0, 'tests/ci.sh', '--plan')):
+        assert math.gcd(int(count), len(OPTIONAL)) == 1
 
 
-def test_the_time_limit_never_leaves_out_lint() -> None:
-    mock('make', ':')
-    output = run(0, 'tests/ci.sh', 'lint', 'asan', CI_MINUTES='0')
-    assert re.search(r'lint +passed.*\n +asan +left out, because the time limit', output)
+def test_the_time_limit_leaves_out_only_optional_stages() -> None:
+    mock('make', '[ -z "$TEST_DEADLINE$TEST_PART" ]')
+    commit()
+    results = read_results(run(0, 'tests/ci.sh', CI_MINUTES='0'))
+    assert all(results[stage].startswith('passed') for stage in ('asan-unit', 'tsan', 'compare'))
+    assert {f'{suite}-smoke' for suite in ('dist', 'images', 'systems', 'kubernetes')} < {*results}
+    for stage, result in results.items():
+        expected = 'left out, because the time limit' if stage in OPTIONAL else 'passed'
+        assert result.startswith((expected, 'left out, because it needs'))
+
+
+def test_pytest_starts_no_test_and_no_fixture_after_the_deadline() -> None:
+    Path('test_late.py').write_text('def setup_module(): assert False\ndef test_it(): pass\n')
+    assert '1 skipped' in run(0, sys.executable, '-Bm', 'pytest', '-p', 'rotation', 'test_late.py',
+                              PYTHONPATH=f'{TESTS}/lib', TEST_DEADLINE='1')
 
 
 def test_a_stage_that_cannot_work_is_left_out_with_the_reason() -> None:
     mock('uname', 'echo aarch64')
-    assert 'left out, because it needs x86-64' in run(0, 'tests/ci.sh', 'virtual')
+    assert read_results(run(0, 'tests/ci.sh', 'images-smoke', 'compare')) == {
+        'images-smoke': 'left out, because it needs x86-64',
+        'compare': 'left out, because it needs git-history'}
 
 
-def test_only_a_long_pause_between_commits_changes_the_slice() -> None:
-    run(0, 'git', 'init')
-    for hour, expected in (10, 0), (11, 0), (14, 1), (15, 1), (16, 1), (23, 2):
-        run(0, 'git', '-c', 'user.name=test', '-c', 'user.email=test@localhost', 'commit',
-            '--allow-empty', '-m', 'Change', GIT_COMMITTER_DATE=f'2020-01-01T{hour}:00:00Z')
+def test_every_commit_changes_the_slice() -> None:
+    for expected in 1, 2, 3:
+        commit()
         assert f'ci: slice {expected}\n' in run(0, 'tests/ci.sh', '--plan', 'asan')
 
 
