@@ -278,7 +278,7 @@ void services_warn(const struct real_cluster *cluster, uint64_t start_ns, struct
     published_warn_of_omissions(cluster, warnings);
     for (size_t i = 0; i < cluster->node_count; i++) {
         uint64_t finished_ns = cluster->nodes[i].service.finished_ns;
-        if (finished_ns)
+        if (finished_ns && !cluster->nodes[i].service.is_stated_job)
             text_append(warnings, "%s finished with status 0 %s\n", cluster_node_name(cluster, i),
                         start_ns && finished_ns > start_ns
                             ? "after the startup"

@@ -17,6 +17,7 @@
 struct service_state { /* All of this is zero for a node that is not a service or a line. */
     bool is_store, may_finish;
     bool is_restart_scripted; /* See stack_is_restart_scripted. */
+    bool is_stated_job;       /* The user expects this line of a Procfile to finish. */
     bool is_named_like_job, has_outlasted_startup;
     _Atomic bool is_finished; /* It has finished, and no step has started it again. */
     uint64_t finished_ns;     /* when it last finished, or 0 */

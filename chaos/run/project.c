@@ -352,6 +352,24 @@ static int read_labels(const char *directory, const char *name, char **labels, s
     return code;
 }
 
+/* If `text` is that of a Procfile, replaces it with an experiment for that file. An experiment may
+ * have a similar name, but it has the key `cluster`. */
+static void replace_procfile(const char *path, struct text *text)
+{
+    struct procfile file = {0};
+    if (procfile_is_named(path) &&
+        procfile_parse(text_get(text), text->length, path, PROCFILE_COMMANDS, &file, NULL) == 0 &&
+        !procfile_find_node(&file, "cluster")) {
+        text_clear(text);
+        text_append(text, "format: %d\nname: procfile\nduration: 30s\n", EXPERIMENT_FORMAT);
+        text_append(text, "cluster:\n  network: localhost\n  procfile: ");
+        text_append_quoted(text, basename(path), strlen(basename(path)));
+        text_append(text, "\nworkload: {}\nnemesis: random\n"
+                          "expect:\n  - no node crashes\n  - if tested, serves again\n");
+    }
+    procfile_free(&file);
+}
+
 static int read_system_file(const char *directory, const char *name, struct text *text,
                             struct error *error)
 {
@@ -369,8 +387,10 @@ int project_parse(const struct run_options *options, struct text *text,
     struct run_options with_files = *options;
     struct text system = {0};
     char *own_directory = NULL, *stack = NULL;
-    if (!options->text)
+    if (!options->text) {
         compose_replace_text(options->file, text);
+        replace_procfile(options->file, text);
+    }
     int code = parse_in_project(options, text, experiment, error);
     bool needs_stack = stack_is_awaited(&experiment->stack);
     bool needs_system = system_file_is_awaited(&experiment->system_file);

@@ -213,6 +213,7 @@ static node_set begin_lines(struct real_cluster *cluster)
             restart_policy_expects(experiment_restart_of(&cluster->experiment->cluster, i), 0);
         cluster->nodes[i].service.may_finish =
             kind == SERVICE_JOB || (kind != SERVICE_SERVER && !is_restarted);
+        cluster->nodes[i].service.is_stated_job = is_stated_job(cluster, i);
         lines |= node_set_of(i);
     }
     return lines;
