@@ -69,9 +69,9 @@ void wrap_localhost_print_nodes(struct wrap *wrap)
         text_free(&line);
     }
     if (cluster->non_voters && !own->has_explained_helpers)
-        printf(
-            "A helper does not count towards the majority. Partitions include it: isolate cuts a "
-            "node off\nfrom it, and in a split it belongs to 'rest'.\n");
+        printf("A %s does not count towards the majority. Partitions include it:\n"
+               "isolate cuts a node off from it, and in a split it belongs to 'rest'.\n",
+               cluster->localhost->procfile ? "worker, job or helper" : "helper");
     own->has_explained_helpers |= cluster->non_voters != 0;
     own->node_count = cluster->node_count;
 }

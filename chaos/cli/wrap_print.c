@@ -85,12 +85,21 @@ static void print_hint(const char *comment, const char *format, ...)
     printf("  %sseverctl %-24s  # %s\n", runs_under_sudo() ? "sudo " : "", words, comment);
 }
 
+/* The first line of a Procfile is often a job, on which a fault has no effect. */
+static const char *choose_example(const struct experiment_cluster *cluster)
+{
+    if (cluster->leader_line)
+        return "leader";
+    for (size_t i = 0; i < cluster->node_count; i++)
+        if (!cluster->localhost || !node_set_has(cluster->localhost->jobs, i))
+            return cluster->nodes[i];
+    return "n1";
+}
+
 static void print_hints(const struct wrap *wrap, const char *where)
 {
     size_t count = cluster_node_count(wrap->cluster);
-    const char *node = wrap->run.experiment.cluster.leader_line ? "leader"
-                       : count ? cluster_node_name(wrap->cluster, 0)
-                               : "n1";
+    const char *node = choose_example(&wrap->run.experiment.cluster);
     struct text directory = {0};
     printf("\nRun these commands %s (severctl --help lists more):\n", where);
     print_hint("show the nodes and the active faults", "status");

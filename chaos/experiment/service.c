@@ -58,15 +58,19 @@ static bool has_variable(const char *command, const char *variable)
     return false;
 }
 
+bool service_uses_port(const char *command)
+{
+    return has_variable(command, "$PORT") || has_variable(command, "${PORT");
+}
+
 enum service_kind service_guess_kind(const char *label, const char *command)
 {
-    bool uses_port = has_variable(command, "$PORT") || has_variable(command, "${PORT");
     /* foreman stops all lines when one exits, so its users keep a job alive in these ways. */
     bool never_exits = strstr(command, "sleep inf") || strstr(command, "tail -f /dev/null");
     enum service_kind job = never_exits ? SERVICE_UNKNOWN : SERVICE_JOB;
     if (strcmp(label, SERVICE_RELEASE_LABEL) == 0)
         return job;
-    if (uses_port || is_named_like_server(label))
+    if (service_uses_port(command) || is_named_like_server(label))
         return SERVICE_SERVER;
     if (has_stem(label, worker_stems))
         return SERVICE_WORKER;

@@ -13,6 +13,8 @@
 enum service_kind { SERVICE_UNKNOWN, SERVICE_SERVER, SERVICE_WORKER, SERVICE_JOB };
 
 bool service_is_named_like_job(const char *name);
+/* Returns whether a command refers to the variable PORT. */
+bool service_uses_port(const char *command);
 /* Guesses what a line of a Procfile starts. */
 enum service_kind service_guess_kind(const char *label, const char *command);
 /* Returns whether a command names a common server, or has a number that could be a port. */

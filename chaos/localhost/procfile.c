@@ -14,7 +14,8 @@
 #include "proxy/base/array.h"
 #include "proxy/base/text_file.h"
 
-#define WORD "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789_"
+#define LETTERS "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz"
+#define WORD LETTERS "0123456789_"
 #define SPACE " \t\r"
 #define EXPECTED_COMMAND "expected a label and a command, such as web: ./server --port 8000"
 
@@ -81,10 +82,15 @@ const struct procfile_line *procfile_find_node(const struct procfile *file, cons
     return NULL;
 }
 
-/* Each node has a directory of its name, beside the run's own directory `clocks`. */
+/* A node's name is a host name in the lab. It also names a directory, beside the run's own directory `clocks`. */
 static bool is_available(const struct procfile *file, const char *name)
 {
-    if (!isalnum((unsigned char)*name) || strlen(name) >= RULESET_NAME_MAX)
+    static const char *const loopback_names[] = {"localhost", "ip6-localhost", "ip6-loopback"};
+    for (size_t i = 0; i < sizeof(loopback_names) / sizeof(loopback_names[0]); i++)
+        if (strcasecmp(name, loopback_names[i]) == 0)
+            return false;
+    if (!isalnum((unsigned char)*name) || !strpbrk(name, LETTERS) ||
+        strlen(name) >= RULESET_NAME_MAX)
         return false;
     if (strcmp(name, LOCALHOST_LAUNCHER) == 0 || strcmp(name, "clocks") == 0)
         return false;
@@ -96,10 +102,12 @@ static char *make_name(const struct procfile *file, const char *label)
 {
     const char *stem = label + strspn(label, "-_.");
     char name[RULESET_NAME_MAX + TEXT_DECIMAL_MAX] = "";
+    const char *letter = strpbrk(stem, LETTERS);
+    if (!letter || letter - stem >= STEM_MAX)
+        stem = "line";
     char separator = strcmp(stem, "client") == 0 ? '_' : '-';
     for (unsigned number = 1; !is_available(file, name); number++)
-        snprintf(name, sizeof(name), "%.*s%c%u", STEM_MAX, *stem ? stem : "line", separator,
-                 number);
+        snprintf(name, sizeof(name), "%.*s%c%u", STEM_MAX, stem, separator, number);
     return memory_copy_text(name);
 }
 

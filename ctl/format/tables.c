@@ -189,7 +189,9 @@ void format_active_faults(struct text *text, json_t *status)
 static void append_condition(struct text *text, json_t *node, size_t leaders)
 {
     const char *problem = json_text_at(node, "problem");
-    if (json_object_get(node, "ready"))
+    if (format_true(node, "finished"))
+        text_append(text, "finished");
+    else if (json_object_get(node, "ready"))
         text_append(text, "%s", format_true(node, "ready") ? "ready" : "not ready");
     else
         text_append(text, "%s",

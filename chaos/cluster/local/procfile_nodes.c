@@ -96,8 +96,11 @@ static uint64_t choose_wait_ns(const struct real_cluster *cluster, size_t node)
         return UNLIMITED_NS;
     if (node_set_has(experiment->cluster.clientless, node))
         return has_ports(cluster, node) ? long_ns : 0;
+    bool may_listen = service_may_listen(line_of(cluster, node)->value);
+    bool expects_ports =
+        !experiment->workload.is_absent && !format_has(experiment, FORMAT_FINDS_WORKERS);
     if (kind == SERVICE_WORKER)
-        return 0;
+        return may_listen && expects_ports ? long_ns : 0;
     if (experiment->workload.is_absent)
         return kind == SERVICE_UNKNOWN ? short_ns : long_ns;
     /* From here on, the run sends requests, which must not come before a server or a migration. */
@@ -105,8 +108,8 @@ static uint64_t choose_wait_ns(const struct real_cluster *cluster, size_t node)
         return UNLIMITED_NS;
     if (kind == SERVICE_JOB)
         return is_stated_job(cluster, node) ? UNLIMITED_NS : long_ns;
-    if (format_has(experiment, FORMAT_FINDS_WORKERS))
-        return service_may_listen(line_of(cluster, node)->value) ? long_ns : short_ns;
+    if (!expects_ports)
+        return may_listen ? long_ns : short_ns;
     return has_default_probe(experiment) ? UNLIMITED_NS : long_ns;
 }
 
@@ -155,7 +158,7 @@ static void announce_wait(const struct real_cluster *cluster, size_t node)
     static const char *const states[] = {
         [SERVICE_UNKNOWN] = "no port yet (if it needs none, list it in 'without_clients')",
         [SERVICE_SERVER] = "no port yet",
-        [SERVICE_WORKER] = "no port",
+        [SERVICE_WORKER] = "no port yet (if it needs none, list it in 'without_clients')",
         [SERVICE_JOB] = "not finished yet"};
     enum service_kind kind = expected_kind(cluster, node);
     if (kind == SERVICE_UNKNOWN && localhost_of(cluster)->is_wrapped)
@@ -183,6 +186,14 @@ static int report_timeout(const struct real_cluster *cluster, size_t node, struc
     return -ECHILD;
 }
 
+/* A runtime such as the JVM may open a random port long before its server opens the given one. */
+static bool lacks_own_port(const struct real_cluster *cluster, size_t node)
+{
+    const struct experiment_server *found = &localhost_of(cluster)->view.nodes[node].server;
+    return service_uses_port(line_of(cluster, node)->value) &&
+           found->random_count == found->port_count;
+}
+
 /* Returns whether the startup still waits for the line. Call it until it returns false. */
 static bool follow_line(struct real_cluster *cluster, size_t node, uint64_t waited_ns)
 {
@@ -192,7 +203,8 @@ static bool follow_line(struct real_cluster *cluster, size_t node, uint64_t wait
         return false;
     if (is_seen_to_serve(cluster, node)) {
         service->may_finish = false;
-        return false;
+        return lacks_own_port(cluster, node) &&
+               waited_ns < cluster->experiment->cluster.ready_within_ns / 2;
     }
     if (waited_ns < wait_ns)
         return true;

@@ -2,6 +2,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "chaos/cluster/services.h"
 #include "chaos/run/live/internal.h"
 #include "proxy/base/monotonic.h"
 
@@ -124,6 +125,8 @@ void live_encode_condition(const struct live *live, size_t node, json_t *json)
             json_integer((json_int_t)((monotonic_now_ns() - isolated_ns) / NS_PER_S)));
     if (cluster_node_state(live->cluster, node) != CLUSTER_RUNNING)
         return;
+    if (node_set_has(services_find_finished(live->cluster), node))
+        json_object_set_new(json, "finished", json_true());
     if (own->condition.role[0])
         json_object_set_new(json, "role", live_encode_text(own->condition.role));
     if (own->condition.checked_ns)

@@ -42,6 +42,22 @@ def test_each_store_gets_a_valid_experiment_without_its_password():
     assert "3 valid" in sever(PASS, "validate", ".")
 
 
+def test_a_worker_gets_valid_checks_in_comments():
+    output, _ = init(app={"image": "shop", "ports": [{"target": 80}]},
+                     mail={"image": "shop",
+                           "depends_on": {"bus": {"condition": "service_started"}}},
+                     migrate={"image": "shop"}, bus={"image": "bus"}, cache={"image": "redis"})
+    assert "Found no port for mail." in output
+    text = Path("chaos.yaml").read_text()
+    assert text.index("#   job:") < text.index("# - traffic")
+    for start in "probes:", "  job:", "- traffic":
+        text = text.replace(f"# {start}", start)
+    assert yaml.safe_load(text)["probes"]["job"]["nodes"] == ["mail"]
+    assert yaml.safe_load(text)["expect"][-1] == "traffic resumes from mail within 30s"
+    Path("chaos.yaml").write_text(text)
+    sever(PASS, "validate", "chaos.yaml")
+
+
 def test_a_store_may_be_built_or_started_by_a_script():
     Path("Dockerfile").write_text("FROM postgres:16\nCOPY schema.sql /docker-entrypoint-initdb.d\n")
     Path("run.sh").write_text("prepare\n/usr/local/bin/docker-entrypoint.sh redis-server\n")

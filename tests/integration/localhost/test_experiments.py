@@ -104,6 +104,7 @@ def test_init_writes_an_experiment_for_a_procfile():
     sever(0, 'init', 'Procfile')
     sever(0, 'run', 'chaos.yaml', '--duration', '6s', '--out', '../out')
     assert 'exists' in sever(2, 'init', 'Procfile')
+    sever(0, 'validate', 'Procfile')
 
 
 def test_a_power_loss_reaches_a_named_data_directory():

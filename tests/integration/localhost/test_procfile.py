@@ -34,6 +34,7 @@ def test_a_wrap_waits_for_a_slow_server_and_for_a_job():
         assert ask(7001) and Path('done').read_text() == 'release.1 a b\n'
         ctl('kill gateway-1 --for 100ms --wait')
         ctl('wait ready')
+        assert re.search('release .* finished', ctl('status'))
     assert re.search('web +running, no port yet', screen())
     assert re.search('release +finished', screen())
     assert '.env:1: this line is skipped' in screen()
@@ -56,3 +57,45 @@ def test_a_job_has_to_succeed_and_a_server_has_to_stay():
     assert 'assets has not finished' in sever(2, 'run', 'chaos.yaml')
     write('web: true\n')
     assert 'web ended by itself, exit status 0' in sever(2, 'run', 'chaos.yaml')
+
+
+def run_suggested_checks(status, after_error):
+    """The worker polls the web server, and takes each file in a directory as a job."""
+    Path('jobs').mkdir()
+    Path('worker.py').write_text(f'''if 1:
+        import pathlib, time, urllib.request
+        has_worked = False
+        while True:
+            time.sleep(0.1)
+            try:
+                urllib.request.urlopen('http://localhost:7001/PORT').read()
+                has_worked = True
+            except Exception:
+                if has_worked:
+                    {after_error}
+            for job in pathlib.Path('jobs').iterdir():
+                job.unlink()''')
+    script = Path('submit-and-await-job')
+    script.write_text('#!/bin/sh\njob=$(mktemp jobs/$1.XXXXXX) || exit\n'
+                      'while [ -e $job ]; do sleep 0.1; done\n')
+    script.chmod(0o755)
+    Path('Procfile').write_text(f'{WEB}worker: python3 worker.py\n')
+    assert 'Found no port for worker.' in sever(0, 'init', 'Procfile')
+    text = re.sub('# (probes:|  health:|  job:|- traffic)', r'\1', Path('chaos.yaml').read_text())
+    text = text.replace('nemesis: random', 'timeline: [{at: 3s, kill: web, for: 1s}]')
+    if status:  # A dead worker uses up every time limit.
+        text = re.sub('(within|timeout:) [13]0s', r'\1 3s', text) + 'audit: {within: 4s}\n'
+    Path('chaos.yaml').write_text(text)
+    return sever(status, 'run', 'chaos.yaml', '--duration', '6s', '--out', '../out')
+
+
+def test_the_suggested_checks_pass_a_healthy_worker():
+    output = run_suggested_checks(0, 'continue')
+    assert re.search('PASS +traffic resumes from worker', output)
+    assert 'nothing checked' not in output
+
+
+def test_the_suggested_checks_fail_a_dead_worker():
+    output = run_suggested_checks(1, 'time.sleep(500)')
+    assert re.search('FAIL +traffic resumes from worker', output)
+    assert re.search('FAIL +if tested, serves again', output)

@@ -90,12 +90,13 @@ static void every_label_gets_a_name_of_its_own(void **state)
                                            {"-", "line-1"},
                                            {"client-1", "client-1-1"},
                                            {"_client", "client_1"},
-                                           {"7", "7"}};
+                                           {"7", "line-2"},
+                                           {"LocalHost", "LocalHost-1"}};
     enum { COUNT = sizeof(cases) / sizeof(cases[0]) };
     struct text text = {0};
     for (size_t i = 0; i < COUNT; i++)
         text_append(&text, "%s: true\n", cases[i][0]);
-    text_append(&text, "%0100d: true\n", 1);
+    text_append(&text, "a%0100d: true\n", 1);
     struct procfile file = parse(text.data, PROCFILE_COMMANDS);
     for (size_t i = 0; i < COUNT; i++)
         assert_string_equal(file.lines[i].node, cases[i][1]);
