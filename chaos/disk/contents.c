@@ -327,6 +327,8 @@ static int commit_metadata(struct disk *disk, struct disk_file *file)
     int code = disk->options.strict_names ? 0 : disk_commit_sizes(disk);
     if (!code)
         disk_commit_names(disk, disk->options.strict_names ? file : NULL);
+    if (!code && disk->medium && disk->medium->commit)
+        code = disk->medium->commit(disk);
     return code;
 }
 

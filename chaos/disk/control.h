@@ -1,6 +1,6 @@
 /* The control protocol of the FUSE server, sever-disk.
  *
- *     sever-disk ext4|posix MEMORY_BYTES [first-model] [layered]
+ *     sever-disk ext4|posix MEMORY_BYTES [first-model] [layered|journaled]
  *
  * The server's working directory is the one that the mount covers, and its contents count as
  * durable. Descriptor 0 is the mounted /dev/fuse, and descriptor 1 is a SOCK_SEQPACKET socket. The
@@ -8,7 +8,10 @@
  * has read the directory. After a power loss it leaves what survived in the directory, responds,
  * sends a struct disk_trace without its unused entries, and exits. At the end of its input, on
  * SIGTERM, or when the file system is unmounted, it leaves everything there and exits. It exits
- * with status 1 and a message if it fails. */
+ * with status 1 and a message if it fails.
+ *
+ * `journaled` is for a directory of the user. Such a disk keeps the changes that others make there,
+ * and can be recovered after SIGKILL (chaos/disk/fuse/store.h). */
 #ifndef SEVER_CHAOS_DISK_CONTROL_H
 #define SEVER_CHAOS_DISK_CONTROL_H
 
@@ -18,6 +21,8 @@
 
 /* This subdirectory exists until the server has left all files in its working directory. */
 #define DISK_STORE ".sever-disk"
+/* This one has the files that could not be put into place. The node sees neither of the two. */
+#define DISK_CONFLICTS ".sever-conflicts"
 /* A layered disk leaves the marks of overlayfs in forms that any file system accepts. A whiteout is
  * a sticky FIFO, an opaque directory has the set-user-ID bit, and a renamed directory contains this
  * link, whose target is its redirect. */

@@ -56,12 +56,18 @@ struct disk_file {
     char *memory; /* It holds the durable contents if the disk has no medium. */
 };
 
+struct disk;
+
 /* The storage for durable contents. A new file is empty, and reads stay within `durable_size`. */
 struct disk_medium {
     int (*read)(uint64_t number, void *bytes, size_t length, uint64_t offset);
     int (*write)(uint64_t number, const void *bytes, size_t length, uint64_t offset);
     int (*resize)(uint64_t number, uint64_t size);
     void (*remove)(uint64_t number);
+    /* A medium that also stores names has these two. The first follows a change of entry->durable,
+     * except in a power loss or disk_commit_new_name. The second ends each successful sync. */
+    void (*note_name)(const struct disk_file *directory, const struct disk_entry *entry);
+    int (*commit)(const struct disk *disk);
 };
 
 struct disk_counters {

@@ -241,6 +241,8 @@ void disk_commit_names(struct disk *disk, struct disk_file *directory)
         if (old == entry->file)
             continue;
         entry->durable = entry->file;
+        if (disk->medium && disk->medium->note_name)
+            disk->medium->note_name(directory, entry);
         if (entry->file)
             entry->file->durable_links++;
         else

@@ -34,6 +34,7 @@
 #include "chaos/experiment/experiment.h"
 #include "chaos/experiment/type.h"
 #include "chaos/process/log_file.h"
+#include "chaos/process/private_view.h"
 #include "proxy/base/array.h"
 #include "proxy/base/file_tree.h"
 #include "proxy/base/kernel.h"
@@ -129,6 +130,53 @@ static int inject(struct real_cluster *cluster, size_t i, const struct disk_faul
                      strerror(response->code ? -response->code : ENOTCONN));
 }
 
+/* ---- directories of the user ----------------------------------------------------------------- */
+
+static bool has_users_files(const struct cluster_disk *disk)
+{
+    return disk->directory && !private_view_covers(disk->directory);
+}
+
+static void warn_of_directory(const struct real_cluster *cluster, size_t i, const char *message)
+{
+    struct text line = {0};
+    text_append(&line, "warning: %s, the data directory of %s: %s",
+                cluster->nodes[i].local->disk.directory, cluster_node_name(cluster, i), message);
+    if (cluster->notify)
+        cluster->notify(cluster->context, line.data);
+    text_free(&line);
+}
+
+/* The server logs nothing but conflicts, recoveries and failures. */
+static void show_log(const struct real_cluster *cluster, size_t i)
+{
+    struct cluster_disk *disk = &cluster->nodes[i].local->disk;
+    struct text lines = {0};
+    char own[PATH_MAX];
+    if (!disk->directory || !disk->log_path.length)
+        return;
+    int log = log_file_open(cluster_own_path(cluster, disk->log_path.data, own));
+    if (log >= 0)
+        log_file_read_new(log, &disk->shown_bytes, &lines);
+    for (char *rest = lines.data; rest && *rest;)
+        warn_of_directory(cluster, i, strsep(&rest, "\n"));
+    kernel_close(&log);
+    text_free(&lines);
+}
+
+static void warn_if_present(const struct real_cluster *cluster, size_t i, const char *name,
+                            const char *message)
+{
+    const struct cluster_disk *disk = &cluster->nodes[i].local->disk;
+    struct text path = {0};
+    if (!has_users_files(disk))
+        return;
+    text_append(&path, "%s/%s", disk->directory, name);
+    if (access(path.data, F_OK) == 0)
+        warn_of_directory(cluster, i, message);
+    text_free(&path);
+}
+
 /* ---- mounting -------------------------------------------------------------------------------- */
 
 static const char *directory_of(const struct cluster_node *node)
@@ -159,8 +207,10 @@ static int start_server(struct real_cluster *cluster, struct cluster_node *node,
 {
     const struct disk_options *options = &cluster->experiment->cluster.disk;
     char memory[24], own[PATH_MAX];
-    const char *layered = node->local->image ? "layered" : NULL;
+    const char *kind = node->local->image ? "layered" : NULL;
     int ends[2];
+    if (has_users_files(&node->local->disk))
+        kind = "journaled";
     if (socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, ends) < 0)
         return -errno;
     int log = log_file_open(cluster_own_path(cluster, text_get(&node->local->disk.log_path), own));
@@ -172,8 +222,8 @@ static int start_server(struct real_cluster *cluster, struct cluster_node *node,
             dup2(device, 0) == 0 && dup2(ends[1], 1) == 1 && dup2(log, 2) == 2 &&
             kernel_close_from(3) == 0)
             execl(program, program, options->strict_names ? "posix" : "ext4", memory,
-                  options->is_first_model ? "first-model" : layered,
-                  options->is_first_model ? layered : NULL, (char *)NULL);
+                  options->is_first_model ? "first-model" : kind,
+                  options->is_first_model ? kind : NULL, (char *)NULL);
         _exit(127);
     }
     int code = pid < 0 ? -errno : 0;
@@ -212,6 +262,10 @@ int cluster_mount_disk(struct real_cluster *cluster, size_t i, struct error *err
                     directory_of(node));
         text_append(&node->local->disk.log_path, "%s/%s/disk.log", cluster->directory,
                     cluster_node_name(cluster, i));
+        warn_if_present(
+            cluster, i, DISK_CONFLICTS,
+            DISK_CONFLICTS
+            " has files from earlier conflicts. Take what you need, and then delete it");
     }
     int device = open(LAB_DISK_DEVICE, O_RDWR | O_CLOEXEC);
     int code = device < 0 ? -errno : mount_in_node(node, device, again);
@@ -229,6 +283,7 @@ int cluster_mount_disk(struct real_cluster *cluster, size_t i, struct error *err
     free(program);
     if (code == 0)
         call_server(&node->local->disk, NULL, &response);
+    show_log(cluster, i);
     if (code == 0 && node->local->disk.server)
         code = images_mount(cluster, i, error);
     for (size_t k = 0; code == 0 && k < node->local->disk.data_time_count; k++)
@@ -269,6 +324,10 @@ void cluster_free_disks(struct real_cluster *cluster)
     for (size_t i = 0; i < cluster->node_count; i++) {
         struct cluster_disk *disk = &cluster->nodes[i].local->disk;
         await_server(disk);
+        show_log(cluster, i);
+        warn_if_present(cluster, i, DISK_STORE,
+                        DISK_STORE " has data that is not in place yet. Do not remove it, because "
+                                   "the next start recovers it");
         text_free(&disk->path);
         text_free(&disk->log_path);
         free(disk->directory);

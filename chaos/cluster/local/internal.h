@@ -10,7 +10,8 @@ struct cluster_disk {
     char *directory;  /* If this is set, the disk covers it instead of the node's own directory. */
     struct text path; /* This leads to the mount from outside the node. It is empty without one. */
     struct text log_path;
-    pid_t server; /* This is 0 while there is none, and `socket` is not open then. */
+    uint64_t shown_bytes; /* The user has seen this much of the log. */
+    pid_t server;         /* This is 0 while there is none, and `socket` is not open then. */
     int socket;
     bool has_failed; /* A server has ended unexpectedly, with the wait status `status`. */
     int status;

@@ -5,7 +5,9 @@
  * replaced by a copy first, and a path that leads into a mount or through a link is refused.
  *
  * Each power loss exports and imports every file, and system calls are expensive in virtual time.
- * An ordinary file therefore takes as few of them as possible. */
+ * An ordinary file therefore takes as few of them as possible.
+ *
+ * A journaled disk shares only the import with this. store.h describes the rest. */
 #include "chaos/disk/fuse/server.h"
 
 #include <dirent.h>
@@ -17,9 +19,11 @@
 #include <sys/sendfile.h>
 #include <unistd.h>
 
+#include "chaos/disk/fuse/store.h"
 #include "proxy/base/array.h"
 #include "proxy/base/file_tree.h"
 #include "proxy/base/kernel.h"
+#include "proxy/base/plain.h"
 
 enum { OPEN_MAX = 256 };
 
@@ -41,11 +45,32 @@ static const char *stored_path(uint64_t number)
     return path;
 }
 
-static int report(const char *action, const char *path)
+void host_warn(const char *format, ...)
+{
+    struct text message = {0}, line = {0};
+    va_list arguments;
+    va_start(arguments, format);
+    text_append_va(&message, format, arguments);
+    va_end(arguments);
+    plain_append_line(&line, "%s", text_get(&message));
+    fputs(text_get(&line), stderr);
+    text_free(&message);
+    text_free(&line);
+}
+
+bool host_is_same_file(int directory, const char *name, int other_directory, const char *other)
+{
+    struct stat first, second;
+    if (fstatat(directory, name, &first, AT_SYMLINK_NOFOLLOW) ||
+        fstatat(other_directory, other, &second, AT_SYMLINK_NOFOLLOW))
+        return false;
+    return first.st_dev == second.st_dev && first.st_ino == second.st_ino;
+}
+
+int host_report(const char *action, const char *path)
 {
     failure = -errno;
-    fprintf(stderr, "sever-disk: cannot %s %s: %s\n", action, path,
-            file_tree_describe_error(failure));
+    host_warn("sever-disk: cannot %s %s: %s", action, path, file_tree_describe_error(failure));
     return failure;
 }
 
@@ -76,7 +101,7 @@ static bool is_inside(const char *path, int flags)
     return fd >= 0 && close(fd) == 0;
 }
 
-static bool copy_sparsely(int from, int to, off_t size)
+bool host_copy_sparsely(int from, int to, off_t size)
 {
     for (off_t at = 0; (at = lseek(from, at, SEEK_DATA)) >= 0;) {
         off_t end = lseek(from, at, SEEK_HOLE);
@@ -106,7 +131,7 @@ static bool make_private(uint64_t number)
     close_slot(slot);
     int from = open(stored_path(number), O_RDONLY | O_NOFOLLOW);
     int to = from < 0 ? -1 : open(DISK_STORE "/copy", O_WRONLY | O_CREAT | O_EXCL, 0600);
-    bool done = to >= 0 && copy_sparsely(from, to, status.st_size) &&
+    bool done = to >= 0 && host_copy_sparsely(from, to, status.st_size) &&
                 !rename(DISK_STORE "/copy", stored_path(number));
     int cause = errno;
     unlink(DISK_STORE "/copy");
@@ -128,7 +153,7 @@ static int claim_files(const struct disk *disk)
             (user == 0 || status.st_uid == user) && (status.st_mode & 0600) == 0600)
             continue;
         if (!make_private(i))
-            return report("copy", stored_path(i));
+            return host_report("copy", stored_path(i));
         if (access(stored_path(i), R_OK | W_OK))
             chmod(stored_path(i), disk->files[i]->mode | 0600);
     }
@@ -140,7 +165,7 @@ static int read_stored(uint64_t number, void *bytes, size_t length, uint64_t off
     int fd = open_stored(number);
     errno = fd < 0 ? errno : EIO; /* A short read means that somebody else has changed the file. */
     bool done = fd >= 0 && pread(fd, bytes, length, (off_t)offset) == (ssize_t)length;
-    return done ? 0 : report("read", stored_path(number));
+    return done ? 0 : host_report("read", stored_path(number));
 }
 
 static int write_stored(uint64_t number, const void *bytes, size_t length, uint64_t offset)
@@ -148,13 +173,13 @@ static int write_stored(uint64_t number, const void *bytes, size_t length, uint6
     int fd = make_private(number) ? open_stored(number) : -1;
     errno = fd < 0 ? errno : ENOSPC;
     bool done = fd >= 0 && pwrite(fd, bytes, length, (off_t)offset) == (ssize_t)length;
-    return done ? 0 : report("write", stored_path(number));
+    return done ? 0 : host_report("write", stored_path(number));
 }
 
 static int resize_stored(uint64_t number, uint64_t size)
 {
     int fd = make_private(number) ? open_stored(number) : -1;
-    return fd >= 0 && !ftruncate(fd, (off_t)size) ? 0 : report("resize", stored_path(number));
+    return fd >= 0 && !ftruncate(fd, (off_t)size) ? 0 : host_report("resize", stored_path(number));
 }
 
 static void remove_stored(uint64_t number)
@@ -164,7 +189,28 @@ static void remove_stored(uint64_t number)
     unlink(stored_path(number));
 }
 
-static const struct disk_medium medium = {read_stored, write_stored, resize_stored, remove_stored};
+static const struct disk_medium medium = {
+    .read = read_stored, .write = write_stored, .resize = resize_stored, .remove = remove_stored};
+
+static bool has_journal(const struct disk *disk)
+{
+    return disk->medium == &store_medium;
+}
+
+/* Gives the store one name of a file, and with its first name also its contents. */
+static int store_original(uint64_t directory, const char *path, const struct disk_file *file,
+                          struct stat status)
+{
+    bool has_other_names = status.st_nlink > 1;
+    int code = 0;
+    if (S_ISREG(status.st_mode) && file->links == 1)
+        code = store_files_import(file->number, path, &status);
+    struct journal_status original = store_status_of(&status);
+    if (has_other_names) /* Replacing one name changes the ctime of the others. */
+        original.changed_ns = 0;
+    store_note_original(directory, directory ? basename(path) : "root", file->number, &original);
+    return code;
+}
 
 /* The host's file system may refuse the marks of overlayfs. A whiteout is therefore stored as a
  * sticky FIFO, and an opaque directory has the set-user-ID bit. Linux gives neither a meaning. */
@@ -189,7 +235,7 @@ static int import_redirect(struct disk_file *directory, const char *path)
 {
     char target[PATH_MAX] = "";
     if (readlink(path, target, sizeof(target) - 1) < 0)
-        return report("read", path);
+        return host_report("read", path);
     directory->target = memory_copy_text(target);
     return 0;
 }
@@ -198,7 +244,7 @@ static bool export_redirect(const struct disk_file *directory, const char *paren
 {
     struct text path = {0};
     text_append(&path, "%s/" DISK_REDIRECT, parent);
-    bool is_done = symlink(directory->target, path.data) == 0 || !report("create", path.data);
+    bool is_done = symlink(directory->target, path.data) == 0 || !host_report("create", path.data);
     text_free(&path);
     return is_done;
 }
@@ -215,15 +261,20 @@ static int import_name(struct disk *disk, struct disk_file *directory, const cha
     text_append(&path, "%s/%s", parent, name);
     ARRAY_APPEND(imported, imported_count, path.data);
     /* The parent has been checked, and `link` itself refuses a file that is a mount. */
-    if (lstat(path.data, &status) ||
-        ((!S_ISREG(status.st_mode) || status.st_nlink > 1) && !is_inside(path.data, 0)))
-        return report("import", path.data);
+    if (lstat(path.data, &status))
+        return host_report("import", path.data);
+    bool will_link = S_ISREG(status.st_mode) && status.st_nlink == 1 && !has_journal(disk);
+    if (!will_link && !is_inside(path.data, 0))
+        return host_report("import", path.data);
     if (disk->options.is_layered && strcmp(name, DISK_REDIRECT) == 0 && S_ISLNK(status.st_mode))
         return import_redirect(directory, path.data);
     int64_t *number = hash_table_at(&numbers, (int64_t)status.st_ino, 0);
     if (*number && !S_ISDIR(status.st_mode) && status.st_nlink > 1) {
         ++*hash_table_at(&names, *number, 0);
-        return disk_link(disk, directory, name, disk->files[*number]);
+        int code = disk_link(disk, directory, name, disk->files[*number]);
+        if (code || !has_journal(disk))
+            return code;
+        return store_original(directory->number, path.data, disk->files[*number], status);
     }
     int code = disk_make(disk, directory, name, status.st_mode, &file);
     if (code)
@@ -238,7 +289,7 @@ static int import_file(struct disk *disk, struct disk_file *file, const char *pa
 {
     char target[PATH_MAX] = "";
     if (S_ISLNK(status.st_mode) && readlink(path, target, sizeof(target) - 1) < 0)
-        return report("read", path);
+        return host_report("read", path);
     file->mode = status.st_mode;
     if (disk->options.is_layered)
         decode_overlay_marks(file);
@@ -250,21 +301,27 @@ static int import_file(struct disk *disk, struct disk_file *file, const char *pa
     file->changed_ns = server_nanoseconds(status.st_ctim);
     file->target = target[0] ? memory_copy_text(target) : NULL;
     disk_adopt(file, S_ISREG(file->mode) ? (uint64_t)status.st_size : 0);
+    if (has_journal(disk)) {
+        int code = store_original(file->parent, path, file, status);
+        if (code || !S_ISDIR(file->mode))
+            return code;
+    }
     /* An ordinary user needs these permissions here, whatever the mount shows. */
-    if (S_ISDIR(file->mode) && access(path, R_OK | W_OK))
+    if (S_ISDIR(file->mode) && access(path, has_journal(disk) ? R_OK : R_OK | W_OK))
         chmod(path, file->mode | 0700);
     if (!S_ISDIR(file->mode))
-        return S_ISREG(file->mode) && link(path, stored_path(file->number)) ? report("link", path)
-                                                                            : 0;
+        return S_ISREG(file->mode) && link(path, stored_path(file->number))
+                   ? host_report("link", path)
+                   : 0;
 
     struct dirent **entries; /* They are sorted so that a seed always chooses the same file. */
     int count = scandir(path, &entries, NULL, alphasort), code = 0;
     if (count < 0)
-        return report("read", path);
+        return host_report("read", path);
     for (int i = 0; i < count; i++) {
         const char *name = entries[i]->d_name;
         if (!code && strcmp(name, ".") != 0 && strcmp(name, "..") != 0 &&
-            (file != disk->root || strcmp(name, DISK_STORE) != 0))
+            (file != disk->root || !store_reserves_name(name)))
             code = import_name(disk, file, path, name);
         free(entries[i]);
     }
@@ -283,21 +340,33 @@ static bool set_store(bool exists)
     return true;
 }
 
-struct disk *host_import(const struct disk_options *options)
+/* A disk without a journal saves the system calls of a recovery unless it finds a store. */
+static int claim_directory(bool is_journaled)
 {
-    if (!set_store(true)) {
-        if (report("create", DISK_STORE) == -EEXIST)
-            fputs("Another run uses this directory, or one was killed while it did. If none is "
-                  "running, remove " DISK_STORE ".\n",
-                  stderr);
+    if (!is_journaled && set_store(true))
+        return 0;
+    int code = recover_directory();
+    if (code == 0 && !set_store(true))
+        code = host_report("create", DISK_STORE);
+    return code;
+}
+
+struct disk *host_import(const struct disk_options *options, bool is_journaled)
+{
+    if (claim_directory(is_journaled))
         return NULL;
-    }
-    struct disk *disk = disk_create(options, &medium);
+    struct disk *disk = disk_create(options, is_journaled ? &store_medium : &medium);
     struct stat status;
-    int code =
-        stat(".", &status) ? report("read", ".") : import_file(disk, disk->root, ".", status);
+    int code = stat(".", &status) ? host_report("read", ".") : 0;
+    if (code == 0 && is_journaled)
+        code = store_begin();
+    code = code ?: import_file(disk, disk->root, ".", status);
     hash_table_free(&numbers);
-    if (code || claim_files(disk) || disk_sync(disk, NULL)) {
+    if (code == 0 && !is_journaled)
+        code = claim_files(disk);
+    if (code || disk_sync(disk, NULL)) {
+        if (is_journaled)
+            store_abandon();
         disk_free(disk);
         set_store(false);
         return NULL;
@@ -340,7 +409,7 @@ static bool export_file(const struct disk_file *file, const char *path)
     if (S_ISDIR(file->mode)
             ? (mkdir(path, 0700) && errno != EEXIST) || !is_inside(path, O_DIRECTORY)
             : !export_leaf(file, path))
-        return !report("create", path);
+        return !host_report("create", path);
     bool complete = !S_ISDIR(file->mode) || !file->target || export_redirect(file, path);
     for (size_t i = 0; i < file->entry_count; i++) {
         if (!file->entries[i].file)
@@ -358,7 +427,8 @@ int host_export(struct disk *disk)
 {
     /* Files that others have added to the directory in the meantime stay. */
     while (imported_count) {
-        if (is_inside(imported[--imported_count], 0))
+        imported_count--;
+        if (!has_journal(disk) && is_inside(imported[imported_count], 0))
             remove(imported[imported_count]);
         free(imported[imported_count]);
     }
@@ -367,7 +437,9 @@ int host_export(struct disk *disk)
     for (size_t i = 0; disk->options.is_layered && i < disk->file_count; i++)
         if (disk->files[i])
             encode_overlay_marks(disk->files[i]);
-    if (claim_files(disk) || !export_file(disk->root, "."))
+    if (has_journal(disk))
+        failure = store_finish(disk) ?: failure;
+    else if (claim_files(disk) || !export_file(disk->root, "."))
         disk->medium = NULL; /* The stored files may be the only copies, so they stay. */
     disk_free(disk);
     set_store(false);

@@ -15,6 +15,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "chaos/disk/fuse/store.h"
 #include "proxy/base/array.h"
 #include "proxy/base/monotonic.h"
 
@@ -44,7 +45,7 @@ static struct disk_file *file_of(fuse_req_t request, fuse_ino_t number)
     return disk_of(request)->files[number];
 }
 
-static struct timespec to_timespec(int64_t ns)
+struct timespec server_timespec(int64_t ns)
 {
     int64_t second = NS_PER_S, rest = (ns % second + second) % second;
     return (struct timespec){(ns - rest) / second, rest};
@@ -70,9 +71,9 @@ struct stat server_status(const struct disk_file *file)
         .st_size = (off_t)(S_ISLNK(file->mode) && file->target ? strlen(file->target) : file->size),
         .st_blksize = DISK_PAGE,
         .st_blocks = (blkcnt_t)(file->reserved_size + 511) / 512,
-        .st_atim = to_timespec(file->accessed_ns),
-        .st_mtim = to_timespec(file->modified_ns),
-        .st_ctim = to_timespec(file->changed_ns)};
+        .st_atim = server_timespec(file->accessed_ns),
+        .st_mtim = server_timespec(file->modified_ns),
+        .st_ctim = server_timespec(file->changed_ns)};
 }
 
 static void mark_modified(struct disk_file *file)
@@ -165,6 +166,8 @@ static void on_setattr(fuse_req_t request, fuse_ino_t number, struct stat *wante
     if (which & FUSE_SET_ATTR_MTIME)
         file->modified_ns = server_nanoseconds(wanted->st_mtim);
     mark_changed(file);
+    if (which & (FUSE_SET_ATTR_MODE | FUSE_SET_ATTR_UID | FUSE_SET_ATTR_GID))
+        store_note_attributes(disk_of(request), file);
     on_getattr(request, number, info);
 }
 

@@ -17,6 +17,7 @@ extern bool server_abandons_syncs;
 extern bool server_is_losing_power; /* See DISK_EXPECT_POWER_LOSS. */
 struct stat server_status(const struct disk_file *file);
 int64_t server_nanoseconds(struct timespec moment);
+struct timespec server_timespec(int64_t ns);
 
 struct fuse_in_header;
 /* Returns DISK_NO_OPERATION for a request that has no effect on what a power loss leaves. */
@@ -32,9 +33,17 @@ bool aim_holds(const struct fuse_in_header *header, const char *sync_class);
 void stray_note_sync(const struct disk *disk, const struct disk_file *file);
 
 /* Creates a disk from the working directory. Prints the reason and returns NULL if it cannot. */
-struct disk *host_import(const struct disk_options *options);
+struct disk *host_import(const struct disk_options *options, bool is_journaled);
 /* Replaces the imported files with the disk's, whose contents must be durable, and frees the disk.
  * Returns -errno if the host has failed at any time, which has been printed, and 0 otherwise. */
 int host_export(struct disk *disk);
+
+/* Prints a line for the user. */
+void host_warn(const char *format, ...) __attribute__((format(printf, 1, 2)));
+/* Prints that an action has failed with errno, remembers that, and returns -errno. */
+int host_report(const char *action, const char *path);
+/* Sets errno if it returns false. */
+bool host_copy_sparsely(int from, int to, off_t size);
+bool host_is_same_file(int directory, const char *name, int other_directory, const char *other);
 
 #endif

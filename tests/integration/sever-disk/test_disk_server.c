@@ -448,12 +448,14 @@ static void a_directory_that_is_in_use_is_refused(void **state)
 {
     (void)state;
     need_fuse();
-    OK(mkdir("host/.sever-disk", 0700));
+    int lock = open("host", O_RDONLY | O_CLOEXEC);
+    OK(flock(lock, LOCK_EX) | mkdir("host/.sever-disk", 0700));
     put("host/.sever-disk/2", "data", 0);
     assert_false(disk_mount_start(&disk, program, "ext4", "1MiB"));
     int status = disk_mount_stop(&disk);
     assert_int_equal(WEXITSTATUS(status), 1);
     assert_string_equal(get("host/.sever-disk/2"), "data");
+    close(lock);
 }
 
 static void the_server_fails_when_the_host_disk_is_full(void **state)

@@ -397,7 +397,8 @@ static void ignore_removal(uint64_t number)
 static void a_log_that_syncs_every_write_reads_each_page_once(void **state)
 {
     (void)state;
-    static const struct disk_medium medium = {count_read, ignore_write, NULL, ignore_removal};
+    static const struct disk_medium medium = {
+        .read = count_read, .write = ignore_write, .remove = ignore_removal};
     disk = disk_create(&(struct disk_options){false, DISK_MEMORY_DEFAULT, false, false}, &medium);
     struct disk_file *log = make(disk->root, "log", DISK_REGULAR);
     struct disk_file *other = make(disk->root, "other", DISK_REGULAR);
