@@ -102,14 +102,18 @@ static const struct option_row sweep_rows[] = {
     {"--must-succeed", NULL, "treat any exit status other than 0 as a finding", option_read_flag,
      SWEEP_AT(must_succeed)},
     {"--strict", NULL,
-     "with --server, require every subscriber to subscribe again, and do not pass without the "
-     "final tests",
+     "with --server, require pollers and subscribers to return after a reset, and run the final "
+     "tests in full",
      option_read_flag, SWEEP_AT(is_strict)},
     {"--deadline", "DURATION",
      "treat a command, setup or check as hung after this time (default: 10s plus three times "
      "what it takes without faults)",
      option_read_duration, SWEEP_AT(timeout_ns), .minimum = 1, .maximum = RULESET_SPAN_NS_MAX},
-    {"--time", "DURATION", "try no further faults after this time", option_read_duration,
+    {"--recovery", "DURATION",
+     "wait this long for the command to work again after a fault (default: 90s, but after a "
+     "server's point the --deadline if you give one)",
+     option_read_duration, SWEEP_AT(recovery_ns), .minimum = 1, .maximum = RULESET_SPAN_NS_MAX},
+    {"--time", "DURATION", "try no further points after this time", option_read_duration,
      SWEEP_AT(time_ns), .minimum = 1, .maximum = RULESET_SPAN_NS_MAX},
     {"--only", "POINT", "repeat one finding; the sweep prints this option", option_read_nonempty,
      SWEEP_AT(only)},

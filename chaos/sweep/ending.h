@@ -2,7 +2,10 @@
  *
  * What these tests see first is only a suspicion, because a server may also warm up, fill a cache
  * or fail now and then. A new server without faults therefore provides a baseline. A finding needs
- * a second failure, which is judged against that baseline. */
+ * a second failure, which is judged against that baseline.
+ *
+ * Without --strict, the first attempt follows a schedule (limits.h), and only a failing command or
+ * check, or the lack of a listed request, leads to a baseline. */
 #ifndef SEVER_CHAOS_SWEEP_ENDING_H
 #define SEVER_CHAOS_SWEEP_ENDING_H
 

@@ -16,7 +16,9 @@ struct sweep_shared {
     /* A server's child sets these while it runs. */
     char url[sizeof(((struct severd *)0)->url)], token[WIRE_TOKEN_MAX];
     bool has_lab;
-    atomic_bool listens, has_exited;
+    atomic_bool has_daemon; /* The members above are valid, and severd records the requests. */
+    atomic_bool is_ready;   /* It listens on a port, or the parent has found that it needs none. */
+    atomic_bool has_exited;
 };
 
 struct sweep_lab {

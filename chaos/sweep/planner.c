@@ -62,6 +62,23 @@ static bool is_enough(const struct sweep_series *series, size_t count, size_t wa
            sweep_has_enough_runs(count, end[-1].settled_ns - (end - count)->due_ns, wanted);
 }
 
+static bool has_sign_of_recovery(const struct sweep_series *series)
+{
+    return series->streak > 2 * series->failures || series->streak >= STREAK_MAX;
+}
+
+/* Returns whether no further run fits, and the runs so far give no reason to take more time. */
+static bool may_end_early(const struct sweep_series *series)
+{
+    const struct account_request *last = &series->runs[series->count - 1];
+    uint64_t run_ns = last->settled_ns - last->due_ns;
+    if (!series->end_ns || last->settled_ns + run_ns <= series->end_ns)
+        return false;
+    if (series->has_relapsed)
+        return series->failures == 1 && series->streak >= SWEEP_SERIES / 4;
+    return has_sign_of_recovery(series);
+}
+
 /* A relapse may be an ordinary error or a broken worker. It takes more runs to tell them apart. */
 enum sweep_recovery sweep_series_judge(const struct sweep_series *series)
 {
@@ -72,9 +89,9 @@ enum sweep_recovery sweep_series_judge(const struct sweep_series *series)
     if (!series->length && !series->streak)
         return is_late ? SWEEP_BROKEN : SWEEP_PENDING;
     if (!series->length)
-        return series->streak > 2 * series->failures || series->streak >= STREAK_MAX
-                   ? SWEEP_RECOVERED
-                   : SWEEP_PENDING;
+        return has_sign_of_recovery(series) ? SWEEP_RECOVERED : SWEEP_PENDING;
+    if (may_end_early(series))
+        return SWEEP_RECOVERED;
     if (is_enough(series, series->streak, series->has_relapsed ? RELAPSE_RUNS : series->length))
         return SWEEP_RECOVERED;
     struct outage outage = sweep_series_find_outage(series);
@@ -139,10 +156,9 @@ struct sweep_point sweep_plan_repetition(const struct sweep_result *result,
         }
     }
     bool is_done = *least >= SWEEP_POOL && (least_own >= SWEEP_POOL || total >= FEW_FAULTS);
-    bool is_long = total >= MANY_FAULTS && total * result->usual_ns >= SWEEP_AFFORDABLE_NS;
-    if (is_done || (is_long && !result->options->is_strict) ||
-        waited_ns >=
-            (total < SWEEP_POOL ? SWEEP_AFFORDABLE_NS : CHEAP_NS * (1 + total / MANY_FAULTS)))
+    uint64_t affordable_ns =
+        total < SWEEP_POOL ? SWEEP_AFFORDABLE_NS : CHEAP_NS * (1 + total / MANY_FAULTS);
+    if (is_done || waited_ns >= affordable_ns)
         best.request = NULL;
     return best;
 }

@@ -15,8 +15,9 @@ enum {
 /* The runs without faults that follow a fault. The caller frees `runs`. */
 struct sweep_series {
     uint64_t start_ns, patience_ns;
-    size_t length; /* It needs this many runs. With 0, a first sign of recovery is enough. */
-    size_t stale;  /* Each of this many broken connections may still fail one run. */
+    uint64_t end_ns; /* Unless this is 0, only failures make it last beyond this time. */
+    size_t length;   /* It needs this many runs. With 0, a first sign of recovery is enough. */
+    size_t stale;    /* Each of this many broken connections may still fail one run. */
     struct usual usual;
 
     struct account_request *runs;

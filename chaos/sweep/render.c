@@ -96,6 +96,8 @@ static void append_repeat(const struct sweep_result *result, size_t index, struc
     append_option("--check", options->check, out);
     if (options->timeout_ns)
         append_option("--deadline", units_format_duration(options->timeout_ns, time), out);
+    if (options->recovery_ns)
+        append_option("--recovery", units_format_duration(options->recovery_ns, time), out);
     text_append(out, "%s --", options->must_succeed ? " --must-succeed" : "");
     for (char *const *word = result->words; *word; word++) {
         text_append(out, " ");

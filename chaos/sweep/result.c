@@ -122,12 +122,23 @@ bool sweep_has_missed(const struct sweep_result *result, struct sweep_point poin
            !result->has_stand_in[point.fault][row];
 }
 
+unsigned sweep_find_unlisted_services(const struct sweep_result *result)
+{
+    unsigned services = 0;
+    for (size_t i = 0; i < result->plan->service_count; i++)
+        if (strcmp(result->plan->services[i].name, WITH_OTHER) != 0)
+            services |= 1U << i;
+    for (size_t i = 0; i < result->listing.count; i++)
+        services &= ~(1U << result->listing.requests[i].service);
+    return services;
+}
+
 static void append_coverage_gaps(const struct sweep_result *result, struct text *gaps)
 {
-    bool is_used[WITH_SERVICES_MAX] = {0}, has_missed = false;
+    unsigned untested = sweep_find_unlisted_services(result) & ~result->background;
+    bool has_missed = false;
     for (size_t i = 0; i < result->listing.count; i++) {
         const struct sweep_request *request = &result->listing.requests[i];
-        is_used[request->service] = true;
         for (unsigned fault = 0; fault < SWEEP_FAULTS; fault++)
             has_missed |= sweep_has_missed(result, (struct sweep_point){request, fault});
     }
@@ -137,9 +148,7 @@ static void append_coverage_gaps(const struct sweep_result *result, struct text 
                     "send the same requests in each run.\n",
                     result->options->server ? "server" : "command");
     for (size_t i = 0; !result->options->only && i < result->plan->service_count; i++)
-        if (!is_used[i] && !(result->resumed & 1U << i) &&
-            !sweep_is_finding(result->final.outcome) &&
-            strcmp(result->plan->services[i].name, WITH_OTHER) != 0)
+        if (untested & 1U << i && !sweep_is_finding(result->final.outcome))
             text_append(
                 gaps,
                 "No request to the service '%s' was listed. Check its --port, %sor remove it.\n",

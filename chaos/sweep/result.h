@@ -34,6 +34,7 @@ struct sweep_cell {
     char *signature; /* the reason and that output, without what varies between runs */
     char *log;       /* the file that shows the failure */
     size_t error;    /* the place of its error among the result's, counted from 1, or 0 */
+    uint64_t duration_ns; /* A run that survived has taken this long, with its recovery. */
     /* A server has needed these faults before, in order to fail. */
     struct sweep_point *earlier;
     size_t earlier_count;
@@ -63,7 +64,7 @@ struct sweep_result {
     struct text notes;   /* These sentences say what the final tests could not show. */
     bool lacks_final_tests;  /* They were left out or cut short. */
     bool has_failed_task;    /* The last of them has failed a background request. */
-    unsigned resumed;        /* In them, background work with these services has recovered. */
+    unsigned background;     /* They count as a test of these services, by background work. */
     struct sweep_cell final; /* It holds a finding of those tests (ending.h). */
     const char *final_test;  /* such as "after the last point" */
     struct sweep_error *errors;
@@ -92,6 +93,9 @@ void sweep_append_ending(const struct sweep_result *result, enum sweep_phase pha
 
 /* Returns whether the point was tried, but its request has not got the fault on any connection. */
 bool sweep_has_missed(const struct sweep_result *result, struct sweep_point point);
+
+/* Returns the services that the user has named, but to which no request is listed. */
+unsigned sweep_find_unlisted_services(const struct sweep_result *result);
 
 struct sweep_totals {
     size_t of[SWEEP_OUTCOMES], points, survived, findings, inexact;

@@ -4,8 +4,23 @@
 #define SEVER_CHAOS_SWEEP_RUNNER_H
 
 #include "chaos/sweep/lab.h"
+#include "chaos/sweep/limits.h"
 #include "chaos/sweep/planner.h"
 #include "chaos/sweep/traffic.h"
+
+/* The first start shows how to tell that the application is ready. */
+enum sweep_server_kind {
+    SWEEP_KIND_UNKNOWN,
+    SWEEP_KIND_LISTENER, /* It opens a TCP port. */
+    SWEEP_KIND_WORKER,   /* It has served the command without one. */
+};
+
+/* What a server has met since its start. It only moves down this list. */
+enum sweep_exposure {
+    SWEEP_UNTOUCHED,  /* No fault has fired, so its traffic shows what is normal. */
+    SWEEP_FAULTED,    /* A failure may be the late effect of a fault. */
+    SWEEP_POOL_RESET, /* Any idle connection may be broken, even after the command has succeeded. */
+};
 
 struct sweep_runner {
     const struct sweep_result *result; /* It provides the plan, the options and the deadlines. */
@@ -16,24 +31,30 @@ struct sweep_runner {
     void *context;
     struct sweep_lab lab;
 
-    /* Only server.c changes these. */
+    /* Only server.c and startup.c change these. */
+    enum sweep_server_kind kind;
+    enum sweep_exposure exposure;
     struct with_daemon daemon; /* It has only a client, and only while the server runs. */
     int server_log;
     pid_t *residents; /* These processes of the server have outlived a run without faults. */
     size_t resident_count;
-    size_t workers;         /* the largest number of its processes that have the same parent */
-    size_t age;             /* how often the command has run against this server */
-    bool has_lost_worker;   /* One of the residents has ended in the latest run. */
-    uint64_t started_ns;    /* when this server was started */
-    uint64_t waited_ns;     /* It grows by the time until the last failure of each recovery. */
-    bool has_had_fault;     /* A fault has fired since the server was started. */
-    bool has_reset_pool;    /* Sever has reset all of its connections at some time since then. */
+    size_t workers;           /* the largest number of its processes that have the same parent */
+    size_t age;               /* how often the command has run against this server */
+    bool has_lost_worker;     /* One of the residents has ended in the latest run. */
+    uint64_t started_ns;      /* when this server was started */
+    uint64_t waited_ns;       /* It grows by the time until the last failure of each recovery. */
+    uint64_t worker_start_ns; /* A worker took this long to become ready at its first start. */
+    uint64_t slowest_recovery_ns;
+    uint64_t
+        broken_since_ns;    /* No run has worked since a point's fault at this time, or it is 0. */
+    size_t age_at_fault;    /* the server's age at the latest point's fault */
     const char *log_prefix; /* The runs after a fault must not replace the logs of that run. */
     struct sweep_listing start; /* what this server has sent until the end of its warm-up */
     struct sweep_strays strays;
     struct sweep_request task_request; /* The latest fault for a task was aimed at this. */
 
     /* These say what counts as a server's recovery. */
+    enum sweep_wait wait;
     struct usual usual;
     unsigned steady,
         unsteady; /* In the baseline, these services always got their requests, or did not. */
@@ -45,7 +66,6 @@ struct sweep_runner {
     bool doubts_subscribers; /* They may end without faults too, so a new server must keep them. */
 
     /* These describe the latest run. */
-    bool lacks_tasks;  /* The command works again, but a background task does not. */
     bool has_given_up; /* See sweep_has_given_up. */
     unsigned silent;   /* It has succeeded, but without the usual requests to these services. */
     struct with_exit endings[SWEEP_PHASES];
@@ -77,8 +97,6 @@ void sweep_runner_conclude(struct sweep_runner *runner, enum sweep_outcome outco
                            enum sweep_phase phase);
 /* Does that for what the command and the check have shown. */
 void sweep_runner_judge(struct sweep_runner *runner);
-/* Counts the lines of the server's log which say that an exception has ended a thread or task. */
-size_t sweep_runner_count_lost_threads(const struct sweep_runner *runner);
 /* Appends ": " and the last error in a log, or else its last line, if it has one. */
 void sweep_runner_append_tail(const struct sweep_runner *runner, enum sweep_phase phase,
                               struct text *out);

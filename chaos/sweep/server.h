@@ -7,11 +7,6 @@
 
 #include "chaos/sweep/runner.h"
 
-#define SWEEP_SUSPICION_NS (3 * NS_PER_S) /* After this time, a baseline is worth its cost. */
-
-/* Starts the server, waits until it listens, and repeats the command until that succeeds, which
- * also fills its pool. It does nothing if the server is running. */
-int sweep_server_start(struct sweep_runner *runner, struct error *error);
 void sweep_server_stop(struct sweep_runner *runner);
 /* Works like sweep_runner_run. After a fault or an error, the outcome includes the recovery. */
 int sweep_server_run(struct sweep_runner *runner, struct error *error);
@@ -22,8 +17,6 @@ int sweep_server_count_later_requests(struct sweep_runner *runner, size_t *count
 
 /* ending.c and background.c build their tests from these, which fail if the server exits. */
 
-/* Returns how long the server may take to recover. */
-uint64_t sweep_server_find_patience_ns(const struct sweep_runner *runner);
 /* Adds one run without faults to the series. */
 int sweep_server_sample(struct sweep_runner *runner, struct sweep_series *series,
                         struct error *error);
@@ -32,7 +25,7 @@ int sweep_server_idle(struct sweep_runner *runner, uint64_t time_ns, struct erro
 /* Waits without a recording of its own. With `has_load`, it first does one run. */
 int sweep_server_wait(struct sweep_runner *runner, uint64_t time_ns, bool has_load,
                       struct error *error);
-/* Completes an empty series, awaits the tasks, and sets the outcome to ok or no recovery. */
+/* Completes an empty series, and sets the outcome to ok or no recovery. */
 int sweep_server_await_series(struct sweep_runner *runner, struct sweep_series series,
                               struct error *error);
 /* Fails a request of the command, without judging the result. */
@@ -42,7 +35,32 @@ int sweep_server_fail_task(struct sweep_runner *runner, const struct sweep_task 
                            uint64_t wait_ns, struct error *error);
 /* Resets all connections to the services, and counts them. The caller removes the faults. */
 int sweep_server_reset(struct sweep_runner *runner, size_t *count, struct error *error);
+/* Resets connections if an awaited task has a prepared statement, so that its text shows again. */
+int sweep_server_renew_statements(struct sweep_runner *runner, struct error *error);
 /* Makes a crash the outcome if the server has exited, and otherwise returns `code`. */
 int sweep_server_notice_exit(struct sweep_runner *runner, int code, struct error *error);
+
+/* startup.c also needs these. */
+
+bool sweep_server_has_exited(struct sweep_runner *runner);
+/* Begins a new server.log. */
+int sweep_server_replace_log(struct sweep_runner *runner, struct error *error);
+/* Makes the server's exit the outcome. Fails if it was Sever that has ended it. */
+int sweep_server_collect_exit(struct sweep_runner *runner, struct error *error);
+/* Fails if the server has exited, or if the sweep was interrupted. */
+int sweep_server_require_running(struct sweep_runner *runner, struct error *error);
+/* Forgets the residents that have ended, and returns whether there were any. */
+bool sweep_server_lose_residents(struct sweep_runner *runner);
+/* Waits, and copies the server's output to its log meanwhile. */
+void sweep_server_pause(struct sweep_runner *runner, uint64_t time_ns);
+/* Waits for a tenth of the time that has been spent on the attempts so far. */
+void sweep_server_back_off(struct sweep_runner *runner, uint64_t start_ns);
+/* Does a run without a fault. *failed gets the phase that has failed, or else SWEEP_SERVER. */
+int sweep_server_try_once(struct sweep_runner *runner, enum sweep_phase *failed,
+                          struct error *error);
+/* Remembers how many subscribers a server without faults has. */
+void sweep_server_note_subscribers(struct sweep_runner *runner, const struct sweep_listing *seen);
+/* Appends the server's last error, because that of the command rarely says what has happened. */
+void sweep_server_quote_log(const struct sweep_runner *runner, struct text *out);
 
 #endif

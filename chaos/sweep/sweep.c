@@ -4,9 +4,11 @@
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 
 #include "chaos/report/report.h"
 #include "chaos/run/directory.h"
+#include "chaos/sweep/damage.h"
 #include "chaos/sweep/ending.h"
 #include "chaos/sweep/render.h"
 #include "chaos/sweep/server.h"
@@ -45,8 +47,7 @@ static void print_progress(void *context, enum sweep_phase phase)
                             seconds, sweep->done, sweep->point_count,
                             sweep->point_count == 1 ? "" : "s");
     else if (phase == SWEEP_SERVER)
-        terminal_print_line(stderr, "sever: after %.0f s, the server does not listen yet.",
-                            seconds);
+        terminal_print_line(stderr, "sever: after %.0f s, the server is not ready yet.", seconds);
     else
         terminal_print_line(stderr, "sever: after %.0f s, the %s is running without faults.",
                             seconds, sweep_phase_name(phase));
@@ -160,6 +161,11 @@ static void print_estimate(const struct sweep *sweep)
                             sweep->point_count, sweep->point_count == 1 ? "" : "s",
                             format_estimate(least_ns, times[0]), text_get(&worst));
     text_free(&worst);
+    if (result->options->server && !result->options->is_strict)
+        terminal_print_line(
+            stderr,
+            "sever: the final tests will take up to %s, unless the command or the check fails.",
+            format_estimate(MAX(SWEEP_FINAL_NS, result->usual_ns), times[0]));
     if (result->options->time_ns)
         terminal_print_line(stderr, "sever: no point will be started after %s (--time).",
                             units_format_duration(result->options->time_ns, times[0]));
@@ -252,7 +258,7 @@ static int choose_points(struct sweep *sweep, const struct only *only, struct er
     struct sweep_result *result = &sweep->result;
     for (size_t i = 0; i < SWEEP_PHASES; i++)
         result->timeouts_ns[i] = result->options->timeout_ns ?: FIRST_TIMEOUT_NS;
-    int code = sweep->suspects_damage ? 0 : list_requests(sweep, error);
+    int code = sweep->pass == SWEEP_PASS_DAMAGE ? 0 : list_requests(sweep, error);
     if (code < 0 || (only->count && (code = choose_only(sweep, only, error)) < 0))
         return code;
     for (size_t i = 0; i < SWEEP_SERVER; i++) {
@@ -301,14 +307,24 @@ static int retry_pools(struct sweep *sweep, struct error *error)
     return code;
 }
 
+/* A new pass discards the results so far, so --time does not end it before it has come as far. */
+static bool has_next_point(const struct sweep *sweep)
+{
+    if (sweep->done >= sweep->point_count)
+        return false;
+    bool is_repetition = sweep->done < sweep->done_before && !sweep->result.options->is_strict;
+    return is_repetition || sweep_has_time(sweep);
+}
+
 static int try_points(struct sweep *sweep, struct error *error)
 {
     int code = 0;
     bool has_server = sweep->result.options->server != NULL;
-    for (; code == 0 && sweep->done < sweep->point_count && sweep_has_time(sweep); sweep->done++) {
+    for (; code == 0 && has_next_point(sweep); sweep->done++) {
         struct sweep_point point = sweep->points[sweep->done];
         code = sweep_try_point(sweep, point, error);
-        if (sweep->suspects_damage && sweep_cell_of(sweep, point)->outcome == SWEEP_NO_RECOVERY)
+        if (sweep->pass == SWEEP_PASS_DAMAGE &&
+            sweep_cell_of(sweep, point)->outcome == SWEEP_NO_RECOVERY)
             return code;
         if (code == 0 && has_server && sweep_has_missed(&sweep->result, point))
             code = sweep_explain_miss(sweep, error);
@@ -329,20 +345,25 @@ static int try_points(struct sweep *sweep, struct error *error)
 
 static int run_passes(struct sweep *sweep, const struct only *only, struct error *error)
 {
+    static const char *const reasons[] = {
+        [SWEEP_PASS_WARM] = "a warm server sends fewer requests",
+        [SWEEP_PASS_LONGER_RUNS] = "the server goes on working after the command",
+        [SWEEP_PASS_DAMAGE] = "a fault may have done lasting damage",
+    };
     for (;;) {
         sweep->passes++;
         int code = choose_points(sweep, only, error) ?: try_points(sweep, error);
+        if (code == -ECANCELED && sweep_report_damage(sweep))
+            return 0;
         if (code != SWEEP_AGAIN)
             return code;
         terminal_print_line(stderr, "sever: the sweep starts again, because %s.",
-                            sweep->suspects_damage ? "a fault may have done lasting damage"
-                            : sweep->result.awaits_later_requests
-                                ? "the server goes on working after the command"
-                                : "a warm server sends fewer requests");
+                            reasons[sweep->pass]);
         sweep_result_clear(&sweep->result);
         free(sweep->points);
         sweep->points = NULL;
         sweep->result.final_test = NULL;
+        sweep->done_before = MAX(sweep->done_before, sweep->done);
         sweep->result.usual_ns = sweep->point_count = sweep->done = 0;
     }
 }

@@ -4,7 +4,8 @@
  * from 1. Runs are sequential, because they share the state of the user's services.
  *
  * A control run has no fault. It must succeed and pass its check, or the sweep ends without a
- * verdict. Control runs protect both verdicts:
+ * verdict, unless the command has never worked again since a fault (damage.h). Control runs protect
+ * both verdicts:
  *
  *   - Two come first. The second fails if the state is not reset, and it lists the requests.
  *   - One comes between a failure and its confirmation, so that no point is blamed for the damage
@@ -33,7 +34,7 @@
 struct sweep_options {
     const char *server, *setup, *check, *only, *out;
     unsigned faults; /* See point.h. */
-    uint64_t timeout_ns, time_ns;
+    uint64_t timeout_ns, recovery_ns, time_ns;
     bool must_succeed, is_strict, shows_requests, json;
 };
 

@@ -187,11 +187,32 @@ void sweep_tasks_free(struct sweep_tasks *tasks)
     *tasks = (struct sweep_tasks){0};
 }
 
+static bool should_recur(const struct sweep_task *task)
+{
+    return task->runs_when_idle || task->sightings.count > 1;
+}
+
+unsigned sweep_tasks_find_services(const struct sweep_tasks *tasks)
+{
+    unsigned services = 0;
+    for (size_t i = 0; i < tasks->count; i++)
+        if (should_recur(&tasks->items[i]))
+            services |= 1U << tasks->items[i].request.service;
+    return services;
+}
+
 uint64_t sweep_tasks_await(struct sweep_tasks *tasks, uint64_t period_ns)
 {
     for (struct sweep_task *task = tasks->items; task < tasks->items + tasks->count; task++)
-        task->is_awaited = task->runs_when_idle || task->sightings.count > 1;
+        task->is_awaited = should_recur(task);
     return sweep_tasks_find_silent(tasks) ? 2 * period_ns : 0;
+}
+
+void sweep_tasks_excuse_listed(struct sweep_tasks *tasks, const struct sweep_listing *listed)
+{
+    for (size_t i = 0; i < tasks->count; i++)
+        if (is_listed(listed, &tasks->items[i].request))
+            tasks->items[i].is_awaited = false;
 }
 
 unsigned sweep_tasks_find_silent(const struct sweep_tasks *tasks)
@@ -306,8 +327,7 @@ static bool leaves_own_connection(const struct sweep_listing *listed,
 
 unsigned sweep_traffic_find_abandoned(const struct sweep_listing *listed,
                                       const struct sweep_listing *start,
-                                      const struct sweep_listing *seen, bool accepts_any,
-                                      bool *is_renewed)
+                                      const struct sweep_listing *seen, bool *is_renewed)
 {
     unsigned services = 0, renewed = 0;
     for (size_t i = 0; i < start->count; i++) {
@@ -316,9 +336,9 @@ unsigned sweep_traffic_find_abandoned(const struct sweep_listing *listed,
             !leaves_own_connection(listed, start, request) ||
             sweep_subscriptions_count_open(start, request->service))
             continue;
-        for (size_t k = 0; k < seen->count; k++)
+        for (size_t k = 0; seen && k < seen->count; k++)
             is_renewed[i] |= seen->requests[k].service == request->service &&
-                             (accepts_any || seen->requests[k].bytes == request->bytes) &&
+                             seen->requests[k].bytes == request->bytes &&
                              !shares_connection(listed, seen, &seen->requests[k]);
         services |= 1U << request->service;
         renewed |= (unsigned)is_renewed[i] << request->service;

@@ -46,6 +46,10 @@ void sweep_tasks_free(struct sweep_tasks *tasks);
 uint64_t sweep_tasks_await(struct sweep_tasks *tasks, uint64_t period_ns);
 /* Returns the services of the tasks that have not been seen since then. */
 unsigned sweep_tasks_find_silent(const struct sweep_tasks *tasks);
+/* Stops awaiting the tasks whose request the command causes too. Only an idle server shows them. */
+void sweep_tasks_excuse_listed(struct sweep_tasks *tasks, const struct sweep_listing *listed);
+/* Returns the services of the tasks that sweep_tasks_await would require. */
+unsigned sweep_tasks_find_services(const struct sweep_tasks *tasks);
 
 /* A slow task may not show while a sweep watches the idle server. A stray request, which the
  * command does not usually cause, is a sign of one. */
@@ -75,10 +79,9 @@ void sweep_tasks_forget_new(struct sweep_tasks *tasks, struct sweep_strays *stra
 
 /* Under TLS or in an unknown protocol, any last request on a connection of the server's own may be
  * a subscription. Sets is_renewed[i] if `seen` repeats such a request i of the start, and returns
- * the services at which none has been repeated yet. With `accepts_any`, its size may differ. */
+ * the services at which none has been repeated yet. `seen` may be NULL. */
 unsigned sweep_traffic_find_abandoned(const struct sweep_listing *listed,
                                       const struct sweep_listing *start,
-                                      const struct sweep_listing *seen, bool accepts_any,
-                                      bool *is_renewed);
+                                      const struct sweep_listing *seen, bool *is_renewed);
 
 #endif

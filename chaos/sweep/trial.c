@@ -7,13 +7,14 @@
 
 #include "chaos/sweep/render.h"
 #include "chaos/sweep/server.h"
+#include "chaos/sweep/startup.h"
 #include "chaos/terminal/terminal.h"
 #include "chaos/verdict/signature.h"
 #include "proxy/base/array.h"
 #include "proxy/base/monotonic.h"
 
 #define SHORTEST_TIMEOUT_NS (100 * NS_PER_MS)
-enum { ATTEMPTS = 2 * SWEEP_CONNECTION_AIMS };
+enum { ATTEMPTS = 2 * SWEEP_CONNECTION_AIMS, QUOTA_RUNS = 8 };
 
 struct sweep_cell *sweep_cell_of(struct sweep *sweep, struct sweep_point point)
 {
@@ -35,11 +36,34 @@ bool sweep_has_time(const struct sweep *sweep)
     return !time_ns || monotonic_now_ns() - sweep->start_ns < time_ns;
 }
 
+bool sweep_stage_has_time(struct sweep *sweep, enum sweep_stage stage, uint64_t work_ns)
+{
+    if (!sweep->result.options->is_strict)
+        return sweep_schedule_allows(&sweep->final.schedule, stage, monotonic_now_ns() + work_ns);
+    if (sweep_has_time(sweep))
+        return true;
+    sweep->result.lacks_final_tests = true;
+    return false;
+}
+
 void sweep_retire_server(struct sweep *sweep)
 {
     if (has_server(sweep))
         sweep_server_stop(&sweep->runner);
     sweep->history_count = 0;
+}
+
+/* Without a server, no run tests the recovery from a point. A success clears the earlier faults,
+ * but not that of its own run. */
+static void note_suspect(struct sweep *sweep, struct sweep_point point)
+{
+    if (sweep_has_succeeded(&sweep->runner.endings[SWEEP_COMMAND]))
+        sweep->suspect_count = 0;
+    if (!sweep->runner.lab.shared->injection.has_fired)
+        return;
+    if (!sweep->suspect_count)
+        sweep->first_suspect = point;
+    sweep->suspect_count++;
 }
 
 /* Fails if the run had no fault, or its fault did not fire, and it still went wrong. If a server
@@ -59,6 +83,8 @@ static int run_once(struct sweep *sweep, struct sweep_point point, enum sweep_ai
         code = (has_server(sweep) ? sweep_server_run : sweep_runner_run)(runner, error);
     if (code < 0)
         return code;
+    if (!has_server(sweep))
+        note_suspect(sweep, point);
     sweep->result.has_given_up |= injection->has_fired && runner->has_given_up;
     bool has_met_faults = sweep->history_count || sweep_inject_had_effect(injection);
     injection->has_fired |= point.request && has_met_faults && sweep_is_finding(runner->outcome);
@@ -157,6 +183,7 @@ static int attempt(struct sweep *sweep, struct sweep_point point, unsigned *step
     *found = (struct sweep_cell){.outcome = SWEEP_NOT_REACHED};
     for (int i = 0; i < ATTEMPTS; i++, *step = (*step + 1) % ATTEMPTS) {
         enum sweep_aim aim = choose_aim(sweep, point, *step);
+        uint64_t start_ns = monotonic_now_ns();
         int code = run_once(sweep, point, aim, error);
         if (code < 0)
             return code;
@@ -171,6 +198,7 @@ static int attempt(struct sweep *sweep, struct sweep_point point, unsigned *step
         if (hit != SWEEP_MISSED)
             *found = (struct sweep_cell){.outcome = runner->outcome,
                                          .is_inexact = !was_hit,
+                                         .duration_ns = monotonic_now_ns() - start_ns,
                                          .error = runner->outcome == SWEEP_ERROR ? note_error(sweep)
                                                                                  : 0};
         if (hit != SWEEP_MISSED && (code = hold_more_briefly(sweep, point, aim, error)) < 0)
@@ -245,6 +273,8 @@ void sweep_note_failure(struct sweep *sweep, struct sweep_cell *cell)
                                 .signature = find_signature(runner).data,
                                 .log = log.data,
                                 .earlier_count = earlier_count};
+    sweep->failed_cell = cell;
+    sweep->failed_outcome = runner->outcome;
     if (earlier_count)
         cell->earlier = memory_copy(sweep->history, earlier_count, sizeof(*sweep->history));
 }
@@ -330,6 +360,29 @@ static int excuse_recycling(struct sweep *sweep, struct sweep_point point, size_
     return code;
 }
 
+/* A quota also makes the command fail for good, but only after some runs. Fails if a new server
+ * without faults does not last for as many runs as the one that did not recover. */
+static int rule_out_quota(struct sweep *sweep, size_t age, struct error *error)
+{
+    struct sweep_runner *runner = &sweep->runner;
+    struct sweep_series series = {0};
+    size_t failures = 0;
+    int code = sweep_server_start(runner, error);
+    while (code == 0 && failures < QUOTA_RUNS && (failures || runner->age < age + QUOTA_RUNS)) {
+        code = sweep_server_sample(runner, &series, error);
+        failures = series.streak ? 0 : failures + 1;
+    }
+    free(series.runs);
+    sweep_retire_server(sweep);
+    if (code < 0 || !failures)
+        return code;
+    return error_set(
+        error, -ECANCELED,
+        "after %zu runs, the command also fails without faults. If it uses up something, such as a "
+        "stock or a quota, let --setup restore that (see command.log)",
+        runner->age - failures);
+}
+
 int sweep_try_point(struct sweep *sweep, struct sweep_point point, struct error *error)
 {
     struct sweep_cell *cell = sweep_cell_of(sweep, point), first;
@@ -344,11 +397,11 @@ int sweep_try_point(struct sweep *sweep, struct sweep_point point, struct error 
         return 0;
     }
     sweep_note_failure(sweep, cell);
-    size_t age = sweep->runner.age;
+    size_t age = sweep->runner.age, age_at_fault = sweep->runner.age_at_fault;
     struct sweep_failure failure = {
         .outcome = first.outcome,
         .is_expected = sweep->result.options->only || is_known(sweep, cell, first.outcome) ||
-                       (sweep->suspects_damage && first.outcome == SWEEP_NO_RECOVERY),
+                       (sweep->pass == SWEEP_PASS_DAMAGE && first.outcome == SWEEP_NO_RECOVERY),
         .is_proven = cell->is_proven,
         .has_lost_worker = sweep->runner.has_lost_worker,
         .has_earlier_faults = cell->earlier_count > 0};
@@ -359,6 +412,12 @@ int sweep_try_point(struct sweep *sweep, struct sweep_point point, struct error 
         return code == 0 && last == SWEEP_TEST_RECYCLING
                    ? excuse_recycling(sweep, point, age, error)
                    : code;
+    bool needs_many_runs = cell->earlier_count || !sweep->runner.broken_since_ns;
+    bool is_first_of_kind = !failure.is_expected && !sweep_count(&sweep->result).of[first.outcome];
+    if (first.outcome == SWEEP_NO_RECOVERY && is_first_of_kind && needs_many_runs)
+        code = rule_out_quota(sweep, age_at_fault, error);
+    if (code < 0)
+        return code;
     cell->outcome = first.outcome;
     sweep_render_point(&sweep->result, point, &name);
     terminal_print_line(stderr, "sever: %s: %s.", text_get(&name), cell->reason);

@@ -149,15 +149,14 @@ static int watch(struct session *session, const struct with_observer *observer, 
                  struct error *error)
 {
     int code = 1;
-    bool awaits_port = observer->listens != NULL;
     while (code >= 0 && monotonic_now_ns() < end_ns) {
+        bool awaits_port = observer->is_ready && !*observer->is_ready;
         uint64_t until_ns = code || awaits_port ? monotonic_now_ns() + WATCH_NS : end_ns;
         if (with_command_wait(&session->command, until_ns))
             break;
         if (awaits_port && proc_tree_listens(session->command.guard)) {
             with_gateway_flush(session->path.gateway);
-            *observer->listens = true;
-            awaits_port = false;
+            *observer->is_ready = true;
         }
         code = code ? observer->during(observer->context, &session->daemon, false, error) : 0;
     }

@@ -21,8 +21,10 @@ struct with_observer {
     int (*after)(void *context, struct with_daemon *daemon, struct error *error); /* or NULL */
     void *context;
     struct with_descriptors inherited;
-    uint64_t timeout_ns;  /* The command is killed after this time. */
-    atomic_bool *listens; /* Unless this is NULL, it is set once the command's TCP port is open. */
+    uint64_t timeout_ns; /* The command is killed after this time. */
+    /* Unless this is NULL, it is set once the command's TCP port is open. The observer may set it
+     * too, which ends the search for a port. */
+    atomic_bool *is_ready;
 };
 
 struct with_exit {

@@ -195,6 +195,12 @@ def test_a_flaky_check_or_lasting_damage_is_not_a_finding():
         assert result['totals']['findings'] == 0, result
 
 
+def test_a_command_that_never_works_again_after_a_point_is_a_finding():
+    result = sweep(1, f'{NOTIFY}; {fail_in_runs("[3-9]|??")}', '--recovery', '1s')
+    assert 'in every run after request-lost' in result['final_test']['reason'], result
+    assert 'final_test' not in sweep(2, f'{NOTIFY}; {fail_in_runs("[3-6]")}')
+
+
 def test_a_setup_that_fails_or_hangs_ends_the_sweep():
     assert 'setup exited' in sweep(2, NOTIFY, '--setup', fail_in_runs('4'))['message']
     result = sweep(2, NOTIFY, '--setup', 'sleep 600', '--deadline', '100ms')

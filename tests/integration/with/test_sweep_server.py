@@ -34,7 +34,7 @@ class Handler(http.server.BaseHTTPRequestHandler):
         self.end_headers()
 http.server.HTTPServer(('', int(os.environ['PORT'])), Handler).serve_forever()
 '''
-PAGE_SERVER = '''
+BANK_CLIENT = '''
 import contextlib, http.server, os, socket, threading, time
 def connect():
     return socket.create_connection(('127.0.0.1', int(os.environ['BANK_PORT'])))
@@ -43,6 +43,8 @@ def ask(request, link=None):
     link.sendall(request.encode() + b'\\n')
     link.recv(64)
 {}
+'''
+PAGE_SERVER = BANK_CLIENT + '''
 class Handler(http.server.BaseHTTPRequestHandler):
     def do_GET(self):
         page()
@@ -50,6 +52,14 @@ class Handler(http.server.BaseHTTPRequestHandler):
         self.end_headers()
 http.server.ThreadingHTTPServer(('127.0.0.1', int(os.environ['PORT'])), Handler).serve_forever()
 '''
+WORKER = BANK_CLIENT + '''
+ask('price')
+while not time.sleep(0.01):
+    if os.path.exists('job'):
+        work()
+        os.remove('job')
+'''
+STRICT = ('--faults', 'request-lost', '--strict')
 
 
 @contextlib.contextmanager
@@ -206,9 +216,9 @@ def test_an_interrupt_ends_the_server():
     assert not os.path.exists('/proc/' + pathlib.Path('pid').read_text().strip())
 
 
-def sweep_page(status, source, *options, curl=()):
+def sweep_page(status, source, *options, curl=(), recovery=('--recovery', '2s')):
     """Sweeps a server whose function `page` is defined in the source, and returns the output."""
-    with shop(f'{sys.executable} page.py', '--deadline', '2s',
+    with shop(f'{sys.executable} page.py', '--deadline', '2s', *recovery,
               *(options or ('--faults', 'request-lost'))) as words:
         pathlib.Path('page.py').write_text(PAGE_SERVER.format(textwrap.dedent(source)))
         del words[words.index('--setup'):words.index('--check') + 2]
@@ -232,13 +242,15 @@ def test_a_server_that_answers_without_its_service_has_not_recovered():
                 ask('price', link)''')
 
 
-def test_a_leak_from_a_pool_of_twenty_is_found():
-    result = json.loads(sweep_page(1, '''
-        pool = [None] * 20
+@pytest.mark.parametrize('size, options', [(20, STRICT), (3, ('--faults', 'request-lost'))],
+                         ids=['strict', 'plain'])
+def test_a_leak_from_a_pool_is_found(size, options):
+    result = json.loads(sweep_page(1, f'''
+        pool = [None] * {size}
         def page():
             pool.pop()
             ask('price')
-            pool.append(None)''', '--faults', 'request-lost', '--json'))
+            pool.append(None)''', *options, '--json'))
     assert 'leak' in result['final_test']['when'], result
 
 
@@ -249,10 +261,10 @@ def test_a_poller_that_leaks_is_found():
                 with contextlib.suppress(OSError), connect() as link:
                     while True:
                         ask('charge 1', link)
-                        time.sleep(0.2)
+                        time.sleep(0.1)
         threading.Timer(1, poll).start()
         def page():
-            ask('price')''')
+            ask('price')''', *STRICT)
 
 
 def test_each_poller_on_a_shared_connection_gets_a_fault():
@@ -268,7 +280,7 @@ def test_each_poller_on_a_shared_connection_gets_a_fault():
                         expires = True
         threading.Timer(1, poll).start()
         def page():
-            ask('price')''')
+            ask('price')''', *STRICT)
 
 
 @pytest.mark.parametrize('line, period', [('"charge 1"', 3), ('os.urandom(9).hex()', 0.3)],
@@ -281,13 +293,13 @@ def test_a_poller_that_dies_is_found(line, period):
                 time.sleep({period})
         threading.Thread(target=poll).start()
         def page():
-            ask('price')''')
+            ask('price')''', *STRICT)
 
 
 @pytest.mark.parametrize('connections, subscriptions, caught, options, status', [
-    (9, 9, 'OSError', ['--strict'], 0), (9, 1, 'OSError', [], 1), (1, 1, '', [], 1),
-    (2, 2, 'OSError', ['--strict'], 1), (1, 1, 'OSError', [], 0)],
-    ids=['correct', 'only reconnects', 'dies', 'gives up', 'may be on demand'])
+    (9, 9, 'OSError', ['--strict'], 0), (9, 1, 'OSError', ['--strict'], 1),
+    (2, 2, 'OSError', ['--strict'], 1), (1, 1, '', [], 0)],
+    ids=['correct', 'only reconnects', 'gives up', 'only a warning'])
 def test_a_subscriber_without_messages_must_subscribe_again(connections, subscriptions, caught,
                                                             options, status):
     output = sweep_page(status, f'''
@@ -305,7 +317,7 @@ def test_a_subscriber_without_messages_must_subscribe_again(connections, subscri
 
 @pytest.mark.parametrize('line, caught, status, message', [
     ('SUBSCRIBE news', 'OSError', 0, "The command does not use 'feed'"),
-    ('watch news', '', 1, "uncaught exception, and did not subscribe to 'feed' again")],
+    ('watch news', '', 0, "idle connection to 'feed' under TLS or in an unknown protocol")],
     ids=['correct', 'dies in an unknown protocol'])
 def test_a_service_may_have_only_a_subscriber(line, caught, status, message):
     with socket.create_server(('127.0.0.1', 0)) as feed:
@@ -343,7 +355,7 @@ def test_a_poller_that_an_earlier_fault_has_ended_is_found():
                 errors.append(error)
                 time.sleep(0.2)
                 if len(errors) != 3:  # The third one stands for a fault that the poller gets.
-                    raise''')
+                    raise''', *STRICT)
 
 
 def test_sever_waits_for_a_worker_whose_request_was_listed_by_chance():
@@ -358,12 +370,104 @@ def test_sever_waits_for_a_worker_whose_request_was_listed_by_chance():
                                              '--faults', 'late-request', '--setup', 'sleep 0.15')
 
 
-@pytest.mark.parametrize('options, status', [([], 0), (['--strict'], 3)], ids=['plain', 'strict'])
-def test_a_strict_sweep_needs_its_final_tests(options, status):
-    result = json.loads(sweep_page(status, '''
+def test_a_strict_sweep_needs_its_final_tests():
+    result = json.loads(sweep_page(3, '''
         def page():
             try:
                 ask('price')
             except OSError:
-                time.sleep(1)''', '--faults', 'request-lost', '--time', '15s', '--json', *options))
+                time.sleep(1)''', *STRICT, '--time', '15s', '--json'))
     assert '(--time)' in result['warning'], result
+
+
+def test_the_final_tests_have_a_time_of_their_own():
+    # The point outlasts --time, and the reset still finds the crash.
+    result = json.loads(sweep_page(1, '''
+        def watch(link):
+            try:
+                link.recv(64)
+            finally:
+                os._exit(1)
+        threading.Thread(target=watch, args=[connect()]).start()
+        def page():
+            try:
+                ask('price')
+            except OSError:
+                time.sleep(13)''', '--faults', 'request-lost', '--deadline', '30s', '--time', '15s',
+                                   '--json'))
+    assert result['final_test']['when'] == 'after a reset of all connections', result
+
+
+def test_a_quiet_poller_gets_one_warning_and_no_second_server():
+    output = sweep_page(0, '''
+        print(file=open('starts', 'a'), flush=True)
+        def poll(link):
+            while not time.sleep(0.7):
+                ask('outbox', link)
+        threading.Thread(target=poll, args=[connect()]).start()
+        def page():
+            ask('price')''')
+    assert output.count('Warning') == 1 and 'Add --strict' in output, output
+    assert pathlib.Path('starts').read_text() == '\n'
+
+
+def test_the_deadline_does_not_fail_a_breaker_that_the_final_tests_open():
+    sweep_page(0, '''
+        errors = []
+        def page():
+            assert len(errors) < 3 or time.monotonic() > errors[2] + 4
+            try:
+                ask('price')
+            except OSError:
+                errors.append(time.monotonic())
+                raise''', recovery=())
+
+
+def test_a_lock_that_outlasts_the_server_is_a_finding():
+    output = sweep_page(1, '''
+        def page():
+            os.mkdir('lock')
+            ask('price')
+            os.rmdir('lock')''')
+    assert 'of 1 point, 1 failed' in output and 'even with a new server' in output, output
+
+
+@pytest.mark.parametrize('name, quota, status', [
+    ('"used"', 7, 2), ('"used"', 9, 0), ('str(os.getpid())', 6, 2)],
+    ids=['after a recovery', 'in the final tests', 'of each server'])
+def test_a_quota_is_no_finding(name, quota, status):
+    # The sixth run has the fault, and the ninth begins the final tests.
+    assert 'NO RECOVERY' not in sweep_page(status, f'''
+        def page():
+            with open({name}, 'a') as used:
+                assert used.tell() < {quota}
+                used.write('x')
+            ask('price')''')
+
+
+@pytest.mark.parametrize('caught, status, outcome', [('OSError', 0, 'ok'), ('', 1, 'crash')],
+                         ids=['correct', 'crashes'])
+def test_a_worker_needs_no_port(caught, status, outcome):
+    with shop(f'{sys.executable} worker.py', '--faults', 'request-lost', '--deadline', '3s',
+              '--json') as words:
+        pathlib.Path('worker.py').write_text(WORKER.format(
+            f'def work():\n    with contextlib.suppress({caught}):\n        ask("mail")'))
+        del words[words.index('--setup'):words.index('--check') + 2]
+        words[words.index('--') + 1:] = ['sh', '-c', ': >job; while [ -e job ]; do sleep 0.02; done']
+        points = json.loads(run(status, words).stdout)['points']
+    assert [point['outcome'] for point in points] == [outcome], points
+
+
+def test_a_server_that_opens_its_port_late_is_not_taken_for_a_worker():
+    with shop(f'{sys.executable} late.py', '--only', 'bank,request-lost,request=1') as words:
+        # It listens only after Sever has tried the command three times, which ignores its errors.
+        pathlib.Path('tries').touch()
+        pathlib.Path('late.py').write_text(PAGE_SERVER.format(textwrap.dedent('''
+            ask('migrate')
+            while os.path.getsize('tries') < 3:
+                time.sleep(0.1)
+            page = lambda: ask('price')''')))
+        del words[words.index('--setup'):words.index('--check') + 2]
+        start = words.index('--') + 1
+        words[start:start] = ['sh', '-c', '"$@"; echo >>tries', 'sh']
+        assert 'PASS: of 1 point,' in run(0, words).stdout

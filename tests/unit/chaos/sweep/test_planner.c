@@ -78,6 +78,18 @@ static void each_stale_connection_may_fail_once_after_the_deadline(void **state)
                      SWEEP_RECOVERED);
 }
 
+static void only_failures_make_a_series_outlast_its_time(void **state)
+{
+    const struct sweep_series series = {.end_ns = NS_PER_S + 5 * RUN_NS};
+    (void)state;
+    assert_int_equal(play(series, (struct behavior){0}), SWEEP_RECOVERED);
+    assert_int_equal(runs, 5);
+    assert_int_equal(play(series, (struct behavior){.first = 30}), SWEEP_RECOVERED);
+    assert_int_equal(runs, 38);
+    for (uint64_t workers = 1; workers <= 5; workers++)
+        assert_int_equal(play(series, (struct behavior){.every = workers}), SWEEP_BROKEN);
+}
+
 static void a_failure_is_repeated_alone_and_then_after_the_earlier_faults(void **state)
 {
     struct sweep_failure failure = {.outcome = SWEEP_HANG, .has_earlier_faults = true};
@@ -97,12 +109,9 @@ static void a_failure_is_repeated_alone_and_then_after_the_earlier_faults(void *
 static void every_request_gets_enough_cheap_faults_to_empty_a_pool(void **state)
 {
     static struct sweep_result result;
-    static struct sweep_options options;
     struct sweep_point history[9 * SWEEP_POOL + 1];
     size_t count = 0, least;
     (void)state;
-    result.options = &options;
-    result.usual_ns = 35 * NS_PER_MS;
     result.listing.count = 9;
     for (size_t i = 0; i < 9; i++)
         result.cells[i][SWEEP_SILENCE].outcome = result.cells[i][SWEEP_CLOSE].outcome = SWEEP_ERROR;
@@ -112,10 +121,6 @@ static void every_request_gets_enough_cheap_faults_to_empty_a_pool(void **state)
     }
     assert_int_equal(least, SWEEP_POOL);
     assert_null(sweep_plan_repetition(&result, history, 2, 60 * NS_PER_S, &least).request);
-    result.usual_ns = NS_PER_S;
-    assert_null(sweep_plan_repetition(&result, history, count - 1, 0, &least).request);
-    options.is_strict = true;
-    assert_non_null(sweep_plan_repetition(&result, history, count - 1, 0, &least).request);
 }
 
 static struct sweep_listing listed, seen;
@@ -159,6 +164,7 @@ int main(void)
         cmocka_unit_test(ordinary_errors_are_no_outage),
         cmocka_unit_test(a_circuit_breaker_has_until_the_deadline),
         cmocka_unit_test(each_stale_connection_may_fail_once_after_the_deadline),
+        cmocka_unit_test(only_failures_make_a_series_outlast_its_time),
         cmocka_unit_test(a_failure_is_repeated_alone_and_then_after_the_earlier_faults),
         cmocka_unit_test(every_request_gets_enough_cheap_faults_to_empty_a_pool),
         cmocka_unit_test(work_that_has_moved_is_not_missing),
