@@ -30,7 +30,6 @@ struct api_link_state {
     uint64_t units, bytes;
     uint64_t dropped_cut, dropped_loss, dropped_queue, dropped_reject, dropped_discard;
     uint64_t held_bytes, held_connections, connections, refused, significant, data;
-    uint64_t error_reports;
     /* Counts a lab's rejected packets whose TCP RST or ICMP reply the rate limit suppressed. */
     uint64_t untold_reset, untold_unreachable;
     uint32_t

@@ -67,7 +67,6 @@ static void link_sum(const struct backend *backend, uint16_t from, uint16_t to,
         sum->refused += fault_counter_get(&link->refused);
         sum->significant += fault_counter_get(&link->significant);
         sum->data += fault_counter_get(&link->data);
-        sum->error_reports += fault_counter_get(&link->error_reports);
         for (size_t k = 0; k < FAULT_KINDS; k++)
             add_kind(sum, relaxed_load(&link->kinds[k]));
         sum->untold_reset += fault_counter_get(&link->untold[FAULT_REPLY_RESET]);

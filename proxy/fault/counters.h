@@ -33,7 +33,6 @@ struct fault_link_counters {
     fault_counter significant;           /* connection attempts and data, whatever their fate */
     fault_counter data;                  /* the part of `significant` that is no handshake */
     fault_counter untold[FAULT_REPLIES]; /* Counts a lab's rate-limited reject replies. */
-    fault_counter error_reports;         /* the sampled requests that are labelled as errors */
     /* If the sender of a packet link is a client, these are the kinds of its latest data. */
     _Atomic uint32_t kinds[FAULT_KINDS];
     uint8_t next_kind; /* Only the worker reads these two. */

@@ -1,9 +1,7 @@
 /* Finds the connection to which a packet belongs. */
 #include "proxy/packet/identify.h"
 
-#include <ctype.h>
 #include <netinet/in.h>
-#include <string.h>
 
 #include "proxy/base/random.h"
 #include "proxy/packet/bytes.h"
@@ -102,21 +100,4 @@ uint32_t identify_kind(const unsigned char *data, size_t length)
         verb = i < VERB_BYTES ? hash : verb;
     }
     return (verb << 16 | (uint16_t)hash) ?: 1;
-}
-
-bool identify_is_error_report(const unsigned char *data, size_t length)
-{
-    enum { SEARCHED_BYTES = 1024 };
-    static const char signs[] =
-        "/error http/|/errors http/|/exceptions http/|x-sentry-auth|level\":\"error|"
-        "level\": \"error|level=error|.failed\"|.failed:|.errors\"|.errors:|.failures\"|"
-        ".failures:|\nerrors\r|\ndead-letter|\ndeadletter|";
-    char text[SEARCHED_BYTES];
-    length = length < sizeof(text) ? length : sizeof(text);
-    for (size_t i = 0; i < length; i++)
-        text[i] = (char)tolower(data[i]);
-    for (const char *sign = signs; length && *sign; sign += strcspn(sign, "|") + 1)
-        if (memmem(text, length, sign, strcspn(sign, "|")))
-            return true;
-    return false;
 }

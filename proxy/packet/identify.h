@@ -27,9 +27,5 @@ enum identify_purpose identify_purpose(const unsigned char *bytes, const struct 
  * bytes, as in "POST", and its lower half of the first twelve, as in "POST /orders". Only letters
  * count, because numbers and lengths vary. All encrypted data has the same kind. */
 uint32_t identify_kind(const unsigned char *data, size_t length);
-/* Returns whether the first kilobyte labels a request as an error, by its path, log level, metric
- * or Redis key. The text of an error is not enough, because a client may tell its fallback why it
- * has come. This is too slow to call for every packet. */
-bool identify_is_error_report(const unsigned char *data, size_t length);
 
 #endif

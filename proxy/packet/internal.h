@@ -69,8 +69,6 @@ struct packet_recent {
     uint16_t closed_port; /* the port if it was closed, and otherwise 0 */
     uint8_t next;
     uint32_t handshakes[PACKET_RECENT_HANDSHAKES]; /* the sequence numbers of the last SYN-ACKs */
-    uint32_t samples; /* This many requests have arrived since `sampled_ns`. */
-    uint64_t sampled_ns;
 };
 
 /* A link leads from one node to another, and is open in the worker that applies its faults. */

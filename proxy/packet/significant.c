@@ -104,19 +104,6 @@ static void count_connection(struct packet_link *link, const struct packet_view 
     relaxed_add(&opposite_counters(link)->connections, 1);
 }
 
-/* A few packets in a row are read, because the body of a request may follow its header. */
-static bool takes_sample(struct packet_link *link)
-{
-    enum { SAMPLES = 8, INTERVAL_MS = 100 };
-    struct packet_recent *recent = &link->recent;
-    uint64_t now_ns = loop_now_ns(link->plane->loop);
-    if (now_ns >= recent->sampled_ns + INTERVAL_MS * NS_PER_MS) {
-        recent->sampled_ns = now_ns;
-        recent->samples = 0;
-    }
-    return recent->samples++ < SAMPLES;
-}
-
 static void count_data(struct packet_link *link, const struct packet_view *view,
                        const struct frame *frame)
 {
@@ -128,8 +115,6 @@ static void count_data(struct packet_link *link, const struct packet_view *view,
     size_t length = frame->transport_end - frame->payload,
            slot = counters->next_kind++ % FAULT_KINDS;
     relaxed_store(&counters->kinds[slot], identify_kind(data, length));
-    if (takes_sample(link) && identify_is_error_report(data, length))
-        relaxed_add(&counters->error_reports, 1);
 }
 
 bool packet_link_count_arrival(struct packet_link *link, const struct packet_view *view)

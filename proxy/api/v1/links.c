@@ -303,7 +303,7 @@ int api_summarize_links(struct api_call *call, struct error *error)
     const struct ruleset *ruleset = api_current(call);
     struct node_index index;
     size_t rows = 0;
-    struct text kinds = {0}, reports = {0};
+    struct text kinds = {0};
     char only[API_SEGMENT_MAX];
     bool limited;
     int code = api_get_query(call, "only", only, &limited, error);
@@ -331,17 +331,11 @@ int api_summarize_links(struct api_call *call, struct error *error)
             print_row(from, to, !cut[f * index.count + t], &state, has_data, &call->text);
             if (has_data)
                 print_kinds(from, to, state.kinds, &kinds);
-            if (has_data && state.error_reports)
-                text_append(&reports, "%s\"%s->%s\":%" PRIu64, reports.length ? "," : "", from, to,
-                            state.error_reports);
         }
     text_append(&call->text, "]");
     if (kinds.length)
         text_append(&call->text, ",\"kinds\":{%s}", text_get(&kinds));
-    if (reports.length)
-        text_append(&call->text, ",\"error_reports\":{%s}", text_get(&reports));
     text_append(&call->text, "}");
-    text_free(&reports);
     text_free(&kinds);
     free(cut);
     return API_OK;
