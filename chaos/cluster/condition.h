@@ -18,10 +18,11 @@ void cluster_find_role(struct real_cluster *cluster, struct observer *observer, 
                        struct cluster_condition *condition);
 /* Both update the obstacle by the same rules. The first is cheap enough to repeat: it prefers the
  * kernel's list of sockets and the node's latest answers, and keeps the health check going. The
- * second contacts the node, and returns an error unless it is ready. */
+ * second contacts the node, and returns an error unless it is ready. `is_last` says that the caller
+ * cannot wait any longer for the ports of a possible cold standby. */
 void cluster_follow_readiness(struct real_cluster *cluster, struct observer *observer, size_t node,
                               struct cluster_condition *condition);
-int cluster_check_readiness(struct real_cluster *cluster, size_t node,
+int cluster_check_readiness(struct real_cluster *cluster, size_t node, bool is_last,
                             struct cluster_condition *condition, struct error *error);
 /* Makes cluster_check_readiness repeat the health check, and the client's `ready` if asked. */
 void cluster_doubt_readiness(struct real_cluster *cluster, size_t node, bool asks_client);

@@ -16,6 +16,7 @@
 #include <sys/eventfd.h>
 #include <unistd.h>
 
+#include "chaos/cluster/cold_standby.h"
 #include "chaos/cluster/internal.h"
 #include "chaos/cluster/membership.h"
 #include "chaos/driver/driver.h"
@@ -132,8 +133,10 @@ static void record_span(struct watched *self, int code, const struct text *info,
     }
     if (query.sent_ns == self->last.sent_ns)
         return;
-    if (code == 0)
+    if (code == 0) {
         atomic_store(&observer->cluster->nodes[self->node].has_reported_role, true);
+        cold_standby_note_role(observer->cluster, self->node, leads);
+    }
     struct check_role_span span = {query.answered_ns, query.answered_ns, self->node,
                                    .leads = leads};
     memcpy(span.role, now.role, sizeof(span.role));

@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "chaos/cluster/cold_standby.h"
 #include "chaos/cluster/condition.h"
 #include "chaos/cluster/internal.h"
 #include "chaos/cluster/observer.h"
@@ -31,6 +32,7 @@ struct inquiry {
     enum purpose purpose;
     struct observer *observer; /* This may be NULL. */
     bool was_ready;            /* the result of the previous inquiry */
+    bool is_last;              /* The wait ends after this inquiry. */
     struct text status;        /* the node's answer, if it was asked */
 };
 
@@ -116,6 +118,21 @@ static bool is_client_blind(const struct real_cluster *cluster)
            !answers[EXPERIMENT_REQUEST_READ] && !answers[EXPERIMENT_REQUEST_FINAL];
 }
 
+/* A run has to notice a former leader that hangs at its start, so a mere possibility is not enough. */
+static bool has_returned_to_standby(struct real_cluster *cluster, size_t node)
+{
+    if (!is_client_blind(cluster) || !atomic_load(&cluster->nodes[node].led_ns))
+        return false;
+    if (cluster_node_state(cluster, node) != CLUSTER_RUNNING ||
+        cluster->nodes[node].restart_ns != 0)
+        return false;
+    if (cluster_find_open_port(cluster, node) ||
+        cold_standby_classify(cluster, node) != COLD_STANDBY_LIKELY)
+        return false;
+    atomic_store(&cluster->nodes[node].is_cold_standby, true);
+    return true;
+}
+
 /* The nodes may run different programs, so each needs only one of the cluster's ports. */
 bool cluster_node_serves(struct real_cluster *cluster, size_t node, uint64_t timeout_ns)
 {
@@ -126,6 +143,8 @@ bool cluster_node_serves(struct real_cluster *cluster, size_t node, uint64_t tim
         return false;
     if (cluster_is_watched_by_listener(cluster, node))
         return !cluster->nodes[node].must_listen || cluster_listens(cluster, node, timeout_ns);
+    if (has_returned_to_standby(cluster, node))
+        return true;
     if (is_client_blind(cluster) && cluster_has_lost_role(cluster, node) &&
         experiment_node_has_ports(&cluster->experiment->cluster, node) &&
         !cluster_any_port_is_open(cluster, node, timeout_ns))
@@ -155,7 +174,7 @@ bool cluster_has_lost_role(struct real_cluster *cluster, size_t node)
     if (cluster_query_info(cluster, node, QUERY_TIMEOUT_NS, &info) == 0)
         observer_parse(text_get(&info), info.length, &state);
     text_free(&info);
-    return !state.role[0];
+    return !state.role[0] && !has_returned_to_standby(cluster, node);
 }
 
 static bool reports_ready(const struct real_cluster *cluster)
@@ -324,7 +343,7 @@ static enum obstacle ask_client(struct inquiry *self)
     return is_silent ? OBSTACLE_SILENCE : OBSTACLE_CLIENT;
 }
 
-static enum obstacle find_obstacle(struct inquiry *self)
+static enum obstacle find_own_obstacle(struct inquiry *self)
 {
     struct real_cluster *cluster = self->cluster;
     const struct experiment_cluster *section = &cluster->experiment->cluster;
@@ -355,6 +374,29 @@ static enum obstacle find_obstacle(struct inquiry *self)
     if (obstacle == OBSTACLE_STATUS || obstacle == OBSTACLE_CLIENT)
         cluster_try_next_login(cluster, node);
     return obstacle;
+}
+
+/* A node that may be a slow follower first gets time to open its ports. A client that can tell
+ * whether its server is ready has the last word. */
+static bool is_cold_standby(const struct inquiry *self)
+{
+    struct real_cluster *cluster = self->cluster;
+    const struct cluster_node *node = &cluster->nodes[self->node];
+    if (!is_client_blind(cluster) || !has_only_closed_ports(cluster, self->node))
+        return false;
+    enum cold_standby kind = cold_standby_classify(cluster, self->node);
+    if (kind != COLD_STANDBY_POSSIBLE)
+        return kind == COLD_STANDBY_LIKELY;
+    return self->is_last || atomic_load(&node->is_cold_standby) ||
+           monotonic_now_ns() >= atomic_load(&node->since_ns) + PORTS_WAIT_NS;
+}
+
+static enum obstacle find_obstacle(struct inquiry *self)
+{
+    enum obstacle obstacle = find_own_obstacle(self);
+    bool is_standby = obstacle == OBSTACLE_PORTS && is_cold_standby(self);
+    atomic_store(&self->cluster->nodes[self->node].is_cold_standby, is_standby);
+    return is_standby ? OBSTACLE_NONE : obstacle;
 }
 
 static bool is_ready(struct real_cluster *cluster, size_t node)
@@ -612,7 +654,9 @@ void cluster_find_role(struct real_cluster *cluster, struct observer *observer, 
     if (!resp_info_has_line(text_get(&info), info.length, "silent:1"))
         resp_info_field(text_get(&info), info.length, "role", condition->role,
                         sizeof(condition->role));
-    if (resp_info_field(text_get(&info), info.length, "no_role", reason, sizeof(reason)))
+    if (atomic_load(&cluster->nodes[node].is_cold_standby))
+        snprintf(condition->role_problem, CONDITION_TEXT_MAX, COLD_STANDBY_TEXT);
+    else if (resp_info_field(text_get(&info), info.length, "no_role", reason, sizeof(reason)))
         snprintf(condition->role_problem, CONDITION_TEXT_MAX, "reports no role: %s", reason);
     else if (cluster->programs && condition->role[0] && !is_known_role(condition->role) &&
              !nemesis_info_leads(section, &info, &(uint64_t){0}))
@@ -649,10 +693,11 @@ void cluster_follow_readiness(struct real_cluster *cluster, struct observer *obs
     text_free(&inquiry.status);
 }
 
-int cluster_check_readiness(struct real_cluster *cluster, size_t node,
+int cluster_check_readiness(struct real_cluster *cluster, size_t node, bool is_last,
                             struct cluster_condition *condition, struct error *error)
 {
-    struct inquiry inquiry = {.cluster = cluster, .node = node, .purpose = FOR_WAIT};
+    struct inquiry inquiry = {
+        .cluster = cluster, .node = node, .purpose = FOR_WAIT, .is_last = is_last};
     enum obstacle obstacle = update_condition(&inquiry, condition);
     int code = obstacle == OBSTACLE_NONE ? 0 : report(&inquiry, obstacle, error);
     text_free(&inquiry.status);

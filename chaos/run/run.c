@@ -17,6 +17,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "chaos/cluster/cold_standby.h"
 #include "chaos/cluster/exit_watch.h"
 #include "chaos/cluster/local/discovery.h"
 #include "chaos/cluster/local/disks.h"
@@ -643,6 +644,7 @@ static int play(struct run *run, struct error *error)
         report->observed.audit = &run->load.audit;
         if (run->load.audit.has_vanished && !expectation_any_examines(experiment, INPUT_VALUES))
             experiment_imply(&run->context->experiment, EXPECT_SERVES_AGAIN);
+        cold_standby_warn(run->cluster, &report->verdicts.warnings);
         cluster_warn_of_shared_files(run->cluster, &report->verdicts.warnings);
         image_warnings_append_stray_data(run->cluster, &report->verdicts.warnings);
         doubt_power_losses(run);

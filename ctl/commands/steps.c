@@ -3,12 +3,14 @@
 
 #include <errno.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
 #include "ctl/format/format.h"
 #include "ctl/lib/screen.h"
 #include "proxy/base/monotonic.h"
+#include "proxy/base/plain.h"
 
 #define FOLLOW_PAUSE_NS (100 * NS_PER_MS)
 #define PROGRESS_NS (2 * NS_PER_S)
@@ -186,6 +188,11 @@ int ctl_run_wait(struct session *session, const struct arguments *arguments)
                    : *condition == 'l' ? "a leader"
                                        : "the nodes",
                    "/v1/wait", body, &response);
+    if (!session->json && json_object_get(response, "warning")) {
+        char *warning = plain_copy(json_text_at(response, "warning"), PLAIN_LINE);
+        fprintf(stderr, "severctl: warning: %s\n", warning);
+        free(warning);
+    }
     if (!code && session->json)
         session_print_json(session, response);
     json_array_foreach(session->json ? NULL : json_object_get(response, "nodes"), i, name)

@@ -3,6 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "chaos/cluster/cold_standby.h"
 #include "chaos/cluster/local/discovery.h"
 #include "chaos/nemesis/select.h"
 #include "chaos/run/live/internal.h"
@@ -13,6 +14,7 @@
 
 #define WAIT_NS (60 * NS_PER_S)
 #define RETRY_NS (50 * NS_PER_MS)
+#define LAST_TRIES_NS (500 * NS_PER_MS)
 enum { TAIL_BYTES = 16 << 10, PART_BYTES = CLUSTER_LOG_PART_BYTES };
 
 static int find_node(const struct live *live, const char *name, size_t *node, struct error *error)
@@ -131,6 +133,7 @@ static int poll_ready(struct live *live, struct live_request *request, json_t **
                       struct error *error)
 {
     node_set nodes = find_candidates(live, request);
+    bool is_last = monotonic_now_ns() + LAST_TRIES_NS >= request->deadline_ns;
     if (!nodes)
         return error_set(error, -EAGAIN, "no server has opened a port");
     for (size_t i = 0; i < cluster_node_count(live->cluster); i++) {
@@ -148,7 +151,7 @@ static int poll_ready(struct live *live, struct live_request *request, json_t **
         if (stop)
             return error_set(error, -EAGAIN, "%s is under a fault: %s", name, stop->description);
         struct cluster_condition unused = {0}; /* Only a wrap keeps a condition up to date. */
-        if (cluster_check_readiness(live->cluster, i,
+        if (cluster_check_readiness(live->cluster, i, is_last,
                                     live->setup.is_wrapped ? &live->nodes[i].condition : &unused,
                                     error) < 0)
             return -EAGAIN;
@@ -160,6 +163,11 @@ static int poll_ready(struct live *live, struct live_request *request, json_t **
                          "every node is down or paused: use severctl restart or severctl resume");
     live_survey(live, 0);
     *result = name_nodes(live, nodes);
+    struct text warnings = {0};
+    cold_standby_warn(live->cluster, &warnings);
+    if (warnings.length)
+        json_object_set_new(*result, "warning", json_stringn(warnings.data, warnings.length - 1));
+    text_free(&warnings);
     return 0;
 }
 

@@ -1,0 +1,69 @@
+#include "chaos/cluster/cold_standby.h"
+
+#include "chaos/cluster/condition.h"
+#include "chaos/cluster/internal.h"
+#include "chaos/experiment/experiment.h"
+#include "proxy/base/monotonic.h"
+
+void cold_standby_note_role(struct real_cluster *cluster, size_t node, bool leads)
+{
+    struct cluster_node *own = &cluster->nodes[node];
+    atomic_store(leads ? &own->led_ns : &own->followed_ns, monotonic_now_ns());
+    atomic_store(&own->is_cold_standby, false);
+}
+
+static bool leads_and_listens(struct real_cluster *cluster, size_t node)
+{
+    struct text info = {0};
+    if (cluster_node_state(cluster, node) != CLUSTER_RUNNING || !cluster_is_queried(cluster, node))
+        return false;
+    bool leads = cluster_query_info(cluster, node, 0, &info) == 0 &&
+                 nemesis_info_leads(&cluster->experiment->cluster, &info, &(uint64_t){0});
+    text_free(&info);
+    return leads && cluster_find_open_port(cluster, node);
+}
+
+/* Returns whether the node led when it last reported a role, or was the leader before this one. */
+static bool was_last_leader(const struct real_cluster *cluster, size_t node, size_t leader)
+{
+    uint64_t led_ns = atomic_load(&cluster->nodes[node].led_ns);
+    if (led_ns > atomic_load(&cluster->nodes[node].followed_ns))
+        return true;
+    for (size_t other = 0; other < cluster->node_count; other++)
+        if (other != leader && atomic_load(&cluster->nodes[other].led_ns) > led_ns)
+            return false;
+    return led_ns != 0;
+}
+
+enum cold_standby cold_standby_classify(struct real_cluster *cluster, size_t node)
+{
+    size_t leader = 0;
+    if (!cluster->experiment->cluster.leader_line)
+        return COLD_STANDBY_NO;
+    while (leader < cluster->node_count && !leads_and_listens(cluster, leader))
+        leader++;
+    if (leader == cluster->node_count)
+        return COLD_STANDBY_NO;
+    if (was_last_leader(cluster, node, leader))
+        return atomic_load(&cluster->nodes[leader].followed_ns) ? COLD_STANDBY_POSSIBLE
+                                                                : COLD_STANDBY_LIKELY;
+    bool has_listened = atomic_load(&cluster->nodes[node].has_opened_tcp) ||
+                        atomic_load(&cluster->nodes[node].has_reported_role);
+    return has_listened ? COLD_STANDBY_NO : COLD_STANDBY_POSSIBLE;
+}
+
+void cold_standby_warn(const struct real_cluster *cluster, struct text *warnings)
+{
+    const char *separator = "";
+    for (size_t node = 0; node < cluster->node_count; node++) {
+        if (!atomic_load(&cluster->nodes[node].is_cold_standby) ||
+            cluster_node_state(cluster, node) != CLUSTER_RUNNING)
+            continue;
+        text_append(warnings, "%s%s", separator, cluster_node_name(cluster, node));
+        if (!*separator)
+            text_append(warnings, " " COLD_STANDBY_TEXT);
+        separator = ", and so does ";
+    }
+    if (*separator)
+        text_append(warnings, "\n");
+}
