@@ -106,6 +106,8 @@ bool audit_retry(struct audit *audit, uint64_t deadline_ns, const char *reason)
     node_set crashed;
     node_set exited = setup->operations->find_exits(setup->context, &crashed);
     audit->crashed |= crashed;
+    if (setup->traffic && expectation_any_examines(audit->experiment, INPUT_TRAFFIC))
+        setup->operations->sample_traffic(setup->context); /* Its deadline runs during any wait. */
     if (exited & audit->up) {
         audit->down |= exited & audit->up;
         audit->up &= ~exited;
@@ -215,7 +217,9 @@ static void audit_readiness(struct audit *audit)
     const struct check_period *last = &audit->setup.periods[audit->setup.period_count - 1];
     if (last->alive || !last->restarting ||
         last->end_ns - last->begin_ns < audit->experiment->cluster.ready_within_ns) {
-        *audit->findings = (struct check_audit){.baseline = audit->findings->baseline};
+        *audit->findings = (struct check_audit){.baseline = audit->findings->baseline,
+                                                .traffic = audit->findings->traffic,
+                                                .watched_ns = audit->findings->watched_ns};
         return;
     }
     audit_report_outage(audit, "no node had become ready again");

@@ -7,8 +7,8 @@
  * The audit reads every written key from every running member, and compares the values with the
  * acknowledged writes. It repeats that until all nodes are complete or their time is over. It then
  * makes sure that writes and probes succeed again. Writing comes last, as it could hide a loss.
- * Finally it sends requests until no outage remains (service.c), and until the links between
- * the nodes are busy again (traffic.c).
+ * Finally it sends requests until no outage remains (service.c), and until the links that
+ * the experiment asks about are busy again (traffic.c).
  *
  * Its requests are not part of the history, except for the final read of a set or a queue. The
  * module is pure, so real and simulated runs share it. */
@@ -55,7 +55,7 @@ struct audit_setup {
     const struct history *probes;          /* the history of the probes, if there are any */
     const struct check_baseline *baseline; /* what was measured before the load, or NULL */
     const struct silence_network *traffic; /* NULL unless it was measured */
-    const struct check_silent_links *silent; /* This is used only with `traffic`. */
+    const struct check_silent_links *silent; /* With NULL, only stated links are judged. */
 };
 
 /* Sends one read to each node before the load, and returns the nodes that have answered. It needs

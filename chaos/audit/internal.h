@@ -111,7 +111,7 @@ void audit_probes(struct audit *audit);
 void audit_compare_with_baseline(struct audit *audit);
 /* Returns the running members. */
 node_set audit_find_obliged(const struct audit *audit);
-/* Adds the busy links to the baseline, and waits until they are busy again. */
+/* Adds the busy links to the baseline, waits for those that must resume, and warns of others. */
 void audit_traffic(struct audit *audit);
 
 /* Returns whether the operation began after the faults and just before the end of the load. */

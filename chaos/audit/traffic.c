@@ -1,11 +1,17 @@
-/* Keeps the load going while a link that was busy before the faults is silent
- * (chaos/check/liveness/silence.h). A link that stays silent is a shortfall. Its control run
- * measures whether it stays busy under that load, and how long it pauses. */
+/* Watches the links between the nodes after the faults. There are three levels:
+ *
+ * 1. For "traffic resumes", the load goes on until chaos/check/liveness/resumption.h can decide.
+ * 2. In a strict audit, it goes on while any link that was busy before the faults is silent
+ *    (chaos/check/liveness/silence.h). A link that stays silent is a shortfall. Its control run
+ *    measures whether it stays busy under that load, and how long it pauses.
+ * 3. Any other silent link gets a warning, for which nothing waits. */
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 
 #include "chaos/audit/internal.h"
 #include "chaos/check/liveness/progress.h"
+#include "chaos/check/liveness/resumption.h"
 
 struct watched_link {
     size_t from, to;
@@ -62,34 +68,22 @@ static void find_busy_links(struct audit *audit, struct watch *watch)
     }
 }
 
-/* The user gets a warning, because an unlabelled report of an error looks like new work too. Either
- * end of the link may be the client. */
-static bool accept_fallback(struct audit *audit, const struct watched_link *link,
-                            struct silence_loss loss)
+static bool is_taken_over(const struct audit *audit, struct watch *watch,
+                          const struct silence_loss *loss)
 {
-    const struct experiment_cluster *cluster = &audit->experiment->cluster;
-    struct check_audit *findings = audit->findings;
-    node_set servers = 0, successors = 0, partners = 0;
-    for (size_t i = 0; i < cluster->node_count; i++)
-        node_set_put(&servers, i, experiment_node_has_ports(cluster, i));
-    for (size_t i = 0; i < 2 && !successors && !partners; i++) {
-        loss.from = i ? link->to : link->from;
-        loss.to = i ? link->from : link->to;
-        successors = silence_find_successors(audit->setup.traffic, &loss);
-        if (node_set_has(servers, loss.to) && !audit->experiment->audit.is_strict)
-            partners = servers & silence_find_new_partners(audit->setup.traffic, &loss);
-    }
-    if (!successors && !partners)
-        return false;
-    if (!findings->warning[0])
-        snprintf(findings->warning, sizeof(findings->warning),
-                 "since the faults, %s talks to %s instead of %s; check that this is an "
-                 "intended failover%s",
-                 audit_node_name(audit, loss.from),
-                 audit_node_name(audit, node_set_first(successors ?: partners)),
-                 audit_node_name(audit, loss.to),
-                 successors ? "" : ", or add 'audit: {strict: true}'");
-    return true;
+    if (!watch->peers[0])
+        audit->setup.operations->find_peers(audit->setup.context, watch->peers);
+    return silence_has_moved(audit->setup.traffic, watch->peers, loss);
+}
+
+/* Either end of the link may be the client. */
+static bool has_successor(const struct audit *audit, const struct silence_loss *loss)
+{
+    struct silence_loss opposite = *loss;
+    opposite.from = loss->to;
+    opposite.to = loss->from;
+    return silence_find_successors(audit->setup.traffic, loss) ||
+           silence_find_successors(audit->setup.traffic, &opposite);
 }
 
 /* Drops the links that owe nothing any more, and returns a silent one, or NULL. */
@@ -105,8 +99,8 @@ static const struct watched_link *review(struct audit *audit, struct watch *watc
     for (size_t i = 0; i < watch->count; i++) {
         struct watched_link link = watch->links[i];
         const struct silence_loss loss = {
-            link.from, link.to,       link.busy_ns,  audit->faults_end_ns,
-            now_ns,    link.pause_ns, watch->is_over};
+            link.from, link.to,       link.busy_ns,   audit->faults_end_ns,
+            now_ns,    link.pause_ns, watch->is_over, audit->experiment->audit.expects_silence};
         enum silence_state state =
             silence_judge(silence_link_at(setup->traffic, link.from, link.to), link.pause_ns,
                           loss.healed_ns, now_ns);
@@ -115,13 +109,11 @@ static const struct watched_link *review(struct audit *audit, struct watch *watc
             (link.restored_ns &&
              silence_have_talked(setup->traffic, link.from, link.to, link.restored_ns)))
             continue;
-        if (!watch->peers[0])
-            setup->operations->find_peers(setup->context, watch->peers);
-        if (silence_has_moved(setup->traffic, watch->peers, &loss) ||
+        if (is_taken_over(audit, watch, &loss) ||
             (state == SILENCE_SILENT && silence_is_relieved(setup->traffic, &loss)))
             continue;
         link.is_silent = state == SILENCE_SILENT;
-        if (link.is_silent && accept_fallback(audit, &link, loss))
+        if (link.is_silent && has_successor(audit, &loss))
             continue;
         silent = link.is_silent ? &watch->links[kept] : silent;
         watch->links[kept++] = link;
@@ -231,8 +223,7 @@ static uint64_t find_restored_ns(const struct audit *audit, const struct watched
 static void keep_broken_links(struct audit *audit, struct watch *watch)
 {
     const struct silence_network *traffic = audit->setup.traffic;
-    node_set nodes =
-        audit_find_obliged(audit) & ~audit->setup.operations->sample_traffic(audit->setup.context);
+    audit->setup.operations->sample_traffic(audit->setup.context);
     node_set servers = silence_find_servers(traffic); /* Routes do not reveal them. */
     bool lacks_only_clients = servers && !(audit->down & (servers | audit->up));
     watch->left_down = audit->down;
@@ -242,15 +233,6 @@ static void keep_broken_links(struct audit *audit, struct watch *watch)
         if (link->restored_ns &&
             !silence_have_talked(traffic, link->from, link->to, link->restored_ns))
             continue;
-        if (node_set_has(nodes, link->from) && node_set_has(nodes, link->to) &&
-            !audit->findings->warning[0] &&
-            silence_judge(silence_link_at(traffic, link->from, link->to), link->pause_ns, 0,
-                          traffic->end_ns) == SILENCE_SILENT)
-            snprintf(audit->findings->warning, sizeof(audit->findings->warning),
-                     "%s no longer sends data to %s, perhaps because %s was left down; restart it "
-                     "to test that link",
-                     audit_node_name(audit, link->from), audit_node_name(audit, link->to),
-                     audit_node_name(audit, node_set_first(audit->down)));
         *link = watch->links[--watch->count];
     }
 }
@@ -330,24 +312,176 @@ static void measure_links(struct audit *audit, struct watch *watch)
     }
 }
 
-void audit_traffic(struct audit *audit)
+static void await_all_links(struct audit *audit, struct watch *watch)
+{
+    uint64_t healed_ns = progress_last_heal_ns(&audit->timeline);
+    bool was_left_down = audit->down && !audit->crashed &&
+                         audit->timeline.periods[audit->timeline.count - 1].only_nodes;
+    if (healed_ns && healed_ns != HISTORY_NEVER) {
+        await_links(audit, watch);
+    } else if (was_left_down && audit->findings->service_is_expected) {
+        keep_broken_links(audit, watch);
+        await_links(audit, watch);
+    }
+}
+
+/* ---- the links that the experiment names ----------------------------------------------------- */
+
+static const struct experiment_expectation *find_pending(struct audit *audit)
+{
+    audit->setup.operations->sample_traffic(audit->setup.context);
+    audit->findings->watched_ns = audit_now_ns(audit);
+    for (size_t i = 0; i < audit->experiment->expectation_count; i++) {
+        const struct experiment_expectation *expectation = &audit->experiment->expectations[i];
+        if (expectation->kind == EXPECT_TRAFFIC &&
+            resumption_find(expectation, &audit->timeline).state == RESUMPTION_PENDING)
+            return expectation;
+    }
+    return NULL;
+}
+
+static void await_named_links(struct audit *audit)
+{
+    const struct experiment_expectation *pending;
+    struct watch watch = {0};
+    uint64_t writes_ns = audit_now_ns(audit) + NS_PER_S;
+    while (!audit->is_interrupted && (pending = find_pending(audit))) {
+        char reason[CHECK_AUDIT_TEXT_MAX];
+        snprintf(reason, sizeof(reason), "'%.300s' is not decided yet", pending->text);
+        send_load(audit, &watch, audit_now_ns(audit) >= writes_ns);
+        audit->pause_ns = SILENCE_SAMPLE_NS;
+        audit_retry(audit, HISTORY_NEVER, reason);
+    }
+}
+
+/* ---- the warning ----------------------------------------------------------------------------- */
+
+/* An expectation without a receiver may have passed because of another link. */
+static bool is_checked(const struct audit *audit, size_t from, size_t to)
+{
+    for (size_t i = 0; i < audit->experiment->expectation_count; i++) {
+        const struct experiment_expectation *expectation = &audit->experiment->expectations[i];
+        if (expectation->kind != EXPECT_TRAFFIC ||
+            strcmp(expectation->node, audit_node_name(audit, from)) != 0)
+            continue;
+        if (strcmp(expectation->receiver, audit_node_name(audit, to)) == 0)
+            return true;
+        if (!expectation->receiver[0] &&
+            resumption_find(expectation, &audit->timeline).state == RESUMPTION_MISSED)
+            return true;
+    }
+    return false;
+}
+
+/* Only the time under the load can show silence, because a link may need that load. */
+static struct silence_loss describe_loss(const struct audit *audit, const struct watched_link *link)
+{
+    uint64_t healed_ns = progress_last_heal_ns(&audit->timeline);
+    return (struct silence_loss){.from = link->from,
+                                 .to = link->to,
+                                 .busy_ns = link->busy_ns,
+                                 .healed_ns =
+                                     healed_ns == HISTORY_NEVER ? link->busy_ns : healed_ns,
+                                 .now_ns = audit->setup.traffic->end_ns,
+                                 .pause_ns = link->pause_ns,
+                                 .is_overdue = true,
+                                 .needs_same_requests = true};
+}
+
+static bool deserves_warning(const struct audit *audit, struct watch *watch,
+                             const struct watched_link *link)
+{
+    const struct silence_network *traffic = audit->setup.traffic;
+    const struct silence_link *own = silence_link_at(traffic, link->from, link->to);
+    const struct silence_loss loss = describe_loss(audit, link);
+    if (own->samples[own->count - 1].at_ns > loss.now_ns ||
+        silence_judge(own, loss.pause_ns, loss.healed_ns, loss.now_ns) != SILENCE_SILENT)
+        return false;
+    if (is_checked(audit, link->from, link->to) || is_checked(audit, link->to, link->from))
+        return false;
+    return !is_taken_over(audit, watch, &loss) && !silence_is_relieved(traffic, &loss);
+}
+
+static void write_warning(struct audit *audit, const struct watched_link *link, node_set others)
+{
+    const char *from = audit_node_name(audit, link->from), *to = audit_node_name(audit, link->to);
+    const struct silence_loss loss = describe_loss(audit, link);
+    node_set successors = silence_find_successors(audit->setup.traffic, &loss);
+    struct text warning = {0};
+    if (successors)
+        text_append(&warning, "since the faults, %s talks to %s instead of %s", from,
+                    audit_node_name(audit, node_set_first(successors)), to);
+    else
+        text_append(&warning, "%s", describe(audit, link).summary);
+    if (audit->down)
+        text_append(&warning, ", perhaps because %s was left down",
+                    audit_node_name(audit, node_set_first(audit->down)));
+    text_append(&warning, "; to check that link, expect 'traffic resumes from %s to %s within 30s'",
+                from, to);
+    if (others) {
+        text_append(&warning, "; links of ");
+        audit_append_names(audit, others, &warning);
+        text_append(&warning, " are silent too");
+    }
+    snprintf(audit->findings->silence_warning, CHECK_AUDIT_TEXT_MAX, "%s", text_get(&warning));
+    text_free(&warning);
+}
+
+/* The warning names a client as the sender if it can, because a server only responds. */
+static void warn_of_silence(struct audit *audit)
+{
+    const struct audit_setup *setup = &audit->setup;
+    const struct watched_link *example = NULL;
+    struct watch watch = {0};
+    node_set finished = setup->operations->sample_traffic(setup->context);
+    node_set running = audit_find_obliged(audit) & ~finished, affected = 0;
+    find_busy_links(audit, &watch);
+    for (size_t i = watch.count; i-- > 0;) {
+        const struct watched_link *link = &watch.links[i];
+        node_set ends = node_set_of(link->from) | node_set_of(link->to);
+        if (ends & ~running || !deserves_warning(audit, &watch, link))
+            continue;
+        affected |= ends;
+        if (!example ||
+            silence_is_from_client(silence_link_at(setup->traffic, link->from, link->to)))
+            example = link;
+    }
+    if (example)
+        write_warning(audit, example,
+                      affected & ~(node_set_of(example->from) | node_set_of(example->to)));
+    free(watch.links);
+}
+
+/* A cluster that does not serve, or whose network is still broken, has every reason for silence. */
+static bool should_be_busy(const struct audit *audit)
 {
     const struct check_audit *findings = audit->findings;
-    uint64_t healed_ns = progress_last_heal_ns(&audit->timeline);
+    if (findings->service != CHECK_SERVICE_RESUMED || findings->serves_in_part ||
+        findings->violation[0])
+        return false;
+    if (progress_last_heal_ns(&audit->timeline) != HISTORY_NEVER)
+        return progress_find_faults(&audit->timeline).exist;
+    return !audit->crashed && audit->timeline.periods[audit->timeline.count - 1].only_nodes;
+}
+
+void audit_traffic(struct audit *audit)
+{
     struct watch watch = {0};
+    audit->findings->traffic = audit->setup.traffic;
     if (!audit->setup.traffic)
         return;
+    if (experiment_expects(audit->experiment, EXPECT_TRAFFIC))
+        await_named_links(audit);
+    if (!audit->setup.silent)
+        return;
     find_busy_links(audit, &watch);
-    bool serves = findings->service == CHECK_SERVICE_RESUMED && !findings->serves_in_part &&
-                  !findings->violation[0];
     if (audit->setup.silent->watched_ns) {
         measure_links(audit, &watch);
-    } else if (serves && healed_ns && healed_ns != HISTORY_NEVER) {
-        await_links(audit, &watch);
-    } else if (serves && audit->down && !audit->crashed && findings->service_is_expected &&
-               audit->timeline.periods[audit->timeline.count - 1].only_nodes) {
-        keep_broken_links(audit, &watch);
-        await_links(audit, &watch);
+    } else if (should_be_busy(audit)) {
+        if (audit->experiment->audit.is_strict)
+            await_all_links(audit, &watch);
+        if (!audit->findings->silences.count)
+            warn_of_silence(audit);
     }
     free(watch.links);
 }

@@ -53,11 +53,15 @@ struct check_audit {
      * probe, or empty. The owner of the findings frees them. */
     struct history requests;
     struct check_shortfalls shortfalls;
-    struct check_shortfalls silences; /* the links that have not recovered */
+    struct check_shortfalls silences; /* the silent links of a strict audit */
+    /* This is NULL unless the links were watched, until `watched_ns`. The run owns it. */
+    const struct silence_network *traffic;
+    uint64_t watched_ns;
     /* Each of these sentences is empty if there is nothing to report. */
     char outage[CHECK_AUDIT_TEXT_MAX];    /* why the service has not fully resumed */
     char violation[CHECK_AUDIT_TEXT_MAX]; /* lost or damaged data that fails the run */
     char warning[CHECK_AUDIT_TEXT_MAX];
+    char silence_warning[CHECK_AUDIT_TEXT_MAX]; /* a silent link that nothing has checked */
 };
 
 #endif

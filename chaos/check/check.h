@@ -111,11 +111,15 @@ struct check_period { /* an interval in which neither the rules nor the live nod
      * majority. The second has the voters that cannot, or could not if they ran. A node is in
      * neither if that depends on a peer that is starting, or on a change of the membership. */
     node_set majority, minority;
+    /* These are in the minority only because peers were stopped cleanly, and these only because of
+     * a total loss. chaos/check/liveness/quorum.h explains why that matters. */
+    node_set minority_by_stops, minority_by_loss;
     node_set unreachable; /* A fault keeps Sever's own requests from these nodes. */
     /* The partitions alone leave the node without a majority, whichever nodes are alive. */
     node_set cut_off;
     bool faulty; /* A partition, fault or clock offset is active, or a node is down or paused. */
-    bool partitioned; /* A link between two nodes is cut, or loses every packet. */
+    bool partitioned;     /* A link between two nodes is cut, or loses every packet. */
+    bool has_only_losses; /* It is partitioned only by such a loss. */
     /* Each node's side of the partition (see check_sides). It is CHECK_SIDE_NONE if there is no
      * partition or the node is down. */
     uint8_t side[RULESET_NODES_MAX];

@@ -1,13 +1,15 @@
 /* Chooses the checker for each kind of history and of expectation, and converts its result. */
 #include "chaos/check/finding.h"
-#include "chaos/check/liveness/share.h"
 
+#include <stdlib.h>
 #include <string.h>
 
 #include "chaos/check/checker.h"
 #include "chaos/check/data/collections.h"
 #include "chaos/check/data/lock.h"
 #include "chaos/check/kv/kv.h"
+#include "chaos/check/liveness/quorum.h"
+#include "chaos/check/liveness/share.h"
 #include "chaos/experiment/type.h"
 
 static enum check_cause cause_of(enum check_verdict verdict, bool untested)
@@ -323,9 +325,9 @@ bool check_needs_periods(const struct experiment_expectation *expectation)
            expectation->phase != EXPERIMENT_PHASE_ALL;
 }
 
-void check_evaluate(const struct experiment_expectation *expectation, const struct check_run *run,
-                    enum check_run_state state, const struct check_settings *settings,
-                    struct check_result *finding)
+static void evaluate(const struct experiment_expectation *expectation, const struct check_run *run,
+                     enum check_run_state state, const struct check_settings *settings,
+                     struct check_result *finding)
 {
     *finding = (struct check_result){0};
     struct checker checker = checker_begin(expectation, run->history, run->timeline);
@@ -345,4 +347,36 @@ void check_evaluate(const struct experiment_expectation *expectation, const stru
         finding->violation.sample = share_count(&checker).sent;
     finding->violation.is_covered =
         state == CHECK_RUN_COMPLETE && check_is_covered(expectation, run);
+}
+
+void check_evaluate(const struct experiment_expectation *expectation, const struct check_run *run,
+                    enum check_run_state state, const struct check_settings *settings,
+                    struct check_result *finding)
+{
+    evaluate(expectation, run, state, settings, finding);
+    if (finding->verdict == CHECK_PASS || !run->timeline->count)
+        return;
+    struct check_timeline timeline = *run->timeline;
+    const struct check_run lenient = {run->workload, run->history, &timeline};
+    timeline.periods = memory_copy(timeline.periods, timeline.count, sizeof(*timeline.periods));
+    if (!check_cause_is_untested(finding->cause) &&
+        quorum_assume_shrinking(expectation, &timeline)) {
+        check_result_free(finding);
+        evaluate(expectation, &lenient, state, settings, finding);
+        if (finding->verdict != CHECK_FAIL)
+            check_result_append(finding, "; the group may have shrunk when nodes stopped cleanly, "
+                                         "so use 'kill' to take its majority away");
+    }
+    if (check_cause_is_untested(finding->cause) &&
+        quorum_keep_only_partitions(expectation, &timeline)) {
+        struct check_result second;
+        evaluate(expectation, &lenient, state, settings, &second);
+        if (second.verdict == CHECK_PASS) {
+            check_result_free(finding);
+            *finding = second;
+        } else {
+            check_result_free(&second);
+        }
+    }
+    free(timeline.periods);
 }

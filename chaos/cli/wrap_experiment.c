@@ -91,6 +91,7 @@ static int read_file(struct wrap *wrap, struct error *error)
     if (!wrap_names_experiment(file) && is_program(file))
         return wrap_refuse_missing_dashes(file, error);
     int code = text_file_read(file, EXPERIMENT_TEXT_MAX, &text, error);
+    wrap->hooks.has_own_file = !compose_recognizes(&text);
     compose_replace_text(file, &text);
     code =
         code ?: experiment_parse_cluster(text_get(&text), text.length, file, NULL, &cluster, error);

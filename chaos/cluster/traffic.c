@@ -28,13 +28,10 @@ uint64_t traffic_sample(struct real_cluster *cluster, const struct silence_netwo
         const char *name = json_text(json_array_get(row, 0));
         ruleset_parse_link(name, &link, &(bool){0}, NULL);
         size_t from = nemesis_find_node(nodes, link.from), to = nemesis_find_node(nodes, link.to);
-        if (from == to || from >= nodes->node_count || to >= nodes->node_count)
+        if (from == to || from >= network->node_count || to >= network->node_count)
             continue;
         const json_t *kinds = json_object_get(json_object_get(response, "kinds"), name), *kind;
         silence_note(silence_link_at(network, from, to), at_ns, number_at(row, DATA_COLUMN));
-        const json_t *reports = json_object_get(json_object_get(response, "error_reports"), name);
-        silence_note_reports(silence_link_at(network, from, to),
-                             (uint64_t)json_integer_value(reports));
         for (size_t k = 0; (kind = json_array_get(kinds, k)); k++)
             silence_note_kind(silence_link_at(network, from, to), (uint32_t)number_at(kind, 0),
                               (uint32_t)number_at(kind, 1));

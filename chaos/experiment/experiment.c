@@ -199,6 +199,8 @@ static int read_sections(const struct reader *reader, const struct document_node
             reader, node ? node : experiment_nemesis_default_expectations(experiment, &defaults));
     if (!result && !node)
         defaults_note_expectations(reader->experiment);
+    if (!result)
+        experiment_keep_known_failures(reader->experiment);
     if (!result && (node = document_get(root, "virtual")) && (node = document_get(node, "steps")))
         result = experiment_read_recording(reader, node);
     if (!result && (node = document_get(root, "digests")))

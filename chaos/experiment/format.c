@@ -34,6 +34,8 @@ static const struct {
     [FORMAT_SERVICE_NEEDS_REQUEST] = {9, "open ports are enough for 'serves again'"},
     [FORMAT_FOLLOWS_REDIRECTS] = {9, "the probe GET / follows no redirect"},
     [FORMAT_FINDS_WORKERS] = {10, "a Procfile's lines get longer to open a port"},
+    [FORMAT_FREEZE_IS_DOWNTIME] = {10, "waiting for a frozen node is no downtime"},
+    [FORMAT_IGNORES_KNOWN_FAILURES] = {10, "known failures are checked strictly"},
 };
 
 bool format_has(const struct experiment *experiment, enum format_rule rule)

@@ -13,7 +13,7 @@
 
 #include "proxy/base/text.h"
 
-enum { EXPERIMENT_FORMAT = 9 };
+enum { EXPERIMENT_FORMAT = 10 };
 enum { FORMAT_UNSTATED = 9 }; /* This never changes. */
 
 /* Each rule applies from some version on. */
@@ -38,9 +38,11 @@ enum format_rule {
     FORMAT_AWAITS_SERVICES,    /* Services wait for their dependencies' ports, also to restart. */
     FORMAT_PACES_HEALTH,       /* An expensive health check runs less often. */
     FORMAT_TERMINALS,          /* The keys `tty` and `stdin_open` of a service apply. */
-    FORMAT_SERVICE_NEEDS_REQUEST, /* Open ports alone do not test `serves again`. */
-    FORMAT_FOLLOWS_REDIRECTS,     /* The probe of a published port follows those at its start. */
-    FORMAT_FINDS_WORKERS,         /* A Procfile's line without a port soon counts as a worker. */
+    FORMAT_SERVICE_NEEDS_REQUEST,  /* Open ports alone do not test `serves again`. */
+    FORMAT_FOLLOWS_REDIRECTS,      /* The probe of a published port follows those at its start. */
+    FORMAT_FREEZE_IS_DOWNTIME,     /* A request that has waited for a frozen node has failed. */
+    FORMAT_IGNORES_KNOWN_FAILURES, /* Before, `expected` could select stricter rules. */
+    FORMAT_FINDS_WORKERS,          /* A Procfile's line without a port soon counts as a worker. */
     FORMAT_RULES,
 };
 

@@ -176,6 +176,9 @@ int experiment_write(const char *text, size_t length, const struct experiment *e
     const struct document_node *audit = document_get(root, "audit");
     if (audit && audit->count)
         append_section(out, "audit", audit, edits, edit_count);
+    /* The copy lacks the known failure that has made the audit strict. */
+    if (experiment->audit.expects_silence && !(audit && document_get(audit, "strict")))
+        text_append(out, "%s  strict: true\n", audit && audit->count ? "" : "audit:\n");
     for (size_t i = 0; i < experiment->step_count; i++) {
         text_append(out, "%s  - ", i ? "" : "timeline:\n");
         step_format(&experiment->steps[i], out);

@@ -21,13 +21,18 @@ const struct cluster_rule *nemesis_rule(const struct nemesis *nemesis, size_t in
 }
 
 /* Returns whether there is any link between the two sets. */
-static bool mark_cuts(struct periods_state *state, node_set sources, node_set targets)
+static bool mark_cuts(struct periods_state *state, node_set sources, node_set targets, bool is_loss)
 {
     bool has_link = false;
     for (; sources; sources &= sources - 1) {
         size_t from = node_set_first(sources);
-        for (node_set left = targets & ~node_set_of(from); left; left &= left - 1)
-            has_link = state->cut[from * state->count + node_set_first(left)] = true;
+        for (node_set left = targets & ~node_set_of(from); left; left &= left - 1) {
+            size_t to = node_set_first(left);
+            bool *is_cut = &state->cut[from * state->count + to];
+            if (!is_loss || !*is_cut)
+                node_set_put(&state->lossy[from], to, is_loss);
+            has_link = *is_cut = true;
+        }
     }
     return has_link;
 }
@@ -59,9 +64,9 @@ static void mark_total_loss(struct nemesis *nemesis, const struct ruleset_fault 
     node_set all = node_set_all(state->count);
     node_set from = from_all ? all : all & experiment_find_nodes(cluster, fault->link.from);
     node_set to = to_all ? all : all & experiment_find_nodes(cluster, fault->link.to);
-    mark_cuts(state, from, to);
+    mark_cuts(state, from, to, true);
     if (fault->both_ways)
-        mark_cuts(state, to, from);
+        mark_cuts(state, to, from, true);
     if (has_clients)
         mark_lost_clients(state, from, to);
     if (!nemesis->setup.spares_clients)
@@ -75,6 +80,7 @@ void nemesis_derive_cuts(struct nemesis *nemesis)
     const struct experiment_cluster *cluster = &nemesis->setup.experiment->cluster;
     struct periods_state *state = &nemesis->state;
     memset(state->cut, 0, state->count * state->count);
+    memset(state->lossy, 0, sizeof(state->lossy));
     state->faults = state->initial_faults = state->delays = 0;
     state->delay_ns = 0;
     state->unreachable = 0;
@@ -90,8 +96,8 @@ void nemesis_derive_cuts(struct nemesis *nemesis)
         for (size_t k = 0; k < partition->end_count; k++)
             nodes[k] = experiment_find_nodes(cluster, partition->ends[k]);
         for (size_t k = 0; k < partition->link_count; k++)
-            divides |=
-                mark_cuts(state, nodes[partition->links[k].from], nodes[partition->links[k].to]);
+            divides |= mark_cuts(state, nodes[partition->links[k].from],
+                                 nodes[partition->links[k].to], false);
         for (size_t k = 0; has_clients && k < partition->link_count; k++)
             mark_lost_clients(state, nodes[partition->links[k].from],
                               nodes[partition->links[k].to]);

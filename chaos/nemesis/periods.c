@@ -66,6 +66,32 @@ node_set periods_find_minority(const struct periods_state *state, node_set runni
     return minority;
 }
 
+/* Returns the nodes of the minority that have a majority if the stopped nodes have left. */
+static node_set find_minority_by_stops(const struct periods_state *state, node_set minority)
+{
+    node_set running = state->alive | state->restarting, stopped = state->stopped & ~running;
+    if (!minority || !stopped)
+        return 0;
+    struct periods_state shrunk = *state;
+    for (; stopped; stopped &= stopped - 1)
+        shrunk.membership[node_set_first(stopped)] = CHECK_NO_MEMBER;
+    return minority & ~periods_find_minority(&shrunk, running);
+}
+
+static node_set find_minority_by_loss(const struct periods_state *state, node_set minority)
+{
+    node_set receivers = 0;
+    for (size_t from = 0; from < state->count; from++)
+        receivers |= state->lossy[from];
+    if (!minority || !receivers)
+        return 0;
+    struct periods_state lossless = *state;
+    for (size_t from = 0; from < state->count; from++)
+        for (node_set left = state->lossy[from]; left; left &= left - 1)
+            lossless.cut[from * state->count + node_set_first(left)] = false;
+    return minority & ~periods_find_minority(&lossless, state->alive | state->restarting);
+}
+
 static bool has_clean_majority(const struct periods_state *state, const struct check_period *period)
 {
     size_t count = state->count;
@@ -118,6 +144,9 @@ static struct check_period describe(uint64_t at_ns, const struct periods_state *
     period.majority = period.alive & find_side(state, state->alive, CHECK_SIDE_MAJORITY);
     /* A restarted node may complete a majority before Sever has seen it respond. */
     period.minority = periods_find_minority(state, state->alive | state->restarting);
+    period.minority_by_stops = find_minority_by_stops(state, period.minority);
+    period.minority_by_loss = find_minority_by_loss(state, period.minority);
+    period.has_only_losses = period.partitioned && state->has_only_losses;
     period.unreachable = state->unreachable;
     if (state->faults == state->delays && !state->changing && !state->incomplete &&
         !state->shifted && has_clean_majority(state, &period)) {
@@ -135,6 +164,8 @@ static bool looks_the_same(const struct check_period *a, const struct check_peri
            a->undisturbed == b->undisturbed && a->restarting == b->restarting &&
            a->partitioned == b->partitioned && memcmp(a->side, b->side, sizeof(a->side)) == 0 &&
            a->delay_ns == b->delay_ns && a->majority == b->majority && a->minority == b->minority &&
+           a->minority_by_stops == b->minority_by_stops &&
+           a->minority_by_loss == b->minority_by_loss && a->has_only_losses == b->has_only_losses &&
            a->unreachable == b->unreachable && a->alive == b->alive &&
            a->only_nodes == b->only_nodes && a->incomplete == b->incomplete &&
            memcmp(a->membership, b->membership, sizeof(a->membership)) == 0 &&

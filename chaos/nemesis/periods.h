@@ -17,10 +17,12 @@ struct periods_state {
     node_set incomplete;                             /* as in struct check_period */
     node_set shifted;                                /* nodes with a skewed clock */
     node_set quit;                                   /* see periods_state_sides */
-    node_set unreachable;                            /* as in struct check_period */
-    uint8_t exit[RULESET_NODES_MAX];                 /* as in struct check_period */
-    uint8_t membership[RULESET_NODES_MAX];           /* as in struct check_period */
-    unsigned faults;         /* the number of active faults, such as delays */
+    node_set stopped;                                /* A step has stopped these nodes cleanly. */
+    node_set lossy[RULESET_NODES_MAX];     /* Only a total loss cuts each node's links to these. */
+    node_set unreachable;                  /* as in struct check_period */
+    uint8_t exit[RULESET_NODES_MAX];       /* as in struct check_period */
+    uint8_t membership[RULESET_NODES_MAX]; /* as in struct check_period */
+    unsigned faults;                       /* the number of active faults, such as delays */
     unsigned initial_faults; /* those of them that are link faults and began at time 0 */
     unsigned delays;         /* those that only delay traffic, by at most `delay_ns` in all */
     uint64_t delay_ns;

@@ -93,12 +93,13 @@ static void print_combination(const struct run_context *context)
     text_free(&values);
 }
 
+/* Handwritten files usually state no format, and get a warning only where a newer rule matters. */
 static void print_format(const struct run_context *context)
 {
     struct text rules = {0};
     text_append(&rules, "%s: ", context->options.file);
     format_describe(&context->experiment, &rules);
-    if (context->experiment.format != EXPERIMENT_FORMAT && !context->options.text)
+    if (context->experiment.format < FORMAT_UNSTATED && !context->options.text)
         terminal_print_message(text_get(&rules));
     text_free(&rules);
 }
@@ -317,6 +318,9 @@ uint64_t run_timeout_ns(const struct experiment *experiment, const struct run_op
         if (step_is_check(step->action) || step_replaces_pods(step->action))
             waits_ns += step->retry_ns + step->within_ns;
     }
+    for (size_t i = 0; i < experiment->expectation_count; i++)
+        if (expectation_type_of(experiment->expectations[i].kind)->input == INPUT_TRAFFIC)
+            waits_ns += experiment->expectations[i].within_ns;
     /* A busy guest is several times slower than real time. */
     uint64_t factor = cluster_mode_of(options->mode)->runs_in_guest ? 5 : 1;
     return factor * (60 * NS_PER_S + waits_ns +

@@ -100,16 +100,26 @@ void load_watch_links(struct load *load)
         load->network.end_ns = traffic_sample(load->cluster, &load->network);
 }
 
-/* Only a control run can blame silence, and wraps and adopted nodes have none. */
+/* A strict audit needs a control run, which wraps and adopted nodes do not have. */
+static bool looks_for_silence(const struct load *load)
+{
+    const struct experiment *experiment = load->experiment;
+    if (load->is_wrapped || cluster_type_of(experiment->cluster.network)->adopts_nodes)
+        return false;
+    return expectation_any_demands(experiment, DEMAND_EVENTUAL_SERVICE) ||
+           expectation_any_demands(experiment, DEMAND_RECOVERY);
+}
+
 static void begin_watching_links(struct load *load)
 {
     const struct experiment *experiment = load->experiment;
     size_t count = experiment->cluster.node_count;
-    if (count < 2 || load->is_wrapped ||
-        cluster_type_of(experiment->cluster.network)->adopts_nodes ||
-        !(expectation_any_demands(experiment, DEMAND_EVENTUAL_SERVICE) ||
-          expectation_any_demands(experiment, DEMAND_RECOVERY)))
+    if (count < 2 ||
+        !(looks_for_silence(load) || expectation_any_examines(experiment, INPUT_TRAFFIC)))
         return;
+    for (size_t i = 0; i < count; i++)
+        node_set_put(&load->network.with_ports, i,
+                     experiment_node_has_ports(&experiment->cluster, i));
     load->network.node_count = count;
     load->network.links = memory_allocate_zeroed(count * count, sizeof(*load->network.links));
     load->network.end_ns = traffic_sample(load->cluster, &load->network);
@@ -187,7 +197,7 @@ int load_audit(struct load *load, const struct driver_setup *setup, struct nemes
                                 .probes = &load->probe_history,
                                 .baseline = &load->baseline,
                                 .traffic = load->network.links ? &load->network : NULL,
-                                .silent = load->silent};
+                                .silent = looks_for_silence(load) ? load->silent : NULL};
     direct_end_abandoned(setup, periods->items[periods->count - 1].alive);
     int code = audit_run(&audit, &load->audit, error);
     /* The time that a restart loop took to end has already passed for the other nodes too. */

@@ -271,6 +271,8 @@ void run_wrap_make_test(const struct run_context *context, struct experiment *re
     const struct experiment *written = &context->options.wrap->written;
     const struct observations *observed = &context->report.observed;
     replay->failure.is_recorded = false; /* It has other times, so it repeats no run exactly. */
+    if (!context->options.wrap->has_own_file)
+        replay->format = EXPERIMENT_FORMAT;
     replay->workload = written->workload;
     replay->probe_count = written->probe_count;
     replay->expectations = NULL;

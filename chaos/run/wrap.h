@@ -10,6 +10,7 @@ struct nemesis_exit;
 
 struct run_wrap {
     bool has_load;      /* The run has the file's load, an audit and a verdict. */
+    bool has_own_file;  /* The user has written the experiment, so its test keeps that format. */
     const char *subnet; /* This may be NULL. */
     void *context;      /* It is passed to each of these functions. */
     /* These are called when the lab exists, and when the nodes accept steps. */

@@ -126,6 +126,9 @@ static int check_built_in(const struct experiment *experiment, struct error *err
         return error_set_at(
             error, -EOPNOTSUPP, experiment->probe_count ? "probes" : "workload.command",
             "sever sim starts no programs and sends no HTTP requests: use sever run");
+    if (experiment_expects(experiment, EXPECT_TRAFFIC))
+        return error_set_at(error, -EOPNOTSUPP, "expect",
+                            "sever sim cannot check that traffic resumes: use sever run");
     if (experiment->startup_ns)
         return error_set_at(error, -EOPNOTSUPP, "startup",
                             "this key is for sever run: for sever sim, write 'simulate_startup: "

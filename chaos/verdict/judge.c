@@ -2,6 +2,7 @@
 
 #include <assert.h>
 #include <errno.h>
+#include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -436,6 +437,27 @@ static void warn_of_data(const struct judge *judge)
                     garbage->node, garbage->reason);
 }
 
+static void warn_of_freezes(const struct judge *judge)
+{
+    for (size_t i = 0; i < judge->findings->result_count; i++) {
+        const struct check_result *result = &judge->findings->results[i];
+        if (result->verdict != CHECK_PASS || !result->accepted_frozen)
+            continue;
+        text_append(&judge->findings->warnings,
+                    "%" PRIu64 " of the answered requests had to wait for a frozen node; to count "
+                    "that as downtime, add 'format: 10'\n",
+                    result->accepted_frozen);
+        return;
+    }
+}
+
+static void warn_of_silence(const struct judge *judge)
+{
+    const struct check_audit *audit = judge->observed->audit;
+    if (audit && audit->silence_warning[0])
+        text_append(&judge->findings->warnings, "%s\n", audit->silence_warning);
+}
+
 static void warn_of_restarts(const struct judge *judge)
 {
     for (size_t node = 0; node < judge->experiment->cluster.node_count; node++) {
@@ -463,6 +485,8 @@ void judge_run(const struct judge *judge, const struct check_settings *settings)
         evaluate(judge, i, input.timeline, settings);
     warn_of_power_losses(judge);
     warn_of_data(judge);
+    warn_of_freezes(judge);
+    warn_of_silence(judge);
     warn_of_restarts(judge);
     judge_find_suspects(judge);
     verdict_input_free(&input);

@@ -122,6 +122,8 @@ void verdict_note_overload(const struct experiment *experiment, const struct obs
             expectation->of_probes ? observed->probes : observed->history;
         const struct expectation_type *type = expectation_type_of(expectation->kind);
         struct result_expectation *item = &result->expectations[i];
+        if (type->input == INPUT_TRAFFIC)
+            continue; /* Slow responses in a control run say nothing about a silent link. */
         bool has_deadline = !expectation->at_most &&
                             (type->demand == DEMAND_PROGRESS || type->demand == DEMAND_RECOVERY);
         if (result->crashes) /* A node that has exited also fails to serve. */

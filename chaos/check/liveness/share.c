@@ -149,8 +149,9 @@ static void sample_unsent(struct question *question)
     for (size_t i = 0; i < account->count; i++) {
         const struct account_request *request = &account->requests[i];
         uint32_t client = request->operation ? request->operation->client : request->missed->client;
-        if (request->is_frozen && !question->expectation->within_ns)
-            question->samples[i] = (struct sample){HISTORY_NEVER, .is_frozen = true};
+        question->samples[i].is_frozen = request->is_frozen && !question->expectation->within_ns;
+        if (question->samples[i].is_frozen && !question->expectation->accepts_freezes)
+            question->samples[i].latency_ns = HISTORY_NEVER;
         if (request->node == ACCOUNT_NO_NODE ||
             client >= (question->expectation->clients ?: EXPERIMENT_CLIENTS_MAX))
             continue;
@@ -345,7 +346,8 @@ static bool add_request(const struct question *question, const struct account_re
     bool good = is_good(question, request);
     share->good += good;
     share->assumed += good && sample->is_assumed;
-    share->frozen += sample->is_frozen;
+    share->frozen += sample->is_frozen && !good;
+    share->accepted_frozen += sample->is_frozen && good;
     share->for_standbys += sample->is_standby;
     share->merely_unsent += good && request->missed && !sample->is_standby;
     share->cut_off +=
@@ -449,6 +451,7 @@ static void conclude(struct checker *checker, const struct question *question,
     uint64_t counted = share->requests[SHARE_COUNTED];
     bool has_held = holds(checker->expectation, share->good, counted);
     append_omissions(share, figure);
+    checker->result->accepted_frozen = share->accepted_frozen;
     if (!has_held)
         date_violation(checker, question);
     if (counted == 0)

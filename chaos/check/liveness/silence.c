@@ -8,20 +8,21 @@
 #define SETTLING_NS NS_PER_S   /* Data that a fault has held up may arrive for this long, */
 enum { SETTLING_SAMPLES = 2 }; /* and one exchange may show in this many samples. */
 
-static size_t count_until(const struct silence_link *link, uint64_t at_ns)
+size_t silence_count_until(const struct silence_link *link, uint64_t at_ns)
 {
     return SORTED_SEARCH(at, 0, link->count, link->samples[at].at_ns <= at_ns);
 }
 
 static struct silence_sample find_last(const struct silence_link *link, uint64_t at_ns)
 {
-    size_t count = count_until(link, at_ns);
+    size_t count = silence_count_until(link, at_ns);
     return count ? link->samples[count - 1] : (struct silence_sample){0};
 }
 
 void silence_note(struct silence_link *link, uint64_t at_ns, uint64_t total)
 {
-    const struct silence_sample sample = {at_ns, total};
+    const struct silence_sample sample = {at_ns, total, link->polled_ns ?: at_ns};
+    link->polled_ns = at_ns;
     if (total > find_last(link, at_ns).total)
         ARRAY_PUSH(link->samples, link->count, link->capacity, sample);
 }
@@ -41,19 +42,12 @@ void silence_note_kind(struct silence_link *link, uint32_t verb, uint32_t reques
     *oldest = (struct silence_kind){verb, request, at_ns, at_ns, 0};
 }
 
-void silence_note_reports(struct silence_link *link, uint64_t total)
-{
-    if (total > link->reports.total)
-        link->reports = (struct silence_sample){find_last(link, UINT64_MAX).at_ns, total};
-    link->first_report_ns = link->first_report_ns ?: link->reports.at_ns;
-}
-
 /* Measures the recent pauses between the samples from this index on. A link that has been idle for
  * longer than the audit could wait for it begins anew. */
 static uint64_t find_pause_ns(const struct silence_link *link, size_t first, uint64_t at_ns)
 {
     uint64_t longest_ns = 0;
-    for (size_t i = count_until(link, at_ns); i-- > first + 1;) {
+    for (size_t i = silence_count_until(link, at_ns); i-- > first + 1;) {
         uint64_t gap_ns = link->samples[i].at_ns - link->samples[i - 1].at_ns;
         if (2 * gap_ns > SILENCE_PATIENCE_NS ||
             link->samples[i].at_ns + SILENCE_PATIENCE_NS < at_ns)
@@ -72,7 +66,7 @@ uint64_t silence_find_pause_ns(const struct silence_link *link, uint64_t at_ns)
 bool silence_is_too_early(const struct silence_link *link, uint64_t at_ns)
 {
     const uint64_t wait_ns = 6 * NS_PER_S;
-    size_t count = count_until(link, at_ns);
+    size_t count = silence_count_until(link, at_ns);
     return count && count <= SETTLING_SAMPLES && at_ns <= find_last(link, at_ns).at_ns + wait_ns;
 }
 
@@ -82,16 +76,17 @@ enum silence_state silence_judge(const struct silence_link *link, uint64_t pause
     uint64_t last_ns = find_last(link, now_ns).at_ns;
     if (now_ns > (last_ns > healed_ns ? last_ns : healed_ns) + pause_ns + SETTLING_NS)
         return SILENCE_SILENT;
-    bool has_resumed = last_ns > healed_ns + SETTLING_NS ||
-                       count_until(link, now_ns) > count_until(link, healed_ns) + SETTLING_SAMPLES;
+    bool has_resumed =
+        last_ns > healed_ns + SETTLING_NS ||
+        silence_count_until(link, now_ns) > silence_count_until(link, healed_ns) + SETTLING_SAMPLES;
     return has_resumed && now_ns <= last_ns + pause_ns ? SILENCE_BUSY : SILENCE_UNDECIDED;
 }
 
 bool silence_has_resumed(const struct silence_link *link, uint64_t healed_ns, uint64_t now_ns)
 {
-    size_t count = count_until(link, now_ns);
-    return count > count_until(link, healed_ns) + SETTLING_SAMPLES ||
-           count > count_until(link, healed_ns + SETTLING_NS) + 1;
+    size_t count = silence_count_until(link, now_ns);
+    return count > silence_count_until(link, healed_ns) + SETTLING_SAMPLES ||
+           count > silence_count_until(link, healed_ns + SETTLING_NS) + 1;
 }
 
 node_set silence_find_servers(const struct silence_network *network)
@@ -118,7 +113,8 @@ bool silence_have_talked(const struct silence_network *network, size_t one, size
 static uint64_t find_present_pause_ns(const struct silence_link *link,
                                       const struct silence_loss *loss)
 {
-    size_t first = count_until(link, loss->healed_ns), end = count_until(link, loss->now_ns);
+    size_t first = silence_count_until(link, loss->healed_ns),
+           end = silence_count_until(link, loss->now_ns);
     if (!silence_has_resumed(link, loss->healed_ns, loss->now_ns))
         return 0;
     uint64_t pause_ns = find_pause_ns(link, first, loss->now_ns);
@@ -129,8 +125,8 @@ static uint64_t find_present_pause_ns(const struct silence_link *link,
 /* The time runs from sample to sample, so that the phase of a slow link does not matter. */
 static double find_rate(const struct silence_link *link, uint64_t from_ns, uint64_t until_ns)
 {
-    size_t first = count_until(link, from_ns);
-    if (count_until(link, until_ns) < first + 2)
+    size_t first = silence_count_until(link, from_ns);
+    if (silence_count_until(link, until_ns) < first + 2)
         return 0;
     struct silence_sample begin = link->samples[first], end = find_last(link, until_ns);
     return (double)(end.total - begin.total) / (double)(end.at_ns - begin.at_ns);
@@ -140,7 +136,7 @@ static double find_rate(const struct silence_link *link, uint64_t from_ns, uint6
 static double find_rate_error(const struct silence_link *link, uint64_t until_ns)
 {
     const struct silence_sample *samples = link->samples;
-    size_t count = count_until(link, until_ns);
+    size_t count = silence_count_until(link, until_ns);
     double rate = find_rate(link, 0, until_ns), squares = 0;
     for (size_t i = 1; i < count; i++) {
         double excess = (double)(samples[i].total - samples[i - 1].total) -
@@ -160,8 +156,8 @@ static double find_gain(const struct silence_network *network, const struct sile
     if (!is_dense && !loss->is_overdue)
         return 0;
     double loaded = is_dense ? find_rate(link, middle_ns, end_ns) : 0;
-    bool is_brief = count_until(link, loss->now_ns) - count_until(link, end_ns) <=
-                    count_until(link, end_ns) - count_until(link, loss->healed_ns);
+    bool is_brief = silence_count_until(link, loss->now_ns) - silence_count_until(link, end_ns) <=
+                    silence_count_until(link, end_ns) - silence_count_until(link, loss->healed_ns);
     double later =
         loss->is_overdue ? find_rate(link, is_brief ? loss->healed_ns : end_ns, loss->now_ns) : 0;
     /* The baseline may have been lucky, so a failure needs a margin of one standard deviation. */
@@ -180,8 +176,7 @@ struct likeness {
     bool has_same;    /* It gets a request that the lost link has carried. */
     bool has_similar; /* It gets one with the same verb. */
     bool has_any;
-    bool has_new_same, has_new_similar, has_new; /* It did not get these before the faults. */
-    bool has_reports; /* It gets reports of errors instead of the lost requests. */
+    bool has_new_same, has_new; /* It did not get these before the faults. */
 };
 
 /* A single request, such as a pool's farewell, stays among the latest ones for a few samples. */
@@ -209,18 +204,14 @@ static struct likeness compare_requests(const struct silence_network *network,
         likeness.has_any = true;
         likeness.has_new |= is_new && is_lasting(kind, loss);
         likeness.has_similar |= is_similar;
-        likeness.has_new_similar |= is_new && is_similar;
         likeness.has_same |= is_same;
         likeness.has_new_same |= is_new && is_same;
     }
-    likeness.has_reports = pause_ns && !likeness.has_same && !lost->reports.total &&
-                           link->reports.total > 1 && link->first_report_ns > loss->busy_ns &&
-                           link->reports.at_ns + pause_ns >= loss->now_ns;
     return likeness;
 }
 
 /* Returns the servers whose traffic shows that they are no peers of the lost one. They have never
- * talked to it, and get reports of errors or only their usual requests in another protocol. */
+ * talked to it, and get only their usual requests in another protocol. */
 static node_set find_strangers(const struct silence_network *network,
                                const struct silence_loss *loss)
 {
@@ -228,10 +219,9 @@ static node_set find_strangers(const struct silence_network *network,
     for (size_t server = 0; server < network->node_count; server++) {
         struct likeness likeness = compare_requests(network, loss, server);
         bool is_as_usual = likeness.has_any && !likeness.has_similar && !likeness.has_new;
-        node_set_put(&strangers, server,
-                     (likeness.has_reports || is_as_usual) &&
-                         !silence_link_at(network, server, loss->to)->count &&
-                         !silence_link_at(network, loss->to, server)->count);
+        bool lacks_requests = loss->needs_same_requests && likeness.has_any && !likeness.has_same;
+        if (is_as_usual || lacks_requests)
+            node_set_put(&strangers, server, !silence_have_talked(network, server, loss->to, 0));
     }
     return strangers;
 }
@@ -278,20 +268,6 @@ node_set silence_find_successors(const struct silence_network *network,
             gain += find_gain(network, silence_link_at(network, loss->from, server), loss);
     }
     return makes_up_for(network, loss, gain) ? servers : 0;
-}
-
-node_set silence_find_new_partners(const struct silence_network *network,
-                                   const struct silence_loss *loss)
-{
-    node_set partners = 0;
-    for (size_t node = 0; node < network->node_count; node++) {
-        const struct silence_link *link = silence_link_at(network, loss->from, node);
-        struct likeness likeness = compare_requests(network, loss, node);
-        bool is_new = !count_until(link, loss->busy_ns) && find_present_pause_ns(link, loss);
-        node_set_put(&partners, node,
-                     (is_new || likeness.has_new_similar) && !likeness.has_reports);
-    }
-    return partners;
 }
 
 /* Returns whether a client of the node has taken its work elsewhere, or all of them are `idle`. A

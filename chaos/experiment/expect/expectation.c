@@ -190,13 +190,14 @@ static int take_expectation(struct sentence *sentence, struct experiment_expecta
     return result ? result : check_probes(sentence, expectation);
 }
 
-/* Letter case matters only in the name of a node, which follows "of" or "of the". */
+/* Letter case matters only in the name of a node, which follows "of", "the", "from" or "to". */
 static bool keeps_case(const struct sentence *sentence, const char *word)
 {
     static const char *const keywords[] = {"reads",    "writes", "operations", "majority",
                                            "minority", "the",    "probes"};
     const char *before = sentence->count ? sentence->words[sentence->count - 1] : "";
-    if (strcmp(before, "of") != 0 && strcmp(before, "the") != 0)
+    bool is_link_end = strcmp(before, "from") == 0 || strcmp(before, "to") == 0;
+    if (!is_link_end && strcmp(before, "of") != 0 && strcmp(before, "the") != 0)
         return false;
     /* Before the nodes are adopted, any word may be the name of one. */
     for (size_t i = 0; i < sizeof(keywords) / sizeof(keywords[0]); i++)
@@ -319,6 +320,7 @@ static int read_expectation(const struct reader *reader, const struct document_n
         expectation->clients = reader->experiment->workload.clients;
     expectation->random_faults = reader->experiment->random_faults;
     expectation->is_first_format = !format_has(reader->experiment, FORMAT_FULL_COVERAGE);
+    expectation->accepts_freezes = !format_has(reader->experiment, FORMAT_FREEZE_IS_DOWNTIME);
     expectation->simulates_startup = reader->experiment->cluster.simulates_startup;
     expectation->line = node->line;
     expectation->column = node->column;

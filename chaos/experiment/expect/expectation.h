@@ -25,7 +25,8 @@
         EXPECTATION(SINGLE_LEADER, single_leader), EXPECTATION(CHECKS, checks),                    \
         EXPECTATION(LOGS, logs), EXPECTATION(INVARIANTS, invariants),                              \
         EXPECTATION(COMMAND, command), EXPECTATION(SERVES_AGAIN, serves_again),                    \
-        EXPECTATION(EXCLUSION, exclusion), EXPECTATION(TOKENS, tokens)
+        EXPECTATION(EXCLUSION, exclusion), EXPECTATION(TOKENS, tokens),                            \
+        EXPECTATION(TRAFFIC, traffic)
 #define EXPERIMENT_EXPECTATION(NAME, name) EXPECT_##NAME
 enum experiment_expectation_kind {
     EXPERIMENT_EXPECTATION_LIST(EXPERIMENT_EXPECTATION),
@@ -57,6 +58,8 @@ struct experiment_expectation {
     enum experiment_side side;
     char node[RULESET_NAME_MAX];
     node_set nodes; /* the members, if `node` is a group such as deployment/api */
+    char receiver
+        [RULESET_NAME_MAX]; /* The traffic of `node` goes here, or anywhere if this is empty. */
     enum experiment_phase phase;
     bool at_most;       /* If false, the bound is "at least". */
     bool within_leases; /* A client stops counting as a holder when its lease runs out. */
@@ -67,8 +70,10 @@ struct experiment_expectation {
     unsigned clients;
     bool random_faults, simulates_startup; /* as in the experiment */
     bool is_first_format;                  /* See format.h. */
-    char *pattern;                         /* the regular expression of "logs never match" */
-    bool in_simulation;                    /* A real run leaves this expectation out. */
+    bool accepts_freezes;      /* A request that has waited for a frozen node counts as answered. */
+    bool keeps_known_failure;  /* See experiment_keep_known_failures. */
+    char *pattern;             /* the regular expression of "logs never match" */
+    bool in_simulation;        /* A real run leaves this expectation out. */
     bool has_default_deadline; /* Sever has chosen it, so a later recovery is only a warning. */
     bool of_probes;            /* It is checked for each probe, and not for the workload. */
     bool is_implied;           /* The file does not list it (see experiment_imply). */

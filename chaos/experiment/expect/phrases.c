@@ -31,6 +31,8 @@ static size_t phrase_length(const char *const words[], size_t count)
         return 3;
     if (count >= 2 && (is(words[0], "of") || is(words[0], "within") || is(words[1], "faults")))
         return 2;
+    if (count >= 2 && (is(words[0], "from") || is(words[0], "to")))
+        return 2;
     return 0;
 }
 

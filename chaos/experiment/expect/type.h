@@ -21,6 +21,7 @@ enum expectation_input {
     INPUT_COMMAND,   /* how the workload's command ended */
     INPUT_CHECKS,    /* how the `check` steps ended */
     INPUT_LOGS,
+    INPUT_TRAFFIC,    /* when the nodes sent data to each other */
     INPUT_NODE_STATE, /* the memory of the nodes, which only the simulator can read */
 };
 

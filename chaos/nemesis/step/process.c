@@ -184,6 +184,8 @@ static void note_outcome(struct nemesis *nemesis, size_t node, struct cluster_ou
     bool starts = step_starts_nodes(action) || (continues && nemesis->nodes[node].was_starting);
     node_set_put(&nemesis->state.alive, node, continues && !starts);
     node_set_put(&nemesis->state.restarting, node, starts);
+    node_set_put(&nemesis->state.stopped, node,
+                 step_type_of(action)->signal.result == STEP_NODE_SHUTS_DOWN);
     nemesis->state.exit[node] = CHECK_EXIT_NONE;
     nemesis->state.changing = is_stopping_slowly(nemesis);
     if (outcome->earliest_ns > nemesis->nodes[node].signalled_ns)

@@ -344,14 +344,35 @@ def write_worker(script):
                  "worker": service(script, after={"db": "healthy"}, health="true")})
 
 
+STRICT = {"within": "3s", "strict": True}
+
+
 def test_a_worker_that_connects_but_never_sends_again_fails():
     write_worker(JOBS + "while sleep 0.2; do nc db 7000 </dev/null; done")
-    assert "steadily before the faults" in run(FAIL, audit={"within": "3s"}, **LATE_KILL)
+    assert "steadily before the faults" in run(FAIL, audit=STRICT, **LATE_KILL)
+
+
+def test_a_silent_worker_gets_a_warning_with_the_expectation_that_fails_it():
+    write_worker(JOBS + IDLE)
+    output = run(PASS, **LATE_KILL | {"duration": "5s"})
+    assert "control run" not in output
+    assert output.count("expect 'traffic resumes from worker to db within 30s'") == 1
+    assert "worker sent" in run(FAIL, expect=["traffic resumes from worker to db within 3s"],
+                                **LATE_KILL)
+
+
+def test_a_known_failure_may_be_a_silent_link():
+    write_worker(JOBS + IDLE)
+    assert "steadily before the faults" in run(
+        FAIL, audit={"within": "3s"}, expect=["serves again"], expected="fail serves again",
+        **LATE_KILL)
 
 
 def test_the_audit_waits_for_a_worker_that_backs_off():
     write_worker(f"while :; do {JOBS} sleep 3; done")
-    assert "control run" not in run(PASS, audit={}, **LATE_KILL)
+    assert "control run" not in run(PASS, audit={"strict": True}, **LATE_KILL)
+    assert "sent data to other nodes again" in run(
+        PASS, expect=["traffic resumes from worker within 30s"], **LATE_KILL)
 
 
 ON_DEMAND = "while sleep 0.1 && echo ask | nc lease 9000 | grep -q held; do echo job; done"
@@ -373,14 +394,14 @@ def test_a_client_that_was_left_down_does_not_excuse_all_links(script, left_at, 
                  "other": service("while sleep 0.2; do echo renew | nc lease 9000; done",
                                   after=after, health="true")})
     steps = [{"at": left_at, "kill": "other"}, {"at": "4s", "kill": "db", "for": "1s"}]
-    assert message in run(status, audit={"within": "3s"}, duration="10s", expect=["serves again"],
+    assert message in run(status, audit=STRICT, duration="10s", expect=["serves again"],
                           timeline=sorted(steps, key=lambda step: step["at"]))
 
 
 def test_random_faults_wait_for_the_pace_of_a_slow_worker():
     write_worker("while echo job; do sleep 1.7; done | nc db 7000; " + IDLE)
     # This seed begins with a background latency, and then kills the database.
-    output = run(FAIL, "--seed", "3", duration="15s", audit={"within": "6s"},
+    output = run(FAIL, "--seed", "3", duration="15s", audit=STRICT | {"within": "6s"},
                  nemesis={"faults": ["kill", "delay", "loss"], "quiet": "1s"},
                  expect=["serves again"])
     assert "steadily before the faults" in output and "CANNOT RUN" not in output
@@ -389,22 +410,19 @@ def test_random_faults_wait_for_the_pace_of_a_slow_worker():
 @pytest.mark.parametrize("before, after, status", [
     ("", "echo level=error broken pipe", FAIL),
     ("echo health | nc other 9000; ", "echo job", PASS),
-    ("echo query | nc other 9000; ", "echo query", FAIL),
-    ("", "echo mail after a broken pipe; echo error: using the fallback >&2", PASS)],
-    ids=["collector of errors", "same requests", "lost cache", "fallback that logs errors"])
+    ("echo query | nc other 9000; ", "echo query", FAIL)],
+    ids=["collector of errors", "same requests", "lost cache"])
 def test_only_a_server_that_takes_over_the_work_is_a_fallback(before, after, status):
     script = f"{before}{JOBS}while sleep 0.1; do {after}; done | nc other 9000"
     write_stack({"db": database(), "other": service("exec nc -ll -p 9000 -e cat", expose=["9000"]),
                  "worker": service(script, after={"db": "healthy", "other": "started"},
                                    health="true")})
-    output = run(status, audit={"within": "3s"}, **LATE_KILL)
+    output = run(status, audit=STRICT, **LATE_KILL | {"duration": "5s"})
     assert ("talks to other instead of db" if status == PASS else "steadily before") in output
-    if "mail" in after:
-        assert "steadily before" in run(FAIL, audit={"within": "1s", "strict": True}, **LATE_KILL)
 
 
 def test_a_dead_worker_fails_although_the_workload_is_a_command():
     write_worker(JOBS + IDLE)
     assert "without faults that link stays busy" in run(
-        FAIL, audit={"within": "1s"}, workload={"command": ["sleep", "6"]},
+        FAIL, audit=STRICT | {"within": "1s"}, workload={"command": ["sleep", "6"]},
         **{**LATE_KILL, "duration": "20s"})

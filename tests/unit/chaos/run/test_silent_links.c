@@ -3,13 +3,13 @@
  * right verdict follows from the behaviour alone. FIRST_SEED selects other cases. */
 #include "tests/lib/test.h"
 
-#include <limits.h>
 #include <math.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "chaos/audit/audit.h"
+#include "chaos/check/liveness/resumption.h"
 #include "chaos/verdict/shortfalls.h"
 #include "proxy/base/random.h"
 
@@ -31,7 +31,9 @@ static struct behaviour {
     unsigned backoff_s;  /* It returns to the server this long after the fault, unless this is 0. */
     enum request beside; /* It always sends this to the other server, at a pace of its own. */
     enum request instead; /* From the fault on, it sends this to the other server for each job. */
-    unsigned reports;     /* This many of those requests are labelled as errors. */
+    bool fails_if_strict; /* It is healthy, but a strict audit refuses its fallback. */
+    bool needs_known_failure; /* Otherwise a strict audit takes the peer for a replica. */
+    unsigned leftovers;       /* Its kernel retransmits this many requests after the heal. */
     bool has_peer;
     bool has_twin, twin_takes_over; /* A second worker uses the same server. */
     bool is_behind_twin; /* The twin sends it the jobs, and then fails over to the other server. */
@@ -47,18 +49,16 @@ static struct behaviour {
     {"is bypassed by its load balancer", .is_behind_twin = true, .wrong_percent = 2},
     {"moves to a replica", .instead = POST_JOB, .has_peer = true},
     {"moves to a new server", .instead = POST_JOB},
-    {"moves to a new server with another protocol", .instead = QUERY},
+    {"moves to a new server with another protocol", .instead = QUERY, .fails_if_strict = true,
+     .wrong_percent = 3},
     {"moves to a server that it has checked", .beside = GET_HEALTH, .instead = POST_JOB,
      .wrong_percent = 1},
     {"moves to another API that it has checked", .beside = GET_HEALTH, .instead = POST_OTHER,
-     .wrong_percent = 1},
+     .fails_if_strict = true, .wrong_percent = 3},
     {"moves to a server that has shared the work", .beside = POST_JOB, .instead = POST_JOB,
      .wrong_percent = 2},
     {"leaves its work to a twin", .has_twin = true, .twin_takes_over = true, .wrong_percent = 2},
-    {"reports errors until it reconnects", .backoff_s = 30, .instead = POST_OTHER,
-     .reports = UINT_MAX},
-    {"tells its fallback about the error", .instead = POST_OTHER, .reports = 1},
-    {"adds the error to every moved job", .instead = POST_JOB, .reports = UINT_MAX},
+    {"reports errors until it reconnects", .backoff_s = 30, .instead = POST_OTHER},
     {"never reconnects", .is_broken = true, .wrong_percent = 3},
     {"never reconnects, but uses another API", .is_broken = true, .beside = POST_OTHER,
      .wrong_percent = 3},
@@ -67,10 +67,10 @@ static struct behaviour {
      .wrong_percent = 3},
     {"goes on without a cache beside its database", .is_broken = true, .beside = QUERY,
      .instead = QUERY, .has_peer = true, .wrong_percent = 4},
-    {"only reports errors", .is_broken = true, .instead = POST_OTHER, .reports = UINT_MAX,
-     .wrong_percent = 3},
-    {"only reports errors to a peer", .is_broken = true, .instead = POST_OTHER, .reports = UINT_MAX,
-     .has_peer = true, .wrong_percent = 3},
+    {"only reports errors", .is_broken = true, .instead = POST_OTHER, .wrong_percent = 3},
+    {"only reports errors to a peer", .is_broken = true, .instead = POST_OTHER, .has_peer = true,
+     .needs_known_failure = true, .wrong_percent = 3},
+    {"only retransmits", .is_broken = true, .leftovers = 5},
 };
 
 struct world {
@@ -83,7 +83,7 @@ struct world {
         double next_s;
         unsigned count;
     } jobs, side;
-    uint64_t now_ns, reports, farewells, totals[NODES][NODES];
+    uint64_t now_ns, leftovers, farewells, totals[NODES][NODES];
     enum request latest[NODES][NODES][4];
     struct silence_link links[NODES * NODES];
     struct silence_network network;
@@ -126,7 +126,6 @@ static void act(struct world *world, const struct source *source)
         if (does->beside == QUERY &&
             now_s > world->end_s + 4 * world->period_s) /* Its pool closes a connection. */
             exchange(world, WORKER, OTHER, world->farewells++ ? NOTHING : FAREWELL);
-        world->reports += world->reports < does->reports;
         if (does->twin_takes_over && now_s > world->healed_s)
             exchange(world, TWIN, SERVER, POST_JOB);
     } else if (!does->finishes || now_s < world->finish_s) {
@@ -148,13 +147,18 @@ static node_set sample_traffic(void *context)
                          : ++next->count % 10      ? 0.04
                                                    : 0.64);
     }
+    double leftover_s =
+        world->healed_s + (world->healed_s - world->fault_s) * (double)world->leftovers / 5;
+    if (world->leftovers < world->behaviour->leftovers && world->now_ns > to_ns(leftover_s)) {
+        world->leftovers++;
+        exchange(world, WORKER, SERVER, POST_JOB);
+    }
     for (size_t i = 0; i < (size_t)NODES * NODES; i++) {
         const enum request *latest = world->latest[i / NODES][i % NODES];
         silence_note(&world->links[i], world->now_ns, world->totals[i / NODES][i % NODES]);
         for (size_t k = 0; k < 4 && latest[k]; k++)
             silence_note_kind(&world->links[i], latest[k] >> 4, latest[k]);
     }
-    silence_note_reports(&world->links[WORKER * NODES + OTHER], world->reports);
     return 0;
 }
 
@@ -186,7 +190,9 @@ static void find_peers(void *context, node_set *peers)
         peers[SERVER] = peers[OTHER] |= peers[SERVER];
 }
 
-static void run(const struct experiment *experiment, struct world world, struct check_audit *found)
+/* Returns the state of the first expectation, if that is about traffic. */
+static enum resumption_state run(const struct experiment *experiment, struct world world,
+                                 struct check_audit *found)
 {
     static const struct audit_operations operations = {.now_ns = now_ns,
                                                        .wait = wait_until,
@@ -198,8 +204,9 @@ static void run(const struct experiment *experiment, struct world world, struct 
     struct check_period periods[3];
     struct history history = {0};
     for (size_t i = 0; i < 3; i++) {
-        periods[i] = (struct check_period){to_ns(times[i]), to_ns(times[i + 1]),
-                                           node_set_all(NODES), .faulty = i == 1};
+        periods[i] =
+            (struct check_period){to_ns(times[i]), to_ns(times[i + 1]), node_set_all(NODES),
+                                  .faulty = i == 1, .only_nodes = i != 1};
         memset(periods[i].membership, CHECK_MEMBER, NODES);
     }
     world.random.key += world.has_fault;
@@ -218,8 +225,16 @@ static void run(const struct experiment *experiment, struct world world, struct 
                                       .silent = &world.silent};
     assert_int_equal(audit_run(&setup, found, &(struct error){0}), 0);
     assert_int_equal(found->service, CHECK_SERVICE_RESUMED);
+    const struct check_timeline timeline = {
+        .audit = found,
+        .periods = periods,
+        .count = setup.period_count,
+        .nodes = (const char(*)[RULESET_NAME_MAX])experiment->cluster.nodes,
+        .node_count = NODES};
+    enum resumption_state state = resumption_find(experiment->expectations, &timeline).state;
     for (size_t i = 0; i < (size_t)NODES * NODES; i++)
         free(world.links[i].samples);
+    return state;
 }
 
 static bool is_blamed(const struct experiment *experiment, struct world world)
@@ -246,37 +261,107 @@ static bool is_blamed(const struct experiment *experiment, struct world world)
 }
 
 /* A worker counts as steadily busy after three periods, or after eight if they are random. */
-static void measure(void **state)
+static struct world draw_world(const struct behaviour *behaviour, uint64_t index)
 {
-    static const char text[] =
-        "name: t\nduration: 10s\nworkload: {}\nexpect: [serves again]\n"
-        "cluster: {network: lab, nodes: 4, command: [a], ports: {client: 80}}";
     static const double periods_s[] = {0.05, 0.2, 0.5, 1, 2, 5, 10};
-    const struct behaviour *behaviour = *state;
-    uint64_t first = strtoull(getenv("FIRST_SEED") ?: "0", NULL, 10);
-    unsigned wrong[RHYTHMS] = {0};
-    struct experiment experiment;
+    uint64_t seed = index + strtoull(getenv("FIRST_SEED") ?: "0", NULL, 10);
+    struct world world = {behaviour, seed % RHYTHMS, periods_s[seed % 7], .has_fault = true,
+                          .random.key = 2 * seed};
+    world.fault_s = draw(&world, 1, 5) + world.period_s * (world.rhythm == RANDOM ? 8 : 3);
+    world.healed_s = world.fault_s + draw(&world, 0.2, 5);
+    world.finish_s = world.fault_s + draw(&world, -1, 0.2);
+    world.end_s = world.healed_s + draw(&world, 1, 15);
+    if (behaviour->ends_later)
+        world.finish_s = world.end_s + draw(&world, 0, 30);
+    return world;
+}
+
+static void parse(const char *keys, struct experiment *experiment)
+{
+    struct text text = {0};
     struct error error = {0};
-    if (experiment_parse(text, strlen(text), "t.yaml", &experiment, &error) < 0)
+    text_append(&text,
+                "name: t\nduration: 10s\nworkload: {}\n"
+                "cluster: {network: lab, nodes: 4, command: [a], ports: {client: 80}}\n%s",
+                keys);
+    if (experiment_parse(text.data, text.length, "t.yaml", experiment, &error) < 0)
         fail_msg("%s", error.message);
-    for (uint64_t seed = first; seed < first + SEEDS; seed++) {
-        struct world world = {behaviour, seed % RHYTHMS, periods_s[seed % 7], .has_fault = true,
-                              .random.key = 2 * seed};
-        world.fault_s = draw(&world, 1, 5) + world.period_s * (world.rhythm == RANDOM ? 8 : 3);
-        world.healed_s = world.fault_s + draw(&world, 0.2, 5);
-        world.finish_s = world.fault_s + draw(&world, -1, 0.2);
-        world.end_s = world.healed_s + draw(&world, 1, 15);
-        if (behaviour->ends_later)
-            world.finish_s = world.end_s + draw(&world, 0, 30);
-        experiment.audit.states_limit = seed % 2 && !behaviour->ends_later;
-        experiment.audit.within_ns = (behaviour->backoff_s + 5) * NS_PER_S;
-        wrong[world.rhythm] += is_blamed(&experiment, world) != behaviour->is_broken;
+    text_free(&text);
+}
+
+static void report(const char *rule, const unsigned wrong[RHYTHMS], unsigned most_percent)
+{
+    print_message("%s: wrong of %d: %3u regular, %3u random and %3u in batches\n", rule, SEEDS,
+                  wrong[REGULAR], wrong[RANDOM], wrong[BATCHES]);
+    assert_compare(100 * (wrong[REGULAR] + wrong[RANDOM] + wrong[BATCHES]), <=,
+                   most_percent * SEEDS);
+}
+
+static void check_that_the_default_only_warns(const struct behaviour *behaviour)
+{
+    static struct check_audit found;
+    struct experiment experiment;
+    parse("expect: [serves again]", &experiment);
+    for (uint64_t i = 0; i < SEEDS; i++) {
+        struct world world = draw_world(behaviour, i);
+        world.end_s += 8 + 8 * world.period_s;
+        run(&experiment, world, &found);
+        assert_int_equal(found.silences.count, 0);
+        assert_int_equal(found.ended_ns, found.began_ns);
+        if (world.rhythm == REGULAR && behaviour->is_broken)
+            assert_non_null(strstr(found.silence_warning, "'traffic resumes from n1 to n2 within"));
+        if (world.rhythm == REGULAR && behaviour->backoff_s == 1)
+            assert_string_equal(found.silence_warning, "");
     }
     experiment_free(&experiment);
-    print_message("wrong of %d: %3u regular, %3u random and %3u in batches: %s\n", SEEDS,
-                  wrong[REGULAR], wrong[RANDOM], wrong[BATCHES], behaviour->name);
-    assert_compare(100 * (wrong[REGULAR] + wrong[RANDOM] + wrong[BATCHES]), <=,
-                   behaviour->wrong_percent * SEEDS);
+}
+
+/* Whatever else the worker sends, only its return to the server counts. */
+static void measure_expectation(const struct behaviour *behaviour)
+{
+    static struct check_audit found;
+    unsigned wrong[RHYTHMS] = {0};
+    struct experiment experiment;
+    parse("audit: {within: 1s}\nexpect: [traffic resumes from n1 to n2 within 1s, serves again]",
+          &experiment);
+    for (uint64_t i = 0; i < SEEDS; i++) {
+        struct world world = draw_world(behaviour, i);
+        bool is_late = behaviour->backoff_s >= 30 && i % 2;
+        double within_s = is_late ? 10 : behaviour->backoff_s + 2 + 10 * world.period_s;
+        experiment.expectations->within_ns = (uint64_t)(within_s * 1e9);
+        enum resumption_state right =
+            behaviour->backoff_s && !is_late ? RESUMPTION_IN_TIME : RESUMPTION_MISSED;
+        wrong[world.rhythm] += run(&experiment, world, &found) != right;
+    }
+    experiment_free(&experiment);
+    report("traffic resumes", wrong, 2);
+}
+
+static void measure_strict_audit(const struct behaviour *behaviour)
+{
+    unsigned wrong[RHYTHMS] = {0};
+    struct experiment experiment;
+    parse(behaviour->needs_known_failure ? "expect: [serves again]\nexpected: fail serves again"
+                                         : "expect: [serves again]\naudit: {strict: true}",
+          &experiment);
+    for (uint64_t i = 0; i < SEEDS; i++) {
+        struct world world = draw_world(behaviour, i);
+        experiment.audit.states_limit = i % 2 && !behaviour->ends_later;
+        experiment.audit.within_ns = (behaviour->backoff_s + 5) * NS_PER_S;
+        wrong[world.rhythm] +=
+            is_blamed(&experiment, world) != (behaviour->is_broken || behaviour->fails_if_strict);
+    }
+    experiment_free(&experiment);
+    report("strict", wrong, behaviour->wrong_percent);
+}
+
+static void measure(void **state)
+{
+    const struct behaviour *behaviour = *state;
+    check_that_the_default_only_warns(behaviour);
+    measure_expectation(behaviour);
+    if (!behaviour->leftovers) /* A strict audit takes late retransmissions for new work. */
+        measure_strict_audit(behaviour);
 }
 
 int main(void)
