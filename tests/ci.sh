@@ -85,7 +85,7 @@ run_stage() { # STAGE
     test-all) "${make[@]}" SUITE=slow test-all ;;
     guests) "${make[@]}" --keep-going SUITE=slow check-guests check-commands ;;
     dist-smoke) smoke_test DIST_SUITES=trixie test-dist ;;
-    systems-smoke) smoke_test CASES=mariadb test-systems ;;
+    systems-smoke) smoke_test CASES=clickhouse test-systems ;;
     images-smoke) smoke_test CASES=test_servers_answer_as_under_docker test-images ;;
     kubernetes-smoke) smoke_test CASES=test_raftkv_survives_a_kill_and_a_pause test-kubernetes ;;
     tsan) build_tests CONFIG=tsan && "${make[@]}" CONFIG=tsan check ;;

@@ -52,6 +52,7 @@ workload:
   rate: 60
   timeout: 10s                    # longer than the time for which both sides block
   mix: {enqueue: 60, dequeue: 40}
+audit: {within: 90s}              # by default, a hung node would get as long as for its start
 timeline:
   - {at: 5s, isolate: n1, name: cable}
   - {at: 30s, heal: cable}
