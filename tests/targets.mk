@@ -104,7 +104,8 @@ ifeq ($(CONFIG)$(ONLY),tsan)
 THREADS := proxy/api/% proxy/capture/% proxy/clock/% proxy/daemon/% proxy/io/% proxy/lab/% proxy/wire/% \
     proxy/packet/test_ring proxy/packet/test_threads proxy/stream/test_dial chaos/cluster/% chaos/process/% chaos/driver/% \
     chaos/run/% chaos/search/% chaos/cli/% chaos/localhost/% chaos/with/% ctl/lib/test_session
-ONE_THREAD := proxy/io/test_filter proxy/wire/test_codec% chaos/run/test_verdicts chaos/driver/external/test_commands
+ONE_THREAD := proxy/io/test_filter proxy/wire/test_codec% chaos/run/test_verdicts chaos/driver/external/test_commands \
+    chaos/run/test_silent_links chaos/cli/test_oracle_notations
 THREADS_TOGETHER := adopt adopt_targets capture connections contract lab run debug_log torture
 THREADED_COMMANDS := localhost with
 sim_ALL :=
@@ -113,6 +114,8 @@ conformance_ALL :=
 unit_ALL := $(filter $(THREADS:%=$(BUILD)/tests/unit/%),$(unit_ALL))
 unit_ALL := $(filter-out $(ONE_THREAD:%=$(BUILD)/tests/unit/%),$(unit_ALL))
 integration_ALL := $(filter $(addprefix %/test_,$(THREADS_TOGETHER)) $(THREADED_COMMANDS:%=tests/integration/%/%),$(integration_ALL))
+# The sweeps of servers would double the time, and have the same threads as those in test_sweep.py.
+integration_ALL := $(filter-out tests/integration/with/test_sweep_%,$(integration_ALL))
 endif
 
 # These run whole examples in real time, with deadlines that are meant for the release build. Shorter

@@ -162,8 +162,9 @@ def test_a_failed_start_keeps_its_log_and_changes_nothing_behind_symbolic_links(
 
 def test_a_run_can_write_below_a_directory_of_another_user():
     user = {'user': 4321, 'group': 4321, 'extra_groups': []}
-    if os.geteuid() or 'TSAN_OPTIONS' in os.environ or \
-            subprocess.call('unshare -Urn sever --version', shell=True, **user):
+    if 'TSAN_OPTIONS' in os.environ:
+        skip("ThreadSanitizer's thread keeps a process out of a user namespace")
+    if os.geteuid() or subprocess.call('unshare -Urn sever --version', shell=True, **user):
         skip('this needs root, and an ordinary user who can run Sever in a namespace')
     with tempfile.TemporaryDirectory(dir='/var/tmp') as top:
         os.chmod(top, 0o755)

@@ -548,6 +548,8 @@ def test_ssh_accepts_roots_configuration():
     """Only root can set this up, by mounting another configuration in a private namespace."""
     if os.getuid() != 0:
         skip('this needs root')
+    if 'TSAN_OPTIONS' in os.environ:
+        skip("ThreadSanitizer's thread keeps a process out of a user namespace")
     if not shutil.which('ssh'):
         skip('ssh is not installed')
     script = ('mount -t tmpfs -o mode=755 none /etc/ssh; cd /etc/ssh; umask 022\n'
