@@ -293,6 +293,10 @@ static bool is_checked(const struct real_cluster *cluster, size_t node)
         if (!experiment->probes[i].is_ports &&
             !node_set_has(experiment->probes[i].workload.skipped_nodes, node))
             return true;
+    for (size_t i = 0; i < experiment->expectation_count; i++)
+        if (experiment->expectations[i].kind == EXPECT_TRAFFIC &&
+            strcmp(experiment->expectations[i].node, cluster_node_name(cluster, node)) == 0)
+            return true;
     return cluster->nodes[node].health.arguments || cluster->nodes[node].service.finished_ns ||
            published_has_served(cluster, node) || cluster->nodes[node].published.is_omitted ||
            (experiment->cluster.has_system && cluster_is_queried(cluster, node));
