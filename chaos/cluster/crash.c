@@ -91,7 +91,7 @@ static void scan_nodes(struct real_cluster *cluster)
             continue;
         if (node->process.group) {
             struct proc_tree members;
-            process_read_tree(&node->process, &members);
+            process_read_recent_tree(&node->process, &members);
             crash_watch_add(&cluster->crashes, &members, &i);
             proc_tree_free(&members);
             continue;
@@ -138,6 +138,8 @@ int cluster_poll_crash(struct real_cluster *cluster, char *what, size_t size)
     while (crash_watch_poll(&cluster->crashes, &found, &status)) {
         char described[64];
         struct text tail = {0};
+        if (cluster->nodes[found.owner].process.group) /* Another process may have taken over. */
+            process_poll(&cluster->nodes[found.owner].process);
         if (is_command(&cluster->nodes[found.owner], found.stat.pid) ||
             was_killed(cluster, found.owner))
             continue;

@@ -49,7 +49,7 @@ uint64_t starvation_measure(const struct real_cluster *cluster, size_t node,
     *times = (struct starvation_times){0};
     if (!is_overloaded())
         return 0;
-    process_read_tree(&cluster->nodes[node].process, &tree);
+    process_read_recent_tree(&cluster->nodes[node].process, &tree);
     for (size_t i = 0; i < tree.count; i++)
         add_threads(tree.items[i].stat.pid, times);
     proc_tree_free(&tree);

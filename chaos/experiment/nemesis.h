@@ -71,6 +71,7 @@ struct experiment_nemesis {
     bool spares_majority;
     bool spares_starting; /* A restarted node is not stopped again until it responds. */
     node_set spared;      /* These nodes get no faults. */
+    node_set kept_running; /* These cannot be restarted, so no fault stops them. */
     /* A node that logs a line with one of these patterns may get a fault at once. */
     char triggers[EXPERIMENT_TRIGGERS_MAX][EXPERIMENT_LOG_PATTERN_MAX];
     size_t trigger_count;

@@ -21,7 +21,8 @@
 #include "proxy/clock/clock_filter.h"
 #include "proxy/clock/clock_worker.h"
 
-enum { CONTINUES = 1, IS_ANSWERED = 2 }; /* Otherwise a handler returns the call's result. */
+/* A handler returns one of these, or the call's result. */
+enum { CONTINUES = 1, IS_ANSWERED, IS_HELD };
 enum { CHUNK_BYTES = 256, STRING_BYTES_MAX = 1 << 17, WORDS_MAX = 1 << 14 };
 
 static bool peek(pid_t pid, uint64_t address, void *buffer, size_t size)
@@ -116,22 +117,28 @@ static int open_port(struct census *census, struct call *call, int fd)
         (!listens && ((socklen_t)arguments[2] > sizeof(wanted.storage) ||
                       !peek(call->pid, arguments[1], &wanted.storage, (socklen_t)arguments[2]))))
         return CONTINUES;
-    if (listens ? listen(fd, (int)arguments[1])
-                : bind(fd, (struct sockaddr *)&wanted.storage, (socklen_t)arguments[2]))
-        return -errno;
     struct endpoint endpoint = {
-        .port = {.address = read_local_address(fd),
+        .port = {.address = wanted,
                  .is_udp = read_option(fd, SOL_SOCKET, SO_PROTOCOL) == IPPROTO_UDP,
                  .is_ipv6_only = read_option(fd, IPPROTO_IPV6, IPV6_V6ONLY)},
         .inode = (uint32_t)status.st_ino};
-    census->is_random[address_port(&endpoint.port.address)] |= !address_port(&wanted);
-    if (!listens && !(endpoint.port.is_udp && address_port(&wanted)))
-        return 0;
-    if (call->program->pid != call->pid) /* A fork may be a node of its own. */
+    bool serves = listens || (endpoint.port.is_udp && address_port(&wanted));
+    if (serves && call->program->pid != call->pid) /* A fork may be a node of its own. */
         call->program = program_create(census, call->program, call->pid);
+    if (serves && holds_take_port(census, call, &endpoint.port))
+        return IS_HELD;
+    if (listens ? listen(fd, (int)arguments[1])
+                : bind(fd, (struct sockaddr *)&wanted.storage, (socklen_t)arguments[2]))
+        return -errno;
+    endpoint.port.address = read_local_address(fd);
+    census->is_random[address_port(&endpoint.port.address)] |= !address_port(&wanted);
+    if (!serves)
+        return 0;
     endpoint.program = call->program;
-    if (!call->program->is_followed)
+    if (!call->program->is_followed) {
+        restarts_note_listen(call);
         outputs_follow(census, call);
+    }
     call->program->is_followed = true;
     servers_add_endpoint(census, endpoint);
     return 0;
@@ -187,6 +194,13 @@ static int take_exec(struct census *census, struct call *call)
         text_free(&path);
         return pass_to_tracer(call, page_provide(census, program_executed(call->program)));
     }
+    struct inheritance *inheritance =
+        program_is_fixed(call->program) ? NULL : inheritance_read(call->pid);
+    if (inheritance && holds_take_exec(census, call, inheritance)) {
+        inheritance_free(inheritance);
+        text_free(&path);
+        return IS_HELD;
+    }
     if (call->program == call->watch->root && !census->setup.keeps_output)
         call->program->output = read_inode(call->pid, "fd/2");
     struct program *program = program_create(census, call->program, call->pid);
@@ -197,6 +211,9 @@ static int take_exec(struct census *census, struct call *call)
                                         .environment = peek_words(call->pid, arguments[2]),
                                         .user = (uid_t)program_read_status(call->pid, "\nUid:"),
                                         .group = (gid_t)program_read_status(call->pid, "\nGid:")};
+    program->command.inheritance = inheritance;
+    if (inheritance)
+        program->command.file_arguments = restarts_find_file_arguments(&program->command);
     detach_from_terminal(call);
     servers_name_program(program);
     parts_note_exec(census, program);
@@ -229,6 +246,17 @@ static int handle(struct census *census, struct call *call)
                                                           : take_exec(census, call);
 }
 
+void calls_respond(struct census *census, struct call *call)
+{
+    int code = handle(census, call);
+    struct seccomp_notif_resp response = {
+        .id = call->notice.id,
+        .error = code < 0 ? code : 0,
+        .flags = code == CONTINUES ? (unsigned)SECCOMP_USER_NOTIF_FLAG_CONTINUE : 0};
+    if (code != IS_ANSWERED && code != IS_HELD)
+        ioctl(call->watch->listener, SECCOMP_IOCTL_NOTIF_SEND, &response);
+}
+
 void calls_take(struct census *census, struct watch *watch)
 {
     struct call call = {.watch = watch};
@@ -242,11 +270,5 @@ void calls_take(struct census *census, struct watch *watch)
         if (!(call.program = program_of(census, pid)))
             pid = (pid_t)program_read_status(pid, "\nPPid:");
     call.program = call.program ?: watch->root;
-    int code = handle(census, &call);
-    struct seccomp_notif_resp response = {
-        .id = call.notice.id,
-        .error = code < 0 ? code : 0,
-        .flags = code == CONTINUES ? (unsigned)SECCOMP_USER_NOTIF_FLAG_CONTINUE : 0};
-    if (code != IS_ANSWERED)
-        ioctl(watch->listener, SECCOMP_IOCTL_NOTIF_SEND, &response);
+    calls_respond(census, &call);
 }

@@ -22,7 +22,7 @@
 #include "proxy/wire/lab_entry.h"
 
 #define COLLECT_NS (2 * NS_PER_S)
-enum { TICK_MS = 50 };
+enum { TICK_MS = 50, HELD_EXEC_TICK_MS = 2 };
 enum { POLLED_WAKE, POLLED_CLOCKS, POLLED_HOST, POLLED_WATCHES };
 
 /* ---- the thread ------------------------------------------------------------------------------ */
@@ -95,8 +95,12 @@ static void turn(struct census *census)
         add_polled(census, watch->listener >= 0 ? watch->listener : watch->tracer);
     for (size_t i = 0; i < census->output_count; i++)
         add_polled(census, census->outputs[i].is_pipe ? census->outputs[i].fd : -1);
+    int timeout_ms = TICK_MS;
+    for (size_t i = 0; i < census->hold_count; i++)
+        if (census->holds[i].node == NODE_NONE)
+            timeout_ms = HELD_EXEC_TICK_MS;
     pthread_mutex_unlock(&census->lock);
-    poll(census->polled, census->polled_count, TICK_MS);
+    poll(census->polled, census->polled_count, timeout_ms);
     pthread_mutex_lock(&census->lock);
     for (size_t i = POLLED_WAKE; i <= POLLED_CLOCKS; i++)
         if (census->polled[i].revents && read(census->polled[i].fd, ignored, sizeof(ignored)) > 0)
@@ -111,6 +115,7 @@ static void turn(struct census *census)
         has_output |= census->polled[at++].revents != 0;
     if (has_output)
         outputs_copy(census);
+    holds_update(census);
     if (monotonic_now_ns() >= census->tick_ns)
         tick(census, monotonic_now_ns());
 }
@@ -150,6 +155,14 @@ int census_create(const struct census_setup *setup, struct census **out, struct 
     return code ? error_set(error, code, "cannot watch the servers: %s", strerror(-code)) : 0;
 }
 
+void census_free_node(struct census_node *node)
+{
+    parts_forget(node);
+    outputs_close_log(node->log);
+    munmap(node->page, CLOCK_PAGE_SIZE);
+    free(node->page_path);
+}
+
 void census_destroy(struct census *census)
 {
     if (!census)
@@ -167,12 +180,8 @@ void census_destroy(struct census *census)
         kernel_close(&watch->listener);
         kernel_close(&watch->tracer);
     }
-    for (size_t i = 0; i < census->node_count; i++) {
-        parts_forget(&census->nodes[i]);
-        outputs_close_log(census->nodes[i].log);
-        munmap(census->nodes[i].page, CLOCK_PAGE_SIZE);
-        free(census->nodes[i].page_path);
-    }
+    for (size_t i = 0; i < census->node_count; i++)
+        census_free_node(&census->nodes[i]);
     for (size_t i = 0; i < census->program_count; i++)
         if (census->programs[i])
             program_free(census->programs[i]);
@@ -185,6 +194,10 @@ void census_destroy(struct census *census)
     text_free(&census->notices);
     free(census->programs);
     free(census->endpoints);
+    free(census->closed);
+    holds_free(census);
+    proc_tree_free(&census->recent.tree);
+    free(census->recent.nodes);
     free(census->outputs);
     free(census->polled);
     free(census);
@@ -264,31 +277,19 @@ int census_add_node(struct census *census, const struct census_node_setup *setup
     pthread_mutex_lock(&census->lock);
     census->nodes[census->node_count++] =
         (struct census_node){.census = census,
+                             .name = setup->name,
                              .wanted = *setup->wanted,
                              .number = setup->number,
                              .page = page,
                              .page_path = memory_copy_text(setup->page_path),
                              .log = outputs_open_log(census, setup->log_path)};
+    census->stated_node_count += !census->changed_ns;
+    census->version++;
     inotify_add_watch(census->clock_changes, setup->page_path, IN_MODIFY);
     for (size_t i = 0; i < setup->wanted->port_count; i++)
         host_reserve(census->host, setup->wanted->ports[i]);
     pthread_mutex_unlock(&census->lock);
     return 0;
-}
-
-void census_assign(struct census *census, const struct census_server *server, size_t node)
-{
-    pthread_mutex_lock(&census->lock);
-    for (size_t i = 0; i < census->program_count; i++) {
-        struct program *program = census->programs[i];
-        if (!program || program->serial != server->serial)
-            continue;
-        program_assign(census, program, (int)node);
-        parts_note_server(&census->nodes[node], program);
-    }
-    servers_update(census);
-    pages_update(census);
-    pthread_mutex_unlock(&census->lock);
 }
 
 /* A process that has children is probably just waiting for them. A random port may be that of a
@@ -338,9 +339,12 @@ bool census_poll_launcher(struct census *census, int *status)
 void census_read(struct census *census, struct census_view *view, struct text *notices)
 {
     pthread_mutex_lock(&census->lock);
-    for (size_t i = 0; i < census->node_count; i++)
-        servers_describe_node(census, i, &view->nodes[i]);
-    view->other_count = servers_list_new(census, view->others, EXPERIMENT_NODES_MAX + 1);
+    if (view->version != census->version) {
+        for (size_t i = 0; i < census->node_count; i++)
+            servers_describe_node(census, i, &view->nodes[i]);
+        view->other_count = servers_list_new(census, view->others, EXPERIMENT_NODES_MAX + 1);
+    }
+    view->version = census->version;
     view->changed_ns = census->changed_ns;
     text_append(notices, "%s", text_get(&census->notices));
     text_clear(&census->notices);
@@ -368,6 +372,28 @@ bool census_is_forked(struct census *census, size_t node)
     bool is_forked = parts_share_command(&census->nodes[node]);
     pthread_mutex_unlock(&census->lock);
     return is_forked;
+}
+
+const char *census_refuse_restart(struct census *census, size_t index)
+{
+    const struct census_node *node = &census->nodes[index];
+    const char *why = NULL;
+    pthread_mutex_lock(&census->lock);
+    for (const struct part *part = node->parts; !why && part < node->parts + node->part_count;
+         part++)
+        if (!part->is_supervised && !part->parked && !holds_find_successor(node, part))
+            why = restarts_refuse(node, part);
+    pthread_mutex_unlock(&census->lock);
+    return why;
+}
+
+bool census_take_failed_restart(struct census *census, size_t node, bool is_final,
+                                struct text *message)
+{
+    pthread_mutex_lock(&census->lock);
+    bool has_failed = restarts_take_failure(&census->nodes[node], is_final, message);
+    pthread_mutex_unlock(&census->lock);
+    return has_failed;
 }
 
 bool census_is_published(struct census *census, uint16_t port)

@@ -11,7 +11,7 @@
  * A program that listens, or binds a UDP port of its choice, is a *server*. Once a server has been
  * assigned to a node, so have its descendants. The thread creates their sockets for them, with the
  * node's number as the mark by which severd switches their packets (proxy/packet/loopback.h). It
- * also marks the sockets that they have opened before.
+ * also marks the sockets that they have opened before. grouping.h decides which servers form a node.
  *
  * Only the thread that has created the census may call these functions. */
 #ifndef SEVER_CHAOS_LOCALHOST_CENSUS_H
@@ -42,6 +42,7 @@ struct census_node_setup {
     const struct experiment_server *wanted; /* A server that matches this joins the node at once. */
     unsigned number;                        /* the node's number in the lab */
     const char *page_path, *log_path;
+    const char *name; /* This must outlive the census. */
 };
 /* The nodes have the indexes 0, 1 and so on. */
 int census_add_node(struct census *census, const struct census_node_setup *setup,
@@ -52,6 +53,7 @@ struct census_server {
     struct experiment_server open; /* This has those of a node's ports that are open now. */
     bool is_found;                 /* It has opened a port. */
     bool is_shared;                /* It is known to serve all nodes. */
+    bool is_regrouped;             /* The node has lost a server since census_confirm. */
     char program[RULESET_NAME_MAX], command[256];
     uint64_t serial; /* This identifies the server, and is 0 for a node that has none. */
     char order[256]; /* This is private. */
@@ -62,11 +64,19 @@ struct census_view {
     struct census_server others[EXPERIMENT_NODES_MAX + 1];
     size_t other_count;
     uint64_t changed_ns; /* when the latest port was opened, or 0 */
+    uint64_t version;    /* This is private, and starts at 0. */
 };
 /* Also appends the warnings since the last call, each as a line. */
 void census_read(struct census *census, struct census_view *view, struct text *notices);
 /* Makes one of the `others` a part of the node. */
 void census_assign(struct census *census, const struct census_server *server, size_t node);
+/* Notes that the user knows the nodes' present ports, so that a name follows them from now on. */
+void census_confirm(struct census *census);
+/* Removes the last node, and moves its servers to `vacant`, which has none and may be that node.
+ * Returns false, and does nothing, if the user or a step has tied the last node to its ports. */
+bool census_remove_last_node(struct census *census, size_t vacant);
+/* Keeps the confirmed ports in their nodes for good, because a step depends on them. */
+void census_pin(struct census *census);
 
 /* Returns whether some process may still become a server, or be setting the servers up. */
 bool census_is_busy(struct census *census);
@@ -91,6 +101,12 @@ void census_release(struct census *census, size_t node);
 bool census_is_forked(struct census *census, size_t node);
 #define CENSUS_FORKED                                                                              \
     "it was forked from the same process as another node, and has no command of its own"
+/* Returns why a restart with the launcher's commands is known to fail, or NULL. */
+const char *census_refuse_restart(struct census *census, size_t node);
+/* Returns true once, and appends a message, if a restart that lacked something has ended before it
+ * reopened its port. With `is_final`, a restart that still runs without its port has failed too. */
+bool census_take_failed_restart(struct census *census, size_t node, bool is_final,
+                                struct text *message);
 /* Returns false if the port could not be opened on the host. */
 bool census_is_published(struct census *census, uint16_t port);
 

@@ -7,18 +7,23 @@
 #include <pthread.h>
 
 #include "chaos/localhost/census.h"
+#include "chaos/localhost/grouping.h"
 #include "chaos/localhost/host.h"
+#include "chaos/process/inheritance.h"
 #include "chaos/process/log_writer.h"
 #include "proxy/clock/clock_page.h"
 
 enum { NODE_NONE = -1, NODE_INHERITED = -2 };
-enum { PARTS_MAX = 8, CENSUS_PORTS_MAX = 32, PROGRAM_MISSED_SCANS_MAX = 3 };
+enum { PARTS_MAX = 8, CENSUS_PORTS_MAX = 32, PROGRAM_MISSED_SCANS_MAX = 3, AWAITED_PIPES_MAX = 64 };
 
 struct command {
     char *path, *directory, **arguments, **environment;
     uid_t user;
     gid_t group;
-    int64_t began_s; /* the wall-clock time of the exec */
+    int64_t began_s;                 /* the wall-clock time of the exec */
+    struct inheritance *inheritance; /* This is NULL if Sever has started the node. */
+    uint64_t file_arguments; /* Bit i is set if argument i named an existing file at the exec. */
+    bool has_used_input;     /* Its unrecorded input had ended when it opened its first port. */
 };
 
 struct program {
@@ -28,6 +33,7 @@ struct program {
     struct command command; /* This is empty for such a root, and for a fork that is a server. */
     const char *name;       /* the name of its file or script */
     int node;
+    uint64_t group; /* the serial of the server that stands for its group, or 0 */
     bool is_fixed; /* It was started as the node, so no port can move its descendants to another. */
     bool is_guest; /* It has the node's links and clock, but is not one of its processes. */
     bool serves, is_launcher, is_shared, has_been_part;
@@ -49,12 +55,15 @@ struct watch {
     struct process process; /* This is empty for a guest. */
 };
 
-struct endpoint { /* a listening socket that is open */
+struct endpoint { /* a listening socket */
     struct program *program;
     struct host_port port;
     uint32_t inode;
-    uint64_t opened_ns;
+    uint64_t opened_ns, closed_ns;
     bool lasts, is_listed;
+    enum port_tie tie; /* See grouping.h. */
+    int node;
+    int owner; /* the node that lists it among its ports, or NODE_NONE */
 };
 
 struct output {
@@ -65,19 +74,49 @@ struct output {
     struct text pending; /* This waits until the program has a node. */
 };
 
-/* A node has several parts only if the user has grouped separate servers. */
+enum restart_loss {
+    LOSS_NONE,
+    LOSS_HARMLESS, /* It cannot keep the server from starting. */
+    LOSS_OF_INPUT, /* It matters only if the server reads its standard input. */
+    LOSS_SERIOUS,
+};
+
+/* This describes Sever's latest restart of a part. */
+struct restart {
+    enum restart_loss loss; /* This becomes LOSS_NONE once the server has reopened its port. */
+    struct text lost;
+    int channel; /* our end of a substitute for a channel to the launcher, or -1 */
+    bool lacks_reader, has_failed;
+};
+
+enum part_life {
+    PART_ENDED,
+    PART_RUNS,    /* It lives until `pid` exits and no other process holds its port. */
+    PART_AWAITED, /* It counts as running while the launcher starts it, until `deadline_ns`. */
+};
+
+/* A node has several parts if the user has grouped separate servers, or if they share a port. */
 struct part {
+    enum part_life life;
     struct program *origin; /* A restart repeats the command of this server. */
     struct program *current, *parked;
-    pid_t pid; /* The part ends with this process. */
+    struct program *server; /* the topmost program that has listened in this life, or NULL */
+    struct host_port port;  /* the main port of that program, or of the one in an earlier life */
+    pid_t pid;
     int pidfd;
     int status;          /* This applies if the kernel does not report the exit status. */
+    int earlier_status;  /* An earlier process of this life has failed with this status, or 0. */
+    int signal;          /* Sever has sent this to end the present life, or 0. */
     struct watch *watch; /* This is set if the process is our child. */
-    bool lives, has_listened;
+    uint64_t ended_ns, deadline_ns;
+    uint64_t last_serial; /* This was the latest program when Sever last ended the part. */
+    bool is_supervised;   /* The launcher has been seen to restart it. */
+    struct restart restart;
 };
 
 struct census_node {
     struct census *census;
+    const char *name;
     struct experiment_server wanted;
     unsigned number;
     struct host_port ports[CENSUS_PORTS_MAX]; /* They include those that are closed by now. */
@@ -87,10 +126,20 @@ struct census_node {
     bool is_held;   /* See census_release. */
     bool has_ended; /* A part has ended with `status` since census_start_node. */
     int status;
+    bool is_regrouped; /* See struct census_server. */
+    bool is_pinned;    /* A recorded step may name it. */
+    enum restart_loss reported_loss;
     struct clock_page *page;
     char *page_path;
     char disk[PATH_MAX]; /* where its disk is mounted, or "" */
     struct log_writer *log;
+};
+
+/* One scan of /proc serves the surveys of all nodes. */
+struct recent_scan {
+    struct proc_tree tree;
+    int *nodes; /* the node of each process */
+    uint64_t version, expiry_ns;
 };
 
 struct census {
@@ -105,8 +154,17 @@ struct census {
     uint64_t tick_ns, collect_ns, changed_ns, serials;
     struct host *host;
     struct watch *watches, *launcher;
-    struct program **programs; /* Some entries are NULL. */
-    struct endpoint *endpoints;
+    struct program **programs;  /* Some entries are NULL. */
+    struct endpoint *endpoints; /* These are open. */
+    struct endpoint *closed;    /* The grouping remembers these, of which the oldest is first. */
+    struct hold *holds;
+    size_t closed_count, hold_count;
+    size_t stated_node_count; /* This many nodes existed before the first server. */
+    bool needs_regrouping;
+    uint64_t version; /* This grows whenever the nodes or their ports may have changed. */
+    struct recent_scan recent;
+    ino_t awaited_pipes[AWAITED_PIPES_MAX]; /* a ring of the pipes for which an exec was held */
+    size_t awaited_pipe_count;
     struct output *outputs;
     struct census_node nodes[EXPERIMENT_NODES_MAX];
     size_t program_count, endpoint_count, output_count, node_count;
@@ -122,11 +180,29 @@ struct call {
     pid_t pid;
 };
 
+/* This call has not had its response yet (holds.c). */
+struct hold {
+    struct call call;
+    int node; /* The call opens `port` of this node. With NODE_NONE, it is an exec. */
+    struct host_port port;
+    bool is_stopped;
+    int pipe; /* The exec waits for the end of this input, but only until the time below. */
+    uint64_t until_ns;
+};
+
+static inline int node_index(const struct census_node *node)
+{
+    return (int)(node - node->census->nodes);
+}
+
 /* Starts a command for a node, or with NODE_INHERITED for none. It releases the lock meanwhile. */
 int census_spawn(struct census *census, int node, const struct process_setup *setup,
                  struct watch **watch, struct error *error);
 
+void census_free_node(struct census_node *node);
+
 void calls_take(struct census *census, struct watch *watch);
+void calls_respond(struct census *census, struct call *call);
 /* Gives the caller a copy of `fd` with this number, or with -1 as the result of its call. */
 int call_install(const struct call *call, int fd, int number, unsigned flags);
 
@@ -142,6 +218,9 @@ uint32_t program_mark(const struct census *census, const struct program *program
 bool program_descends(const struct program *program, const struct program *ancestor);
 /* Returns the nearest of the program and its ancestors that has a command. */
 struct program *program_executed(struct program *program);
+const char *program_name(struct program *program);
+/* Returns whether it descends from a program that was started as a node, or in one. */
+bool program_is_fixed(const struct program *program);
 /* Sets the program's node, and gives its descendants the marks and clocks that follow from that. */
 void program_assign(struct census *census, struct program *program, int node);
 /* Returns the number after this key in /proc/PID/status, or 0. */
@@ -149,16 +228,59 @@ long program_read_status(pid_t pid, const char *key);
 /* Returns a copy of a descriptor of the process, or -1. */
 int program_borrow_descriptor(pid_t pid, int fd);
 void programs_list_processes(const struct census *census, struct proc_tree *tree);
+const struct recent_scan *programs_list_recent(struct census *census);
 /* Frees the programs that nothing refers to. */
 void programs_collect(struct census *census);
 
 void servers_name_program(struct program *program);
+/* Sets the tie and the node of a port that is being opened. */
+void servers_find_tie(const struct census *census, struct endpoint *endpoint);
+bool servers_is_open(const struct census_node *node, const struct host_port *port);
 void servers_add_endpoint(struct census *census, struct endpoint endpoint);
 void servers_update(struct census *census);
 void servers_describe_node(const struct census *census, size_t node, struct census_server *out);
 size_t servers_list_new(const struct census *census, struct census_server *servers, size_t room);
 
-void parts_note_server(struct census_node *node, struct program *program);
+void regroup(struct census *census);
+
+/* These return whether they have held the call. */
+bool holds_take_port(struct census *census, const struct call *call, const struct host_port *port);
+bool holds_take_exec(struct census *census, const struct call *call,
+                     const struct inheritance *inheritance);
+/* Returns a held program with which the launcher has restarted the part, or NULL. */
+struct program *holds_find_successor(const struct census_node *node, const struct part *part);
+/* Responds to the calls that need not wait any longer. */
+void holds_update(struct census *census);
+void holds_free(struct census *census);
+
+uint64_t restarts_find_file_arguments(const struct command *command);
+void restarts_note_listen(const struct call *call);
+/* Returns why Sever cannot repeat the part's command, or NULL. */
+const char *restarts_refuse(const struct census_node *node, const struct part *part);
+/* Works like census_spawn, with the command of the part's origin. */
+int restarts_spawn(struct census_node *node, struct part *part, struct process_setup setup,
+                   struct watch **watch, struct error *error);
+bool restarts_take_failure(struct census_node *node, bool is_final, struct text *message);
+/* Discards what the server has sent to the substitute for its parent. */
+void restarts_drain(const struct restart *restart);
+void restarts_forget(struct restart *restart);
+
+enum process_choice {
+    PROCESS_ANY,            /* any process of the part */
+    PROCESS_WITH_PORT,      /* a process of the part that holds one of the node's ports */
+    PROCESS_WITH_MAIN_PORT, /* any process, except for a launcher, that holds the part's port */
+};
+/* Returns the topmost such process, or 0. */
+pid_t holders_find(const struct census_node *node, const struct part *part,
+                   enum process_choice choice);
+/* Returns a process with which the launcher seems to be restarting the part, or 0. */
+pid_t holders_find_rival(const struct census_node *node, const struct part *part);
+
+void parts_note_port(struct census *census, const struct endpoint *endpoint);
+/* Removes the parts whose programs have ceased to be topmost servers of the node. */
+void parts_drop_departed(struct census_node *node);
+/* Returns whether the program looks like a new start of the part's server. */
+bool parts_may_succeed(const struct part *part, struct program *program);
 void parts_note_exec(struct census *census, struct program *program);
 void parts_note_exit(struct census *census, pid_t pid, int status);
 /* Notes the parts that have ended, and returns whether all are alive. */
@@ -175,6 +297,7 @@ void pages_update(struct census *census);
 
 struct log_writer *outputs_open_log(const struct census *census, const char *path);
 void outputs_close_log(struct log_writer *writer);
+bool outputs_is_launcher_log(const struct program *program, ino_t inode);
 void outputs_follow(struct census *census, const struct call *call);
 void outputs_copy(struct census *census);
 

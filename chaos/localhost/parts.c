@@ -1,8 +1,11 @@
 /* Follows the lives of a node's servers, and starts and signals them.
  *
- * A launcher may start a server again while a step wants it to stay down, or after Sever has
+ * A part follows one process. When that exits, another one that holds the part's port becomes its
+ * *heir*, as after a reload, or when a server becomes a daemon or replaces a worker.
+ *
+ * A launcher may repeat a server's command while a step wants it to stay down, or after Sever has
  * restarted it. That process is parked: it is stopped before its first instruction, and serves for
- * the node's next start. */
+ * the node's next start. With any other command, it is held when it opens the port (holds.c). */
 #include <errno.h>
 #include <poll.h>
 #include <signal.h>
@@ -13,6 +16,9 @@
 
 #include "chaos/localhost/internal.h"
 #include "proxy/base/kernel.h"
+#include "proxy/base/monotonic.h"
+
+#define LAUNCHER_RESTART_NS (30 * NS_PER_S)
 
 static void follow(struct part *part, pid_t pid)
 {
@@ -21,7 +27,7 @@ static void follow(struct part *part, pid_t pid)
     part->pidfd = kernel_open_process(pid);
     part->status = PROCESS_STATUS_UNKNOWN;
     part->watch = NULL;
-    part->lives = true;
+    part->life = PART_RUNS;
 }
 
 /* The random ports of the previous life are gone for good. */
@@ -34,59 +40,141 @@ static void begin_life(struct census_node *node, struct part *part, struct progr
             node->ports[count++] = node->ports[i];
     node->port_count = count;
     part->current = program;
-    part->has_listened = false;
+    part->server = NULL;
+    part->signal = part->earlier_status = 0;
+    node->census->needs_regrouping = true;
+    node->census->version++;
     follow(part, pid);
 }
 
-/* Returns the topmost process of the part, or 0. With `serves`, it must run a server. A child that
- * has become a daemon may precede its parent in the tree. */
-static pid_t find_process(const struct census_node *node, const struct part *part, bool serves)
+/* The launcher has started this server. */
+static void adopt(struct census_node *node, struct part *part, struct program *program, pid_t pid)
 {
-    const struct census *census = node->census;
-    struct proc_tree tree;
-    const struct program *top = NULL;
-    pid_t pid = 0;
-    programs_list_processes(census, &tree);
-    for (size_t i = 0; i < tree.count; i++) {
-        const struct program *program = program_of(census, tree.items[i].stat.pid);
-        bool fits = !serves;
-        for (size_t k = 0; k < census->endpoint_count; k++)
-            fits |= census->endpoints[k].program == program;
-        if (fits && program_descends(program, part->current) &&
-            program_node(program) == node - census->nodes &&
-            (!top || program_descends(top->parent, program))) {
-            top = program;
-            pid = tree.items[i].stat.pid;
-        }
-    }
-    proc_tree_free(&tree);
-    return pid;
+    part->origin = program;
+    program->has_been_part = program->serves = true;
+    restarts_forget(&part->restart);
+    begin_life(node, part, program, pid);
+    if (program->node != node_index(node))
+        program_assign(node->census, program, node_index(node));
 }
 
-/* A process that exits with 0 and leaves a server behind has become a daemon. */
-static bool lives(struct census_node *node, struct part *part)
+/* The wait ends early if the process `pid` exits, unless that is 0. */
+static void await_launcher(struct part *part, pid_t pid, int status)
 {
-    struct pollfd ended = {.fd = part->pidfd, .events = POLLIN};
-    if (!part->lives || (part->watch ? process_poll(&part->watch->process)
-                                     : part->pidfd >= 0 && poll(&ended, 1, 0) == 0))
-        return part->lives;
+    follow(part, pid);
+    part->life = PART_AWAITED;
+    part->signal = 0;
+    part->earlier_status = status;
+    part->deadline_ns = monotonic_now_ns() + LAUNCHER_RESTART_NS;
+}
+
+static void end_life(struct census_node *node, struct part *part, int status)
+{
+    if (!node->has_ended)
+        node->status = status;
+    node->has_ended = true;
+    part->watch = NULL;
+    part->life = PART_ENDED;
+    part->ended_ns = monotonic_now_ns();
+}
+
+static struct program *find_head(struct program *program)
+{
+    while (program->node == NODE_INHERITED)
+        program = program->parent;
+    return program;
+}
+
+static bool is_own(const struct census_node *node, const struct part *part, pid_t pid)
+{
+    return program_descends(program_of(node->census, pid), part->current);
+}
+
+/* A process that exits with 0 may have become a daemon, even before it has opened a port. After a
+ * failure, only the main port counts: Patroni has crashed although its PostgreSQL still listens. */
+static pid_t find_heir(const struct census_node *node, const struct part *part, int status)
+{
+    pid_t heir = holders_find(node, part, PROCESS_WITH_MAIN_PORT);
+    bool has_succeeded = status == 0 || (status == PROCESS_STATUS_UNKNOWN && !part->server);
+    bool is_wrapper = part->watch && (!part->server || part->server->pid != part->pid);
+    if (!has_succeeded)
+        return is_wrapper && is_own(node, part, heir) ? 0 : heir;
+    if (!heir)
+        heir = holders_find(node, part, PROCESS_WITH_PORT);
+    if (!heir && !part->server)
+        heir = holders_find(node, part, PROCESS_ANY);
+    return heir;
+}
+
+/* A new server has been given the sockets of the old one, and so has never opened a port. */
+static void hand_over_ports(struct census *census, const struct part *part, struct program *heir)
+{
+    for (size_t i = 0; i < census->endpoint_count; i++) {
+        struct endpoint *endpoint = &census->endpoints[i];
+        if (program_descends(endpoint->program, part->current))
+            endpoint->program = heir;
+    }
+}
+
+static void pass_on(struct census_node *node, struct part *part, pid_t heir, int status)
+{
+    struct program *program = program_of(node->census, heir);
+    int number = part->signal;
+    char described[64];
+    if (!program || program_descends(program, part->current)) {
+        follow(part, heir);
+        if (status != 0 && status != PROCESS_STATUS_UNKNOWN && !number) {
+            part->earlier_status = status;
+            text_append(&node->census->notices,
+                        "a process of %s has ended, %s, but another one still holds its port\n",
+                        node->name, process_describe_status(status, described, sizeof(described)));
+        }
+    } else if (program_node(program) == NODE_NONE) {
+        hand_over_ports(node->census, part, program);
+        adopt(node, part, program, heir);
+    } else {
+        adopt(node, part, find_head(program), heir);
+    }
+    part->signal = number;
+    if (number)
+        kill(heir, number);
+}
+
+/* Sever's restart can lose the race for a port or a lock against that of the launcher. */
+static void note_exit(struct census_node *node, struct part *part)
+{
     int status = part->watch ? part->watch->process.status : part->status;
     if (!part->watch && part->pidfd >= 0)
         proc_read_exit(part->pid, part->pidfd, &status);
-    bool is_known = status != PROCESS_STATUS_UNKNOWN;
-    pid_t heir = 0;
-    if (status == 0 || (!is_known && !part->has_listened))
-        heir = find_process(node, part, true)
-                   ?: part->has_listened ? 0
-                                         : find_process(node, part, false);
-    if (heir) {
-        follow(part, heir);
-        return true;
+    bool was_starting = !part->current->pid && !part->server && !part->signal;
+    pid_t heir = part->signal == SIGKILL ? 0 : find_heir(node, part, status);
+    pid_t rival = was_starting && !heir ? holders_find_rival(node, part) : 0;
+    if (heir)
+        pass_on(node, part, heir, status);
+    else if (rival)
+        await_launcher(part, rival, status);
+    else
+        end_life(node, part, status || part->signal ? status : part->earlier_status);
+}
+
+static bool has_exited(struct part *part)
+{
+    struct pollfd ended = {.fd = part->pidfd, .events = POLLIN};
+    if (part->watch)
+        return !process_poll(&part->watch->process);
+    return part->pidfd < 0 || poll(&ended, 1, 0) > 0;
+}
+
+static bool lives(struct census_node *node, struct part *part)
+{
+    if (part->life == PART_RUNS && has_exited(part))
+        note_exit(node, part);
+    if (part->life == PART_AWAITED && !servers_is_open(node, &part->port)) {
+        bool has_given_up = part->pid && has_exited(part);
+        if (has_given_up || monotonic_now_ns() >= part->deadline_ns)
+            end_life(node, part, part->earlier_status);
     }
-    node->status = node->has_ended ? node->status : status;
-    node->has_ended = true;
-    part->watch = NULL;
-    return part->lives = false;
+    return part->life != PART_ENDED;
 }
 
 static bool unpark(struct census_node *node, struct part *part)
@@ -96,55 +184,143 @@ static bool unpark(struct census_node *node, struct part *part)
     if (!program || program_of(node->census, program->pid) != program)
         return false;
     begin_life(node, part, program, program->pid);
+    restarts_forget(&part->restart);
     program->serves = true;
     program->is_guest = false;
-    program_assign(node->census, program, (int)(node - node->census->nodes));
+    program_assign(node->census, program, node_index(node));
     return kill(program->pid, SIGCONT) == 0;
 }
 
 bool parts_update(struct census_node *node)
 {
     bool all_live = node->part_count > 0;
-    for (size_t k = 0; k < node->part_count; k++)
-        all_live &=
-            lives(node, &node->parts[k]) || (!node->is_held && unpark(node, &node->parts[k]));
+    for (struct part *part = node->parts; part < node->parts + node->part_count; part++) {
+        restarts_drain(&part->restart);
+        all_live &= lives(node, part) || (!node->is_held && unpark(node, part));
+    }
     return all_live;
+}
+
+/* ---- which parts a node has ------------------------------------------------------------------ */
+
+static struct part *add_part(struct census_node *node)
+{
+    node->parts[node->part_count] = (struct part){.pidfd = -1, .restart.channel = -1};
+    return &node->parts[node->part_count++];
+}
+
+static void remove_part(struct census_node *node, size_t index)
+{
+    struct part *part = &node->parts[index];
+    kernel_close(&part->pidfd);
+    restarts_forget(&part->restart);
+    memmove(part, part + 1, (--node->part_count - index) * sizeof(*part));
 }
 
 void parts_forget(struct census_node *node)
 {
     while (node->part_count > 0)
-        kernel_close(&node->parts[--node->part_count].pidfd);
+        remove_part(node, 0);
 }
 
-static struct part *add_part(struct census_node *node)
+/* The heir of a part may be another part. */
+static bool is_duplicate(const struct census_node *node, size_t index)
 {
-    node->parts[node->part_count] = (struct part){.pidfd = -1};
-    return &node->parts[node->part_count++];
+    for (size_t k = 0; k < index; k++)
+        if (node->parts[k].current == node->parts[index].current)
+            return true;
+    return false;
 }
 
-void parts_note_server(struct census_node *node, struct program *program)
+/* A held node keeps its parts, because census_start_node uses them without the lock. */
+void parts_drop_departed(struct census_node *node)
+{
+    for (size_t k = node->part_count; !node->is_held && k-- > 0;) {
+        struct program *current = node->parts[k].current;
+        bool has_departed = current->node != node_index(node);
+        if (has_departed)
+            current->has_been_part = false;
+        if (has_departed || is_duplicate(node, k))
+            remove_part(node, k);
+    }
+}
+
+/* TCP precedes UDP, and fixed ports precede random ones. */
+static int rank_port(const struct census *census, const struct host_port *port)
+{
+    return port->is_udp + 2 * census->is_random[address_port(&port->address)];
+}
+
+static void note_main_port(struct census_node *node, struct part *part,
+                           const struct endpoint *endpoint)
+{
+    const struct census *census = node->census;
+    if (grouping_ports_overlap(&part->port, &endpoint->port) ||
+        census->is_random[address_port(&part->port.address)])
+        part->restart.loss = LOSS_NONE;
+    if (!part->origin->pid)
+        part->origin = endpoint->program;
+    bool is_topmost = !part->server || program_descends(part->server, endpoint->program);
+    if (!is_topmost || part->restart.loss > LOSS_HARMLESS)
+        return;
+    if (part->server != endpoint->program || !servers_is_open(node, &part->port) ||
+        rank_port(census, &endpoint->port) < rank_port(census, &part->port))
+        part->port = endpoint->port;
+    part->server = endpoint->program;
+}
+
+/* Returns the part that a new server becomes, or NULL if it is only one more worker. */
+static struct part *find_vacancy(struct census_node *node, struct program *head,
+                                 const struct host_port *port)
 {
     struct part *vacant = NULL;
-    for (size_t k = 0; k < node->part_count; k++) {
-        struct part *part = &node->parts[k];
-        if (program_descends(program, part->current)) {
-            part->has_listened = true;
-            part->origin = part->origin->pid ? part->origin : program;
-            return;
-        }
-        if (program_descends(part->current, program) || !lives(node, part))
-            vacant = vacant ?: part;
-        else if (program_executed(program) == program_executed(part->current))
-            return; /* It is one more worker. */
+    for (struct part *part = node->parts; part < node->parts + node->part_count; part++) {
+        bool runs = lives(node, part) && part->life == PART_RUNS;
+        if (runs && program_executed(head) == program_executed(part->current))
+            return NULL;
+        if (!runs && (!vacant || grouping_ports_overlap(&part->port, port)))
+            vacant = part;
     }
-    if (program->node < 0 || program->has_been_part || (!vacant && node->part_count == PARTS_MAX))
+    if (vacant)
+        vacant->is_supervised |= vacant->origin->parent == head->parent;
+    else if (node->part_count < PARTS_MAX)
+        vacant = add_part(node);
+    return vacant;
+}
+
+static struct part *find_part(struct census_node *node, const struct program *head)
+{
+    for (size_t k = 0; k < node->part_count; k++)
+        if (node->parts[k].current == head)
+            return &node->parts[k];
+    return NULL;
+}
+
+/* If the first process of a server has gone already, the part's next update finds its heir. */
+void parts_note_port(struct census *census, const struct endpoint *endpoint)
+{
+    if (program_node(endpoint->program) == NODE_NONE)
         return;
-    vacant = vacant ?: add_part(node);
-    vacant->origin = program;
-    program->has_been_part = true;
-    begin_life(node, vacant, program,
-               program_of(node->census, program->pid) == program ? program->pid : 0);
+    struct program *head = find_head(endpoint->program);
+    struct census_node *node = &census->nodes[head->node];
+    struct part *part = find_part(node, head);
+    if (!part && !head->has_been_part && !head->is_fixed &&
+        (part = find_vacancy(node, head, &endpoint->port)))
+        adopt(node, part, head, program_descends(program_of(census, head->pid), head) ? head->pid : 0);
+    if (!part)
+        return;
+    bool has_returned = part->life == PART_ENDED && endpoint->opened_ns > part->ended_ns &&
+                        grouping_ports_overlap(&part->port, &endpoint->port);
+    if (has_returned && !node->is_held)
+        begin_life(node, part, head, 0);
+    if (part->life == PART_RUNS)
+        note_main_port(node, part, endpoint);
+}
+
+bool parts_may_succeed(const struct part *part, struct program *program)
+{
+    return !program_descends(part->origin, program) &&
+           strcmp(program_name(program), program_name(part->origin)) == 0;
 }
 
 static bool are_equal(char *const *a, char *const *b)
@@ -168,12 +344,13 @@ void parts_note_exec(struct census *census, struct program *program)
         struct census_node *node = &census->nodes[i];
         for (struct part *part = node->parts; part < node->parts + node->part_count; part++) {
             if (!repeats(&program->command, part->origin) || parts_share_command(node) ||
-                (lives(node, part) && part->current->pid))
+                (lives(node, part) && part->life == PART_RUNS && part->current->pid))
                 continue;
             part->parked = program;
+            part->is_supervised = true;
             program->is_fixed = true; /* It gets the node's clock now, but is no part of it yet. */
             program->node = (int)i;
-            program->is_guest = part->lives || node->is_held;
+            program->is_guest = part->life == PART_RUNS || node->is_held;
             if (program->is_guest)
                 kill(program->pid, SIGSTOP);
             else
@@ -221,11 +398,25 @@ static void list_members(void *context, struct proc_tree *tree)
     pthread_mutex_unlock(&census->lock);
 }
 
+static void list_recent_members(void *context, struct proc_tree *tree)
+{
+    struct census_node *node = context;
+    pthread_mutex_lock(&node->census->lock);
+    const struct recent_scan *scan = programs_list_recent(node->census);
+    proc_tree_create(scan->tree.count, tree);
+    for (size_t i = 0; i < scan->tree.count; i++)
+        if (scan->nodes[i] == node_index(node))
+            tree->items[tree->count++].stat = scan->tree.items[i].stat;
+    pthread_mutex_unlock(&node->census->lock);
+}
+
+/* A node that a regrouping has left without a server has not crashed. */
 static bool poll_group(void *context, pid_t *pid, int *status)
 {
     struct census_node *node = context;
     pthread_mutex_lock(&node->census->lock);
-    bool runs = parts_update(node) && !node->has_ended;
+    bool is_vacant = !node->part_count && !node->is_held;
+    bool runs = is_vacant || (parts_update(node) && !node->has_ended);
     if (!runs)
         outputs_copy(node->census);
     *pid = node->parts[0].pid;
@@ -245,8 +436,16 @@ static size_t signal_group(void *context, int number)
     for (struct part *part = node->parts; part < node->parts + node->part_count; part++) {
         if (!lives(node, part))
             continue;
+        if (!part->signal)
+            part->last_serial = node->census->serials;
+        part->signal = number;
+        part->restart.loss = LOSS_NONE;
         part->status = part->status == PROCESS_STATUS_UNKNOWN ? number : part->status;
-        pid_t pid = number == SIGTERM ? find_process(node, part, true) ?: part->pid : part->pid;
+        pid_t pid = part->pid;
+        if (number == SIGTERM)
+            pid = holders_find(node, part, PROCESS_WITH_PORT) ?: pid;
+        if (part->life == PART_AWAITED)
+            end_life(node, part, number);
         if (pid > 0)
             kill(pid, number);
     }
@@ -260,40 +459,38 @@ static size_t signal_group(void *context, int number)
     return count;
 }
 
-/* `go run` deletes its program, so the command that has made the server may be needed. */
-static const struct command *find_command(const struct census_node *node, const struct part *part)
+/* Returns whether the launcher has restarted the part, or is about to. */
+static bool leave_to_launcher(struct census_node *node, struct part *part)
 {
-    const struct census *census = node->census;
-    struct program *program = program_executed(part->origin);
-    if (!program->parent || access(program->command.path, X_OK) == 0)
-        return &program->command;
-    struct program *maker = program_executed(program->parent);
-    for (size_t i = 0; i < census->node_count; i++)
-        if (&census->nodes[i] != node && program_descends(census->nodes[i].parts[0].origin, maker))
-            return &program->command;
-    return maker->command.path ? &maker->command : &program->command;
+    if (unpark(node, part))
+        return true;
+    struct program *successor = holds_find_successor(node, part);
+    if (successor) {
+        part->is_supervised = true;
+        adopt(node, part, successor, successor->pid);
+        return true;
+    }
+    if (!part->is_supervised || !restarts_refuse(node, part))
+        return false;
+    await_launcher(part, 0, PROCESS_STATUS_UNKNOWN);
+    restarts_forget(&part->restart);
+    part->restart.loss = LOSS_SERIOUS;
+    text_append(&part->restart.lost, "a new start by its launcher");
+    return true;
 }
 
 /* The lock is held, except during the start itself. */
 static int start_part(struct census_node *node, struct part *part, struct process_setup setup,
                       struct error *error)
 {
-    struct census *census = node->census;
-    if (!setup.arguments && unpark(node, part))
+    if (!setup.arguments && leave_to_launcher(node, part))
         return 0;
-    if (!setup.arguments && parts_share_command(node))
-        return error_set(error, -EOPNOTSUPP, CENSUS_FORKED);
-    if (!setup.arguments) {
-        const struct command *command = find_command(node, part);
-        setup.program = command->path;
-        setup.arguments = command->arguments;
-        setup.environment = command->environment;
-        setup.directory = command->directory;
-        setup.user = command->user == geteuid() ? 0 : command->user;
-        setup.group = command->group;
-    }
+    const char *refusal = setup.arguments ? NULL : restarts_refuse(node, part);
+    if (refusal)
+        return error_set(error, -EOPNOTSUPP, "%s", refusal);
     struct watch *watch = NULL;
-    int code = census_spawn(census, (int)(node - census->nodes), &setup, &watch, error);
+    int code = setup.arguments ? census_spawn(node->census, node_index(node), &setup, &watch, error)
+                               : restarts_spawn(node, part, setup, &watch, error);
     if (code < 0)
         return code;
     part = part ?: add_part(node);
@@ -306,7 +503,7 @@ static int start_part(struct census_node *node, struct part *part, struct proces
 int census_start_node(struct census *census, size_t index, const struct process_setup *setup,
                       struct process *process, struct error *error)
 {
-    static const struct process_group group = {list_members, poll_group, signal_group};
+    static const struct process_group group = {list_members, list_recent_members, poll_group, signal_group};
     struct census_node *node = &census->nodes[index];
     const struct process whole = {
         .running = true, .init_fd = -1, .disk = setup->disk, .group = &group, .members = node};
@@ -328,6 +525,7 @@ int census_start_node(struct census *census, size_t index, const struct process_
     for (size_t k = setup->arguments != NULL; !runs && code == 0 && k < node->part_count; k++)
         code = start_part(node, &node->parts[k], recorded, error);
     node->is_held = false;
+    holds_update(census);
     *process = whole;
     process->running = code == 0;
     process->pid = node->parts[0].pid;

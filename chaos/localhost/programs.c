@@ -13,8 +13,10 @@
 #include "proxy/base/array.h"
 #include "proxy/base/kernel.h"
 #include "proxy/base/kernel_file.h"
+#include "proxy/base/monotonic.h"
 #include "proxy/packet/loopback.h"
 
+#define RECENT_NS (250 * NS_PER_MS)
 enum { FIRST_TAG = 1 << 30 };
 
 struct program *program_create(struct census *census, struct program *parent, pid_t pid)
@@ -83,6 +85,17 @@ struct program *program_executed(struct program *program)
     return program;
 }
 
+const char *program_name(struct program *program)
+{
+    return program_executed(program)->name ?: "";
+}
+
+bool program_is_fixed(const struct program *program)
+{
+    const struct program *head = program_find_head(program);
+    return head && head->is_fixed;
+}
+
 void programs_list_processes(const struct census *census, struct proc_tree *tree)
 {
     pid_t *roots = NULL;
@@ -93,6 +106,21 @@ void programs_list_processes(const struct census *census, struct proc_tree *tree
             ARRAY_APPEND(roots, count, watch->process.reaper);
     proc_read_tree(roots, count, tree);
     free(roots);
+}
+
+const struct recent_scan *programs_list_recent(struct census *census)
+{
+    struct recent_scan *scan = &census->recent;
+    if (scan->version == census->version && monotonic_now_ns() < scan->expiry_ns)
+        return scan;
+    proc_tree_free(&scan->tree);
+    programs_list_processes(census, &scan->tree);
+    scan->nodes = memory_resize(scan->nodes, scan->tree.count + 1, sizeof(*scan->nodes));
+    for (size_t i = 0; i < scan->tree.count; i++)
+        scan->nodes[i] = program_node(program_of(census, scan->tree.items[i].stat.pid));
+    scan->version = census->version;
+    scan->expiry_ns = monotonic_now_ns() + RECENT_NS;
+    return scan;
 }
 
 int program_borrow_descriptor(pid_t pid, int fd)
@@ -147,6 +175,7 @@ void program_free(struct program *program)
     free(program->command.directory);
     placeholders_free_words(program->command.arguments);
     placeholders_free_words(program->command.environment);
+    inheritance_free(program->command.inheritance);
     free(program);
 }
 
@@ -165,6 +194,10 @@ void programs_collect(struct census *census)
         program_keep(watch->root);
     for (size_t i = 0; i < census->endpoint_count; i++)
         program_keep(census->endpoints[i].program);
+    for (size_t i = 0; i < census->closed_count; i++)
+        program_keep(census->closed[i].program);
+    for (size_t i = 0; i < census->hold_count; i++)
+        program_keep(census->holds[i].call.program);
     for (size_t i = 0; i < census->output_count; i++)
         program_keep(census->outputs[i].is_pipe ? census->outputs[i].program : NULL);
     for (size_t i = 0; i < census->node_count; i++)
@@ -172,6 +205,7 @@ void programs_collect(struct census *census)
             program_keep(census->nodes[i].parts[k].origin);
             program_keep(census->nodes[i].parts[k].current);
             program_keep(census->nodes[i].parts[k].parked);
+            program_keep(census->nodes[i].parts[k].server);
         }
     outputs_copy(census); /* This drops the files of the programs that are about to be freed. */
     for (size_t i = 0; i < census->program_count; i++)

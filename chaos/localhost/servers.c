@@ -1,4 +1,4 @@
-/* Decides which servers are nodes. chaos/doc/LOCALHOST.md has the rules. */
+/* Keeps track of the ports that programs open and close, and describes their servers. */
 #include <netinet/in.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -11,6 +11,7 @@
 #include "proxy/base/sock_diag.h"
 
 #define LASTING_NS (300 * NS_PER_MS) /* A program that only tests a port closes it sooner. */
+enum { CLOSED_MAX = 512, CLOSED_OF_PROGRAM_MAX = 8 };
 
 /* The first Erlang node starts epmd, but all of them use it. */
 void servers_name_program(struct program *program)
@@ -21,11 +22,6 @@ void servers_name_program(struct program *program)
     program->is_shared = strcmp(program->name, "epmd") == 0;
     if (program->is_shared)
         program->node = NODE_NONE;
-}
-
-static const char *name_of(struct program *program)
-{
-    return program_executed(program)->name ?: "";
 }
 
 static void append_command(struct program *program, struct text *out)
@@ -48,26 +44,69 @@ static bool is_declared(const struct census_node *node, const struct endpoint *e
             strcmp(wanted->address, host_format(&endpoint->port.address, host)) == 0);
 }
 
-static bool has_had(const struct census_node *node, const struct host_port *port)
+/* Returns the only node that lists the port, or NODE_NONE. */
+static int find_declared(const struct census *census, const struct endpoint *endpoint)
 {
-    for (size_t i = 0; i < node->port_count; i++)
-        if (host_port_equals(&node->ports[i], port))
+    int found = NODE_NONE;
+    for (size_t i = 0; i < census->node_count; i++) {
+        if (!is_declared(&census->nodes[i], endpoint))
+            continue;
+        if (found != NODE_NONE) /* Separate servers can share only a UDP port. */
+            return endpoint->port.is_udp ? NODE_NONE : found;
+        found = (int)i;
+    }
+    return found;
+}
+
+static void copy_strongest_tie(struct endpoint *endpoint, const struct endpoint *others,
+                               size_t count)
+{
+    for (size_t i = count; i-- > 0;) {
+        enum port_tie tie = others[i].tie == PORT_DECLARED ? PORT_PINNED : others[i].tie;
+        if (tie > endpoint->tie && grouping_ports_overlap(&others[i].port, &endpoint->port)) {
+            endpoint->tie = tie;
+            endpoint->node = others[i].node;
+        }
+    }
+}
+
+static bool is_shared_udp_port(const struct census *census, const struct host_port *port)
+{
+    for (size_t i = 0; port->is_udp && i < census->endpoint_count; i++) {
+        const struct endpoint *other = &census->endpoints[i];
+        bool is_closing = other->owner != NODE_NONE && census->nodes[other->owner].is_held;
+        if (!is_closing && grouping_ports_overlap(&other->port, port))
             return true;
+    }
     return false;
 }
 
-static void match(struct census *census, const struct endpoint *endpoint)
+void servers_find_tie(const struct census *census, struct endpoint *endpoint)
 {
-    struct program *program = endpoint->program;
-    const struct program *head = program_find_head(program);
-    if ((head && head->is_fixed) || program->is_launcher || (program->node >= 0 && program->serves))
+    endpoint->node = find_declared(census, endpoint);
+    endpoint->tie = endpoint->node == NODE_NONE ? PORT_FREE : PORT_DECLARED;
+    bool has_node = endpoint->program->serves && program_node(endpoint->program) >= 0;
+    if (has_node || is_shared_udp_port(census, &endpoint->port))
         return;
-    for (size_t i = 0; i < census->node_count; i++)
-        if (is_declared(&census->nodes[i], endpoint) ||
-            (program_node(program) < 0 && has_had(&census->nodes[i], &endpoint->port))) {
-            program_assign(census, program, (int)i);
-            return;
-        }
+    copy_strongest_tie(endpoint, census->endpoints, census->endpoint_count);
+    copy_strongest_tie(endpoint, census->closed, census->closed_count);
+    for (size_t i = 0; endpoint->tie == PORT_FREE && i < census->node_count; i++)
+        for (size_t k = 0; k < census->nodes[i].port_count; k++)
+            if (grouping_ports_overlap(&census->nodes[i].ports[k], &endpoint->port)) {
+                endpoint->tie = PORT_KNOWN;
+                endpoint->node = (int)i;
+            }
+}
+
+bool servers_is_open(const struct census_node *node, const struct host_port *port)
+{
+    for (size_t i = 0; i < node->census->endpoint_count; i++) {
+        const struct endpoint *endpoint = &node->census->endpoints[i];
+        if (grouping_ports_overlap(&endpoint->port, port) &&
+            program_node(endpoint->program) == node_index(node))
+            return true;
+    }
+    return false;
 }
 
 void servers_add_endpoint(struct census *census, struct endpoint endpoint)
@@ -75,10 +114,13 @@ void servers_add_endpoint(struct census *census, struct endpoint endpoint)
     for (size_t i = 0; i < census->endpoint_count; i++)
         if (census->endpoints[i].inode == endpoint.inode)
             return;
-    endpoint.opened_ns = monotonic_now_ns();
-    ARRAY_APPEND(census->endpoints, census->endpoint_count, endpoint);
     servers_update(census);
-    match(census, &endpoint);
+    endpoint.opened_ns = monotonic_now_ns();
+    endpoint.owner = NODE_NONE;
+    servers_find_tie(census, &endpoint);
+    ARRAY_APPEND(census->endpoints, census->endpoint_count, endpoint);
+    if (endpoint.tie != PORT_FREE && endpoint.node != program_node(endpoint.program))
+        regroup(census);
     host_publish(census->host, &endpoint.port, &census->notices);
 }
 
@@ -88,6 +130,35 @@ static bool note_open(void *context, const struct sock_diag_socket *found)
     for (size_t i = 0; i < census->endpoint_count; i++)
         census->endpoints[i].is_listed |= census->endpoints[i].inode == found->inode;
     return true;
+}
+
+/* Returns the nearest ancestor that has been a server, or NULL. */
+static const struct program *find_superior(const struct program *program)
+{
+    do
+        program = program->parent;
+    while (program && !program->serves);
+    return program;
+}
+
+/* A later life of a server takes the place of the earlier one, so restarts use no memory. */
+static void remember_closed(struct census *census, struct endpoint gone)
+{
+    size_t count = 0, own = 0;
+    for (size_t i = census->closed_count == CLOSED_MAX; i < census->closed_count; i++) {
+        const struct endpoint *old = &census->closed[i];
+        if (host_port_equals(&old->port, &gone.port) && old->tie <= gone.tie &&
+            find_superior(old->program) == find_superior(gone.program)) {
+            gone.opened_ns = old->opened_ns;
+            continue;
+        }
+        own += old->program == gone.program;
+        census->closed[count++] = *old;
+    }
+    census->closed_count = count;
+    gone.closed_ns = monotonic_now_ns();
+    if (own < CLOSED_OF_PROGRAM_MAX)
+        ARRAY_APPEND(census->closed, census->closed_count, gone);
 }
 
 static void forget_endpoint(struct census *census, size_t index)
@@ -102,6 +173,9 @@ static void forget_endpoint(struct census *census, size_t index)
     }
     if (!is_shared)
         host_withdraw(census->host, &gone.port);
+    if (gone.lasts && !program_is_fixed(gone.program))
+        remember_closed(census, gone);
+    census->needs_regrouping |= gone.lasts || gone.tie != PORT_FREE;
     if (!has_more && !gone.program->serves && gone.program->node >= 0)
         program_assign(census, gone.program, NODE_INHERITED);
 }
@@ -121,97 +195,19 @@ static void forget_closed(struct census *census)
             forget_endpoint(census, i);
 }
 
-/* Returns the nearest ancestor that is a server, or NULL. */
-static struct program *find_superior(struct program *program)
-{
-    while (!program->is_shared && (program = program->parent))
-        if (program->serves && !program->is_launcher)
-            return program;
-    return NULL;
-}
-
-/* Workers that share a port are one server. */
-static bool is_first_of_server(const struct census *census, size_t index)
-{
-    const struct endpoint *endpoint = &census->endpoints[index];
-    for (size_t i = 0; i < index; i++)
-        if (census->endpoints[i].program == endpoint->program ||
-            host_port_equals(&census->endpoints[i].port, &endpoint->port))
-            return false;
-    return endpoint->lasts && !endpoint->program->is_launcher;
-}
-
-/* The first child keeps the name under which the launcher has been a node. */
-static void demote(struct census *census, struct program *launcher, struct program *child)
-{
-    int node = launcher->node;
-    launcher->is_launcher = true;
-    if (node < 0)
-        return;
-    census->nodes[node].port_count = 0;
-    parts_forget(&census->nodes[node]);
-    child->node = child->node >= 0 ? child->node : node;
-    program_assign(census, launcher, NODE_INHERITED);
-}
-
-static void examine_children(struct census *census, struct program *program)
-{
-    const struct program *head = program_find_head(program);
-    struct program *first = NULL;
-    bool has_twins = false, has_peer = false, keeps_port = false, is_named = false;
-    size_t count = 0;
-    for (size_t i = 0; i < census->endpoint_count; i++) {
-        struct program *other = census->endpoints[i].program;
-        keeps_port |= other == program;
-        is_named |= other == program && program->node >= 0 &&
-                    is_declared(&census->nodes[program->node], &census->endpoints[i]);
-        has_peer |= !program_descends(other, program) && !strcmp(name_of(other), name_of(program));
-        if (!is_first_of_server(census, i) || find_superior(other) != program)
-            continue;
-        has_twins |= first && strcmp(name_of(first), name_of(other)) == 0;
-        first = first ?: other;
-        count++;
-    }
-    if (!first || is_named || (head && head->is_fixed))
-        return;
-    if (count > 1 && (has_twins || !keeps_port || census->node_count < 2 || first->node >= 0) &&
-        !has_peer)
-        demote(census, program, first);
-    else if (program_node(program) < 0 && first->node >= 0)
-        program_assign(census, program, first->node);
-}
-
-static void learn(struct census *census, const struct endpoint *endpoint)
-{
-    if (program_node(endpoint->program) < 0)
-        match(census, endpoint);
-    int index = program_node(endpoint->program);
-    if (index < 0)
-        return;
-    struct census_node *node = &census->nodes[index];
-    if (!has_had(node, &endpoint->port) && node->port_count < CENSUS_PORTS_MAX)
-        node->ports[node->port_count++] = endpoint->port;
-    parts_note_server(node, endpoint->program);
-}
-
 void servers_update(struct census *census)
 {
     uint64_t now_ns = monotonic_now_ns();
-    bool has_news = false;
     forget_closed(census);
     for (size_t i = 0; i < census->endpoint_count; i++) {
         struct endpoint *endpoint = &census->endpoints[i];
         if (endpoint->lasts || now_ns < endpoint->opened_ns + LASTING_NS)
             continue;
-        has_news = endpoint->lasts = endpoint->program->serves = true;
+        census->needs_regrouping = endpoint->lasts = endpoint->program->serves = true;
         census->changed_ns = endpoint->opened_ns;
     }
-    for (size_t i = 0; has_news && i < census->endpoint_count; i++)
-        if (find_superior(census->endpoints[i].program))
-            examine_children(census, find_superior(census->endpoints[i].program));
-    for (size_t i = 0; i < census->endpoint_count; i++)
-        if (census->endpoints[i].lasts)
-            learn(census, &census->endpoints[i]);
+    if (census->needs_regrouping)
+        regroup(census);
 }
 
 /* ---- descriptions ---------------------------------------------------------------------------- */
@@ -258,7 +254,7 @@ static void describe(const struct census *census, const struct census_node *node
         return;
     append_command(program, &command);
     snprintf(out->command, sizeof(out->command), "%s", text_get(&command));
-    snprintf(out->program, sizeof(out->program), "%s", name_of(program));
+    snprintf(out->program, sizeof(out->program), "%s", program_name(program));
     out->serial = program->serial;
     out->is_shared = program_executed(program)->is_shared;
     text_free(&command);
@@ -286,6 +282,7 @@ void servers_describe_node(const struct census *census, size_t index, struct cen
     const struct census_node *node = &census->nodes[index];
     struct program *program = node->part_count ? node->parts[0].origin : NULL;
     describe(census, node, program, out);
+    out->is_regrouped = node->is_regrouped;
     for (size_t i = 0; i < census->endpoint_count; i++) {
         const struct endpoint *endpoint = &census->endpoints[i];
         uint16_t port = address_port(&endpoint->port.address);
@@ -321,16 +318,16 @@ static int compare_servers(const void *left, const void *right)
 size_t servers_list_new(const struct census *census, struct census_server *servers, size_t room)
 {
     size_t count = 0;
-    for (size_t i = 0; i < census->endpoint_count && count < room; i++) {
-        struct program *program = census->endpoints[i].program;
-        const struct program *head = program_find_head(program);
-        struct census_node node = {0};
-        if ((head && head->node >= 0) || find_superior(program) || !is_first_of_server(census, i))
+    for (size_t i = 0; i < census->program_count && count < room; i++) {
+        struct program *program = census->programs[i];
+        if (!program || program->group != program->serial || program_node(program) >= 0)
             continue;
+        struct census_node node = {0};
         for (size_t k = 0; k < census->endpoint_count && node.port_count < CENSUS_PORTS_MAX; k++)
-            if (program_descends(census->endpoints[k].program, program) &&
-                program_find_head(census->endpoints[k].program) == head)
+            if (census->endpoints[k].lasts && census->endpoints[k].program->group == program->group)
                 node.ports[node.port_count++] = census->endpoints[k].port;
+        if (!node.port_count)
+            continue;
         describe(census, &node, program, &servers[count]);
         struct text key = {0}; /* Servers with random ports are ordered by their arguments. */
         for (char **word = program_executed(program)->command.arguments; word && *word; word++)

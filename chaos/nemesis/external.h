@@ -34,7 +34,7 @@ void external_note_heal(struct nemesis *nemesis, const char *name, uint64_t at_n
 void external_note_removal(struct nemesis *nemesis, const char *name, uint64_t affected,
                            uint64_t at_ns);
 
-/* Call this when the experiment's cluster has gained nodes, or its voters have changed. */
+/* Call this when the experiment's cluster has other nodes, or its voters have changed. */
 void external_note_nodes(struct nemesis *nemesis);
 /* Plays the restart of a node that somebody else has started again, which ends the fault that has
  * stopped it. Returns false if that has to wait. */

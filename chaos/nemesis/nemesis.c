@@ -63,9 +63,12 @@ void external_note_nodes(struct nemesis *nemesis)
     const struct experiment_cluster *cluster = &nemesis->setup.experiment->cluster;
     nemesis->state.alive |= node_set_all(cluster->node_count) & ~node_set_all(nemesis->state.count);
     size_t before = nemesis->state.count, count = cluster->node_count;
-    for (size_t i = count * count; i-- > 0;) /* The rows of the matrix become longer. */
-        nemesis->state.cut[i] = i / count < before && i % count < before &&
-                                nemesis->state.cut[i / count * before + i % count];
+    bool cut[sizeof(nemesis->state.cut)] = {0}; /* The rows of the matrix change their length. */
+    for (size_t from = 0; from < count && from < before; from++)
+        for (size_t to = 0; to < count && to < before; to++)
+            cut[from * count + to] = nemesis->state.cut[from * before + to];
+    memcpy(nemesis->state.cut, cut, sizeof(cut));
+    nemesis->state.alive &= node_set_all(count);
     nemesis->state.count = count;
     free(nemesis->recorded_names);
     nemesis->recorded_names = memory_copy(cluster->nodes, cluster->node_count, RULESET_NAME_MAX);

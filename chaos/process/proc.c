@@ -216,13 +216,17 @@ static void add_children(const struct all *all, pid_t parent, pid_t top, size_t 
     }
 }
 
+void proc_tree_create(size_t room, struct proc_tree *tree)
+{
+    *tree = (struct proc_tree){.size = (room + 1) * sizeof(*tree->items)};
+    tree->items = allocate_pages(tree->size);
+}
+
 void proc_read_tree(const pid_t *roots, size_t root_count, struct proc_tree *tree)
 {
     struct all all = {0};
-    *tree = (struct proc_tree){0};
     remember_descendants(roots, root_count, &all);
-    tree->size = (all.count + 1) * sizeof(*tree->items);
-    tree->items = allocate_pages(tree->size);
+    proc_tree_create(all.count, tree);
     for (size_t i = 0; i < root_count; i++) {
         if (roots[i] > 0) /* Every process on the machine descends from PID 0. */
             add_children(&all, roots[i], 0, i, tree);

@@ -28,6 +28,8 @@ struct proc_tree {
     size_t count, size;
 };
 void proc_read_tree(const pid_t *roots, size_t root_count, struct proc_tree *tree);
+/* Makes an empty tree with room for this many processes. */
+void proc_tree_create(size_t room, struct proc_tree *tree);
 void proc_tree_free(struct proc_tree *tree);
 /* Returns whether the process is stopped, or waits in vfork for a stopped child. */
 bool proc_tree_is_stopped(const struct proc_tree *tree, size_t index);

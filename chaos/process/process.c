@@ -57,6 +57,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "chaos/process/inheritance.h"
 #include "chaos/process/log_file.h"
 #include "chaos/process/log_writer.h"
 #include "chaos/process/proc.h"
@@ -290,8 +291,11 @@ static void child_main(const struct process_setup *setup, pid_t parent, int log_
     int errors = setup->errors ? setup->errors : log_fd;
     if (setup->before_exec)
         setup->before_exec();
-    if (input >= 0 && dup2(input, 0) == 0 && dup2(output, 1) == 1 && dup2(errors, 2) == 2)
+    if (input >= 0 && dup2(input, 0) == 0 && dup2(output, 1) == 1 && dup2(errors, 2) == 2) {
+        if (setup->inheritance)
+            inheritance_apply(setup->inheritance, &report_fd);
         execute(setup, parent);
+    }
     report_failure(report_fd);
     _exit(127);
 }
@@ -541,6 +545,14 @@ void process_read_tree(const struct process *process, struct proc_tree *tree)
     else
         read_tree(process->reaper, process->init_pid, process->running ? process->init_fd : -1,
                   tree);
+}
+
+void process_read_recent_tree(const struct process *process, struct proc_tree *tree)
+{
+    if (process->group)
+        process->group->list_recent(process->members, tree);
+    else
+        process_read_tree(process, tree);
 }
 
 void process_terminate(struct process *process)

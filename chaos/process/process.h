@@ -33,6 +33,7 @@ struct process_shared;
  * has started. The functions below treat it like a process with its descendants. */
 struct process_group {
     void (*list)(void *members, struct proc_tree *tree);
+    void (*list_recent)(void *members, struct proc_tree *tree);
     bool (*poll)(void *members, pid_t *pid, int *status); /* It returns whether the group runs. */
     size_t (*signal)(void *members, int number); /* For SIGKILL, it returns how many are left. */
 };
@@ -97,6 +98,7 @@ struct process_setup {
     bool is_pid_1;        /* It creates the image's container (wire/lab_image.h). */
     bool joins_container; /* It runs in that container, if there is one and `shares_node` is set. */
     void (*before_exec)(void); /* The new process calls this, unless it is NULL. */
+    const struct inheritance *inheritance; /* See inheritance.h. This may be NULL. */
     struct process_clock clock;
     int watcher; /* Unless this is 0, the process runs in a lab, and is watched (clock_tracer.h). */
     const char *resolver_directory; /* See resolver.h. This may be NULL. */
@@ -109,6 +111,8 @@ int process_start(const struct process_setup *setup, struct process *process, st
 bool process_poll(struct process *process);
 /* Lists the process and its live descendants. The caller frees the tree. */
 void process_read_tree(const struct process *process, struct proc_tree *tree);
+/* Does the same for a periodic survey of all nodes. The list may be a fraction of a second old. */
+void process_read_recent_tree(const struct process *process, struct proc_tree *tree);
 /* Sends SIGTERM to the process, unless it has exited. */
 void process_terminate(struct process *process);
 /* Kills the process and its descendants, and waits until they are gone. The wait is limited,

@@ -158,13 +158,54 @@ static int take_news(struct run *run, struct error *error)
     return code == 0 && run->observer ? observer_resume(run->observer, error) : code;
 }
 
+int run_spare_unrestartable(struct run *run, struct error *error)
+{
+    const unsigned stopping =
+        1U << NEMESIS_KILL | 1U << NEMESIS_POWER_OFF | 1U << NEMESIS_CORRUPTION;
+    struct experiment *experiment = &run->context->experiment;
+    struct experiment_nemesis *nemesis = &experiment->nemesis;
+    node_set targets = node_set_all(experiment->cluster.node_count) & ~nemesis->spared;
+    const char *reason = NULL;
+    for (size_t i = 0; nemesis->kinds & stopping && i < experiment->cluster.node_count; i++) {
+        const char *why = discovery_refuse_restart(run->cluster, i);
+        if (!why || !node_set_has(targets, i))
+            continue;
+        reason = why;
+        nemesis->kept_running |= node_set_of(i);
+        text_append(&run->context->report.verdicts.warnings,
+                    "random faults do not kill %s, which cannot be restarted because %s\n",
+                    cluster_node_name(run->cluster, i), why);
+    }
+    if (!reason || nemesis->kept_running != targets)
+        return 0;
+    nemesis->kinds &= ~stopping;
+    if (nemesis->kinds)
+        return 0;
+    return error_set_at(error, -EOPNOTSUPP, "nemesis.faults",
+                        "no node can be restarted, so choose another fault: %s", reason);
+}
+
+int run_check_restarts(struct run *run, int code, struct error *error)
+{
+    if (!run->context->experiment.cluster.localhost || code == -ECANCELED)
+        return code;
+    discovery_take_notices(run->cluster, &run->context->report.verdicts.warnings);
+    return discovery_check_restarts(run->cluster, true, error) ?: code;
+}
+
 void run_follow_localhost(struct run *run)
 {
     struct error error = {0};
     if (!run->context->experiment.cluster.localhost || run->stops)
         return;
-    if (run->context->options.wrap && external_is_complete(run->nemesis) &&
-        discovery_has_news(run->cluster) && take_news(run, &error) < 0) {
+    size_t step_count;
+    nemesis_records(run->nemesis, &step_count);
+    discovery_note_steps(run->cluster, step_count);
+    int code = discovery_check_restarts(run->cluster, false, &error);
+    if (code == 0 && run->context->options.wrap && external_is_complete(run->nemesis) &&
+        discovery_has_news(run->cluster))
+        code = take_news(run, &error);
+    if (code < 0) {
         report_set_run_error(&run->context->report, &error);
         run->stops = true;
     }

@@ -17,6 +17,11 @@ int run_enter_fresh_project(const struct run *run, struct error *error);
 /* Call this after a failed start. It copies the log files that the project has got since this
  * time of the wall clock, which would vanish with the view, and names the copy in the error. */
 void run_save_server_logs(const struct run *run, int64_t since_ns, struct error *error);
+/* Keeps random faults from stopping the nodes that cannot be restarted, and warns of that. */
+int run_spare_unrestartable(struct run *run, struct error *error);
+/* Call this with the run's result so far, once the nodes have had their time to recover. It warns
+ * of what restarts have lacked, and fails if a node has not returned for that reason. */
+int run_check_restarts(struct run *run, int code, struct error *error);
 /* Tells the nemesis of new nodes, and of those that the launcher has restarted. Call it at each
  * tick. */
 void run_follow_localhost(struct run *run);

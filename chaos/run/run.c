@@ -370,7 +370,8 @@ static int examine_found_nodes(struct run *run, struct error *error)
         print_notice(run, line.data);
         text_free(&line);
     }
-    return run_context_check(run->context, run->cluster, error);
+    return run_context_check(run->context, run->cluster, error)
+               ?: run_spare_unrestartable(run, error);
 }
 
 static int bring_up(struct run *run, struct error *error)
@@ -639,6 +640,7 @@ static int play(struct run *run, struct error *error)
         run->reminder_ns = monotonic_now_ns() + REMINDER_INTERVAL_NS / 3;
         code = load_audit(&run->load, &run->driver_setup, run->nemesis, error);
     }
+    code = run_check_restarts(run, code, error);
     if (code == 0) {
         events_print_audit(&run->printer, &run->load.audit, &run->load.history.final);
         report->observed.audit = &run->load.audit;

@@ -121,6 +121,7 @@ int discovery_take(struct real_cluster *cluster, struct error *error)
             if (is_helper(cluster, &self->view.others[i]) == helps)
                 code = take_server(cluster, &self->view.others[i], helps, error);
     census_read(self->census, &self->view, &self->notices);
+    code = code ?: localhost_follow_regrouping(cluster, error);
     for (size_t i = 0; code == 0 && i < cluster->node_count; i++) {
         const struct census_server *now = &self->view.nodes[i];
         if (now->is_found)
@@ -136,6 +137,9 @@ int discovery_take(struct real_cluster *cluster, struct error *error)
         section->clientless = section->non_voters = section->unqueried =
             helpers == node_set_all(cluster->node_count) ? 0 : helpers;
     procfile_nodes_classify(cluster);
+    census_confirm(self->census);
+    if (!self->grows)
+        census_pin(self->census);
     code = code ?: cluster_clients_prepare(cluster, error);
     flock(self->gate, LOCK_UN);
     return code;
@@ -147,7 +151,7 @@ static bool read_news(struct real_cluster *cluster)
     census_read(self->census, &self->view, &self->notices);
     bool has_news = self->view.other_count && cluster->node_count < EXPERIMENT_NODES_MAX;
     for (size_t i = 0; i < cluster->node_count; i++)
-        has_news |= has_changed(cluster, i);
+        has_news |= has_changed(cluster, i) || self->view.nodes[i].is_regrouped;
     return self->grows && has_news;
 }
 
@@ -285,6 +289,44 @@ bool discovery_has_returned(struct real_cluster *cluster, size_t node)
            census_is_running(localhost_of(cluster)->census, node);
 }
 
+void discovery_note_steps(struct real_cluster *cluster, size_t count)
+{
+    struct localhost *self = localhost_of(cluster);
+    if (count != self->pinned_steps)
+        census_pin(self->census);
+    self->pinned_steps = count;
+}
+
+const char *discovery_refuse_restart(const struct real_cluster *cluster, size_t node)
+{
+    if (cluster->nodes[node].arguments)
+        return NULL;
+    return census_refuse_restart(localhost_of(cluster)->census, node);
+}
+
+bool localhost_note_failed_restart(struct real_cluster *cluster, size_t node, bool is_final)
+{
+    struct localhost *self = localhost_of(cluster);
+    struct text message = {0};
+    if (!census_take_failed_restart(self->census, node, is_final, &message))
+        return false;
+    text_append(&message, " (its log: %s)", cluster->nodes[node].log_path);
+    if (self->grows)
+        text_append(&self->notices, "%s\n", message.data);
+    else if (!self->failed_restart.length)
+        text_append(&self->failed_restart, "%s", message.data);
+    text_free(&message);
+    return true;
+}
+
+int discovery_check_restarts(struct real_cluster *cluster, bool is_final, struct error *error)
+{
+    const struct text *failure = &localhost_of(cluster)->failed_restart;
+    for (size_t i = 0; is_final && i < cluster->node_count; i++)
+        localhost_note_failed_restart(cluster, i, true);
+    return failure->length ? error_set(error, -EOPNOTSUPP, "%s", failure->data) : 0;
+}
+
 bool discovery_launcher_runs(struct real_cluster *cluster, int *status)
 {
     return census_poll_launcher(localhost_of(cluster)->census, status);
@@ -297,8 +339,10 @@ bool discovery_is_published(const struct real_cluster *cluster, uint16_t port)
 
 void discovery_take_notices(struct real_cluster *cluster, struct text *lines)
 {
-    text_append(lines, "%s", text_get(&localhost_of(cluster)->notices));
-    text_clear(&localhost_of(cluster)->notices);
+    struct localhost *self = localhost_of(cluster);
+    census_read(self->census, &self->view, &self->notices);
+    text_append(lines, "%s", text_get(&self->notices));
+    text_clear(&self->notices);
 }
 
 /* The files themselves are not examined, because a node's disk may be stalled. */
@@ -324,7 +368,7 @@ void discovery_list_written(const struct real_cluster *cluster, json_t *paths)
     for (size_t i = 0; i < cluster->node_count; i++) {
         struct proc_tree tree = {0};
         if (cluster->nodes[i].process.running)
-            process_read_tree(&cluster->nodes[i].process, &tree);
+            process_read_recent_tree(&cluster->nodes[i].process, &tree);
         for (size_t k = 0; k < tree.count; k++)
             list_written(tree.items[k].stat.pid, paths);
         proc_tree_free(&tree);

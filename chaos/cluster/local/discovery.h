@@ -20,6 +20,14 @@ bool discovery_is_pending(struct real_cluster *cluster);
 /* *status gets the launcher's wait status, or 0 if there is none yet. */
 bool discovery_launcher_runs(struct real_cluster *cluster, int *status);
 
+/* Takes the number of recorded steps. Each new one keeps the present ports in their nodes. */
+void discovery_note_steps(struct real_cluster *cluster, size_t count);
+/* Returns why a restart of the node is known to fail, or NULL. */
+const char *discovery_refuse_restart(const struct real_cluster *cluster, size_t node);
+/* Fails if a node has not returned because Sever could not repeat its start, which is not a crash.
+ * `is_final` says that the nodes have had their time. A wrap gets a notice instead. */
+int discovery_check_restarts(struct real_cluster *cluster, bool is_final, struct error *error);
+
 /* Writes the node's name, open ports and command into an empty text. Returns false if the node is
  * down or may still be opening its ports. */
 bool discovery_describe_node(const struct real_cluster *cluster, size_t node, struct text *out);

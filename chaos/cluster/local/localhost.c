@@ -121,7 +121,7 @@ int localhost_add_node(struct real_cluster *cluster, size_t index, struct error 
     node->clock.page = find_page(cluster, member.name);
     const struct census_node_setup setup = {&self->section->localhost->servers[index],
                                             number ? (unsigned)strtoul(number + 1, NULL, 10) : 0,
-                                            node->clock.page, cluster->nodes[index].log_path};
+                                            node->clock.page, cluster->nodes[index].log_path, cluster_node_name(cluster, index)};
     json_decref(body);
     json_decref(made);
     return code ?: census_add_node(self->census, &setup, error)
@@ -148,6 +148,7 @@ static void release(struct real_cluster *cluster)
     procfile_free(&self->variables);
     text_free(&self->log_path);
     text_free(&self->notices);
+    text_free(&self->failed_restart);
     free(self->page);
     free(cluster->client_init_pids);
 }

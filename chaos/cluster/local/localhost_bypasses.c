@@ -70,7 +70,7 @@ static void warn_of_unix_sockets(struct real_cluster *cluster, struct text *line
     struct holders holders = {0};
     for (; holders.node < cluster->node_count; holders.node++) {
         struct proc_tree tree;
-        process_read_tree(&cluster->nodes[holders.node].process, &tree);
+        process_read_recent_tree(&cluster->nodes[holders.node].process, &tree);
         for (size_t i = 0; i < tree.count; i++)
             proc_each_socket(tree.items[i].stat.pid, add_holder, &holders);
         proc_tree_free(&tree);
@@ -127,7 +127,7 @@ static bool is_data_directory(const struct real_cluster *cluster, const char *pa
 static void find_data_argument(const struct real_cluster *cluster, size_t node, struct text *found)
 {
     struct proc_tree tree;
-    process_read_tree(&cluster->nodes[node].process, &tree);
+    process_read_recent_tree(&cluster->nodes[node].process, &tree);
     for (size_t i = 0; i < tree.count; i++) {
         struct text words = {0};
         char file[64];

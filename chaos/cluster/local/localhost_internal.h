@@ -26,7 +26,9 @@ struct localhost {
     struct census *census;
     struct census_view view;
     struct text log_path, notices;
-    unsigned warned; /* one bit for each check of localhost_bypasses.c */
+    struct text failed_restart; /* See discovery_check_restarts. */
+    size_t pinned_steps;        /* See discovery_note_steps. */
+    unsigned warned;            /* one bit for each check of localhost_bypasses.c */
 };
 
 static inline struct localhost *localhost_of(const struct real_cluster *cluster)
@@ -44,6 +46,13 @@ void localhost_set_place(struct real_cluster *cluster, size_t node);
 /* Adds our own environment, and what the census needs. `page` is a node's clock page, or NULL. */
 void localhost_complete_environment(const struct real_cluster *cluster, const char *page,
                                     char ***words);
+
+/* Returns whether a regrouping has left the node without a server. */
+bool localhost_is_vacated(const struct real_cluster *cluster, size_t node);
+/* Call this with a new view, before its ports are copied to the experiment. */
+int localhost_follow_regrouping(struct real_cluster *cluster, struct error *error);
+/* Returns whether a restart has failed by Sever's fault (census_take_failed_restart). */
+bool localhost_note_failed_restart(struct real_cluster *cluster, size_t node, bool is_final);
 
 /* These implement the operations of struct cluster_backend. */
 int localhost_start(struct real_cluster *cluster, uint64_t deadline_ns, struct error *error);

@@ -184,8 +184,11 @@ const char *localhost_refuse_step(const struct real_cluster *cluster,
         !section->mentions_directory)
         return "Sever does not know its data directory: name it in the cluster's key 'data', or "
                "with sever wrap --data NODE=DIRECTORY";
-    return (family == STEP_CLOCK || restarts) && census_is_forked(census, node) ? CENSUS_FORKED
-                                                                                : NULL;
+    if (localhost_is_vacated(cluster, node))
+        return "its server has moved to another node: select that by its port";
+    if (family == STEP_CLOCK && census_is_forked(census, node))
+        return CENSUS_FORKED;
+    return restarts && !step->command.count ? discovery_refuse_restart(cluster, node) : NULL;
 }
 
 static int begin(struct real_cluster *cluster, size_t node, enum experiment_action action,
@@ -206,6 +209,10 @@ static bool has_ended(struct real_cluster *cluster, size_t node, char *what, siz
         return false;
     if (localhost_of(cluster)->section->localhost->is_suite)
         return true;
+    if (localhost_note_failed_restart(cluster, node, false)) {
+        cluster_set_state(&cluster->nodes[node], CLUSTER_DOWN);
+        return false;
+    }
     int status = cluster->nodes[node].process.status;
     bool was_stopped = !status || status == PROCESS_STATUS_UNKNOWN || WTERMSIG(status) == SIGTERM ||
                        WTERMSIG(status) == SIGINT || WTERMSIG(status) == SIGPIPE;

@@ -138,7 +138,7 @@ static void add_process_tree(struct survey *survey, const struct process *proces
 {
     struct proc_tree tree = {0};
     if (process->running)
-        process_read_tree(process, &tree);
+        process_read_recent_tree(process, &tree);
     for (size_t i = 0; i < tree.count; i++) {
         survey->pid = tree.items[i].stat.pid;
         add_descriptors(survey);

@@ -177,6 +177,10 @@ const struct experiment_step *generator_add(struct generator *generator,
     if (generator->options->spares_starting && step_stops_nodes(step.action) &&
         victims & ~nemesis->state.alive)
         return NULL;
+    bool needs_restart =
+        step_type_of(step.action)->ended_by == &step_type_restart || step_starts_nodes(step.action);
+    if (needs_restart && victims & nemesis->setup.experiment->nemesis.kept_running)
+        return NULL;
     moment_aim(generator, &step, victims);
     uint64_t *length_ns = step_sends_request(step.action) ? &step.within_ns : &step.for_ns;
     uint64_t end_ns = generator->now_ns + *length_ns;

@@ -1,0 +1,337 @@
+/* Repeats the start of a server that a launcher has started.
+ *
+ * Theory of operation. Each exec outside the nodes is recorded with all that the program inherits
+ * (chaos/process/inheritance.h). A restart has one of three outcomes:
+ *
+ * - It is faithful. Files are opened again, input that was complete is repeated, and a descriptor
+ *   that another process still has is shared with that process.
+ * - It lacks something, such as a socket to the launcher, and Sever warns of that. If the server
+ *   may have needed it and does not reopen its port, the restart has failed, which is not a crash.
+ * - It is known to fail, so the step is refused before the kill. */
+#include <dirent.h>
+#include <fcntl.h>
+#include <poll.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/syscall.h>
+#include <unistd.h>
+
+#include "chaos/localhost/internal.h"
+#include "proxy/base/kernel.h"
+#include "proxy/base/kernel_file.h"
+
+#define PROCFILE_ADVICE "give the server a command of its own in a Procfile"
+enum { FILE_ARGUMENTS_MAX = 64 };
+
+/* ---- the command ----------------------------------------------------------------------------- */
+
+/* Returns the value of an option such as --config=FILE, or else the whole argument. */
+static const char *value_of(const char *argument)
+{
+    const char *equals = argument[0] == '-' ? strchr(argument, '=') : NULL;
+    return equals ? equals + 1 : argument;
+}
+
+uint64_t restarts_find_file_arguments(const struct command *command)
+{
+    uint64_t found = 0;
+    int directory = open(command->directory, O_PATH | O_CLOEXEC);
+    for (size_t i = 0; i < FILE_ARGUMENTS_MAX && command->arguments[i]; i++) {
+        const char *path = value_of(command->arguments[i]);
+        bool is_descriptor = strstr(path, "/fd/") != NULL;
+        if (i > 0 && !is_descriptor && faccessat(directory, path, F_OK, 0) == 0)
+            found |= UINT64_C(1) << i;
+    }
+    kernel_close(&directory);
+    return found;
+}
+
+static bool has_started_other_node(const struct census_node *node, const struct program *program)
+{
+    const struct census *census = node->census;
+    for (size_t i = 0; i < census->node_count; i++) {
+        const struct census_node *other = &census->nodes[i];
+        if (other != node && other->part_count && program_descends(other->parts[0].origin, program))
+            return true;
+    }
+    return false;
+}
+
+/* `go run` deletes its program, so the command that has made the server may be needed. */
+static struct program *find_repeated(const struct census_node *node, const struct part *part)
+{
+    struct program *program = program_executed(part->origin);
+    if (!program->parent || access(program->command.path, X_OK) == 0)
+        return program;
+    struct program *maker = program_executed(program->parent);
+    return maker->command.path && !has_started_other_node(node, maker) ? maker : program;
+}
+
+static bool has_word(char *const *words, const char *word)
+{
+    while (*words && strcmp(value_of(*words), word) != 0)
+        words++;
+    return *words != NULL;
+}
+
+static bool names_unrecorded_input(const struct command *command)
+{
+    for (size_t i = 0; command->inheritance && i < command->inheritance->file_count; i++) {
+        const struct inherited_file *file = &command->inheritance->files[i];
+        char path[32];
+        snprintf(path, sizeof(path), "/dev/fd/%d", file->number);
+        if (inheritance_is_unrecorded_input(file) && has_word(command->arguments, path))
+            return true;
+    }
+    return command->has_used_input &&
+           (has_word(command->arguments, "-") || has_word(command->arguments, "/dev/stdin"));
+}
+
+/* Supervisors give every server a pipe that they never use, but they keep it open. */
+void restarts_note_listen(const struct call *call)
+{
+    struct command *command = &program_executed(call->program)->command;
+    if (!command->inheritance || !command->inheritance->file_count)
+        return;
+    const struct inherited_file *first = command->inheritance->files;
+    bool is_stream = inheritance_is_unrecorded_input(first) || first->kind == INHERITED_SOCKET;
+    if (first->number != STDIN_FILENO || !is_stream)
+        return;
+    struct pollfd closed = {program_borrow_descriptor(call->pid, STDIN_FILENO), POLLRDHUP, 0};
+    command->has_used_input |= poll(&closed, 1, 0) > 0;
+    kernel_close(&closed.fd);
+}
+
+const char *restarts_refuse(const struct census_node *node, const struct part *part)
+{
+    const struct command *command = &find_repeated(node, part)->command;
+    if (parts_share_command(node))
+        return CENSUS_FORKED;
+    if (!command->path)
+        return NULL;
+    if (part->restart.has_failed)
+        return "an earlier restart has failed without what the launcher provides: " PROCFILE_ADVICE;
+    if (has_word(command->arguments, "--multiprocessing-fork"))
+        return "it gets its work from its parent through Python's multiprocessing: " PROCFILE_ADVICE;
+    if (names_unrecorded_input(command))
+        return "an argument names a pipe whose data Sever could not record: pass a file instead";
+    return NULL;
+}
+
+/* ---- descriptors ----------------------------------------------------------------------------- */
+
+static bool has_descriptor(pid_t pid, int number, const struct inherited_file *file)
+{
+    char link[64], target[PATH_MAX] = "";
+    snprintf(link, sizeof(link), "/proc/%d/fd/%d", (int)pid, number);
+    return readlink(link, target, sizeof(target) - 1) > 0 && strcmp(target, file->target) == 0 &&
+           (inheritance_read_flags(pid, number) & O_ACCMODE) == (file->flags & O_ACCMODE);
+}
+
+static int borrow_from(pid_t pid, const struct inherited_file *file)
+{
+    char path[64];
+    int fd = -1;
+    snprintf(path, sizeof(path), "/proc/%d/fd", (int)pid);
+    DIR *directory = opendir(path);
+    if (!directory)
+        return -1;
+    for (const struct dirent *entry; fd < 0 && (entry = readdir(directory));) {
+        int number = (int)strtol(entry->d_name, NULL, 10);
+        if (has_descriptor(pid, number, file))
+            fd = program_borrow_descriptor(pid, number);
+    }
+    closedir(directory);
+    return fd;
+}
+
+/* Returns a copy of the descriptor from a process that still has it, or -1. Sever keeps no copy
+ * itself, because the launcher must see the end of a pipe when its server dies. It may then close
+ * the pipe, so a stream is only reused if it serves other nodes too. */
+static int borrow(const struct census_node *node, const struct inherited_file *file)
+{
+    bool may_be_closed = file->number <= STDERR_FILENO && file->kind != INHERITED_DELETED;
+    struct proc_tree tree;
+    int fd = -1;
+    if (file->kind == INHERITED_OTHER) /* Its link does not identify it. */
+        return -1;
+    programs_list_processes(node->census, &tree);
+    for (size_t i = 0; fd < 0 && i < tree.count; i++) {
+        const struct program *holder = program_of(node->census, tree.items[i].stat.pid);
+        bool serves_others = program_node(holder) >= 0 || has_started_other_node(node, holder);
+        if (holder && (serves_others || !may_be_closed))
+            fd = borrow_from(tree.items[i].stat.pid, file);
+    }
+    proc_tree_free(&tree);
+    return fd;
+}
+
+/* Returns the text to which the caller appends what the restart lacks. */
+static struct text *add_loss(struct restart *restart, enum restart_loss loss)
+{
+    if (loss > restart->loss)
+        restart->loss = loss;
+    if (restart->lost.length)
+        text_append(&restart->lost, " and ");
+    return &restart->lost;
+}
+
+/* Node.js fails at its first message if the channel of child_process.fork() is missing. */
+static bool replace_channel(struct restart *restart, const struct command *command,
+                            struct inherited_file *file)
+{
+    char variable[32];
+    int ends[2];
+    snprintf(variable, sizeof(variable), "NODE_CHANNEL_FD=%d", file->number);
+    if (!has_word(command->environment, variable) ||
+        socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, ends) < 0)
+        return false;
+    restart->channel = ends[0];
+    file->substitute = ends[1];
+    return true;
+}
+
+static void note_lost_file(struct restart *restart, const struct command *command,
+                           struct inherited_file *file)
+{
+    if (file->number == STDIN_FILENO) {
+        text_append(add_loss(restart, command->has_used_input ? LOSS_SERIOUS : LOSS_OF_INPUT), "its standard input from the launcher");
+    } else if (file->number <= STDERR_FILENO) {
+        if (!restart->lacks_reader)
+            text_append(add_loss(restart, LOSS_HARMLESS),
+                        "the reader of its output (which goes to its log instead)");
+        restart->lacks_reader = true;
+    } else if (replace_channel(restart, command, file)) {
+        text_append(add_loss(restart, LOSS_SERIOUS), "the messages of its Node.js parent");
+    } else {
+        text_append(add_loss(restart, LOSS_SERIOUS), "its descriptor %d (%s)", file->number,
+                    file->target);
+        if ((file->flags & O_ACCMODE) == O_WRONLY)
+            file->substitute = STDERR_FILENO;
+    }
+}
+
+/* The restart gets the node's log and an endless input in place of these. */
+static bool is_from_sever(const struct program *program, const struct inherited_file *file)
+{
+    if (file->kind == INHERITED_TERMINAL)
+        return true;
+    if (file->kind != INHERITED_PIPE)
+        return false;
+    bool is_endless = file->number == STDIN_FILENO && (file->flags & O_ACCMODE) == O_RDWR;
+    return is_endless || outputs_is_launcher_log(program, file->inode);
+}
+
+static void prepare_file(const struct census_node *node, struct restart *restart,
+                         const struct program *program, struct inherited_file *file)
+{
+    /* A named pipe opens at once if it is both read and written. */
+    bool is_open_fifo = file->kind == INHERITED_PIPE && file->target[0] == '/' &&
+                        (file->flags & O_ACCMODE) == O_RDWR;
+    file->reopens = file->kind == INHERITED_PATH || is_open_fifo;
+    file->substitute = file->has_content ? inheritance_open_content(file) : -1;
+    if (file->substitute >= 0)
+        return;
+    if (file->reopens) {
+        if ((file->flags & O_ACCMODE) == O_RDONLY && access(file->target, F_OK) < 0)
+            text_append(add_loss(restart, LOSS_SERIOUS), "the deleted file %s", file->target);
+    } else if (is_from_sever(program, file)) {
+        file->substitute = file->number > STDERR_FILENO ? STDERR_FILENO : -1;
+    } else if (!has_descriptor(getpid(), file->number, file)) {
+        file->substitute = borrow(node, file);
+        if (file->substitute < 0)
+            note_lost_file(restart, &program->command, file);
+    }
+}
+
+/* ---- the restart ----------------------------------------------------------------------------- */
+
+static void prepare(struct census_node *node, struct restart *restart,
+                    const struct program *program)
+{
+    const struct command *command = &program->command;
+    struct inheritance *inheritance = command->inheritance;
+    uint64_t deleted = command->file_arguments & ~restarts_find_file_arguments(command);
+    for (size_t i = 0; inheritance && i < inheritance->file_count; i++)
+        prepare_file(node, restart, program, &inheritance->files[i]);
+    if (inheritance && inheritance->has_more_files)
+        text_append(add_loss(restart, LOSS_SERIOUS), "its descriptors after the first %d",
+                    INHERITED_FILES_MAX);
+    if (deleted)
+        text_append(add_loss(restart, LOSS_SERIOUS), "the deleted file %s",
+                    value_of(command->arguments[__builtin_ctzll(deleted)]));
+    if (restart->loss > node->reported_loss) {
+        text_append(&node->census->notices, "%s restarts without %s\n", node->name,
+                    text_get(&restart->lost));
+        node->reported_loss = restart->loss;
+    }
+}
+
+int restarts_spawn(struct census_node *node, struct part *part, struct process_setup setup,
+                   struct watch **watch, struct error *error)
+{
+    const struct program *program = find_repeated(node, part);
+    const struct command *command = &program->command;
+    restarts_forget(&part->restart);
+    prepare(node, &part->restart, program);
+    setup.program = command->path;
+    setup.arguments = command->arguments;
+    setup.environment = command->environment;
+    setup.directory = command->directory;
+    setup.user = command->user == geteuid() ? 0 : command->user;
+    setup.group = command->group;
+    setup.inheritance = command->inheritance;
+    int code = census_spawn(node->census, node_index(node), &setup, watch, error);
+    for (size_t i = 0; command->inheritance && i < command->inheritance->file_count; i++)
+        if (command->inheritance->files[i].substitute > STDERR_FILENO)
+            kernel_close(&command->inheritance->files[i].substitute);
+    return code;
+}
+
+void restarts_forget(struct restart *restart)
+{
+    kernel_close(&restart->channel);
+    text_free(&restart->lost);
+    *restart = (struct restart){.channel = -1, .has_failed = restart->has_failed};
+}
+
+void restarts_drain(const struct restart *restart)
+{
+    char ignored[1 << 16];
+    if (restart->channel >= 0)
+        recv(restart->channel, ignored, sizeof(ignored), MSG_DONTWAIT);
+}
+
+static bool waits_for_input(const struct part *part)
+{
+    char path[64], call[64], wanted[32];
+    snprintf(path, sizeof(path), "/proc/%d/syscall", (int)part->pid);
+    int length = snprintf(wanted, sizeof(wanted), "%d 0x0 ", SYS_read);
+    return            strncmp(kernel_file_read(path, call, sizeof(call)), wanted, (size_t)length) == 0;
+}
+
+static bool has_failed(const struct part *part, bool is_final)
+{
+    if (part->life == PART_ENDED)
+        return part->restart.loss == LOSS_SERIOUS;
+    if (!is_final)
+        return false;
+    return part->restart.loss == LOSS_SERIOUS ||
+           (part->restart.loss == LOSS_OF_INPUT && waits_for_input(part));
+}
+
+bool restarts_take_failure(struct census_node *node, bool is_final, struct text *message)
+{
+    for (struct part *part = node->parts; part < node->parts + node->part_count; part++) {
+        if (!has_failed(part, is_final) || servers_is_open(node, &part->port))
+            continue;
+        text_append(message,
+                    "Sever could not restart %s, which did not reopen its port without %s: %s",
+                    node->name, text_get(&part->restart.lost), PROCFILE_ADVICE);
+        part->restart.has_failed = true;
+        restarts_forget(&part->restart);
+        return true;
+    }
+    return false;
+}
