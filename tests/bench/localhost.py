@@ -8,9 +8,11 @@ import subprocess
 import sys
 import tempfile
 import time
+from pathlib import Path
 
 SERVER, CLIENT = ('127.0.0.1', 27001), ('127.0.0.1', 27002)
 STREAM_BYTES, BLOCK_BYTES, SOCKETS, ROUNDS = 1 << 30, 1 << 18, 100000, 5
+IDLE_SERVERS, IDLE_SETTLING_S, IDLE_S, IDLE_GOAL_PERCENT = 50, 10, 20, 3
 
 
 def serve():
@@ -78,6 +80,33 @@ def ctl(*words):
     return json.loads(subprocess.check_output(['severctl', '--json', *words]))
 
 
+def own_cpu_s(pid):
+    """Adds up the threads of Sever's own processes, at and below this one."""
+    is_own, total = Path(f'/proc/{pid}/exe').resolve().name.startswith('sever'), 0
+    for thread in Path(f'/proc/{pid}/task').iterdir():
+        if is_own:
+            total += int((thread / 'schedstat').read_text().split()[0]) / 1e9
+        total += sum(map(own_cpu_s, (thread / 'children').read_text().split()))
+    return total
+
+
+def print_idle_cost(program):
+    script = f'for n in $(seq {IDLE_SERVERS}); do "$0" "$1" wait $((27100 + n)) & done; wait'
+    with subprocess.Popen(['sever', 'wrap', '--localhost', '--nodes', str(IDLE_SERVERS), '--json',
+                           '--out', 'idle', '--', 'sh', '-c', script, sys.executable, program],
+                          stdout=subprocess.PIPE, stderr=subprocess.DEVNULL) as wrap:
+        try:
+            assert len(json.loads(wrap.stdout.readline())['nodes']) == IDLE_SERVERS
+            time.sleep(IDLE_SETTLING_S)
+            before_s = own_cpu_s(wrap.pid)
+            time.sleep(IDLE_S)
+            percent = 100 * (own_cpu_s(wrap.pid) - before_s) / IDLE_S
+            print(f'With {IDLE_SERVERS} idle servers, Sever uses {percent:.1f}% of a core. '
+                  f'The goal is at most {IDLE_GOAL_PERCENT}%.')
+        finally:
+            wrap.terminate()
+
+
 def main(program):
     print('| | connection with one request | round trip | one stream |\n|---|---|---|---|')
     plain = [subprocess.Popen([program, role]) for role in ('serve', 'obey')]
@@ -109,8 +138,14 @@ if sys.argv[1:] == ['serve']:
     serve()
 elif sys.argv[1:] == ['obey']:
     obey()
+elif sys.argv[1:2] == ['wait']:
+    with socket.create_server(('127.0.0.1', int(sys.argv[2]))) as idle:
+        while True:
+            idle.accept()[0].close()
 else:
     with tempfile.TemporaryDirectory() as directory:
         own_path = os.path.abspath(__file__)
         os.chdir(directory)
-        main(own_path)
+        if sys.argv[1:] != ['idle']:
+            main(own_path)
+        print_idle_cost(own_path)
