@@ -55,7 +55,7 @@ static void a_link_recovers_late_but_not_by_one_last_packet(void **state)
 
 static bool has_moved(const node_set *peers, const char *a_to_c, const char *c_to_b)
 {
-    const struct silence_network network = {links, NODES, AT(15)};
+    const struct silence_network network = {links, NODES, .end_ns = AT(15)};
     draw(A_TO_B, "11111...........");
     draw(A_TO_C, a_to_c);
     draw(C_TO_B, c_to_b);
