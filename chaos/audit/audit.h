@@ -42,6 +42,8 @@ struct audit_operations {
  * that have finished their work. The second finds the peers for silence_has_moved. */
     node_set (*sample_traffic)(void *context);
     void (*find_peers)(void *context, node_set *peers);
+    /* Returns whether the requests so far show a known failure. This function may be NULL. */
+    bool (*shows_known_failure)(void *context);
 };
 
 struct audit_setup {

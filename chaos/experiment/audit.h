@@ -12,7 +12,7 @@ struct experiment_audit {
     uint64_t within_ns;   /* how long the cluster may take to serve again after the load */
     uint64_t catch_up_ns; /* how long a replica may lack data */
     bool is_strict;       /* A silent link is a failure instead of a warning. */
-    bool expects_silence; /* It is strict because a known failure may be such a link. */
+    bool expects_silence; /* A known failure may be such a link. */
     bool has_default_limits;
     bool states_limit;  /* The file has the key `within`. */
     bool is_replicated; /* Every member has to serve all data. */

@@ -63,6 +63,6 @@ void experiment_keep_known_failures(struct experiment *experiment)
         expectation->keeps_known_failure = true;
         expectation->accepts_freezes = false;
         if (expectation->kind == reports_silence)
-            experiment->audit.is_strict = experiment->audit.expects_silence = true;
+            experiment->audit.expects_silence = true;
     }
 }

@@ -70,7 +70,7 @@ void load_measure_baseline(struct load *load, const struct driver_setup *setup);
 void load_watch_links(struct load *load);
 /* Runs the audit after the nemesis has finished. Returns 0 or -ECANCELED. */
 int load_audit(struct load *load, const struct driver_setup *setup, struct nemesis *nemesis,
-               struct error *error);
+               const struct report *report, struct error *error);
 
 /* If the load is a command, this prints its traffic with each node and the effects of the faults.
  * Call it after nemesis_finish. */

@@ -12,6 +12,7 @@
 #include "chaos/experiment/expect/type.h"
 #include "chaos/experiment/type.h"
 #include "chaos/run/load.h"
+#include "chaos/run/verdicts.h"
 #include "proxy/base/monotonic.h"
 
 #define PROGRESS_NS (2 * NS_PER_S)
@@ -20,6 +21,7 @@ struct access {
     const struct load *load;
     const struct driver_setup *setup;
     struct nemesis *nemesis;
+    const struct report *report;
     uint64_t began_ns;
     node_set asked;        /* The audit has asked whether these nodes respond. */
     struct error progress; /* what the audit is doing */
@@ -138,6 +140,27 @@ static void find_peers(void *context, node_set *peers)
     traffic_find_peers(access->load->cluster, peers);
 }
 
+/* The roles, exits and final checks are not known yet, so only the requests count. */
+static bool shows_known_failure(void *context)
+{
+    const struct access *access = context;
+    struct report trial = *access->report;
+    bool has_failed = false;
+    trial.verdicts = (struct verdict_findings){0};
+    trial.observed.audit = &access->load->audit;
+    trial.observed.periods = nemesis_periods(access->nemesis);
+    trial.observed.records = nemesis_records(access->nemesis, &trial.observed.record_count);
+    verdicts_check_report(&trial, NULL, NULL);
+    for (size_t i = 0; i < trial.verdicts.result_count; i++) {
+        const struct experiment_expectation *expectation = &trial.experiment->expectations[i];
+        enum expectation_input input = expectation_type_of(expectation->kind)->input;
+        if (expectation->keeps_known_failure && (input == INPUT_VALUES || input == INPUT_REQUESTS))
+            has_failed |= trial.verdicts.results[i].verdict == CHECK_FAIL;
+    }
+    verdict_findings_free(&trial.verdicts);
+    return has_failed;
+}
+
 static const struct audit_operations operations = {.now_ns = now_ns,
                                                    .wait = wait_until,
                                                    .find_exits = find_exits,
@@ -146,7 +169,8 @@ static const struct audit_operations operations = {.now_ns = now_ns,
                                                    .probe = send_probe,
                                                    .responds = responds,
                                                    .sample_traffic = sample_traffic,
-                                                   .find_peers = find_peers};
+                                                   .find_peers = find_peers,
+                                                   .shows_known_failure = shows_known_failure};
 
 void load_measure_baseline(struct load *load, const struct driver_setup *setup)
 {
@@ -179,12 +203,13 @@ void load_measure_baseline(struct load *load, const struct driver_setup *setup)
 }
 
 int load_audit(struct load *load, const struct driver_setup *setup, struct nemesis *nemesis,
-               struct error *error)
+               const struct report *report, struct error *error)
 {
     const struct periods *periods = nemesis_periods(nemesis);
     struct access access = {.load = load,
                             .setup = setup,
                             .nemesis = nemesis,
+                            .report = report,
                             .began_ns = monotonic_now_ns(),
                             .progress = {.message = "the audit is reading the data of each node"}};
     struct audit_setup audit = {.experiment = load->experiment,

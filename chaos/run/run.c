@@ -638,7 +638,7 @@ static int play(struct run *run, struct error *error)
     if (code == 0) {
         load_print_table(&run->load, &run->context->event_log);
         run->reminder_ns = monotonic_now_ns() + REMINDER_INTERVAL_NS / 3;
-        code = load_audit(&run->load, &run->driver_setup, run->nemesis, error);
+        code = load_audit(&run->load, &run->driver_setup, run->nemesis, report, error);
     }
     code = run_check_restarts(run, code, error);
     if (code == 0) {

@@ -542,3 +542,13 @@ bool coverage_logs_have_lines(struct coverage *coverage)
                                 "output or standard error");
     return coverage_met(coverage, "the logs have %zu line%s", search->lines, plural(search->lines));
 }
+
+/* ---- traffic --------------------------------------------------------------------------------- */
+
+bool coverage_links_were_watched(struct coverage *coverage)
+{
+    const struct check_audit *audit = coverage->checker.timeline->audit;
+    return (audit && audit->traffic) ||
+           coverage_missing(coverage, CAUSE_EXPERIMENT,
+                            "no link was watched; the cluster needs at least two nodes");
+}

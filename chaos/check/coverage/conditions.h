@@ -103,5 +103,7 @@ coverage_condition coverage_minority_had_served;
 
 /* This holds if faults disturbed the startup, and none came during the workload. */
 coverage_condition coverage_has_only_startup_faults;
+/* The data between the nodes was counted. */
+coverage_condition coverage_links_were_watched;
 
 #endif

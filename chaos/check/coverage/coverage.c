@@ -19,13 +19,6 @@ struct row {
 #define MORE_TIME                                                                                  \
     "make the faults and the run last longer than the bound, or raise the workload's 'rate'"
 
-/* This is for a checker that passes only what it has seen happen after a fault. */
-static bool coverage_is_left_to_checker(struct coverage *coverage)
-{
-    (void)coverage;
-    return true;
-}
-
 static const struct row linearizable = {{coverage_fault_was_exercised, coverage_minority_was_read,
                                          coverage_reads_could_be_stale,
                                          coverage_loss_could_be_seen},
@@ -81,7 +74,7 @@ static const struct row new_leader = {{coverage_leader_was_lost},
 static const struct row terms = {{coverage_terms_were_reported},
                                  "add a fault, and leave time before and after it"};
 static const struct row serves_again = {{coverage_service_met_faults}, NULL};
-static const struct row traffic = {{coverage_is_left_to_checker}, NULL};
+static const struct row traffic = {{coverage_links_were_watched}, NULL};
 static const struct row no_crash = {{coverage_fault_was_exercised}, NULL};
 static const struct row come_back = {{coverage_node_was_restarted}, NULL};
 static const struct row one_leader = {{coverage_election_was_held, coverage_terms_were_reported},
