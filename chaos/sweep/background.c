@@ -159,7 +159,7 @@ static int fail_copies(struct sweep *sweep, struct sweep_task *task, uint64_t wa
 }
 
 /* A task that borrows its connection from a pool might not notice a reset between its requests. It
- * may succeed once before a later step fails. `hits` gets a bit for each task whose faults fired. */
+ * may succeed once before a later step fails. `hits` gets a bit for each task that was hit. */
 static int fail_steps(struct sweep *sweep, enum step step, uint64_t *hits, struct error *error)
 {
     struct sweep_runner *runner = &sweep->runner;

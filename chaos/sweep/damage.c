@@ -17,7 +17,9 @@ static bool blame_point(struct sweep *sweep)
     if (!cell || !cell->run || !runner->broken_since_ns)
         return false;
     bool crashes_again = runner->outcome == SWEEP_CRASH && cell->is_proven;
-    if (runner->outcome != SWEEP_FAILED && !crashes_again)
+    bool fails_again =
+        runner->outcome == SWEEP_FAILED && sweep_has_succeeded(&runner->endings[SWEEP_SETUP]);
+    if (!fails_again && !crashes_again)
         return false;
     cell->outcome = sweep->failed_outcome;
     return true;

@@ -10,6 +10,7 @@
 #include "chaos/terminal/terminal.h"
 #include "proxy/base/array.h"
 
+#define RETRY_PAUSE_NS (500 * NS_PER_MS)
 enum { IDLE_TIMES = 3, PASSES_MAX = 4, BASELINE_RUNS_MAX = 10 * SWEEP_SERIES };
 
 static bool has_failed(const struct sweep *sweep)
@@ -30,10 +31,22 @@ static int start_again(struct sweep *sweep, enum sweep_pass pass)
 
 /* ---- the baseline ---------------------------------------------------------------------------- */
 
+enum baseline_purpose {
+    BASELINE_FOR_RUNS,
+    BASELINE_FOR_TASKS,  /* It also watches the idle server. */
+    BASELINE_FOR_EXCUSE, /* It ends as soon as the new server lacks the same requests as the old. */
+};
+
+static bool is_excused(const struct sweep_runner *runner, unsigned services)
+{
+    return services && (runner->unsteady & services) == services;
+}
+
 /* A new server gets as many runs as the old one. If traffic is in question, it also becomes as old,
- * because a cache may fill or a background job may end with time. */
-static int age_new_server(struct sweep *sweep, unsigned idle_times, struct sweep_series *series,
-                          struct error *error)
+ * because a cache may fill or a background job may end with time. It stops early once the
+ * `excusable` services have lacked requests. */
+static int age_new_server(struct sweep *sweep, unsigned idle_times, unsigned excusable,
+                          struct sweep_series *series, struct error *error)
 {
     struct sweep_runner *runner = &sweep->runner;
     size_t age = runner->age < BASELINE_RUNS_MAX ? runner->age : BASELINE_RUNS_MAX;
@@ -43,11 +56,13 @@ static int age_new_server(struct sweep *sweep, unsigned idle_times, struct sweep
     series->start_ns = monotonic_now_ns();
     uint64_t end_ns =
         runner->started_ns + (age_ns < SILENCE_PATIENCE_NS ? age_ns : SILENCE_PATIENCE_NS);
-    while (code == 0 &&
+    while (code == 0 && !is_excused(runner, excusable) &&
            !sweep_has_enough_runs(series->count, monotonic_now_ns() - series->start_ns, age)) {
         code = sweep_server_sample(runner, series, error);
         runner->unsteady |= runner->silent;
     }
+    if (is_excused(runner, excusable))
+        return code;
     uint64_t idle_end_ns = monotonic_now_ns() + idle_times * runner->period_ns;
     while (code == 0 && monotonic_now_ns() < (idle_end_ns > end_ns ? idle_end_ns : end_ns))
         code = sweep_server_sample(runner, series, error)
@@ -55,7 +70,7 @@ static int age_new_server(struct sweep *sweep, unsigned idle_times, struct sweep
     return code;
 }
 
-static int measure_baseline(struct sweep *sweep, bool renews_tasks, struct error *error)
+static int measure_baseline(struct sweep *sweep, enum baseline_purpose purpose, struct error *error)
 {
     struct sweep_runner *runner = &sweep->runner;
     struct sweep_series series = {0};
@@ -64,7 +79,13 @@ static int measure_baseline(struct sweep *sweep, bool renews_tasks, struct error
     runner->steady = runner->unsteady = 0;
     runner->wait = SWEEP_WAIT_IN_FULL;
 
-    int code = age_new_server(sweep, renews_tasks ? IDLE_TIMES : 0, &series, error);
+    bool renews_tasks = purpose == BASELINE_FOR_TASKS;
+    unsigned excusable = purpose == BASELINE_FOR_EXCUSE ? runner->silent : 0;
+    int code = age_new_server(sweep, renews_tasks ? IDLE_TIMES : 0, excusable, &series, error);
+    if (code == 0 && is_excused(runner, excusable)) {
+        free(series.runs);
+        return 0;
+    }
     uint64_t start_ns = monotonic_now_ns();
     const struct sweep_listing *latest = &runner->lab.shared->injection.latest;
     for (size_t i = 0, changes = 0;
@@ -94,7 +115,30 @@ static int measure_baseline(struct sweep *sweep, bool renews_tasks, struct error
     return is_used_up ? 0 : code;
 }
 
-int sweep_explain_miss(struct sweep *sweep, struct error *error)
+/* The worker of a job queue may still be reconnecting after the previous point. Waiting for its
+ * requests costs less than a baseline. */
+static int retry_when_complete(struct sweep *sweep, struct sweep_point point, struct error *error)
+{
+    struct sweep_runner *runner = &sweep->runner;
+    const struct sweep_listing *latest = &runner->lab.shared->injection.latest;
+    struct sweep_series series = {0};
+    uint64_t start_ns = monotonic_now_ns();
+    bool is_complete = false;
+    int code = 0;
+    while (code == 0 && !is_complete && monotonic_now_ns() < start_ns + SWEEP_SUSPICION_NS) {
+        sweep_server_pause(runner, RETRY_PAUSE_NS);
+        code = sweep_server_sample(runner, &series, error);
+        is_complete = !sweep_traffic_find_missing(&sweep->result.listing, latest, NULL);
+    }
+    free(series.runs);
+    if (code != -EINTR && sweep_server_has_exited(runner))
+        return sweep_run_control(sweep, error); /* This blames the latest fault. */
+    if (code < 0 || !is_complete)
+        return code;
+    return sweep_try_point(sweep, point, error);
+}
+
+static int compare_with_baseline(struct sweep *sweep, struct error *error)
 {
     struct sweep_runner *runner = &sweep->runner;
     struct sweep_result *result = &sweep->result;
@@ -107,7 +151,7 @@ int sweep_explain_miss(struct sweep *sweep, struct error *error)
     if (!missing || has_failure || is_last_pass)
         return 0;
     runner->silent = missing;
-    int code = measure_baseline(sweep, false, error);
+    int code = measure_baseline(sweep, BASELINE_FOR_RUNS, error);
     if (code < 0 || runs_out(sweep))
         return code;
     if (missing & runner->steady)
@@ -118,6 +162,18 @@ int sweep_explain_miss(struct sweep *sweep, struct error *error)
     result->warm_up_runs = runner->age;
     runner->unsteady = 0;
     return start_again(sweep, SWEEP_PASS_WARM);
+}
+
+int sweep_explain_miss(struct sweep *sweep, struct sweep_point point, struct error *error)
+{
+    const struct sweep_result *result = &sweep->result;
+    bool may_be_reconnecting = sweep->history_count && sweep->pass != SWEEP_PASS_DAMAGE;
+    int code = 0;
+    if (may_be_reconnecting && !result->options->is_strict && !result->options->only)
+        code = retry_when_complete(sweep, point, error);
+    if (code < 0 || !sweep_has_missed(result, point))
+        return code;
+    return compare_with_baseline(sweep, error);
 }
 
 /* The worker of a job queue races with the end of the command, so a listing may have any part of
@@ -261,7 +317,7 @@ static int measure_strict_baseline(struct sweep *sweep, struct error *error)
     struct sweep_runner *runner = &sweep->runner;
     struct sweep_tasks earlier = runner->tasks;
     runner->tasks = (struct sweep_tasks){0};
-    int code = measure_baseline(sweep, true, error);
+    int code = measure_baseline(sweep, BASELINE_FOR_TASKS, error);
     if (sweep->final.has_no_leak) /* The tasks have had their test, which comes next. */
         sweep_tasks_keep_silent(&runner->tasks, &earlier);
     if (code == 0 && !runs_out(sweep))
@@ -288,7 +344,7 @@ static int confirm(struct sweep *sweep, struct error *error)
         final->background_ns = sweep_find_recovery_ns(&sweep->result, SWEEP_WAIT_AT_POINT);
         code = measure_strict_baseline(sweep, error);
     } else {
-        code = measure_baseline(sweep, false, error);
+        code = measure_baseline(sweep, BASELINE_FOR_RUNS, error);
     }
     runner->outcome = SWEEP_OK;
     bool have_tasks_ended = lacks_only_tasks && !runner->tasks.count;
@@ -320,9 +376,10 @@ static bool may_be_damage(const struct sweep_runner *runner, unsigned silent)
 static int require_series(struct sweep *sweep, struct error *error)
 {
     struct sweep_runner *runner = &sweep->runner;
+    bool is_strict = sweep->result.options->is_strict;
     bool is_repetition = runner->series_length != 0;
     uint64_t recovery_ns = sweep->final.recovery_ns;
-    if (is_repetition || sweep->result.options->is_strict)
+    if (is_repetition || is_strict)
         recovery_ns = sweep_find_recovery_ns(&sweep->result, runner->wait);
     sweep->result.final_test = "after the last point";
     runner->waited_ns = 0;
@@ -334,7 +391,7 @@ static int require_series(struct sweep *sweep, struct error *error)
         if (is_repetition && may_be_damage(runner, silent))
             return 0;
         uint64_t start_ns = monotonic_now_ns();
-        code = measure_baseline(sweep, false, error);
+        code = measure_baseline(sweep, is_strict ? BASELINE_FOR_RUNS : BASELINE_FOR_EXCUSE, error);
         if (code == 0 && !runs_out(sweep) && may_be_damage(runner, silent)) {
             runner->series_length = SWEEP_SERIES;
             return start_again(sweep, SWEEP_PASS_DAMAGE);

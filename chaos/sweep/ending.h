@@ -14,8 +14,9 @@
 /* These return 0, -errno, or SWEEP_AGAIN if the requests must be listed and swept again. */
 enum { SWEEP_AGAIN = 1 };
 
-/* Finds out whether a point was not reached because the server has warmed up or is damaged. */
-int sweep_explain_miss(struct sweep *sweep, struct error *error);
+/* Finds out whether a point was not reached because the server has warmed up or is damaged. If it
+ * was only slow to recover, the point is tried again. */
+int sweep_explain_miss(struct sweep *sweep, struct sweep_point point, struct error *error);
 /* Requires a series of successes, repeats faults to expose a leak, and resets all connections. */
 int sweep_end(struct sweep *sweep, struct error *error);
 

@@ -45,10 +45,10 @@ struct sweep_runner {
     uint64_t waited_ns;       /* It grows by the time until the last failure of each recovery. */
     uint64_t worker_start_ns; /* A worker took this long to become ready at its first start. */
     uint64_t slowest_recovery_ns;
-    uint64_t
-        broken_since_ns;    /* No run has worked since a point's fault at this time, or it is 0. */
-    size_t age_at_fault;    /* the server's age at the latest point's fault */
-    const char *log_prefix; /* The runs after a fault must not replace the logs of that run. */
+    /* Unless this is 0, no run has worked since a point's fault at this time. */
+    uint64_t broken_since_ns;
+    size_t age_at_fault;        /* the server's age at the latest point's fault */
+    const char *log_prefix;     /* The runs after a fault must not replace the logs of that run. */
     struct sweep_listing start; /* what this server has sent until the end of its warm-up */
     struct sweep_strays strays;
     struct sweep_request task_request; /* The latest fault for a task was aimed at this. */

@@ -308,6 +308,8 @@ static int complete_series(struct sweep_runner *runner, struct sweep_series *ser
     int code = 0;
     series->start_ns = monotonic_now_ns();
     series->usual = runner->usual;
+    /* Requests that have been missing ever since a connection broke may only await its backoff. */
+    bool may_be_reconnecting = series->stale && !runner->result->options->is_strict;
     while (recovery == SWEEP_PENDING) {
         code = sample(runner, series, expected, &failed, error);
         if (code < 0 || (failed_check && (*failed_check = failed == SWEEP_CHECK)))
@@ -318,7 +320,9 @@ static int complete_series(struct sweep_runner *runner, struct sweep_series *ser
         if (series->streak || !series->count)
             continue;
         waited_ns = monotonic_now_ns() - series->start_ns;
-        if (runner->silent & expected & ~runner->steady && waited_ns >= SWEEP_SUSPICION_NS)
+        may_be_reconnecting &= !series->has_relapsed;
+        bool needs_baseline = runner->silent & expected & ~runner->steady;
+        if (needs_baseline && !may_be_reconnecting && waited_ns >= SWEEP_SUSPICION_NS)
             recovery = SWEEP_BROKEN;
         sweep_server_back_off(runner, series->start_ns);
     }

@@ -40,7 +40,7 @@ int sweep_server_renew_statements(struct sweep_runner *runner, struct error *err
 /* Makes a crash the outcome if the server has exited, and otherwise returns `code`. */
 int sweep_server_notice_exit(struct sweep_runner *runner, int code, struct error *error);
 
-/* startup.c also needs these. */
+/* These are the parts of a run, from which startup.c builds the start. */
 
 bool sweep_server_has_exited(struct sweep_runner *runner);
 /* Begins a new server.log. */

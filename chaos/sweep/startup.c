@@ -8,6 +8,7 @@
 #include "chaos/process/proc.h"
 #include "chaos/sweep/server.h"
 #include "chaos/terminal/signals.h"
+#include "chaos/terminal/terminal.h"
 #include "proxy/base/array.h"
 #include "proxy/base/units.h"
 
@@ -233,7 +234,7 @@ static int end_start(struct sweep_runner *runner, uint64_t age_ns, struct error 
     return code ?: sweep_inject_clear(injection, &runner->daemon, error);
 }
 
-int sweep_server_start(struct sweep_runner *runner, struct error *error)
+static int launch(struct sweep_runner *runner, struct error *error)
 {
     struct sweep_shared *shared = runner->lab.shared;
     const struct with_observer observer = {.before = note_daemon,
@@ -243,9 +244,6 @@ int sweep_server_start(struct sweep_runner *runner, struct error *error)
                                            .timeout_ns = RULESET_SPAN_NS_MAX,
                                            .is_ready = &shared->is_ready};
     char shell[] = "/bin/sh", option[] = "-c";
-    if (runner->daemon.client)
-        return 0;
-    uint64_t age_ns = monotonic_now_ns() - runner->started_ns; /* that of the previous server */
     char *words[] = {shell, option, memory_copy_text(runner->result->options->server), NULL};
     shared->has_daemon = shared->is_ready = shared->has_exited = false;
     runner->exposure = SWEEP_UNTOUCHED;
@@ -254,5 +252,32 @@ int sweep_server_start(struct sweep_runner *runner, struct error *error)
     int code = sweep_server_replace_log(runner, error)
                    ?: sweep_lab_start(&runner->lab, runner->result->plan, words, &observer, error);
     free(words[2]);
-    return code ?: await_readiness(runner, error) ?: warm_up(runner, error) ?: end_start(runner, age_ns, error);
+    return code ?: await_readiness(runner, error);
+}
+
+/* A setup that ran in the search for a worker may have broken a slow start, such as a migration. */
+static bool may_have_disturbed_start(const struct sweep_runner *runner)
+{
+    bool has_tried_command = runner->kind == SWEEP_KIND_UNKNOWN && runner->age;
+    return has_tried_command && runner->result->options->setup;
+}
+
+int sweep_server_start(struct sweep_runner *runner, struct error *error)
+{
+    if (runner->daemon.client)
+        return 0;
+    uint64_t age_ns = monotonic_now_ns() - runner->started_ns; /* that of the previous server */
+    int code = launch(runner, error);
+    if (code == -ECANCELED && may_have_disturbed_start(runner)) {
+        sweep_runner_keep_logs(runner, 0);
+        terminal_print_line(stderr,
+                            "sever: %s (see 0-server.log). The setup may have run too early, so "
+                            "the next start waits for a port.",
+                            text_get(&runner->reason));
+        runner->kind = SWEEP_KIND_LISTENER;
+        code = launch(runner, error);
+    }
+    if (code == 0)
+        code = warm_up(runner, error);
+    return code ?: end_start(runner, age_ns, error);
 }

@@ -327,7 +327,7 @@ static int try_points(struct sweep *sweep, struct error *error)
             sweep_cell_of(sweep, point)->outcome == SWEEP_NO_RECOVERY)
             return code;
         if (code == 0 && has_server && sweep_has_missed(&sweep->result, point))
-            code = sweep_explain_miss(sweep, error);
+            code = sweep_explain_miss(sweep, point, error);
     }
     if (code == 0)
         code = retry_pools(sweep, error);

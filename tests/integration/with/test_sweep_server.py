@@ -335,7 +335,7 @@ def test_a_service_may_have_only_a_subscriber(line, caught, status, message):
 
 def test_a_command_with_its_own_time_limit_gets_a_warning():
     assert 'given up by its own time limit' in sweep_page(
-        0, 'page = lambda: ask("price")', '--faults', 'no-reply', curl=('-m', '1'))
+        0, 'page = lambda: ask("price")', '--only', 'bank,no-reply,request=1', curl=('-m', '1'))
 
 
 def test_a_poller_that_an_earlier_fault_has_ended_is_found():
@@ -368,6 +368,23 @@ def test_sever_waits_for_a_worker_whose_request_was_listed_by_chance():
             ask('price')
             threading.Timer(0.1, ask, ['mail']).start()''',
                                              '--faults', 'late-request', '--setup', 'sleep 0.15')
+
+
+def test_a_point_is_tried_again_once_a_worker_has_reconnected():
+    # The outage lasts for the recovery and all six attempts at the second point.
+    assert 'PASS: of 2 points' in sweep_page(0, '''
+        print(file=open('starts', 'a'), flush=True)
+        outage, errors = [], []
+        def page():
+            if outage:
+                return outage.pop()
+            try:
+                ask('price')
+                ask('mail')
+            except OSError as error:
+                outage.extend([] if errors else range(8))
+                errors.append(error)''')
+    assert pathlib.Path('starts').read_text() == '\n'
 
 
 def test_a_strict_sweep_needs_its_final_tests():
@@ -453,7 +470,8 @@ def test_a_worker_needs_no_port(caught, status, outcome):
         pathlib.Path('worker.py').write_text(WORKER.format(
             f'def work():\n    with contextlib.suppress({caught}):\n        ask("mail")'))
         del words[words.index('--setup'):words.index('--check') + 2]
-        words[words.index('--') + 1:] = ['sh', '-c', ': >job; while [ -e job ]; do sleep 0.02; done']
+        words[words.index('--') + 1:] = [
+            'sh', '-c', ': >job; while [ -e job ]; do sleep 0.02; done']
         points = json.loads(run(status, words).stdout)['points']
     assert [point['outcome'] for point in points] == [outcome], points
 
@@ -471,3 +489,13 @@ def test_a_server_that_opens_its_port_late_is_not_taken_for_a_worker():
         start = words.index('--') + 1
         words[start:start] = ['sh', '-c', '"$@"; echo >>tries', 'sh']
         assert 'PASS: of 1 point,' in run(0, words).stdout
+
+
+def test_a_start_that_an_early_setup_has_broken_is_repeated():
+    with shop('sh start.sh', '--only', 'bank,request-lost,request=1') as words:
+        words[words.index('--setup') + 1] += '; touch disturbed'
+        pathlib.Path('migrate.py').write_text(BANK_CLIENT.format("ask('price')"))
+        pathlib.Path('start.sh').write_text(
+            f'[ -e disturbed ] && exec {PYTHON}\n{sys.executable} migrate.py\n'
+            'until [ -e disturbed ]; do sleep 0.1; done; exit 1\n')
+        assert 'The setup may have run too early' in run(0, words).stderr
