@@ -60,6 +60,8 @@ while not time.sleep(0.01):
         os.remove('job')
 '''
 STRICT = ('--faults', 'request-lost', '--strict')
+# The search for a leak does not repeat this fault, which saves most of a sweep's runs.
+FEW_RUNS = ('--faults', 'late-request')
 
 
 @contextlib.contextmanager
@@ -264,7 +266,7 @@ def test_a_poller_that_leaks_is_found():
                         time.sleep(0.1)
         threading.Timer(1, poll).start()
         def page():
-            ask('price')''', *STRICT)
+            ask('price')''', *FEW_RUNS, '--strict')
 
 
 def test_each_poller_on_a_shared_connection_gets_a_fault():
@@ -280,7 +282,7 @@ def test_each_poller_on_a_shared_connection_gets_a_fault():
                         expires = True
         threading.Timer(1, poll).start()
         def page():
-            ask('price')''', *STRICT)
+            ask('price')''', *FEW_RUNS, '--strict')
 
 
 @pytest.mark.parametrize('line, period', [('"charge 1"', 3), ('os.urandom(9).hex()', 0.3)],
@@ -293,7 +295,7 @@ def test_a_poller_that_dies_is_found(line, period):
                 time.sleep({period})
         threading.Thread(target=poll).start()
         def page():
-            ask('price')''', *STRICT)
+            ask('price')''', *FEW_RUNS, '--strict')
 
 
 @pytest.mark.parametrize('connections, subscriptions, caught, options, status', [
@@ -311,7 +313,7 @@ def test_a_subscriber_without_messages_must_subscribe_again(connections, subscri
                     link.recv(64)
         threading.Thread(target=listen).start()
         def page():
-            ask('price')''', '--faults', 'request-lost', *options)
+            ask('price')''', *FEW_RUNS, *options)
     assert ("did not subscribe to 'bank' again" in output) == (subscriptions < 9)
 
 
@@ -330,7 +332,7 @@ def test_a_service_may_have_only_a_subscriber(line, caught, status, message):
                         ask('{line}', link)
             threading.Thread(target=listen).start()
             def page():
-                ask('price')''', '--faults', 'request-lost', '--port', f'feed={port}')
+                ask('price')''', *FEW_RUNS, '--port', f'feed={port}')
 
 
 def test_a_command_with_its_own_time_limit_gets_a_warning():
