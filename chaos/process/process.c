@@ -409,6 +409,8 @@ static void reaper_main(const struct process_setup *setup, pid_t parent, int log
     struct process_setup own = *setup;
     if (setup->has_terminal || setup->has_open_input)
         own.input = setup->has_terminal ? ends[1] : streams_open_endless_input();
+    if (setup->watcher)
+        streams_hide_sockets();
     reaper_start(&own, ends[1], report_fd, shared);
     /* This closes our end of the report, so from here on only the exec holds it open. */
     reaper_arrange_files((int[]){ends[0], log_fd, matches, signals, kept_fd});
