@@ -15,13 +15,24 @@ static size_t measure_port(const char *word, const char *at)
                : 0;
 }
 
-static int append_node(struct session *session, const char *port, size_t length, struct text *out)
+/* A launcher may wait for a server that it has only just started. */
+static const char *choose_timeout(const struct arguments *arguments)
+{
+    if (getenv(WIRE_LAB_LAUNCHER_VARIABLE) && strcmp(arguments->words[0], "wait") == 0)
+        return arguments->within ?: "60s";
+    return "4s";
+}
+
+static int append_node(struct session *session, const char *port, size_t length, const char *within,
+                       struct text *out)
 {
     json_t *body =
-        json_pack("{s:s, s:s%, s:s}", "for", "port", "pattern", port, length, "within", "4s");
+        json_pack("{s:s, s:s%, s:s}", "for", "port", "pattern", port, length, "within", within);
     json_t *response = NULL;
     struct error error = {0};
+    wire_client_set_timeout(session->client, RULESET_SPAN_NS_MAX);
     int code = wire_client_request(session->client, "POST", "/v1/wait", body, &response, &error);
+    wire_client_set_timeout(session->client, 0);
     if (code == 0)
         text_append(out, "%s", json_text(json_array_get(json_object_get(response, "nodes"), 0)));
     else
@@ -51,7 +62,7 @@ int ports_resolve(struct session *session, struct arguments *arguments, struct t
         for (const char *word = arguments->words[i], *at = word; code == 0 && *at;) {
             size_t length = measure_port(word, at);
             if (length)
-                code = append_node(session, at, length, &words[i]);
+                code = append_node(session, at, length, choose_timeout(arguments), &words[i]);
             else
                 text_append_bytes(&words[i], at, 1);
             at += length ?: 1;

@@ -132,6 +132,8 @@ static int begin_ready(struct live *live, struct live_request *request, struct e
 static int poll_ready(struct live *live, struct live_request *request, json_t **result,
                       struct error *error)
 {
+    const struct experiment_localhost *localhost = live->setup.experiment->cluster.localhost;
+    bool is_suite = localhost && localhost->is_suite; /* It decides which servers should run. */
     node_set nodes = find_candidates(live, request);
     bool is_last = monotonic_now_ns() + LAST_TRIES_NS >= request->deadline_ns;
     if (!nodes)
@@ -140,14 +142,14 @@ static int poll_ready(struct live *live, struct live_request *request, json_t **
         const struct nemesis_record *stop = external_find_stop(live->setup.nemesis, i);
         const struct nemesis_exit *exit = live_find_exit(live, i);
         const char *name = cluster_node_name(live->cluster, i);
-        bool is_done = exit && (exit->excused ||
+        bool is_done = exit && (is_suite || exit->excused ||
                                 (exit->status == 0 && live->setup.experiment->cluster.is_stack));
         if (!request->nodes && ((stop && !stop->step->for_ns) || is_done))
             node_set_put(&nodes, i, false);
         if (!node_set_has(nodes, i))
             continue;
         if (exit)
-            return error_set(error, -EEXIST, "%s %s", name, exit->what);
+            return error_set(error, is_suite ? -EAGAIN : -EEXIST, "%s %s", name, exit->what);
         if (stop)
             return error_set(error, -EAGAIN, "%s is under a fault: %s", name, stop->description);
         struct cluster_condition unused = {0}; /* Only a wrap keeps a condition up to date. */
@@ -157,7 +159,7 @@ static int poll_ready(struct live *live, struct live_request *request, json_t **
             return -EAGAIN;
     }
     /* A timeline or a launcher may still bring a node back. */
-    bool may_return = !live->setup.is_wrapped || live->setup.experiment->cluster.localhost;
+    bool may_return = !live->setup.is_wrapped || localhost;
     if (!nodes)
         return error_set(error, may_return ? -EAGAIN : -EEXIST,
                          "every node is down or paused: use severctl restart or severctl resume");
