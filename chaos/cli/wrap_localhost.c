@@ -68,7 +68,7 @@ void wrap_localhost_print_nodes(struct wrap *wrap)
         }
         text_free(&line);
     }
-    if (cluster->non_voters && !own->has_explained_helpers)
+    if (cluster->non_voters && !own->has_explained_helpers && !cluster->localhost->is_suite)
         printf("A %s does not count towards the majority. Partitions include it:\n"
                "isolate cuts a node off from it, and in a split it belongs to 'rest'.\n",
                cluster->localhost->procfile ? "worker, job or helper" : "helper");

@@ -30,3 +30,32 @@ bool census_has_young_port(struct census *census)
     pthread_mutex_unlock(&census->lock);
     return found;
 }
+
+static bool is_abandoned(struct census_node *node)
+{
+    const struct census *census = node->census;
+    if (node->wanted.port_count || node->wanted.argument[0] || node->is_held)
+        return false;
+    for (size_t i = 0; i < census->endpoint_count; i++)
+        if (program_node(census->endpoints[i].program) == node_index(node))
+            return false;
+    return !parts_update(node);
+}
+
+void census_vacate(struct census *census, size_t node)
+{
+    struct census_node *own = &census->nodes[node];
+    pthread_mutex_lock(&census->lock);
+    if (is_abandoned(own)) {
+        size_t count = 0;
+        for (size_t i = 0; i < census->closed_count; i++)
+            if (census->closed[i].owner != node_index(own))
+                census->closed[count++] = census->closed[i];
+        census->closed_count = count;
+        parts_forget(own);
+        own->port_count = 0;
+        own->is_pinned = true; /* The record of its exit names it. */
+        census->version++;
+    }
+    pthread_mutex_unlock(&census->lock);
+}

@@ -18,5 +18,8 @@ struct census_process {
 size_t census_list_processes(struct census *census, struct census_process **processes);
 /* Returns whether a port has been open too briefly to count as a server's. */
 bool census_has_young_port(struct census *census);
+/* Makes a node forget its servers and ports, so that it can take others. This does nothing if the
+ * node runs, if a fault keeps it down, or if the user has listed its ports. */
+void census_vacate(struct census *census, size_t node);
 
 #endif

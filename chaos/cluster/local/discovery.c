@@ -145,11 +145,38 @@ int discovery_take(struct real_cluster *cluster, struct error *error)
     return code;
 }
 
+/* A test suite may start a new cluster for each test. The stopped nodes of the previous one would
+ * then count towards the majority, and would soon leave no room for more. */
+static void vacate_stopped_nodes(struct real_cluster *cluster)
+{
+    struct localhost *self = localhost_of(cluster);
+    node_set all = node_set_all(cluster->node_count), stopped = 0;
+    if (!self->section->localhost->is_suite || !self->view.other_count)
+        return;
+    for (size_t i = 0; i < cluster->node_count; i++)
+        node_set_put(&stopped, i, cluster_node_state(cluster, i) == CLUSTER_DOWN);
+    bool has_running_voter = all & ~stopped & ~self->section->non_voters;
+    if (has_running_voter && cluster->node_count + self->view.other_count <= EXPERIMENT_NODES_MAX)
+        return;
+    for (; stopped; stopped &= stopped - 1)
+        census_vacate(self->census, node_set_first(stopped));
+    census_read(self->census, &self->view, &self->notices);
+}
+
+static bool has_room(const struct real_cluster *cluster)
+{
+    for (size_t i = 0; i < cluster->node_count; i++)
+        if (is_vacant(cluster, i))
+            return true;
+    return cluster->node_count < EXPERIMENT_NODES_MAX;
+}
+
 static bool read_news(struct real_cluster *cluster)
 {
     struct localhost *self = localhost_of(cluster);
     census_read(self->census, &self->view, &self->notices);
-    bool has_news = self->view.other_count && cluster->node_count < EXPERIMENT_NODES_MAX;
+    vacate_stopped_nodes(cluster);
+    bool has_news = self->view.other_count && has_room(cluster);
     for (size_t i = 0; i < cluster->node_count; i++)
         has_news |= has_changed(cluster, i) || self->view.nodes[i].is_regrouped;
     return self->grows && has_news;

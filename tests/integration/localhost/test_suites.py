@@ -54,6 +54,18 @@ def test_only_the_signal_of_a_program_error_is_a_crash():
     assert not Path('../out/replay.yaml').exists() and 'sever run' not in output
 
 
+def test_a_new_cluster_takes_the_nodes_of_a_stopped_one():
+    role = '--role', 'http://localhost:{port}/["follower","leader"][PORT&1]'
+    sever(0, 'wrap', *role, *UNTIL_EXIT[1:], 'bash', '-ec', '''
+        for ports in '7001 7002 7004' 7005 '7006 7007'; do
+            for port in $ports; do python3 member.py $port & done
+            severctl wait ready $(printf ':%s ' $ports) | xargs >>nodes
+            severctl wait leader
+            kill $(jobs -p); wait
+        done''')
+    assert Path('nodes').read_text() == 'n1 n2 n3\nn1\nn1 n2\n'
+
+
 def test_a_script_can_use_severctl_before_its_first_server():
     with wrap(script='severctl status && { python3 member.py 7001 & severctl wait ready >seen; }'):
         wait_until(lambda: Path('seen').exists() and Path('seen').read_text() == 'n1\n')

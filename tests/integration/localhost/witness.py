@@ -1,4 +1,4 @@
-"""witness.py PORT is a member that describes its surroundings, and records the signal that ends it."""
+"""witness.py PORT is a member that describes its surroundings, and records its last signal."""
 import os
 import signal
 import socket
