@@ -37,6 +37,7 @@ struct wrap_terminal {
     bool has_thread;
     atomic_bool ends_input, stops, has_answers;
     struct termios original; /* the modes of the user's terminal */
+    bool has_original;       /* In the background, we would see the modes of another program. */
     bool is_raw, is_full_screen, has_prompted;
     unsigned char typed[LINE_BYTES], answer[LINE_BYTES];
     size_t typed_length,
@@ -160,7 +161,7 @@ static bool is_in_background(void)
  * as an editor wants it. The user's shell changes the modes whenever it has suspended Sever. */
 static void update_modes(struct wrap_terminal *self)
 {
-    struct termios wanted = self->original, inner = self->original, present;
+    struct termios present;
     bool was_raw = self->is_raw;
     self->is_raw = false;
     if (is_in_background() || tcgetattr(STDIN_FILENO, &present) < 0)
@@ -170,6 +171,10 @@ static void update_modes(struct wrap_terminal *self)
             tcsetattr(STDIN_FILENO, TCSANOW, &self->original);
         return;
     }
+    if (!self->has_original)
+        self->original = present;
+    self->has_original = true;
+    struct termios wanted = self->original, inner = self->original;
     cfmakeraw(&wanted);
     tcgetattr(self->master, &inner);
     if (self->user == WRAP_TERMINAL_SHELL || self->is_full_screen) {
@@ -279,7 +284,8 @@ static int open_descriptors(struct wrap_terminal *self, int directory_fd)
     self->master = ends[0];
     self->slave = ends[1];
     result = result ?: tcgetattr(STDIN_FILENO, &self->original);
-    result = result ?: tcsetattr(self->slave, TCSANOW, &self->original);
+    if (is_shell || !is_in_background())
+        result = result ?: tcsetattr(self->slave, TCSANOW, &self->original);
     result = result ?: fcntl(self->master, F_SETFL, O_NONBLOCK);
     return result < 0 ? -errno : 0;
 }

@@ -54,13 +54,16 @@ static int make_arguments(const struct real_cluster *cluster, char ***words, str
 /* A tmux server that runs already would start the launcher's windows outside the cluster. */
 static void avoid_users_tmux(const struct real_cluster *cluster, char ***environment)
 {
-    char socket[PATH_MAX];
+    char socket[PATH_MAX], temporary[] = "/tmp/sever-tmux-XXXXXX";
     snprintf(socket, sizeof(socket), "%s/tmux-%u/default", getenv("TMUX_TMPDIR") ?: "/tmp",
              (unsigned)getuid());
     if (getenv("TMUX"))
         environment_add_value(environment, "TMUX", "");
-    if (localhost_of(cluster)->is_wrapped && access(socket, F_OK) == 0)
-        environment_add_value(environment, "TMUX_TMPDIR", cluster->directory);
+    if (access(socket, F_OK) != 0)
+        return;
+    /* The directory of a run may be too long for a socket, but its /tmp is private. */
+    const char *own = localhost_of(cluster)->is_wrapped ? cluster->directory : mkdtemp(temporary);
+    environment_add_value(environment, "TMUX_TMPDIR", own ?: cluster->directory);
 }
 
 static void add_control_variables(const struct real_cluster *cluster, char ***environment)

@@ -49,6 +49,15 @@ def test_ctrl_c_reaches_a_trap_before_any_server_has_started():
     assert not Path('lock').exists()
 
 
+def test_a_run_lets_the_launcher_clean_up():
+    script = 'trap "echo cleaned; exit" TERM; python3 member.py 7001 & read line'
+    with wrap(script=script):
+        ctl('pause :7001 --for 100ms --wait')
+    replay()
+    for directory in '../out', '../again':
+        assert 'cleaned' in Path(directory, 'launcher.log').read_text()
+
+
 def test_what_has_to_be_killed_is_named():
     with wrap(script='trap "" TERM; python3 member.py 7001; true') as process:
         process.terminate()
