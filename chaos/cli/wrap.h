@@ -66,7 +66,7 @@ void wrap_localhost_prepare(struct wrap *wrap);
 void wrap_localhost_describe(const struct wrap *wrap, struct wire_lab *made);
 /* Prints the nodes that are new or have changed. */
 void wrap_localhost_print_nodes(struct wrap *wrap);
-/* Call this at each tick. It returns true once the user has left the shell, or the test suite has ended. */
+/* Call this at each tick. It returns true once the shell or the test suite has ended. */
 bool wrap_localhost_follow(struct wrap *wrap, const struct nemesis *nemesis, bool is_partitioned);
 void wrap_localhost_finish(void *context);
 
