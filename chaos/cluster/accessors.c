@@ -1,5 +1,6 @@
 /* Provides read-only information about a cluster. */
 #include <errno.h>
+#include <fcntl.h>
 #include <limits.h>
 #include <stdio.h>
 #include <string.h>
@@ -125,10 +126,12 @@ const char *cluster_node_address(const struct real_cluster *cluster, size_t node
 
 int64_t cluster_node_log_size(const struct real_cluster *cluster, size_t node, size_t process)
 {
-    char own[PATH_MAX];
     struct stat log;
     const char *path = cluster_log_path_at(&cluster->nodes[node], process);
-    return path && lstat(cluster_own_path(cluster, path, own), &log) == 0 ? log.st_size : -1;
+    if (!path)
+        return -1;
+    const char *relative = path + strlen(cluster->directory) + 1;
+    return fstatat(cluster->directory_fd, relative, &log, AT_SYMLINK_NOFOLLOW) ? -1 : log.st_size;
 }
 
 pid_t cluster_node_pid(const struct real_cluster *cluster, size_t node)

@@ -6,7 +6,7 @@
  * A shell starts both sides of `cat config | server` at once. The reader's exec is held briefly
  * until the writer has finished, so that its input can be recorded for a restart. */
 #include <dirent.h>
-#include <fcntl.h>
+#include <errno.h>
 #include <poll.h>
 #include <signal.h>
 #include <stdio.h>
@@ -18,6 +18,7 @@
 #include "chaos/localhost/internal.h"
 #include "proxy/base/array.h"
 #include "proxy/base/kernel.h"
+#include "proxy/base/kernel_file.h"
 #include "proxy/base/monotonic.h"
 
 #define INPUT_WAIT_NS NS_PER_S
@@ -125,6 +126,41 @@ static bool is_input_pending(const struct hold *hold)
 }
 
 /* ---- releasing ------------------------------------------------------------------------------- */
+
+/* A process cannot handle a signal while it is parked or waits for our response. */
+static bool is_told_to_exit(pid_t pid)
+{
+    static const char key[] = "\nShdPnd:";
+    const uint64_t endings = 1 << (SIGINT - 1) | 1 << (SIGTERM - 1) | 1 << (SIGQUIT - 1);
+    char path[64], text[4096];
+    snprintf(path, sizeof(path), "/proc/%d/status", (int)pid);
+    const char *line = strstr(kernel_file_read(path, text, sizeof(text)), key);
+    return line && strtoull(line + strlen(key), NULL, 16) & endings;
+}
+
+static void end_parked(const struct census_node *node)
+{
+    for (size_t k = 0; k < node->part_count; k++) {
+        const struct program *parked = node->parts[k].parked;
+        if (parked && program_of(node->census, parked->pid) == parked &&
+            is_told_to_exit(parked->pid))
+            kill(parked->pid, SIGKILL);
+    }
+}
+
+void holds_cancel_signalled(const struct census *census)
+{
+    for (size_t i = 0; i < census->node_count; i++)
+        end_parked(&census->nodes[i]);
+    for (size_t i = 0; i < census->hold_count; i++) {
+        const struct hold *hold = &census->holds[i];
+        struct seccomp_notif_resp response = {.id = hold->call.notice.id, .error = -ECANCELED};
+        if (hold->node == NODE_NONE || !is_waiting(hold) || !is_told_to_exit(hold->call.pid))
+            continue;
+        kill(hold->call.pid, SIGCONT);
+        ioctl(hold->call.watch->listener, SECCOMP_IOCTL_NOTIF_SEND, &response);
+    }
+}
 
 /* The response to a call may hold it again, which appends to the list. */
 void holds_update(struct census *census)

@@ -251,6 +251,8 @@ bool holds_take_exec(struct census *census, const struct call *call,
 struct program *holds_find_successor(const struct census_node *node, const struct part *part);
 /* Responds to the calls that need not wait any longer. */
 void holds_update(struct census *census);
+/* Lets the held and parked processes exit that somebody wants to end. */
+void holds_cancel_signalled(const struct census *census);
 void holds_free(struct census *census);
 
 uint64_t restarts_find_file_arguments(const struct command *command);

@@ -19,6 +19,7 @@
 #include "proxy/base/monotonic.h"
 
 #define LAUNCHER_RESTART_NS (30 * NS_PER_S)
+enum { HEIR_SCANS = 3 }; /* A scan misses a process that is just forking and exiting. */
 
 static void follow(struct part *part, pid_t pid)
 {
@@ -147,7 +148,13 @@ static void note_exit(struct census_node *node, struct part *part)
     if (!part->watch && part->pidfd >= 0)
         proc_read_exit(part->pid, part->pidfd, &status);
     bool was_starting = !part->current->pid && !part->server && !part->signal;
-    pid_t heir = part->signal == SIGKILL ? 0 : find_heir(node, part, status);
+    if (part->signal == SIGKILL) { /* It may have been about to leave the node to an heir. */
+        end_life(node, part, status ?: SIGKILL);
+        return;
+    }
+    pid_t heir = 0;
+    for (int i = 0; !heir && i < HEIR_SCANS; i++)
+        heir = find_heir(node, part, status);
     pid_t rival = was_starting && !heir ? holders_find_rival(node, part) : 0;
     if (heir)
         pass_on(node, part, heir, status);
@@ -191,11 +198,23 @@ static bool unpark(struct census_node *node, struct part *part)
     return kill(program->pid, SIGCONT) == 0;
 }
 
+/* The launcher's restart is better than one of ours that may never open its port. Returns whether
+ * ours has been killed for that reason. */
+static bool yield_to_launcher(const struct part *part)
+{
+    bool yields = part->restart.loss == LOSS_SERIOUS && part->watch;
+    if (yields)
+        process_signal(&part->watch->process, SIGKILL);
+    return yields;
+}
+
 bool parts_update(struct census_node *node)
 {
     bool all_live = node->part_count > 0;
     for (struct part *part = node->parts; part < node->parts + node->part_count; part++) {
         restarts_drain(&part->restart);
+        if (part->parked && !servers_is_open(node, &part->port) && yield_to_launcher(part))
+            unpark(node, part);
         all_live &= lives(node, part) || (!node->is_held && unpark(node, part));
     }
     return all_live;
@@ -276,6 +295,8 @@ static struct part *find_vacancy(struct census_node *node, struct program *head,
     struct part *vacant = NULL;
     for (struct part *part = node->parts; part < node->parts + node->part_count; part++) {
         bool runs = lives(node, part) && part->life == PART_RUNS;
+        if (grouping_ports_overlap(&part->port, port) && yield_to_launcher(part))
+            runs = false;
         if (runs && program_executed(head) == program_executed(part->current))
             return NULL;
         if (!runs && (!vacant || grouping_ports_overlap(&part->port, port)))
@@ -306,7 +327,8 @@ void parts_note_port(struct census *census, const struct endpoint *endpoint)
     struct part *part = find_part(node, head);
     if (!part && !head->has_been_part && !head->is_fixed &&
         (part = find_vacancy(node, head, &endpoint->port)))
-        adopt(node, part, head, program_descends(program_of(census, head->pid), head) ? head->pid : 0);
+        adopt(node, part, head,
+              program_descends(program_of(census, head->pid), head) ? head->pid : 0);
     if (!part)
         return;
     bool has_returned = part->life == PART_ENDED && endpoint->opened_ns > part->ended_ns &&
@@ -503,7 +525,8 @@ static int start_part(struct census_node *node, struct part *part, struct proces
 int census_start_node(struct census *census, size_t index, const struct process_setup *setup,
                       struct process *process, struct error *error)
 {
-    static const struct process_group group = {list_members, list_recent_members, poll_group, signal_group};
+    static const struct process_group group = {list_members, list_recent_members, poll_group,
+                                               signal_group};
     struct census_node *node = &census->nodes[index];
     const struct process whole = {
         .running = true, .init_fd = -1, .disk = setup->disk, .group = &group, .members = node};

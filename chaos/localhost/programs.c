@@ -1,5 +1,6 @@
 /* Keeps track of the programs, and of the processes that run them. */
 #include <dirent.h>
+#include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -35,12 +36,23 @@ struct program *program_create(struct census *census, struct program *parent, pi
     return census->programs[slot] = program;
 }
 
+/* Only /proc shows the limits of a process that has changed its user, such as a worker of nginx. */
+static rlim_t read_tag(pid_t pid)
+{
+    static const char key[] = "\nMax file locks";
+    char path[64], text[2048];
+    struct rlimit limit = {0};
+    if (prlimit(pid, RLIMIT_LOCKS, NULL, &limit) == 0 || errno != EPERM)
+        return limit.rlim_cur;
+    snprintf(path, sizeof(path), "/proc/%d/limits", (int)pid);
+    const char *line = strstr(kernel_file_read(path, text, sizeof(text)), key);
+    return line ? strtoull(line + strlen(key), NULL, 10) : 0;
+}
+
 struct program *program_of(const struct census *census, pid_t pid)
 {
-    struct rlimit limit;
-    bool has_tag = prlimit(pid, RLIMIT_LOCKS, NULL, &limit) == 0 &&
-                   limit.rlim_cur - FIRST_TAG < census->program_count;
-    return has_tag ? census->programs[limit.rlim_cur - FIRST_TAG] : NULL;
+    rlim_t slot = read_tag(pid) - FIRST_TAG;
+    return slot < census->program_count ? census->programs[slot] : NULL;
 }
 
 long program_read_status(pid_t pid, const char *key)

@@ -1,0 +1,202 @@
+"""A node on localhost is known by its ports, and its restart is faithful or refused."""
+import json
+import os
+import shutil
+import socket
+from pathlib import Path
+
+from harness import also_as_nobody, sever, skip, wait_until
+from localhost import ask, ctl, is_cut, prepare, reaches, screen, wrap
+
+REQUIRES = ['namespaces']
+
+
+def setup_function():
+    prepare()
+
+
+def restart(port):
+    ctl(f'restart :{port}')
+    wait_until(lambda: ask(port))
+
+
+def run(status, launcher, **keys):
+    Path('chaos.yaml').write_text(json.dumps({
+        'name': 'restarts', 'duration': '3s', 'expect': ['no node crashes'], **keys,
+        'cluster': {'network': 'localhost', 'launcher': launcher, **keys['cluster']}}))
+    return ' '.join(sever(status, 'run', 'chaos.yaml', '--out', '../out').split())
+
+
+def write_server_with_workers():
+    os.mkfifo('../go')
+    Path('server.py').write_text('''if 1:
+        import member, subprocess, sys
+        for port in sys.argv[2:]:
+            subprocess.Popen(['python3', 'member.py', port])
+        member.serve(int(sys.argv[1]))''')
+    return '''python3 server.py 7010 7011 7012 7013 &
+        for port in 7020 7030; do read x <../go; python3 server.py $port & done; wait'''
+
+
+def start_next(port):
+    Path('../go').write_text('\n')
+    wait_until(lambda: f':{port} ' in screen())
+
+
+def test_a_late_peer_regroups_the_nodes():
+    with wrap('--nodes', '3', script=write_server_with_workers()):
+        start_next(7020)
+        wait_until(lambda: ':7013 has moved from n3 to n1' in ' '.join(screen().split()))
+        assert 'n3' not in ctl('status')
+        start_next(7030)
+        ctl('isolate :7010')
+        assert reaches(7010, 7013) and is_cut(7012, 7020) and is_cut(7030, 7013)
+        ctl('kill :7010')
+        assert ask(7013) is None and reaches(7020, 7030)
+    assert 'by itself' not in screen()
+    assert ('{n1: [7010, 7011, 7012, 7013], n2: [7020], n3: [7030]}'
+            in Path('../out/replay.yaml').read_text())
+
+
+def test_a_recorded_fault_keeps_its_target():
+    with wrap('--nodes', '3', script=write_server_with_workers()):
+        ctl('pause :7012 --for 100ms --wait')
+        start_next(7020)
+    recorded = Path('../out/replay.yaml').read_text()
+    assert 'n2: [7012], n3: [7013]' in recorded and 'pause: "n2"' in recorded
+
+
+def test_a_supervisor_may_listen_before_it_becomes_a_daemon():
+    os.mkfifo('../go')
+    with wrap(script='''python3 -c "if 1:
+            import os, socket
+            own = socket.create_server(('', 9001))
+            os.fork() and os._exit(0)
+            open('../go').read()
+            os.system('python3 member.py 7001 & python3 member.py 7002')"'''):
+        start_next(7002)
+        wait_until(lambda: ':9001 has moved' in screen())
+        ctl('kill :7001')
+        assert ask(7002)
+        socket.create_connection(('127.0.0.1', 9001)).close()
+
+
+def test_a_node_outlives_each_of_its_workers():
+    Path('master.py').write_text('''if 1:
+        import os, socket
+        def work():
+            listener = socket.create_server(('', 7001), reuse_port=True)
+            print(flush=True, file=open('started', 'a'))
+            while listener.accept()[0].recv(1) != b'q':
+                pass
+            os._exit(1)
+        os.fork() or work()
+        while os.fork() or work():
+            os.wait()''')
+    with wrap(script='python3 master.py'):
+        for count in range(2, 10):
+            wait_until(lambda: os.path.getsize('started') == count)
+            socket.create_connection(('127.0.0.1', 7001)).send(b'q')
+        wait_until(lambda: os.path.getsize('started') == 10)
+        ctl('kill n1 --for 100ms --wait')
+        ctl('wait ready')
+    assert 'by itself' not in screen() and 'n2' not in screen()
+
+
+def test_a_held_node_has_no_listener_whatever_its_next_command_is():
+    def is_held():  # Such a process has a pending SIGSTOP.
+        return '40000' in ctl('lab exec launcher -- sh signals.sh')
+
+    Path('signals.sh').write_text('grep -hs SigPnd /proc/*/status; true')
+    with wrap(script='for n in 1 2 3; do python3 member.py 7001 $n; done'):
+        ctl('kill n1 --for 1h')
+        wait_until(is_held)
+        assert ask(7001) is None
+        restart(7001)
+        assert ask(7001, 'sys.argv[2]') == '2'
+        ctl('kill n1 --for 1h')
+        wait_until(is_held)
+    assert 'SIGKILL' not in screen()
+
+
+@also_as_nobody
+def test_a_restart_inherits_what_the_first_start_did():
+    Path('report.py').write_text('''if 1:
+        import member, os, resource, signal, sys
+        print(resource.getrlimit(resource.RLIMIT_NOFILE), oct(os.umask(0)), os.nice(0),
+              signal.getsignal(signal.SIGHUP) == signal.SIG_IGN, sys.stdin.read().split(),
+              open(sys.argv[1]).read().split(), os.read(4, 99), os.read(5, 99), file=sys.stderr)
+        member.serve(7001)''')
+    with wrap('--localhost', '--', 'bash', '-c', '''
+            ulimit -n 777; umask 027; echo kept >kept; echo deleted >deleted
+            exec 4<kept 5<deleted 6< <(echo substituted); wait $!; rm deleted
+            nohup nice -n 19 python3 report.py /dev/fd/6 <<<here >output 2>&1'''):
+        restart(7001)
+        wait_until(lambda: Path('output').read_text().count('serving') == 2)
+    assert Path('output').read_text() == 2 * (
+        "(777, 777) 0o27 19 True ['here'] ['substituted'] b'kept\\n' b'deleted\\n'\nserving 7001\n")
+    assert 'restarts without' not in screen()
+
+
+def write_launcher_with_channel():
+    Path('boss.py').write_text('''if 1:
+        import socket, subprocess
+        ours, theirs = socket.socketpair()
+        ours.send(b'7001')
+        code = f'import member, os; member.serve(int(os.read({theirs.fileno()}, 4)))'
+        child = subprocess.Popen(['python3', '-c', code], pass_fds=[theirs.fileno()])
+        theirs.close()
+        child.wait()''')
+    return 'python3 boss.py'
+
+
+def test_a_restart_that_lacks_a_channel_is_no_crash():
+    output = run(2, write_launcher_with_channel(), cluster={'nodes': {'a': 7001}},
+                 timeline=[{'at': '100ms', 'restart': 'a'}])
+    assert 'Sever could not restart a' in output and 'by itself' not in output
+
+
+def test_a_wrap_does_not_repeat_a_restart_that_has_failed():
+    with wrap(script=write_launcher_with_channel()):
+        ctl('kill n1 --for 100ms')
+        wait_until(lambda: 'Sever could not restart n1' in screen())
+        assert 'an earlier restart has failed' in ctl('restart n1', 1)
+    assert 'n1 restarts without its descriptor' in screen() and 'by itself' not in screen()
+
+
+def test_a_child_of_node_can_send_to_its_parent_after_a_restart():
+    if not shutil.which('node'):
+        skip('node is not installed')
+    Path('child.js').write_text('''process.send('up', error => error ||
+        require('http').createServer((_, response) => response.end('up')).listen(7001))''')
+    with wrap(script='''node -e "child_process.fork('child.js', {execArgv: []})"'''):
+        restart(7001)
+        wait_until(lambda: 'the messages of its Node.js parent' in screen())
+
+
+def test_the_launchers_restart_replaces_one_that_waits_for_a_message():
+    if not shutil.which('node'):
+        skip('node is not installed')
+    os.mkfifo('../go')
+    Path('child.js').write_text('''process.on('message', port =>
+        require('http').createServer((_, response) => response.end('up')).listen(port))''')
+    Path('boss.js').write_text('''const start = () => require('child_process').fork('child.js')
+        .on('exit', () => require('fs').readFile('../go', start)).send(7001); start()''')
+    with wrap(script='node boss.js'):
+        ctl('restart n1')
+        Path('../go').write_text('')
+        wait_until(lambda: ask(7001))
+    assert 'by itself' not in screen()
+
+
+def test_random_faults_spare_the_nodes_that_cannot_return():
+    Path('boss.py').write_text('''if 1:
+        import member, os
+        for port in 7001, 7002:
+            os.fork() or member.serve(port)
+        os.system('python3 member.py 7003')
+        os.wait()''')
+    output = run(0, 'python3 boss.py', cluster={'nodes': {'a': 7001, 'b': 7002, 'c': 7003}},
+                 seed=1, workload={},
+                 nemesis={'faults': ['kill'], 'interval': '200ms', 'quiet': '1s'})
+    assert 'random faults do not kill a,' in output and 'restart c' in output
