@@ -189,3 +189,14 @@ int stack_apply(const struct reader *reader, const char *text, struct document *
     json_decref(all);
     return 0;
 }
+
+node_set stack_find_procfile_workers(const struct experiment *experiment)
+{
+    const struct experiment_cluster *cluster = &experiment->cluster;
+    node_set workers = 0;
+    if (!experiment_has_procfile(cluster) || !format_has(experiment, FORMAT_FINDS_WORKERS))
+        return 0;
+    for (size_t i = 0; i < cluster->node_count; i++)
+        node_set_put(&workers, i, !cluster->localhost->servers[i].port_count);
+    return workers & ~cluster->localhost->jobs;
+}

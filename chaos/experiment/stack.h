@@ -58,6 +58,10 @@ static inline const char *stack_source(const struct experiment_stack *stack)
  * then replaces that key with the stack's. Call it after the variables have been substituted. */
 int stack_apply(const struct reader *reader, const char *text, struct document *document);
 
+/* Returns the lines of a Procfile that run without a port. They are known after the startup. Older
+ * formats have none, so that their seeds keep their faults. */
+node_set stack_find_procfile_workers(const struct experiment *experiment);
+
 /* Returns the nodes that must be ready before this one restarts. Only `docker compose up` would
  * start a service without a restart policy again, and that command follows `depends_on`. */
 node_set stack_find_restart_dependencies(const struct experiment *experiment, size_t node);

@@ -177,7 +177,9 @@ static void note_workers(const struct run *run, node_set *served, node_set *fail
     /* A sample may still count data from before the latest fault. */
     bool is_fresh =
         network->end_ns > periods->items[periods->count - 1].begin_ns + 2 * SILENCE_SAMPLE_NS;
-    size_t count = cluster->is_stack && !run->load.clients ? network->node_count : 0;
+    bool may_have_workers =
+        cluster->is_stack || stack_find_procfile_workers(&run->context->experiment);
+    size_t count = may_have_workers && !run->load.clients ? network->node_count : 0;
     for (size_t node = 0; node < count; node++) {
         bool was_busy = false, sends = false, is_busy = false;
         for (size_t to = 0; to < count && !experiment_node_has_ports(cluster, node); to++) {

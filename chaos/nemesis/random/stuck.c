@@ -30,6 +30,11 @@ static bool is_application(const struct experiment *experiment)
             !experiment_workload_has_clients(&experiment->workload));
 }
 
+static bool has_services(const struct experiment *experiment)
+{
+    return experiment->cluster.is_stack || stack_find_procfile_workers(experiment);
+}
+
 void nemesis_note_requests(struct nemesis *nemesis, node_set served, node_set failed)
 {
     struct generator *generator = nemesis->generator;
@@ -71,7 +76,7 @@ static node_set find_possible_causes(const struct generator *generator)
 {
     const struct experiment *experiment = generator->nemesis->setup.experiment;
     node_set unasked = ~generator->service.ever_served;
-    if (!experiment->cluster.is_stack || !is_application(experiment))
+    if (!has_services(experiment) || !is_application(experiment))
         return unasked;
     return experiment_workload_has_clients(&experiment->workload)
                ? unasked | experiment->cluster.clientless
@@ -132,6 +137,9 @@ static node_set choose_first_victims(const struct generator *generator)
     for (size_t i = 0; cluster->is_stack && i < generator->node_count; i++)
         needed |= find_needs(cluster, i) & generator->all;
     node_set nodes = (cluster->clientless ?: needed ?: generator->all) & ~generator->options->spared;
+    node_set workers = stack_find_procfile_workers(setup->experiment);
+    if (workers) /* A Procfile states no dependencies, so its workers may need any server. */
+        nodes = generator->all & ~workers & ~generator->options->spared;
     if (node_set_count(nodes) > 2 && !(nodes & ~needed))
         count = group_services(cluster, nodes, groups);
     else
@@ -150,7 +158,7 @@ bool stuck_awaits_response(const struct generator *generator)
     bool is_asked =
         experiment->probe_count || experiment_workload_has_clients(&experiment->workload);
     bool awaits_traffic =
-        experiment->cluster.is_stack && generator->node_count > 1 &&
+        has_services(experiment) && generator->node_count > 1 &&
         !experiment->workload.command.count &&
         !experiment_workload_has_clients(&experiment->workload) &&
         (generator->now_ns < TRAFFIC_BASELINE_NS || generator->service.lacks_pace);
