@@ -279,6 +279,7 @@ int census_add_node(struct census *census, const struct census_node_setup *setup
     census->nodes[census->node_count++] =
         (struct census_node){.census = census,
                              .name = setup->name,
+                             .is_job = setup->is_job,
                              .wanted = *setup->wanted,
                              .number = setup->number,
                              .page = page,

@@ -43,6 +43,7 @@ struct census_node_setup {
     unsigned number;                        /* the node's number in the lab */
     const char *page_path, *log_path;
     const char *name; /* This must outlive the census. */
+    bool is_job;      /* The node ends with its command, unless that leaves a server behind. */
 };
 /* The nodes have the indexes 0, 1 and so on. */
 int census_add_node(struct census *census, const struct census_node_setup *setup,

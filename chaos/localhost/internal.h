@@ -123,6 +123,7 @@ struct census_node {
     size_t port_count;
     struct part parts[PARTS_MAX];
     size_t part_count;
+    bool is_job;    /* See struct census_node_setup. */
     bool is_held;   /* See census_release. */
     bool has_ended; /* A part has ended with `status` since census_start_node. */
     int status;

@@ -102,7 +102,7 @@ static pid_t find_heir(const struct census_node *node, const struct part *part, 
         return is_wrapper && is_own(node, part, heir) ? 0 : heir;
     if (!heir)
         heir = holders_find(node, part, PROCESS_WITH_PORT);
-    if (!heir && !part->server)
+    if (!heir && !part->server && !node->is_job)
         heir = holders_find(node, part, PROCESS_ANY);
     return heir;
 }

@@ -17,6 +17,7 @@
 
 #include "chaos/cluster/local/lab.h"
 #include "chaos/cluster/local/localhost_internal.h"
+#include "chaos/cluster/local/procfile_nodes.h"
 #include "chaos/process/hidden_terminal.h"
 #include "proxy/base/json_text.h"
 #include "proxy/base/kernel.h"
@@ -121,7 +122,10 @@ int localhost_add_node(struct real_cluster *cluster, size_t index, struct error 
     node->clock.page = find_page(cluster, member.name);
     const struct census_node_setup setup = {&self->section->localhost->servers[index],
                                             number ? (unsigned)strtoul(number + 1, NULL, 10) : 0,
-                                            node->clock.page, cluster->nodes[index].log_path, cluster_node_name(cluster, index)};
+                                            node->clock.page,
+                                            cluster->nodes[index].log_path,
+                                            cluster_node_name(cluster, index),
+                                            procfile_nodes_is_job(cluster, index)};
     json_decref(body);
     json_decref(made);
     return code ?: census_add_node(self->census, &setup, error)

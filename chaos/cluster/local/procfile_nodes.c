@@ -63,16 +63,17 @@ static enum service_kind expected_kind(const struct real_cluster *cluster, size_
     return service_guess_kind(line->key, line->value);
 }
 
-static bool is_stated_job(const struct real_cluster *cluster, size_t node)
+bool procfile_nodes_is_job(const struct real_cluster *cluster, size_t node)
 {
-    return is_listed_job(cluster, node) ||
-           strcmp(line_of(cluster, node)->key, SERVICE_RELEASE_LABEL) == 0;
+    const struct procfile_line *line = line_of(cluster, node);
+    return line && (is_listed_job(cluster, node) || strcmp(line->key, SERVICE_RELEASE_LABEL) == 0);
 }
 
 /* A job may open a port too, as the Erlang runtime does. */
 static bool is_seen_to_serve(const struct real_cluster *cluster, size_t node)
 {
-    return !is_stated_job(cluster, node) && localhost_of(cluster)->view.nodes[node].is_found;
+    return !procfile_nodes_is_job(cluster, node) &&
+           localhost_of(cluster)->view.nodes[node].is_found;
 }
 
 /* ---- the startup ----------------------------------------------------------------------------- */
@@ -107,7 +108,7 @@ static uint64_t choose_wait_ns(const struct real_cluster *cluster, size_t node)
     if (kind == SERVICE_SERVER || experiment->cluster.has_system)
         return UNLIMITED_NS;
     if (kind == SERVICE_JOB)
-        return is_stated_job(cluster, node) ? UNLIMITED_NS : long_ns;
+        return procfile_nodes_is_job(cluster, node) ? UNLIMITED_NS : long_ns;
     if (!expects_ports)
         return may_listen ? long_ns : short_ns;
     return has_default_probe(experiment) ? UNLIMITED_NS : long_ns;
@@ -225,7 +226,7 @@ static node_set begin_lines(struct real_cluster *cluster)
             restart_policy_expects(experiment_restart_of(&cluster->experiment->cluster, i), 0);
         cluster->nodes[i].service.may_finish =
             kind == SERVICE_JOB || (kind != SERVICE_SERVER && !is_restarted);
-        cluster->nodes[i].service.is_stated_job = is_stated_job(cluster, i);
+        cluster->nodes[i].service.is_stated_job = procfile_nodes_is_job(cluster, i);
         lines |= node_set_of(i);
     }
     return lines;

@@ -13,6 +13,8 @@
 
 /* Returns whether a line of the Procfile has the node's name. */
 bool procfile_nodes_include(const struct real_cluster *cluster, size_t node);
+/* Returns whether the node is the line `release`, or one that `jobs` lists. */
+bool procfile_nodes_is_job(const struct real_cluster *cluster, size_t node);
 /* Call this once the lines have been started. It also prints the warnings about the files. */
 int procfile_nodes_await(struct real_cluster *cluster, uint64_t deadline_ns, struct error *error);
 /* Returns whether that wait has given each node all the time that it may need for its first port. */

@@ -43,7 +43,7 @@ def test_a_wrap_waits_for_a_slow_server_and_for_a_job():
 
 
 def test_a_run_probes_only_servers_and_names_the_worker():
-    write(f'release: true\nassets: true\n{WEB}worker: sleep 500\n')
+    write(f'release: sleep 500 & true\nassets: true\n{WEB}worker: sleep 500\n')
     output = sever(0, 'run', 'chaos.yaml', '--out', '../out')
     assert re.search('worker +no port, so it is not probed', output)
     assert 'nothing checked worker, so' in output
