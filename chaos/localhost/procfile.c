@@ -82,7 +82,7 @@ const struct procfile_line *procfile_find_node(const struct procfile *file, cons
     return NULL;
 }
 
-/* A node's name is a host name in the lab. It also names a directory, beside the run's own directory `clocks`. */
+/* A node's name is a host name in the lab, and names a directory beside the run's `clocks`. */
 static bool is_available(const struct procfile *file, const char *name)
 {
     static const char *const loopback_names[] = {"localhost", "ip6-localhost", "ip6-loopback"};

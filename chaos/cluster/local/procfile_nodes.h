@@ -17,7 +17,7 @@ bool procfile_nodes_include(const struct real_cluster *cluster, size_t node);
 bool procfile_nodes_is_job(const struct real_cluster *cluster, size_t node);
 /* Call this once the lines have been started. It also prints the warnings about the files. */
 int procfile_nodes_await(struct real_cluster *cluster, uint64_t deadline_ns, struct error *error);
-/* Returns whether that wait has given each node all the time that it may need for its first port. */
+/* Returns whether that wait has given each node enough time to open its first port. */
 bool procfile_nodes_are_settled(const struct real_cluster *cluster);
 /* Records the workers and jobs in the experiment. Call it whenever the nodes' ports are updated. */
 void procfile_nodes_classify(struct real_cluster *cluster);
