@@ -8,3 +8,11 @@
 #
 # A * in a job or a subject stands for any text. `defect` names the defect of the system under test
 # that the release missed. For a test of the release, it says what the test demanded wrongly.
+
+# These jobs still fail if they take twice the accepted time, because they are then stopped.
+- releases: [60c6b88c]
+  jobs: [healthy/sweep-*]
+  subject: time
+  defect: >-
+    The release passed servers that leak connections or that never reconnect. The final tests that
+    find them may take 15 s, and longer while a circuit breaker is open.
