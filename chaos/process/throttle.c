@@ -84,6 +84,9 @@ static void stop_all(struct throttle *self)
 /* Children continue first, so that a shell does not see its job stop. */
 static void continue_all(struct throttle *self)
 {
+    for (size_t i = 0; self->is_pausing && i < self->count; i++)
+        if (interruption_find(self->members[i].pid, &self->totals.interruption))
+            break;
     update_totals(self);
     for (size_t i = self->count; self->is_pausing && i-- > 0;)
         send_signal(&self->members[i], SIGCONT);

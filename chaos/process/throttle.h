@@ -4,6 +4,7 @@
 #ifndef SEVER_CHAOS_PROCESS_THROTTLE_H
 #define SEVER_CHAOS_PROCESS_THROTTLE_H
 
+#include "chaos/process/interruption.h"
 #include "chaos/process/proc.h"
 #include "proxy/base/error.h"
 
@@ -12,6 +13,7 @@ struct throttle;
 struct throttle_totals {
     uint64_t pauses; /* /proc has confirmed each of them. */
     uint64_t paused_ns, running_ns;
+    struct interruption interruption; /* This is the latest one. */
 };
 
 /* The processes will run for this share of the time. There are none at first. */

@@ -30,6 +30,10 @@ int cpu_set_share(struct real_cluster *cluster, size_t node, uint32_t share_ppb,
                   struct error *error)
 {
     struct local_node *local = cluster->nodes[node].local;
+    if (local->throttle) {
+        throttle_release(local->throttle);
+        local->by_throttle = throttle_get_totals(local->throttle).interruption;
+    }
     throttle_destroy(local->throttle);
     local->throttle = NULL;
     local->next_scan_ns = 0;
@@ -46,6 +50,31 @@ void cpu_release(struct real_cluster *cluster, node_set nodes)
             throttle_release(local->throttle);
         local->next_scan_ns = 0;
     }
+}
+
+void cpu_note_resume(struct cluster_node *node)
+{
+    bool is_found = false;
+    for (size_t k = 0; !is_found && k <= node->sidecar_count; k++) {
+        struct proc_tree tree = {0};
+        if (cluster_process_at(node, k)->running)
+            process_read_tree(cluster_process_at(node, k), &tree);
+        for (size_t i = 0; !is_found && i < tree.count; i++)
+            is_found = proc_tree_is_stopped(&tree, i) &&
+                       interruption_find(tree.items[i].stat.pid, &node->local->by_pause);
+        proc_tree_free(&tree);
+    }
+}
+
+void cpu_explain_exit(const struct cluster_node *node, struct text *out)
+{
+    const struct local_node *local = node->local;
+    struct interruption by_cpu =
+        local->throttle ? throttle_get_totals(local->throttle).interruption : local->by_throttle;
+    bool is_by_cpu = by_cpu.at_ns > local->by_pause.at_ns;
+    struct interruption latest = is_by_cpu ? by_cpu : local->by_pause;
+    if (latest.at_ns > local->launched_ns)
+        interruption_explain(latest, is_by_cpu ? "cpu" : "pause", out);
 }
 
 bool cpu_measure(struct real_cluster *cluster, size_t node, struct text *evidence)

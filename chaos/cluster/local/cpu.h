@@ -4,6 +4,8 @@
 
 #include "chaos/cluster/cluster.h"
 
+struct cluster_node;
+
 /* These implement set_cpu and measure_cpu of chaos/nemesis/cluster.h. */
 int cpu_set_share(struct real_cluster *cluster, size_t node, uint32_t share_ppb,
                   struct error *error);
@@ -12,5 +14,10 @@ bool cpu_measure(struct real_cluster *cluster, size_t node, struct text *evidenc
 void cpu_follow_processes(struct real_cluster *cluster, size_t node);
 /* Leaves the nodes alone until the next cpu_follow_processes. Call it before signalling them. */
 void cpu_release(struct real_cluster *cluster, node_set nodes);
+
+/* Looks for interrupted system calls in a paused node that is about to be resumed. */
+void cpu_note_resume(struct cluster_node *node);
+/* Adds a remark to the description of an exit if `cpu` or `pause` has just interrupted a call. */
+void cpu_explain_exit(const struct cluster_node *node, struct text *out);
 
 #endif

@@ -4,6 +4,7 @@
 
 #include "chaos/cluster/internal.h"
 #include "chaos/cluster/local/standby.h"
+#include "chaos/process/interruption.h"
 #include "proxy/base/platform.h"
 
 struct cluster_disk {
@@ -57,6 +58,9 @@ struct local_node {
     struct standby standby;
     struct throttle *throttle; /* This is NULL unless the node is slow. */
     uint64_t next_scan_ns;     /* when the throttle next needs the list of its processes */
+    /* These are the latest interruptions by a pause, and by a throttle that has ended. */
+    struct interruption by_pause, by_throttle;
+    uint64_t launched_ns;
     char **retired_words; /* These had an earlier address. Other threads may still read them. */
 };
 

@@ -14,6 +14,7 @@
 
 #include "chaos/cluster/backend.h"
 #include "chaos/cluster/environment.h"
+#include "chaos/cluster/local/cpu.h"
 #include "chaos/cluster/local/disks.h"
 #include "chaos/cluster/local/images.h"
 #include "chaos/cluster/local/internal.h"
@@ -150,6 +151,7 @@ int cluster_start_node(struct real_cluster *cluster, size_t i, struct error *err
     node->local->is_returning = node->restart_ns && cluster->experiment->cluster.has_disks;
     node->restart_ns = 0;
     node->service.is_finished = false;
+    node->local->launched_ns = monotonic_now_ns();
     memset(node->local->killed_as, 0, sizeof(node->local->killed_as));
     cluster_note_serving(cluster, i, false);
     name_server_update(cluster, node_set_of(i));
@@ -219,6 +221,8 @@ static void describe_exit(const struct real_cluster *cluster, struct cluster_nod
     struct text tail = {0};
     if (process->is_pid_1 && WIFSIGNALED(process->status) && WTERMSIG(process->status) == SIGSEGV)
         text_append(&tail, " (in PID 1, abort() also ends with this signal)");
+    if (!WIFSIGNALED(process->status) || WTERMSIG(process->status) != SIGKILL)
+        cpu_explain_exit(node, &tail);
     cluster_append_exit_reason(cluster, process, log_path, process->status, node, &tail);
     snprintf(what, size, "%s%sended by itself, %s%s%s", name, *name ? " " : "",
              process_describe_status(process->status, status, sizeof(status)),
@@ -274,6 +278,8 @@ static int begin(struct real_cluster *cluster, size_t i, enum experiment_action 
                                                : SIGKILL;
     (void)error;
     node->local->dying = signal == SIGKILL && cluster_node_state(cluster, i) != CLUSTER_DOWN;
+    if (action == EXPERIMENT_RESUME)
+        cpu_note_resume(node);
     process_signal(&node->process, signal);
     for (size_t k = 0; k < node->sidecar_count; k++)
         process_signal(&node->sidecars[k].process, signal);

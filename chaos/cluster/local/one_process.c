@@ -89,6 +89,8 @@ static int set_stopped(struct target *target, bool stopped, struct error *error)
         agreeing++;
         for (size_t i = 0; i < target->count; i++) {
             const struct match *match = &target->matches[i];
+            if (!stopped && match->is_stopped)
+                interruption_find(match->pid, &target->node->local->by_pause);
             kill(match->pid, stopped ? SIGSTOP : SIGCONT);
             if (!match->is_traced && match->is_stopped != stopped)
                 agreeing = 0;
