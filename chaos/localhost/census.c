@@ -60,6 +60,14 @@ static void forget_watches(struct census *census)
     }
 }
 
+/* A program that only tests a port must not cut the cluster off from the host's service on it. */
+static void reserve_ports_of_nodes(struct census *census)
+{
+    for (size_t i = 0; i < census->node_count; i++)
+        for (size_t k = 0; k < census->nodes[i].port_count; k++)
+            host_reserve(census->host, address_port(&census->nodes[i].ports[k].address));
+}
+
 static void tick(struct census *census, uint64_t now_ns)
 {
     census->tick_ns = now_ns + TICK_MS * NS_PER_MS;
@@ -69,6 +77,8 @@ static void tick(struct census *census, uint64_t now_ns)
         parts_update(&census->nodes[i]);
     pages_update(census);
     outputs_copy(census);
+    reserve_ports_of_nodes(census);
+    host_update(census->host, &census->notices);
     if (now_ns < census->collect_ns)
         return;
     census->collect_ns = now_ns + COLLECT_NS;

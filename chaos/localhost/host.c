@@ -4,44 +4,40 @@
 #include <net/ethernet.h>
 #include <net/if.h>
 #include <netinet/in.h>
-#include <signal.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
-#include <fcntl.h>
 #include <linux/filter.h>
 #include <linux/if_packet.h>
 #include <linux/netlink.h>
 #include <linux/virtio_net.h>
 
+#include "chaos/localhost/relay.h"
+#include "proxy/base/array.h"
 #include "proxy/base/kernel.h"
 #include "proxy/base/memory.h"
 #include "proxy/base/monotonic.h"
 #include "proxy/base/sock_diag.h"
-#include "proxy/io/socket.h"
-#include "proxy/lab/gateway.h"
-#include "proxy/lab/message.h"
 #include "proxy/packet/loopback.h"
 #include "proxy/wire/lab_entry.h"
 
-#define RESPONSE_NS (10 * NS_PER_S)
+#define PORT_TEST_NS NS_PER_S /* A program that only tests a port closes it sooner. */
+#define ADVICE ", so reach that server with: severctl lab exec gateway -- COMMAND\n"
 enum { DNS_PORT = 53, FRAME_BYTES_MAX = 1 << 17 };
-
-struct relay {
-    int socket;
-    struct slot {
-        struct host_port port;   /* Its address is unset if the slot is free. */
-        struct host_port server; /* A wildcard address takes several slots. */
-    } slots[GATEWAY_SLOTS];
-    unsigned next;
-};
 
 struct host {
     struct relay inward, outward;
     int sock_diag, attempts;
     bool publishes;
     bool is_reserved[UINT16_MAX + 1], is_taken[UINT16_MAX + 1];
+    bool has_reported_slots, has_reported_outward;
+    int outward_error; /* A limit has kept the cluster from reaching a destination. */
+    struct collision { /* The host has this port too, and the user has not been warned yet. */
+        struct host_port port;
+        uint64_t opened_ns;
+    } * collisions;
+    size_t collision_count;
     unsigned char frame[FRAME_BYTES_MAX];
 };
 
@@ -62,34 +58,6 @@ const char *host_format(const struct address *address, char *buffer)
     struct address plain =
         address_is_any(address) ? address_from_bytes("\177\0\0\1", 4, 0) : to_plain(address);
     return address_format_host(&plain, buffer);
-}
-
-/* *fd is sent unless it is negative, and is otherwise received. `request` may be NULL. */
-static int call(const struct relay *relay, const struct gateway_request *request, int *fd)
-{
-    struct gateway_reply reply = {0};
-    int code = request ? message_send(relay->socket, request, sizeof(*request), fd, *fd >= 0) : 0;
-    code = code
-               ?: message_receive(relay->socket, &reply, sizeof(reply), fd, *fd < 0,
-                                  monotonic_now_ns() + RESPONSE_NS);
-    return code ?: reply.result;
-}
-
-static int start_relay(struct relay *relay, const char *name)
-{
-    int ends[2], code = message_pair(ends);
-    if (code < 0)
-        return code;
-    if (fork() == 0) {
-        sigset_t all;
-        sigfillset(&all);
-        sigprocmask(SIG_SETMASK, &all, NULL);
-        dup2(open("/dev/null", O_WRONLY), STDERR_FILENO); /* Its clients see each failure anyway. */
-        gateway_main(name, ends[1]);
-    }
-    close(ends[1]);
-    relay->socket = ends[0];
-    return call(relay, NULL, &(int){-1});
 }
 
 static int open_attempts(struct host *host)
@@ -115,11 +83,11 @@ int host_create(pid_t gateway_pid, bool publishes, struct host **out, struct err
 {
     struct host *host = *out = memory_allocate_zeroed(1, sizeof(*host));
     host->publishes = publishes;
-    host->inward.socket = host->outward.socket = host->attempts = -1;
+    host->attempts = -1;
     host->sock_diag = socket(AF_NETLINK, SOCK_RAW | SOCK_CLOEXEC, NETLINK_SOCK_DIAG);
-    int code =
-        start_relay(&host->outward, "lab-outlet") ?: lab_entry_use_network(gateway_pid, NULL);
-    code = code ?: start_relay(&host->inward, "lab-gateway");
+    int code = relay_start(&host->outward, RELAY_OUTWARD, true)
+                   ?: lab_entry_use_network(gateway_pid, NULL);
+    code = code ?: relay_start(&host->inward, RELAY_INWARD, publishes);
     code = code ?: open_attempts(host);
     return code ? error_set(error, code, "cannot connect the cluster with the host: %s",
                             strerror(-code))
@@ -128,56 +96,67 @@ int host_create(pid_t gateway_pid, bool publishes, struct host **out, struct err
 
 void host_destroy(struct host *host)
 {
-    kernel_close(&host->inward.socket);
-    kernel_close(&host->outward.socket);
+    relay_stop(&host->inward);
+    relay_stop(&host->outward);
+    free(host->collisions);
     kernel_close(&host->sock_diag);
     kernel_close(&host->attempts);
     free(host);
 }
 
-static void remove_slot(struct relay *relay, unsigned slot)
-{
-    struct gateway_request request = {.slot = (uint16_t)slot,
-                                      .is_udp = relay->slots[slot].port.is_udp};
-    if (relay->slots[slot].port.address.length)
-        call(relay, &request, &(int){-1});
-    relay->slots[slot] = (struct slot){0};
-}
-
-/* Each relay opens the listeners of the other. If all slots are used, they are reused in turn. */
-static int add_slot(struct relay *relay, const struct relay *other, struct slot slot)
-{
-    struct gateway_request request = {.listen = slot.port.address, .is_udp = slot.port.is_udp};
-    unsigned index = GATEWAY_SLOTS;
-    int fd = -1;
-    for (unsigned i = 0; i < GATEWAY_SLOTS; i++) {
-        if (host_port_equals(&relay->slots[i].port, &slot.port))
-            return 0;
-        index = relay->slots[i].port.address.length ? index : i;
-    }
-    int code = call(other, &request, &fd);
-    if (code < 0)
-        return code;
-    index = index < GATEWAY_SLOTS ? index : relay->next++ % GATEWAY_SLOTS;
-    remove_slot(relay, index);
-    socket_mark_relayed(fd);
-    request = (struct gateway_request){
-        .add = true, .slot = (uint16_t)index, .upstream = request.listen, .is_udp = request.is_udp};
-    code = call(relay, &request, &fd);
-    if (code == 0)
-        relay->slots[index] = slot;
-    close(fd);
-    return code;
-}
-
 void host_reserve(struct host *host, uint16_t port)
 {
-    host->is_reserved[port] = true;
-    for (unsigned i = 0; i < GATEWAY_SLOTS; i++) {
+    for (unsigned i = 0; !host->is_reserved[port] && i < GATEWAY_SLOTS; i++) {
         const struct address *address = &host->outward.slots[i].port.address;
         if (address_port(address) == port && address_is_loopback(address))
-            remove_slot(&host->outward, i);
+            relay_remove(&host->outward, i);
     }
+    host->is_reserved[port] = true;
+}
+
+/* A port that a wrap has published belongs to a cluster, and is no service of the host. */
+static bool may_reach(const struct host *host, const struct host_port *port)
+{
+    uint16_t number = address_port(&port->address);
+    struct address client = port->address;
+    struct sock_diag_socket found;
+    if (!address_is_loopback(&port->address))
+        return true;
+    address_set_port(&client, 0); /* Only a server matches this port. */
+    if (host->is_reserved[number] ||
+        !sock_diag_find_in(host->sock_diag, port->is_udp ? IPPROTO_UDP : IPPROTO_TCP,
+                           &port->address, &client, &found))
+        return false;
+    return !found.freebind || number == DNS_PORT;
+}
+
+/* The relay would accept the clients of a closed service, and then reset them. If the cluster has
+ * published that port since, the two relays would even pass a client back and forth. */
+static void forget_closed_services(struct host *host)
+{
+    for (unsigned i = 0; i < GATEWAY_SLOTS; i++) {
+        const struct host_port *port = &host->outward.slots[i].port;
+        if (port->address.length && !may_reach(host, port))
+            relay_remove(&host->outward, i);
+    }
+}
+
+static void note_unpublished(struct host *host, const struct host_port *port, int code,
+                             struct text *notices)
+{
+    unsigned number = address_port(&port->address);
+    if (code == -EADDRINUSE)
+        ARRAY_APPEND(host->collisions, host->collision_count,
+                     (struct collision){*port, monotonic_now_ns()});
+    else if (code != -ENOSPC)
+        text_append(notices, "%s port %u on this host cannot be opened: %s" ADVICE,
+                    port->is_udp ? "UDP" : "TCP", number, strerror(-code));
+    else if (!host->has_reported_slots)
+        text_append(notices,
+                    "Sever has reached its limit of %d listening sockets on this host. Port %u is "
+                    "the first that stays closed there" ADVICE,
+                    GATEWAY_SLOTS, number);
+    host->has_reported_slots |= code == -ENOSPC;
 }
 
 /* Debian gives the machine's name the address 127.0.1.1. The host may lack IPv6. */
@@ -192,19 +171,14 @@ void host_publish(struct host *host, const struct host_port *port, struct text *
     size_t first = is_any && port->is_ipv6_only ? 2 : 0;
     size_t end = !is_any ? 1 : port->address.storage.ss_family == AF_INET ? 2 : 3;
     int code = 0;
-    host_reserve(host, number);
+    forget_closed_services(host);
     for (size_t i = first; host->publishes && code == 0 && i < end; i++) {
-        struct slot slot = {{addresses[i], .is_udp = port->is_udp}, *port};
-        code = add_slot(&host->inward, &host->outward, slot);
+        struct relay_slot slot = {{addresses[i], .is_udp = port->is_udp}, *port};
+        code = relay_add(&host->inward, &host->outward, slot);
         code = code == -EADDRNOTAVAIL && addresses[i].storage.ss_family == AF_INET6 ? 0 : code;
     }
     if (code < 0 && !host->is_taken[number])
-        text_append(notices,
-                    "%s port %u on this host %s%s, so reach that server with: severctl lab "
-                    "exec gateway -- COMMAND\n",
-                    port->is_udp ? "UDP" : "TCP", number,
-                    code == -EADDRINUSE ? "is taken by ANOTHER PROGRAM" : "cannot be opened: ",
-                    code == -EADDRINUSE ? "" : strerror(-code));
+        note_unpublished(host, port, code, notices);
     host->is_taken[number] = code < 0;
 }
 
@@ -212,7 +186,36 @@ void host_withdraw(struct host *host, const struct host_port *port)
 {
     for (unsigned i = 0; i < GATEWAY_SLOTS; i++)
         if (host_port_equals(&host->inward.slots[i].server, port))
-            remove_slot(&host->inward, i);
+            relay_remove(&host->inward, i);
+    for (size_t i = host->collision_count; i-- > 0;) {
+        if (!host_port_equals(&host->collisions[i].port, port))
+            continue;
+        host->collisions[i] = host->collisions[--host->collision_count];
+        host->is_taken[address_port(&port->address)] = false;
+    }
+}
+
+void host_update(struct host *host, struct text *notices)
+{
+    forget_closed_services(host);
+    relay_update(&host->inward, notices);
+    relay_update(&host->outward, notices);
+    for (size_t i = host->collision_count; i-- > 0;) {
+        const struct collision *collision = &host->collisions[i];
+        unsigned number = address_port(&collision->port.address);
+        if (!host->is_reserved[number] && monotonic_now_ns() < collision->opened_ns + PORT_TEST_NS)
+            continue;
+        text_append(notices, "%s port %u on this host is taken by ANOTHER PROGRAM" ADVICE,
+                    collision->port.is_udp ? "UDP" : "TCP", number);
+        host->collisions[i] = host->collisions[--host->collision_count];
+    }
+    if (host->outward_error && !host->has_reported_outward)
+        text_append(notices,
+                    "the relay from the cluster to the host has refused a destination, because it "
+                    "has reached its limit of %s\n",
+                    host->outward_error == -ENOSPC ? "destinations with open connections"
+                                                   : "open files: raise it with ulimit -Hn");
+    host->has_reported_outward = host->outward_error != 0;
 }
 
 bool host_is_taken(const struct host *host, uint16_t port)
@@ -225,18 +228,13 @@ int host_poll_fd(const struct host *host)
     return host->attempts;
 }
 
-/* A port that another wrap has published belongs to another cluster. */
-static bool may_leave(const struct host *host, const struct loopback_flow *flow)
+static void open_outward(struct host *host, const struct loopback_flow *flow)
 {
-    uint16_t port = address_port(&flow->destination);
-    struct address client = flow->source;
-    struct sock_diag_socket found;
-    address_set_port(&client, 0); /* Only a server matches this port. */
-    return !address_is_loopback(&flow->destination) ||
-           (!host->is_reserved[port] &&
-            sock_diag_find_in(host->sock_diag, flow->protocol, &flow->destination, &client,
-                              &found) &&
-            (!found.freebind || port == DNS_PORT));
+    const struct relay_slot slot = {
+        .port = {flow->destination, .is_udp = flow->protocol == IPPROTO_UDP}};
+    int code = may_reach(host, &slot.port) ? relay_add(&host->outward, &host->inward, slot) : 0;
+    if (code == -ENOSPC || code == -EMFILE)
+        host->outward_error = code;
 }
 
 void host_take_attempt(struct host *host)
@@ -247,10 +245,8 @@ void host_take_attempt(struct host *host)
     ssize_t length = recv(host->attempts, host->frame, sizeof(host->frame), 0);
     if (length < (ssize_t)(header + ETH_HLEN))
         return;
-    if (loopback_read_flow(host->frame + header, (uint32_t)((size_t)length - header), &flow) &&
-        may_leave(host, &flow))
-        add_slot(&host->outward, &host->inward,
-                 (struct slot){.port = {flow.destination, .is_udp = flow.protocol == IPPROTO_UDP}});
+    if (loopback_read_flow(host->frame + header, (uint32_t)((size_t)length - header), &flow))
+        open_outward(host, &flow);
     sendto(host->attempts, host->frame, (size_t)length, 0, (struct sockaddr *)&loopback,
            sizeof(loopback));
 }

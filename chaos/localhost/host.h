@@ -1,6 +1,6 @@
 /* Connects a cluster on localhost with the host's network, without changing an address.
  *
- * Theory of operation. Two relays (proxy/lab/gateway.h) run as our children. The inward one runs in
+ * Theory of operation. Two relays (relay.h) run as our children. The inward one runs in
  * the lab's gateway node, and takes the clients of the ports that are published on the host. The
  * outward one runs on the host, and takes clients in the gateway node. Its ports are opened on
  * demand: the switch hands over each SYN or datagram that nobody in the lab would receive
@@ -31,11 +31,14 @@ void host_destroy(struct host *host);
 /* The cluster never reaches this loopback port of the host, not even while its own server is
  * down. */
 void host_reserve(struct host *host, uint16_t port);
-/* Reserves the port, and opens it on the host if `publishes` was set. A failure adds a line to
- * `notices`. */
+/* Opens the port on the host if `publishes` was set. A failure adds a line to `notices`, but one
+ * about a taken port waits until the port is reserved or has stayed open. */
 void host_publish(struct host *host, const struct host_port *port, struct text *notices);
+/* Closes the port on the host. Its TCP connections stay open. */
 void host_withdraw(struct host *host, const struct host_port *port);
 bool host_is_taken(const struct host *host, uint16_t port);
+/* Call this regularly. It adds a line for each taken port, and for each limit that is reached. */
+void host_update(struct host *host, struct text *notices);
 
 /* Call the second function when the descriptor is readable. */
 int host_poll_fd(const struct host *host);

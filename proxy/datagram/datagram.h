@@ -68,5 +68,7 @@ bool datagram_can_refuse(void);
 /* These return the number of open sessions and of all sessions so far. Any thread may call them. */
 uint64_t datagram_plane_open(const struct datagram_plane *plane);
 uint64_t datagram_plane_total(const struct datagram_plane *plane);
+/* Returns whether a client has got no session for lack of room, descriptors or source ports. */
+bool datagram_plane_lacked_session(const struct datagram_plane *plane);
 
 #endif

@@ -145,8 +145,9 @@ struct datagram_plane {
     struct datagram_session *sessions, *free, *newest, *oldest;
     struct datagram_session **buckets;
     uint32_t bucket_mask;
-    uint32_t listed;         /* Sessions from this index on have never been touched. */
-    uint32_t free_count;     /* This includes the untouched sessions. */
+    uint32_t listed;     /* Sessions from this index on have never been touched. */
+    uint32_t free_count; /* This includes the untouched sessions. */
+    bool lacked_session;
     uint64_t last_healed_ns; /* the time of the last heal, or 0 */
     struct datagram_relay_port *relay_ports, *free_relay_ports;
     struct fault_pipeline *pipelines;    /* two per session, untouched until a fault applies */

@@ -106,6 +106,11 @@ uint64_t datagram_plane_open(const struct datagram_plane *plane)
     return atomic_load_explicit(&plane->open_count, memory_order_relaxed);
 }
 
+bool datagram_plane_lacked_session(const struct datagram_plane *plane)
+{
+    return plane->lacked_session;
+}
+
 uint64_t datagram_plane_total(const struct datagram_plane *plane)
 {
     return atomic_load_explicit(&plane->total_count, memory_order_relaxed);

@@ -254,8 +254,10 @@ struct datagram_session *datagram_session_begin(struct datagram_listener *listen
     struct datagram_plane *plane = listener->plane;
     struct datagram_session *session = plane->free;
     if (!session || listener->session_count > plane->free_count ||
-        !descriptors_take(plane->descriptors, 1))
+        !descriptors_take(plane->descriptors, 1)) {
+        plane->lacked_session = true;
         return NULL;
+    }
     plane->free = session->next;
     plane->free_count--;
     if (!plane->free && plane->free_count > 0)

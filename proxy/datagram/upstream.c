@@ -49,6 +49,7 @@ static int connect_to(struct datagram_session *session, const struct address *up
     struct address host = *upstream;
     address_set_port(&host, 0);
     int fd = socket_connect_datagram(&host, NULL);
+    session->plane->lacked_session |= fd == -EAGAIN || fd == -EMFILE;
     if (fd < 0)
         return fd;
     datagram_socket_prepare(fd, NULL);

@@ -28,9 +28,14 @@
 
 enum { POOL_BYTES = 64 << 20, CONNECTIONS_MAX = 4096 };
 
+/* A removed port keeps its route while it has connections, so there are more routes than ports. */
+enum { ROUTES_MAX = 4 * GATEWAY_SLOTS };
+_Static_assert((int)ROUTES_MAX <= ROUTE_SLOTS_MAX, "each route has a slot in its plane");
+
 struct routes {
     struct route_table tables[2]; /* These are the active table and the next. */
-    struct route_spec specs[2][GATEWAY_SLOTS];
+    struct route_spec specs[2][ROUTES_MAX];
+    uint16_t ports[ROUTES_MAX]; /* This maps a route's slot to the caller's slot of its port. */
     unsigned current;
 };
 
@@ -40,7 +45,7 @@ struct gateway {
     struct loop_watch watch;
     struct pool *pool;
     struct descriptors descriptors;
-    struct fault_counters *counters;
+    struct fault_counters *counters, *udp_counters;
     struct fault_plan *plan;
     struct stream_plane *plane;
     struct datagram_plane *datagrams; /* The first UDP port creates it. */
@@ -48,32 +53,69 @@ struct gateway {
     struct routes tcp, udp;
 };
 
-/* Activates a copy of the route table without `slot`, and with `added` unless that is NULL. */
-static void change_table(struct gateway *gateway, bool is_udp, uint16_t slot,
+static bool has_connections(const struct gateway *gateway, const struct route_spec *spec)
+{
+    const struct fault_route_counters *counters = &gateway->counters->routes[spec->slot];
+    return counters->connections != counters->ended;
+}
+
+/* Activates a copy of the route table without the request's port, and with `added` unless that is
+ * NULL. Returns false if there is no room for it. */
+static bool change_table(struct gateway *gateway, const struct gateway_request *request,
                          const struct route_spec *added)
 {
-    struct routes *routes = is_udp ? &gateway->udp : &gateway->tcp;
+    struct routes *routes = request->is_udp ? &gateway->udp : &gateway->tcp;
     const struct route_table *old = &routes->tables[routes->current];
     unsigned next = !routes->current;
     struct route_spec *specs = routes->specs[next];
+    bool is_used[ROUTES_MAX] = {0};
     size_t count = 0;
     int leaving = -1;
     for (size_t i = 0; i < old->route_count; i++) {
-        if (old->routes[i].slot == slot)
-            leaving = old->routes[i].fd;
-        else
-            specs[count++] = old->routes[i];
+        struct route_spec spec = old->routes[i];
+        if (spec.fd >= 0 && routes->ports[spec.slot] == request->slot) {
+            leaving = spec.fd;
+            spec.fd = -1;
+            if (!request->keeps_connections)
+                continue;
+        }
+        is_used[spec.slot] = spec.fd >= 0 || has_connections(gateway, &spec);
+        if (is_used[spec.slot])
+            specs[count++] = spec;
     }
-    if (added)
-        specs[count++] = *added;
+    if (added) {
+        uint16_t slot = 0;
+        if (count == ROUTES_MAX)
+            return false;
+        while (is_used[slot])
+            slot++;
+        routes->ports[slot] = request->slot;
+        specs[count] = *added;
+        specs[count++].slot = slot;
+    }
     routes->tables[next] = (struct route_table){.routes = specs, .route_count = count};
-    if (is_udp)
+    if (request->is_udp)
         datagram_plane_apply(gateway->datagrams, gateway->plan, NULL, &routes->tables[next]);
     else
         stream_plane_apply(gateway->plane, gateway->plan, &routes->tables[next]);
     stream_plane_settle(gateway->plane);
     routes->current = next;
     kernel_close(&leaving);
+    return true;
+}
+
+/* Returns a new descriptor of a TCP port's listening socket, or -errno. */
+static int copy_listener(const struct gateway *gateway, uint16_t port)
+{
+    const struct route_table *table = &gateway->tcp.tables[gateway->tcp.current];
+    for (size_t i = 0; i < table->route_count; i++) {
+        const struct route_spec *spec = &table->routes[i];
+        if (spec->fd < 0 || gateway->tcp.ports[spec->slot] != port)
+            continue;
+        int fd = fcntl(spec->fd, F_DUPFD_CLOEXEC, 0);
+        return fd < 0 ? -errno : fd;
+    }
+    return -ENOENT;
 }
 
 static void serve(struct gateway *gateway, const struct gateway_request *request, int fd,
@@ -82,7 +124,7 @@ static void serve(struct gateway *gateway, const struct gateway_request *request
     assert(request->slot < GATEWAY_SLOTS);
     struct datagram_options options = {.loop = gateway->loop,
                                        .pool = gateway->pool,
-                                       .counters = gateway->counters,
+                                       .counters = gateway->udp_counters,
                                        .descriptors = &gateway->descriptors};
     if (request->is_udp && !gateway->datagrams &&
         (reply->result = datagram_plane_create(&options, &gateway->datagrams, &reply->error))) {
@@ -90,30 +132,36 @@ static void serve(struct gateway *gateway, const struct gateway_request *request
         return;
     }
     if (!request->add) {
-        change_table(gateway, request->is_udp, request->slot, NULL);
+        change_table(gateway, request, NULL);
         return;
     }
-    const struct route_table *table = &gateway->tcp.tables[gateway->tcp.current];
-    for (size_t i = 0; request->keeps_listener && i < table->route_count; i++)
-        if (table->routes[i].slot == request->slot)
-            fd = fcntl(table->routes[i].fd, F_DUPFD_CLOEXEC, 0);
+    if (request->keeps_listener)
+        fd = copy_listener(gateway, request->slot);
     if (fd < 0) {
         reply->result = error_set(&reply->error, -EMFILE, "the gateway is out of file descriptors");
         return;
     }
-    struct route_spec spec = {.slot = request->slot,
-                              .serial = ++gateway->serials,
+    struct route_spec spec = {.serial = ++gateway->serials,
                               .fd = fd,
                               .upstream = request->upstream,
                               .from = ROUTE_NO_NODE,
                               .to = ROUTE_NO_NODE};
-    change_table(gateway, request->is_udp, request->slot, &spec);
+    if (!change_table(gateway, request, &spec)) {
+        reply->result = error_set(&reply->error, -ENOSPC, "the gateway has too many ports");
+        close(fd);
+    }
 }
 
-static int open_listener(const struct gateway_request *request, struct gateway_reply *reply)
+static int provide_listener(const struct gateway *gateway, const struct gateway_request *request,
+                            struct gateway_reply *reply)
 {
-    int fd = request->is_udp ? socket_bind_datagram(&request->listen, false, NULL, &reply->error)
-                             : socket_listen(&request->listen, false, NULL, &reply->error);
+    int fd;
+    if (request->lends_listener)
+        fd = copy_listener(gateway, request->slot);
+    else if (request->is_udp)
+        fd = socket_bind_datagram(&request->listen, false, NULL, &reply->error);
+    else
+        fd = socket_listen(&request->listen, false, NULL, &reply->error);
     reply->result = fd < 0 ? fd : 0;
     return fd;
 }
@@ -130,8 +178,8 @@ static void on_request(struct loop_watch *watch, uint32_t events)
         return;
     if (result == -EMFILE)
         reply.result = error_set(&reply.error, result, "the gateway is out of file descriptors");
-    else if (result == 0 && request.listen.length)
-        listener = open_listener(&request, &reply);
+    else if (result == 0 && (request.listen.length || request.lends_listener))
+        listener = provide_listener(gateway, &request, &reply);
     else if (result == 0)
         serve(gateway, &request, fd, &reply);
     else
@@ -141,11 +189,12 @@ static void on_request(struct loop_watch *watch, uint32_t events)
     kernel_close(&listener);
 }
 
-static int gateway_open(struct gateway *gateway)
+static int gateway_open(struct gateway *gateway, const struct gateway_options *wanted)
 {
     struct ruleset ruleset = {0};
     gateway->counters = calloc(1, sizeof(*gateway->counters));
-    if (!gateway->counters)
+    gateway->udp_counters = calloc(1, sizeof(*gateway->udp_counters));
+    if (!gateway->counters || !gateway->udp_counters)
         return -ENOMEM;
     descriptors_open(&gateway->descriptors);
     int result = loop_create(&gateway->loop, NULL);
@@ -153,7 +202,9 @@ static int gateway_open(struct gateway *gateway)
         result = pool_create(POOL_BYTES, &gateway->pool, NULL);
     if (result == 0)
         result = fault_plan_create(&ruleset, NULL, &gateway->plan, NULL);
-    struct stream_options options = {.connections_max = CONNECTIONS_MAX,
+    struct stream_options options = {.connections_max = wanted->connections_max ?: CONNECTIONS_MAX,
+                                     .first_spare_port = wanted->first_spare_port,
+                                     .spare_port_count = wanted->spare_port_count,
                                      .loop = gateway->loop,
                                      .pool = gateway->pool,
                                      .counters = gateway->counters,
@@ -166,15 +217,27 @@ static int gateway_open(struct gateway *gateway)
     return loop_watch_add(gateway->loop, &gateway->watch, gateway->socket, EPOLLIN, on_request);
 }
 
-_Noreturn void gateway_main(const char *name, int socket)
+static void publish_limits(const struct gateway *gateway, struct gateway_limits *limits)
+{
+    uint64_t limit = stream_plane_limit_reached(gateway->plane);
+    bool is_full = stream_plane_open(gateway->plane) == limit;
+    atomic_store_explicit(&limits->full_connections, is_full ? (unsigned)limit : 0,
+                          memory_order_relaxed);
+    if (stream_plane_lacked_port(gateway->plane))
+        atomic_store(&limits->lacked_source_port, true);
+    if (gateway->datagrams && datagram_plane_lacked_session(gateway->datagrams))
+        atomic_store(&limits->dropped_datagrams, true);
+}
+
+_Noreturn void gateway_main(const struct gateway_options *options, int socket)
 {
     struct gateway *gateway = calloc(1, sizeof(*gateway));
-    prctl(PR_SET_NAME, name);
+    prctl(PR_SET_NAME, options->name);
     /* Of the supervisor's descriptors, only standard error and the socket stay open. */
     if (!gateway || dup2(socket, STDERR_FILENO + 1) < 0 || kernel_close_from(STDERR_FILENO + 2))
         _exit(EXIT_FAILURE);
     gateway->socket = STDERR_FILENO + 1;
-    struct gateway_reply ready = {.result = gateway_open(gateway)};
+    struct gateway_reply ready = {.result = gateway_open(gateway, options)};
     if (ready.result == 0)
         ready.result = view_drop_capabilities();
     if (ready.result)
@@ -182,7 +245,9 @@ _Noreturn void gateway_main(const char *name, int socket)
                   strerror(-ready.result));
     if (message_send(gateway->socket, &ready, sizeof(ready), NULL, 0) || ready.result)
         _exit(EXIT_FAILURE);
-    loop_run(gateway->loop);
+    while (loop_turn(gateway->loop, UINT64_MAX) == 0)
+        if (options->limits)
+            publish_limits(gateway, options->limits);
     _exit(EXIT_FAILURE);
 }
 
@@ -197,7 +262,7 @@ static _Noreturn void enter_and_clone(const struct node_init *node_init, int soc
                                    "cannot access the gateway's namespaces: %s", strerror(errno));
     long pid = refused.result ? 1 : syscall(SYS_clone, CLONE_PARENT | SIGCHLD, NULL, NULL, NULL, 0);
     if (pid == 0)
-        gateway_main("lab-gateway", socket);
+        gateway_main(&(struct gateway_options){.name = "lab-gateway"}, socket);
     if (pid < 0)
         refused.result = error_set(&refused.error, -errno, "cannot start the gateway's process: %s",
                                    strerror(errno));

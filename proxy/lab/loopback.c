@@ -3,12 +3,15 @@
 #include <arpa/inet.h>
 #include <errno.h>
 #include <net/if.h>
+#include <netinet/ip.h>
+#include <netinet/ip6.h>
 #include <netlink/route/route.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/ioctl.h>
 #include <unistd.h>
 
+#include <linux/if_ether.h>
 #include <linux/netfilter.h>
 #include <linux/netfilter/nf_tables.h>
 
@@ -40,6 +43,46 @@ static int set_sysctls(unsigned number)
     return code;
 }
 
+struct header_match {
+    uint16_t ethertype;
+    uint32_t offset, size;
+    uint8_t mask[4], value[4];
+};
+
+static void add_matching_rule(struct nft *nft, const struct header_match *match)
+{
+    nft_add_rule(nft, "out");
+    nft_load_meta(nft, NFT_META_PROTOCOL);
+    nft_if_equal(nft, &(uint16_t){htons(match->ethertype)}, sizeof(uint16_t));
+    nft_load_header(nft, NFT_PAYLOAD_NETWORK_HEADER, match->offset, match->size);
+    nft_keep_bits(nft, match->mask, match->size);
+    nft_if_equal(nft, match->value, match->size);
+}
+
+/* A packet for a group has no single link. Forwarding to a mark would drop a TTL of 0 or 1. */
+static void add_exceptions(struct nft *nft, unsigned number, int device_index)
+{
+    static const struct header_match groups[] = {
+        {ETH_P_IP,
+         offsetof(struct ip, ip_dst),
+         1,
+         {224},
+         {224}}, /* This includes 255.255.255.255. */
+        {ETH_P_IP, offsetof(struct ip, ip_dst), 4, {255, 255, 255, 255}, {127, 255, 255, 255}},
+        {ETH_P_IPV6, offsetof(struct ip6_hdr, ip6_dst), 1, {0xff}, {0xff}}};
+    static const struct header_match last_hops[] = {
+        {ETH_P_IP, offsetof(struct ip, ip_ttl), 1, {0xfe}, {0}},
+        {ETH_P_IPV6, offsetof(struct ip6_hdr, ip6_hlim), 1, {0xfe}, {0}}};
+    for (size_t i = 0; number == LOOPBACK_SHARED && i < sizeof(groups) / sizeof(groups[0]); i++) {
+        add_matching_rule(nft, &groups[i]);
+        nft_verdict(nft, NF_ACCEPT);
+    }
+    for (size_t i = 0; i < sizeof(last_hops) / sizeof(last_hops[0]); i++) {
+        add_matching_rule(nft, &last_hops[i]);
+        nft_forward(nft, device_index);
+    }
+}
+
 static int add_rules(const struct device_spec *spec, const char *device)
 {
     struct nft nft = {.table = "sever", .family = NFPROTO_NETDEV};
@@ -50,6 +93,7 @@ static int add_rules(const struct device_spec *spec, const char *device)
     nft_if_mark(&nft, LOOPBACK_DELIVERED, 0);
     nft_claim_packet(&nft);
     nft_verdict(&nft, NF_ACCEPT);
+    add_exceptions(&nft, spec->number, (int)if_nametoindex(device));
     for (int i = 0; i < 4; i++) {
         nft_add_rule(&nft, "out");
         if (i < 2)

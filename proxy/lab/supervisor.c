@@ -282,7 +282,7 @@ static int serve(struct supervisor *supervisor, const struct supervisor_request 
     case SUPERVISOR_LISTEN:
         return open_listener(supervisor, request, &fds[0], &reply->error);
     case SUPERVISOR_OUTLET:
-        gateway_main("lab-outlet", SUPERVISOR_CONTROL_FD);
+        gateway_main(&(struct gateway_options){.name = "lab-outlet"}, SUPERVISOR_CONTROL_FD);
     }
     return error_set(&reply->error, -EPROTO, "unknown request");
 }

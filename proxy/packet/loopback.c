@@ -29,6 +29,11 @@ static bool is_from_loopback(const unsigned char *bytes)
     return frame_is_group(bytes) && bytes_get16(bytes + NUMBER_AT - 2) == 0x5e5e;
 }
 
+static bool is_on_last_hop(const unsigned char *bytes)
+{
+    return memcmp(bytes, (const unsigned char[FRAME_MAC]){0}, FRAME_MAC) == 0;
+}
+
 /* The first nodes are those that open many connections. */
 struct loopback_ports loopback_ports_of(unsigned number)
 {
@@ -128,6 +133,12 @@ static const struct packet_node *find_sender(const struct packet_node *node,
     uint8_t number = is_from_loopback(bytes) ? bytes[NUMBER_AT] : 0;
     if (node->spec->mac[NUMBER_AT] != LOOPBACK_SHARED)
         return node;
+    if (is_on_last_hop(bytes)) {
+        struct sock_diag_socket found;
+        bool is_open = sock_diag_find_in(node->spec->lookup_fd, flow->protocol, &flow->source,
+                                         &flow->destination, &found);
+        number = is_open ? number_in(found.mark) : memory->number;
+    }
     if (number || !flow->is_refusal)
         memory->number = number;
     return find_number(node->plane, memory->number);

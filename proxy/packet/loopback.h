@@ -12,6 +12,10 @@
  * and returns to lo. No IP address or port is changed, so the namespaces have separate ranges of
  * source ports. Any port can feed any link, so one worker reads all ports.
  *
+ * Setting that destination takes one from the TTL. A packet that would not survive this keeps the
+ * all-zero destination of lo, and sock_diag finds its sender too. The servers' multicast and
+ * broadcast packets stay on lo.
+ *
  * The kernel's refusals have no socket. They count for the node that has last used their port. A
  * SYN or datagram for a port that no node has had goes to the second node, the gateway, with
  * PACKET_OUTSIDE_MAC. Its kernel ignores such a frame, so a program there can decide about it. */
@@ -33,6 +37,12 @@ struct loopback_ports {
 };
 /* Returns the source ports of the node with this number, which starts at 1. */
 struct loopback_ports loopback_ports_of(unsigned number);
+/* These ports are in no node's range. The gateway may use them for TCP when its own are exhausted,
+ * because the search for a receiver always includes its namespace. */
+enum {
+    LOOPBACK_FIRST_SPARE_PORT = 10240,
+    LOOPBACK_SPARE_PORTS = 32768 - LOOPBACK_FIRST_SPARE_PORT
+};
 
 struct loopback_flow {
     struct address source, destination;

@@ -70,6 +70,27 @@ static void attempt_on_event(struct loop_watch *watch, uint32_t events)
     stream_end_dialled(loop_container(watch, struct stream_end, watch));
 }
 
+/* With the upstream's own port, both ends could have the same address. SO_REUSEADDR lets a listener
+ * have the port too. It is set late, so that bind still skips the ports that are in use. */
+static int connect_from_spare_port(struct stream_plane *plane, int fd,
+                                   const struct address *address)
+{
+    static const uint8_t any[16];
+    size_t host_size = address->storage.ss_family == AF_INET ? 4 : sizeof(any);
+    for (unsigned i = 0; i < plane->spare_port_count; i++) {
+        unsigned port =
+            plane->first_spare_port + plane->next_spare_port++ % plane->spare_port_count;
+        struct address source = address_from_bytes(any, host_size, (uint16_t)port);
+        if (port == address_port(address) ||
+            bind(fd, (const struct sockaddr *)&source.storage, source.length) < 0)
+            continue;
+        setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &(int){1}, sizeof(int));
+        return socket_start_connect(fd, address);
+    }
+    plane->lacked_port = true;
+    return -EADDRNOTAVAIL;
+}
+
 /* Starts connecting to the address. Returns 0, or closes the socket and returns -errno. */
 static int attempt_start(struct stream_connection *connection, struct stream_end *end,
                          const struct address *address)
@@ -91,6 +112,8 @@ static int attempt_start(struct stream_connection *connection, struct stream_end
     stream_end_announce(end);
     stream_end_filter(end);
     int code = socket_start_connect(fd, address);
+    if (code == -EADDRNOTAVAIL && plane->spare_port_count)
+        code = connect_from_spare_port(plane, fd, address);
     if (code == 0)
         code = is_server ? stream_end_watch(end, EPOLLOUT)
                          : loop_watch_add(plane->loop, &end->watch, fd, EPOLLOUT, attempt_on_event);

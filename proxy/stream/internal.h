@@ -209,6 +209,9 @@ struct stream_plane {
     uint64_t kept_charge;           /* pool bytes of all flows' copies */
     struct stream_filters *filters; /* If this is NULL, a cut only stalls connections. */
     bool may_filter; /* Without this, `filters` serves only connections with silent cuts. */
+    uint16_t first_spare_port, spare_port_count;
+    unsigned next_spare_port;
+    bool lacked_port;
     _Atomic uint64_t open_count, total_count, limit_reached;
     unsigned char scratch[STREAM_SCRATCH_BYTES];
 };

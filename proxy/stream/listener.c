@@ -129,6 +129,8 @@ static void listener_on_event(struct loop_watch *watch, uint32_t events)
 static void listener_watch(struct stream_listener *listener)
 {
     struct stream_plane *plane = listener->plane;
+    if (listener->spec->fd < 0)
+        return;
     int result = loop_watch_add(plane->loop, &listener->watch, listener->spec->fd,
                                 plane->accept_paused ? 0u : EPOLLIN, listener_on_event);
     if (result) {
@@ -305,6 +307,8 @@ static void apply_table(struct stream_plane *plane, const struct route_table *ta
         if (listener->spec && listener->serial == spec->serial) {
             listener->seen = true;
             listener->spec = spec;
+            if (spec->fd < 0)
+                loop_watch_remove(&listener->watch);
         }
     }
     for (uint32_t i = 0; i < plane->listeners_end; i++)

@@ -34,6 +34,8 @@ int stream_plane_create(const struct stream_options *options, struct stream_plan
     plane->states = options->states;
     plane->resolver = options->resolver;
     plane->may_filter = options->filters;
+    plane->first_spare_port = options->first_spare_port;
+    plane->spare_port_count = options->spare_port_count;
     plane->flow_bytes_max =
         options->flow_bytes_max ? options->flow_bytes_max : pool_limit_bytes(options->pool) / 2;
     plane->connections_max = count;
@@ -93,6 +95,11 @@ uint64_t stream_plane_total(const struct stream_plane *plane)
 uint64_t stream_plane_limit_reached(const struct stream_plane *plane)
 {
     return atomic_load_explicit(&plane->limit_reached, memory_order_relaxed);
+}
+
+bool stream_plane_lacked_port(const struct stream_plane *plane)
+{
+    return plane->lacked_port;
 }
 
 /* Retries each starved flow. A flow that still gets no memory rejoins the list. */

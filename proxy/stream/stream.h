@@ -55,6 +55,8 @@ struct stream_options {       /* A limit of 0 selects its default. All pointers 
     struct fault_states *states;
     struct resolver *resolver; /* If this is NULL, no host name resolves. */
     bool filters; /* The process may filter TCP sockets, so cuts and loss drop real segments. */
+    /* The plane binds these source ports itself when the kernel has none left. */
+    uint16_t first_spare_port, spare_port_count;
 };
 
 /* Creates a plane without routes. Returns 0 or -ENOMEM. */
@@ -66,7 +68,7 @@ void stream_plane_destroy(struct stream_plane *plane);
 /* Applies a plan and this plane's routes, and borrows both until the next call returns or the plane
  * is destroyed. On return, no further byte crosses a link that the plan cuts, although the kernel
  * still delivers what was already written. Connections are reset if their route was removed or has
- * a new serial, and are kept otherwise. If the previous plan has a timeout fault, waiting clients
+ * a new serial, and are kept otherwise, even if the route has given up its listener by setting `fd` to -1. If the previous plan has a timeout fault, waiting clients
  * are accepted first, so that it applies to them. */
 void stream_plane_apply(struct stream_plane *plane, const struct fault_plan *plan,
                         const struct route_table *table);
@@ -84,6 +86,8 @@ uint64_t stream_plane_total(const struct stream_plane *plane);
 /* Returns how many connections were open when the plane last had no room for another, or 0. Any
  * thread may call it. */
 uint64_t stream_plane_limit_reached(const struct stream_plane *plane);
+/* Returns whether a connection has failed because all spare ports were in use. */
+bool stream_plane_lacked_port(const struct stream_plane *plane);
 /* Returns how many unread bytes in sockets have a saved copy. These arrive intact even if the
  * sender overwrites its pages. */
 uint64_t stream_plane_kept_bytes(const struct stream_plane *plane);
