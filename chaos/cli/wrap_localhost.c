@@ -7,10 +7,27 @@
 #include "chaos/cli/wrap.h"
 #include "chaos/cli/wrap_shell.h"
 #include "chaos/cluster/local/discovery.h"
+#include "chaos/disk/control.h"
 #include "chaos/nemesis/nemesis.h"
 #include "chaos/process/process.h"
 #include "chaos/run/directory.h"
 #include "proxy/base/text_file.h"
+
+/* Only a disk recovers its directory, so the servers would start without their latest data. */
+static void warn_of_unrecovered_data(const struct wrap_files *files)
+{
+    const char *path;
+    const json_t *time;
+    json_object_foreach(files->before, path, time)
+    {
+        const char *slash = strrchr(path, '/');
+        if (slash && strcmp(slash + 1, DISK_STORE) == 0)
+            wrap_print_line("warning: ",
+                            "%s has data from a session that has not finished: to recover it, "
+                            "start with --data NODE=%.*s",
+                            path, (int)(slash - path), path);
+    }
+}
 
 void wrap_localhost_prepare(struct wrap *wrap)
 {
@@ -23,6 +40,8 @@ void wrap_localhost_prepare(struct wrap *wrap)
     own->files.results = wrap->run.absolute;
     experiment->cluster.localhost->is_suite = wrap->options.until_exit;
     wrap_files_begin(&own->files);
+    if (!experiment->cluster.has_disks)
+        warn_of_unrecovered_data(&own->files);
     if (!wrap->options.localhost || wrap->options.procfile)
         return;
     if (!wrap->options.node_count && !wrap->options.data_count && !wrap->options.nodes)

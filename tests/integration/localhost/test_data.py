@@ -29,6 +29,9 @@ def test_conflicts_and_recoveries_are_reported():
     assert str(kept.relative_to('data')) in screen()
     assert (Path('data/orders').read_text(), kept.stat().st_size) == ('mine', 100000)
     shutil.rmtree('../out')
+    with wrap(script='python3 member.py 7001'):
+        assert 'start with --data NODE=interrupted' in screen()
+    shutil.rmtree('../out')
     with wrap('--data', 'n1=interrupted', script='python3 member.py 7001'):
         assert 'has recovered' in screen()
         assert ask(7001, 'os.path.getsize("interrupted/orders")') == '100000'

@@ -24,7 +24,8 @@ def setup_function():
     prepare()
 
 
-@pytest.mark.parametrize('fault, wait', [('cpu', 'epoll'), ('pause', 'read'), ('cpu', 'unaffected')])
+@pytest.mark.parametrize('fault, wait',
+                         [('cpu', 'epoll'), ('pause', 'read'), ('cpu', 'unaffected')])
 def test_a_crash_names_the_interrupted_call(fault, wait):
     Path('server.py').write_text(SERVER % WAITS[wait])
     Path('test.yaml').write_text(f'''name: interrupted

@@ -59,7 +59,8 @@ def test_ten_thousand_connections_outlive_their_listener():
     with wrap(script='python3 echo.py', preexec_fn=limit_files(1024, hard)):
         pool = [echo(connect()) for _ in range(10000)]
         echo(pool[0], b'close')
-        wait_until(lambda: f':{11000:04X} 00000000:0000 0A' not in Path('/proc/net/tcp').read_text())
+        listening = f':{11000:04X} 00000000:0000 0A'
+        wait_until(lambda: listening not in Path('/proc/net/tcp').read_text())
         echo(pool[-1], b'listen')
         for connection in pool[::50] + [connect()]:
             echo(connection)
@@ -85,7 +86,8 @@ def test_the_limits_of_udp_sessions_and_published_ports_are_reported():
                     client.settimeout(60)
                     assert client.recv(9) == b'7001'
         wait_until(lambda: 'its limit of UDP sessions' in screen())
-        ask(7001, 'globals().update(all=[socket.create_server(("", 8000 + i)) for i in range(260)])')
+        ask(7001, 'globals().update(all=[socket.create_server(("", 8000 + i)) '
+                  'for i in range(260)])')
         wait_until(lambda: 'its limit of 512 listening sockets' in screen())
         assert ask(7001)
 

@@ -220,3 +220,11 @@ def test_a_disk_without_a_journal_is_recovered_once_it_has_ended():
     assert 'another session' in Disk(path=b'second').end(1)
     assert '.sever-conflicts/unnamed' in disk.finish(is_killed=True)
     assert (texts('host'), conflicts()) == ({'log': ['1', '2']}, {'3': ['order']})
+
+
+def test_read_only_files_and_directories_need_no_privileges():
+    shell('host', 'mkdir db; echo 1 >db/log; chmod 400 db/log; chmod 500 db')
+    disk = Disk('setpriv', '--bounding-set=-all', '--inh-caps=-all')
+    shell('disk', 'chmod -R u+w db; echo 2 >>db/log; cp -r db new; chmod -R a-w db new')
+    wanted = tree('disk')
+    assert (disk.end(), tree('host')) == ('', wanted)
