@@ -68,8 +68,9 @@ void stream_plane_destroy(struct stream_plane *plane);
 /* Applies a plan and this plane's routes, and borrows both until the next call returns or the plane
  * is destroyed. On return, no further byte crosses a link that the plan cuts, although the kernel
  * still delivers what was already written. Connections are reset if their route was removed or has
- * a new serial, and are kept otherwise, even if the route has given up its listener by setting `fd` to -1. If the previous plan has a timeout fault, waiting clients
- * are accepted first, so that it applies to them. */
+ * a new serial, and are kept otherwise, even if the route has given up its listener by setting `fd`
+ * to -1. If the previous plan has a timeout fault, waiting clients are accepted first, so that it
+ * applies to them. */
 void stream_plane_apply(struct stream_plane *plane, const struct fault_plan *plan,
                         const struct route_table *table);
 

@@ -437,11 +437,12 @@ int host_export(struct disk *disk)
     for (size_t i = 0; disk->options.is_layered && i < disk->file_count; i++)
         if (disk->files[i])
             encode_overlay_marks(disk->files[i]);
+    int code = 0;
     if (has_journal(disk))
-        failure = store_finish(disk) ?: failure;
+        code = store_finish(disk);
     else if (claim_files(disk) || !export_file(disk->root, "."))
         disk->medium = NULL; /* The stored files may be the only copies, so they stay. */
     disk_free(disk);
     set_store(false);
-    return failure;
+    return code ?: failure;
 }

@@ -11,6 +11,7 @@
 #include "proxy/base/array.h"
 #include "proxy/base/file_tree.h"
 #include "proxy/base/kernel.h"
+#include "proxy/base/monotonic.h"
 
 #define NEXT_JOURNAL "next-journal"
 enum { JOURNAL_GROWTH_BYTES = 1 << 20 };
@@ -53,7 +54,7 @@ static int create_store(void)
     struct stat status;
     struct tm now;
     strftime(store.path, sizeof(store.path), DISK_STORE "/%Y%m%d-%H%M%S-XXXXXX",
-             gmtime_r(&(time_t){time(NULL)}, &now));
+             gmtime_r(&(time_t){wall_now_ns() / (int64_t)NS_PER_S}, &now));
     kernel_close(&store.fd);
     if (mkdtemp(store.path))
         store.fd = open(store.path, O_RDONLY | O_DIRECTORY | O_NOFOLLOW);
