@@ -190,7 +190,8 @@ int run_check_restarts(struct run *run, int code, struct error *error)
     if (!run->context->experiment.cluster.localhost || code == -ECANCELED)
         return code;
     discovery_take_notices(run->cluster, &run->context->report.verdicts.warnings);
-    return discovery_check_restarts(run->cluster, true, error) ?: code;
+    bool has_waited = !run->context->options.wrap && (code == 0 || code == -ETIMEDOUT);
+    return discovery_check_restarts(run->cluster, has_waited, error) ?: code;
 }
 
 void run_follow_localhost(struct run *run)

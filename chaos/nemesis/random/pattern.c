@@ -199,7 +199,10 @@ static void silence_connections(struct generator *generator, size_t node)
 static void signal_nodes(struct generator *generator, enum experiment_action action, size_t node,
                          size_t count, uint64_t length_ns)
 {
-    node_set victims = generator_victims(generator, node, count, generator->healthy);
+    node_set candidates = generator->healthy;
+    if (action == EXPERIMENT_KILL)
+        candidates &= ~generator->options->kept_running;
+    node_set victims = generator_victims(generator, node, count, candidates);
     generator_add(generator, (struct experiment_step){.action = action, .for_ns = length_ns},
                   victims, victims, 0);
 }
