@@ -26,6 +26,7 @@
 #define RESPONSE_TIMEOUT_NS (100 * NS_PER_MS)
 #define INTERCEPTION_INTERVAL_NS (200 * NS_PER_MS)
 #define BYPASS_INTERVAL_NS NS_PER_S
+#define LOG_INTERVAL_PER_NODE_NS (2 * NS_PER_MS)
 enum { LOG_MARKS_MAX = 1 << 16 };
 
 static struct real_cluster *cluster_of(void *context)
@@ -199,7 +200,12 @@ static int check(void *context, struct error *error)
 {
     struct cluster_control *control = context;
     uint64_t now_ns = monotonic_now_ns();
-    note_logs(control);
+    if (now_ns >= control->next_logs_ns) {
+        note_logs(control);
+        if (!control->cluster->experiment->duration_ns) /* A large wrap may be idle for hours. */
+            control->next_logs_ns =
+                now_ns + control->cluster->node_count * LOG_INTERVAL_PER_NODE_NS;
+    }
     int code = cluster_check_severd(control->cluster, error);
     if (code == 0 && owned_of(context)) {
         owned_of(context)->renew_faults(control->cluster);

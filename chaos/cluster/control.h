@@ -16,7 +16,7 @@ struct cluster_control {
     struct log_reader *readers[EXPERIMENT_NODES_MAX]; /* They exist only for triggers. */
     size_t partition_count, fault_count;              /* the numbers of active rules */
     bool was_faulty; /* A rule was active at some time since cluster_check_interception. */
-    uint64_t next_interception_ns, next_bypass_ns;
+    uint64_t next_interception_ns, next_bypass_ns, next_logs_ns;
     struct starvation_times scheduled[EXPERIMENT_NODES_MAX];
     struct status_client status_clients[EXPERIMENT_NODES_MAX];
     bool wakes_for_steps; /* A message from severd ends a wait. */

@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "chaos/cluster/backend.h"
 #include "chaos/cluster/condition.h"
 #include "chaos/cluster/internal.h"
 #include "chaos/driver/resp.h"
@@ -77,11 +78,14 @@ uint16_t cluster_find_open_port(struct real_cluster *cluster, size_t node)
 {
     const struct experiment_cluster *section = &cluster->experiment->cluster;
     for (size_t i = 0; i < section->port_count; i++) {
-        if (!experiment_node_has_port(section, node, i) ||
-            cluster_go_to_node(cluster, node, NULL) < 0)
+        if (!experiment_node_has_port(section, node, i))
             continue;
-        struct listeners listeners =
-            find_listeners(cluster, node, experiment_port_of(section, node, i));
+        uint16_t port = experiment_port_of(section, node, i);
+        if (cluster->backend->listens && cluster->backend->listens(cluster, node, port))
+            return port;
+        if (cluster_go_to_node(cluster, node, NULL) < 0)
+            continue;
+        struct listeners listeners = find_listeners(cluster, node, port);
         free(listeners.inodes);
         if (listeners.is_reachable)
             return listeners.port;

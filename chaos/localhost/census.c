@@ -371,6 +371,18 @@ bool census_is_running(struct census *census, size_t node)
     return runs;
 }
 
+bool census_listens(struct census *census, size_t index, const struct address *address)
+{
+    const struct census_node *node = &census->nodes[index];
+    pthread_mutex_lock(&census->lock);
+    bool listens =
+        !node->is_held && servers_is_open(node, &(struct host_port){.address = *address});
+    for (size_t k = 0; k < node->part_count; k++)
+        listens &= node->parts[k].life == PART_RUNS && node->parts[k].server != NULL;
+    pthread_mutex_unlock(&census->lock);
+    return listens;
+}
+
 void census_release(struct census *census, size_t node)
 {
     pthread_mutex_lock(&census->lock);

@@ -96,6 +96,8 @@ int census_start_node(struct census *census, size_t node, const struct process_s
 
 /* Returns whether each server of the node is alive, whoever has started it. */
 bool census_is_running(struct census *census, size_t node);
+/* Returns true if the node's present life had a TCP listener at this address a moment ago. Unlike the other functions, this one may be called by any thread. */
+bool census_listens(struct census *census, size_t node, const struct address *address);
 /* After Sever has ended a node, its launcher cannot bring it back until this is called. */
 void census_release(struct census *census, size_t node);
 /* Such a node can neither be restarted nor have a clock of its own. */

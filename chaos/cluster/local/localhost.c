@@ -177,6 +177,13 @@ static int go_to_node(const struct real_cluster *cluster, size_t node, struct er
     return lab_entry_use_network(localhost_of(cluster)->init_pid, error);
 }
 
+static bool listens(const struct real_cluster *cluster, size_t node, uint16_t port)
+{
+    struct address address = *cluster_private_address(cluster, node);
+    address_set_port(&address, port);
+    return census_listens(localhost_of(cluster)->census, node, &address);
+}
+
 const struct cluster_backend backend_localhost = {
     .nodes = &nodes_localhost,
     .state_size = sizeof(struct localhost),
@@ -193,6 +200,7 @@ const struct cluster_backend backend_localhost = {
     .useless = cluster_lab_useless,
     .start = localhost_start,
     .launch = localhost_launch,
+    .listens = listens,
     .refuse_step = localhost_refuse_step,
     .warn_of_bypasses = localhost_warn_of_bypasses,
 };
