@@ -61,7 +61,8 @@ struct cluster_backend {
     int (*launch)(const struct real_cluster *cluster, size_t node, struct process_setup *setup,
                   struct process *process, struct error *error);
     void (*end_processes)(struct real_cluster *cluster);
-    /* Returns true if the node is known to listen on this TCP port, which saves a query of the kernel. Any thread may call it. */
+    /* Returns true if the node is known to listen on this TCP port, which saves a query of the
+     * kernel. Any thread may call it. */
     bool (*listens)(const struct real_cluster *cluster, size_t node, uint16_t port);
     /* Returns why the step cannot be applied to the node, or NULL. */
     const char *(*refuse_step)(const struct real_cluster *cluster,

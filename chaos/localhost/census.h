@@ -11,7 +11,9 @@
  * A program that listens, or binds a UDP port of its choice, is a *server*. Once a server has been
  * assigned to a node, so have its descendants. The thread creates their sockets for them, with the
  * node's number as the mark by which severd switches their packets (proxy/packet/loopback.h). It
- * also marks the sockets that they have opened before. grouping.h decides which servers form a node.
+ * also marks the sockets that they have opened before.
+ *
+ * grouping.h decides which servers form a node.
  *
  * Only the thread that has created the census may call these functions. */
 #ifndef SEVER_CHAOS_LOCALHOST_CENSUS_H
@@ -96,7 +98,8 @@ int census_start_node(struct census *census, size_t node, const struct process_s
 
 /* Returns whether each server of the node is alive, whoever has started it. */
 bool census_is_running(struct census *census, size_t node);
-/* Returns true if the node's present life had a TCP listener at this address a moment ago. Unlike the other functions, this one may be called by any thread. */
+/* Returns true if the node's present life had a TCP listener at this address a moment ago.
+ * Unlike the other functions, this one may be called by any thread. */
 bool census_listens(struct census *census, size_t node, const struct address *address);
 /* After Sever has ended a node, its launcher cannot bring it back until this is called. */
 void census_release(struct census *census, size_t node);

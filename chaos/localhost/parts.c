@@ -122,7 +122,7 @@ static void pass_on(struct census_node *node, struct part *part, pid_t heir, int
     struct program *program = program_of(node->census, heir);
     int number = part->signal;
     char described[64];
-    if (!program || program_descends(program, part->current)) {
+    if (number || !program || program_descends(program, part->current)) {
         follow(part, heir);
         if (status != 0 && status != PROCESS_STATUS_UNKNOWN && !number) {
             part->earlier_status = status;
@@ -136,7 +136,6 @@ static void pass_on(struct census_node *node, struct part *part, pid_t heir, int
     } else {
         adopt(node, part, find_head(program), heir);
     }
-    part->signal = number;
     if (number)
         kill(heir, number);
 }

@@ -118,6 +118,8 @@ void servers_add_endpoint(struct census *census, struct endpoint endpoint)
     endpoint.opened_ns = monotonic_now_ns();
     endpoint.owner = NODE_NONE;
     servers_find_tie(census, &endpoint);
+    if (endpoint.tie != PORT_FREE) /* A quick restart after a crash must not pass for a reload. */
+        parts_update(&census->nodes[endpoint.node]);
     ARRAY_APPEND(census->endpoints, census->endpoint_count, endpoint);
     if (endpoint.tie != PORT_FREE && endpoint.node != program_node(endpoint.program))
         regroup(census);

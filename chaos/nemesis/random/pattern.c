@@ -200,7 +200,7 @@ static void signal_nodes(struct generator *generator, enum experiment_action act
                          size_t count, uint64_t length_ns)
 {
     node_set candidates = generator->healthy;
-    if (action == EXPERIMENT_KILL)
+    if (step_type_of(action)->ended_by == &step_type_restart)
         candidates &= ~generator->options->kept_running;
     node_set victims = generator_victims(generator, node, count, candidates);
     generator_add(generator, (struct experiment_step){.action = action, .for_ns = length_ns},

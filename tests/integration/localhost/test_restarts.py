@@ -103,6 +103,16 @@ def test_a_node_outlives_each_of_its_workers():
     assert 'by itself' not in screen() and 'n2' not in screen()
 
 
+def test_an_instant_restart_does_not_hide_a_crash():
+    with wrap(script='''python3 -c "if 1:
+            import member, os
+            while os.fork() or member.serve(7001):
+                os.wait()" '''):
+        ask(7001, 'os._exit(3)')
+        wait_until(lambda: 'the launcher has started n1 again' in screen())
+    assert 'exit status 3' in screen()
+
+
 def test_a_held_node_has_no_listener_whatever_its_next_command_is():
     def is_held():  # Such a process has a pending SIGSTOP.
         return '40000' in ctl('lab exec launcher -- sh signals.sh')
