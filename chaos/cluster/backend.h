@@ -64,6 +64,8 @@ struct cluster_backend {
     /* Returns true if the node is known to listen on this TCP port, which saves a query of the
      * kernel. Any thread may call it. */
     bool (*listens)(const struct real_cluster *cluster, size_t node, uint16_t port);
+    /* Fails once Sever has been unable to restart a node, which ends the run. */
+    int (*check_restarts)(struct real_cluster *cluster, bool is_final, struct error *error);
     /* Returns why the step cannot be applied to the node, or NULL. */
     const char *(*refuse_step)(const struct real_cluster *cluster,
                                const struct experiment_step *step, size_t node);

@@ -207,6 +207,8 @@ static int check(void *context, struct error *error)
                 now_ns + control->cluster->node_count * LOG_INTERVAL_PER_NODE_NS;
     }
     int code = cluster_check_severd(control->cluster, error);
+    if (code == 0 && control->cluster->backend->check_restarts)
+        code = control->cluster->backend->check_restarts(control->cluster, false, error);
     if (code == 0 && owned_of(context)) {
         owned_of(context)->renew_faults(control->cluster);
         code = owned_of(context)->advance_membership(control->cluster, error);

@@ -462,9 +462,8 @@ static size_t signal_group(void *context, int number)
         part->signal = number;
         part->restart.loss = LOSS_NONE;
         part->status = part->status == PROCESS_STATUS_UNKNOWN ? number : part->status;
-        pid_t pid = part->pid;
-        if (number == SIGTERM)
-            pid = holders_find(node, part, PROCESS_WITH_PORT) ?: pid;
+        pid_t holder = number == SIGTERM ? holders_find(node, part, PROCESS_WITH_PORT) : 0;
+        pid_t pid = holder ?: part->pid;
         if (part->life == PART_AWAITED)
             end_life(node, part, number);
         if (pid > 0)

@@ -1,4 +1,5 @@
 /* Passes the census's facts to the pure grouping (grouping.h), and applies its result. */
+#include <assert.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -21,6 +22,7 @@ static int find_index(const struct facts *facts, const struct program *program)
 
 static void add_endpoints(struct facts *facts, struct endpoint *endpoints, size_t count)
 {
+    assert(endpoints || count == 0);
     for (size_t i = 0; i < count; i++) {
         if (program_is_fixed(endpoints[i].program))
             continue;
@@ -81,6 +83,8 @@ static void place_program(struct census *census, struct program *program,
 {
     int node = place->node == GROUPING_NONE ? NODE_NONE : place->node;
     bool has_no_place = place->group == GROUPING_NONE && node == NODE_NONE;
+    if (has_no_place && !place->is_launcher && program->has_been_part)
+        return; /* It is the launcher's restart of a node, whose ports are still new. */
     if (!program->is_shared && (has_no_place || node == program_node(program->parent)))
         node = NODE_INHERITED;
     program->is_launcher = place->is_launcher;

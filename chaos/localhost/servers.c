@@ -85,8 +85,7 @@ void servers_find_tie(const struct census *census, struct endpoint *endpoint)
 {
     endpoint->node = find_declared(census, endpoint);
     endpoint->tie = endpoint->node == NODE_NONE ? PORT_FREE : PORT_DECLARED;
-    bool has_node = endpoint->program->serves && program_node(endpoint->program) >= 0;
-    if (has_node || is_shared_udp_port(census, &endpoint->port))
+    if (endpoint->tie == PORT_DECLARED || is_shared_udp_port(census, &endpoint->port))
         return;
     copy_strongest_tie(endpoint, census->endpoints, census->endpoint_count);
     copy_strongest_tie(endpoint, census->closed, census->closed_count);
@@ -96,6 +95,9 @@ void servers_find_tie(const struct census *census, struct endpoint *endpoint)
                 endpoint->tie = PORT_KNOWN;
                 endpoint->node = (int)i;
             }
+    int own = endpoint->program->serves ? program_node(endpoint->program) : NODE_NONE;
+    if (own != NODE_NONE && own != endpoint->node) /* It takes over the port of another node. */
+        endpoint->tie = PORT_FREE;
 }
 
 bool servers_is_open(const struct census_node *node, const struct host_port *port)

@@ -202,11 +202,8 @@ void run_follow_localhost(struct run *run)
     size_t step_count;
     nemesis_records(run->nemesis, &step_count);
     discovery_note_steps(run->cluster, step_count);
-    int code = discovery_check_restarts(run->cluster, false, &error);
-    if (code == 0 && run->context->options.wrap && external_is_complete(run->nemesis) &&
-        discovery_has_news(run->cluster))
-        code = take_news(run, &error);
-    if (code < 0) {
+    if (run->context->options.wrap && external_is_complete(run->nemesis) &&
+        discovery_has_news(run->cluster) && take_news(run, &error) < 0) {
         report_set_run_error(&run->context->report, &error);
         run->stops = true;
     }

@@ -201,6 +201,7 @@ const struct cluster_backend backend_localhost = {
     .start = localhost_start,
     .launch = localhost_launch,
     .listens = listens,
+    .check_restarts = discovery_check_restarts,
     .refuse_step = localhost_refuse_step,
     .warn_of_bypasses = localhost_warn_of_bypasses,
 };

@@ -118,12 +118,14 @@ def test_a_held_node_has_no_listener_whatever_its_next_command_is():
         return '40000' in ctl('lab exec launcher -- sh signals.sh')
 
     Path('signals.sh').write_text('grep -hs SigPnd /proc/*/status; true')
-    with wrap(script='for n in 1 2 3; do python3 member.py 7001 $n; done'):
+    with wrap('--nodes', '2', script='''python3 member.py 7002 &
+            for n in 1 2 3; do python3 member.py 7001 $n; done'''):
+        ctl('isolate n1')
         ctl('kill n1 --for 1h')
         wait_until(is_held)
         assert ask(7001) is None
         restart(7001)
-        assert ask(7001, 'sys.argv[2]') == '2'
+        assert ask(7001, 'sys.argv[2]') == '2' and is_cut(7002, 7001)
         ctl('kill n1 --for 1h')
         wait_until(is_held)
     assert 'SIGKILL' not in screen()
