@@ -38,7 +38,7 @@ static int compare_samples(const void *first, const void *second)
 static struct silence_link merge_links(const struct silence_network *network, node_set senders,
                                        node_set receivers)
 {
-    struct silence_link all = {0};
+    struct silence_link all = {memory_allocate(sizeof(*all.samples)), .capacity = 1};
     size_t nodes = network->node_count, kept = 0;
     for (size_t i = 0; i < nodes * nodes; i++) {
         if (!node_set_has(senders, i / nodes) || !node_set_has(receivers, i % nodes))
@@ -46,8 +46,7 @@ static struct silence_link merge_links(const struct silence_network *network, no
         for (size_t k = 0; k < network->links[i].count; k++)
             ARRAY_PUSH(all.samples, all.count, all.capacity, network->links[i].samples[k]);
     }
-    if (all.count)
-        qsort(all.samples, all.count, sizeof(*all.samples), compare_samples);
+    qsort(all.samples, all.count, sizeof(*all.samples), compare_samples);
     for (size_t i = 0; i < all.count; i++)
         if (!kept || all.samples[i].at_ns != all.samples[kept - 1].at_ns)
             all.samples[kept++] = all.samples[i];
