@@ -51,8 +51,8 @@ unsigned sweep_background_find_services(const struct sweep *sweep)
 {
     const struct sweep_runner *runner = &sweep->runner;
     bool is_renewed[SWEEP_REQUESTS_MAX] = {0};
-    unsigned unreadable =
-        sweep_traffic_find_abandoned(&sweep->result.listing, &runner->start, NULL, is_renewed);
+    unsigned unreadable = sweep_traffic_find_abandoned(&sweep->result.listing, &runner->start, NULL,
+                                                       false, is_renewed);
     return sweep_tasks_find_services(&runner->tasks) | find_subscribed(runner) | unreadable;
 }
 
@@ -228,6 +228,9 @@ struct renewal {
     size_t missing[WITH_SERVICES_MAX];
     bool is_renewed[SWEEP_REQUESTS_MAX]; /* for each request of its start */
     bool has_poller;                     /* It would explain a connection of its own. */
+    /* Under --strict, a thread that dies at the reset shows that an unreadable connection was a
+     * subscription. */
+    bool has_lost_thread;
     unsigned unsubscribed;
     unsigned abandoned; /* See sweep_traffic_find_abandoned. */
 };
@@ -252,8 +255,9 @@ static int find_unsubscribed(struct sweep_runner *runner, struct renewal *renewa
         missing[i] = is_full ? left : missing[i];
     }
     if (!renewal->has_poller)
-        renewal->abandoned = sweep_traffic_find_abandoned(injection->listed, &runner->start,
-                                                          &injection->latest, renewal->is_renewed);
+        renewal->abandoned =
+            sweep_traffic_find_abandoned(injection->listed, &runner->start, &injection->latest,
+                                         renewal->has_lost_thread, renewal->is_renewed);
     if (code < 0 || !is_full)
         return code;
     return sweep_inject_clear(injection, &runner->daemon, error)
@@ -277,6 +281,8 @@ static int reset_connections(struct sweep *sweep, size_t *count, struct error *e
     struct sweep_injection *injection = &runner->lab.shared->injection;
     struct renewal renewal = {.has_poller = sweep->background.has_had_poller};
     memcpy(renewal.missing, runner->subscribers, sizeof(renewal.missing));
+    bool reads_log = is_strict(sweep) && !find_subscribed(runner);
+    size_t lost_threads = reads_log ? sweep_runner_count_lost_threads(runner) : 0;
     int code = sweep_inject_record(injection, &runner->daemon, error)
                    ?: sweep_server_reset(runner, count, error);
     uint64_t reset_ns = monotonic_now_ns();
@@ -285,6 +291,10 @@ static int reset_connections(struct sweep *sweep, size_t *count, struct error *e
             round % IDLE_ROUNDS == 0 && may_wait(sweep, SWEEP_STAGE_RESET, sweep->result.usual_ns);
         code = sweep_server_wait(runner, POLL_NS, has_load, error)
                    ?: find_unsubscribed(runner, &renewal, error);
+        if (reads_log && renewal.abandoned && round < IDLE_ROUNDS)
+            renewal.has_lost_thread = sweep_runner_count_lost_threads(runner) > lost_threads;
+        if (renewal.has_lost_thread)
+            renewal.unsubscribed |= renewal.abandoned;
         if (!awaits_renewal(sweep, &renewal, monotonic_now_ns() - reset_ns))
             break;
     }

@@ -107,6 +107,21 @@ void sweep_runner_append_tail(const struct sweep_runner *runner, enum sweep_phas
         process_append_last_error(path, out);
 }
 
+size_t sweep_runner_count_lost_threads(const struct sweep_runner *runner)
+{
+    char path[PATH_MAX], line[LINE_MAX];
+    size_t count = 0;
+    FILE *log = fopen(log_path(runner, SWEEP_SERVER, path), "re");
+    if (!log)
+        return 0;
+    while (fgets(line, sizeof(line), log))
+        count += strstr(line, "Exception in thread") ||           /* Python and Java */
+                 strstr(line, "exception was never retrieved") || /* asyncio */
+                 strstr(line, "terminated with exception");       /* Ruby */
+    fclose(log);
+    return count;
+}
+
 /* ---- the outcome ----------------------------------------------------------------------------- */
 
 void sweep_runner_conclude(struct sweep_runner *runner, enum sweep_outcome outcome,

@@ -100,5 +100,7 @@ void sweep_runner_judge(struct sweep_runner *runner);
 /* Appends ": " and the last error in a log, or else its last line, if it has one. */
 void sweep_runner_append_tail(const struct sweep_runner *runner, enum sweep_phase phase,
                               struct text *out);
+/* Counts the lines of the server's log which say that an exception has ended a thread or task. */
+size_t sweep_runner_count_lost_threads(const struct sweep_runner *runner);
 
 #endif

@@ -327,7 +327,8 @@ static bool leaves_own_connection(const struct sweep_listing *listed,
 
 unsigned sweep_traffic_find_abandoned(const struct sweep_listing *listed,
                                       const struct sweep_listing *start,
-                                      const struct sweep_listing *seen, bool *is_renewed)
+                                      const struct sweep_listing *seen, bool accepts_any,
+                                      bool *is_renewed)
 {
     unsigned services = 0, renewed = 0;
     for (size_t i = 0; i < start->count; i++) {
@@ -338,7 +339,7 @@ unsigned sweep_traffic_find_abandoned(const struct sweep_listing *listed,
             continue;
         for (size_t k = 0; seen && k < seen->count; k++)
             is_renewed[i] |= seen->requests[k].service == request->service &&
-                             seen->requests[k].bytes == request->bytes &&
+                             (accepts_any || seen->requests[k].bytes == request->bytes) &&
                              !shares_connection(listed, seen, &seen->requests[k]);
         services |= 1U << request->service;
         renewed |= (unsigned)is_renewed[i] << request->service;

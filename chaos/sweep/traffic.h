@@ -79,9 +79,11 @@ void sweep_tasks_forget_new(struct sweep_tasks *tasks, struct sweep_strays *stra
 
 /* Under TLS or in an unknown protocol, any last request on a connection of the server's own may be
  * a subscription. Sets is_renewed[i] if `seen` repeats such a request i of the start, and returns
- * the services at which none has been repeated yet. `seen` may be NULL. */
+ * the services at which none has been repeated yet. With `accepts_any`, its size may differ.
+ * `seen` may be NULL. */
 unsigned sweep_traffic_find_abandoned(const struct sweep_listing *listed,
                                       const struct sweep_listing *start,
-                                      const struct sweep_listing *seen, bool *is_renewed);
+                                      const struct sweep_listing *seen, bool accepts_any,
+                                      bool *is_renewed);
 
 #endif

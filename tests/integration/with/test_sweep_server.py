@@ -319,8 +319,9 @@ def test_a_subscriber_without_messages_must_subscribe_again(connections, subscri
 
 @pytest.mark.parametrize('line, caught, status, message', [
     ('SUBSCRIBE news', 'OSError', 0, "The command does not use 'feed'"),
-    ('watch news', '', 0, "idle connection to 'feed' under TLS or in an unknown protocol")],
-    ids=['correct', 'dies in an unknown protocol'])
+    ('watch news', '', 0, "idle connection to 'feed' under TLS or in an unknown protocol"),
+    ('watch news', '', 1, "did not subscribe to 'feed' again")],
+    ids=['correct', 'dies in an unknown protocol', 'dies under --strict'])
 def test_a_service_may_have_only_a_subscriber(line, caught, status, message):
     with socket.create_server(('127.0.0.1', 0)) as feed:
         port = feed.getsockname()[1]
@@ -332,7 +333,8 @@ def test_a_service_may_have_only_a_subscriber(line, caught, status, message):
                         ask('{line}', link)
             threading.Thread(target=listen).start()
             def page():
-                ask('price')''', *FEW_RUNS, '--port', f'feed={port}')
+                ask('price')''', *FEW_RUNS, '--port', f'feed={port}',
+            *(['--strict'] if status else []))
 
 
 def test_a_command_with_its_own_time_limit_gets_a_warning():

@@ -88,7 +88,7 @@ static bool is_abandoned(const char *first, const char *later)
 {
     bool is_renewed[8] = {0};
     return sweep_traffic_find_abandoned(record(&listed, "order"), record(&start, first),
-                                        record(&seen, later), is_renewed);
+                                        record(&seen, later), false, is_renewed);
 }
 
 static void an_unknown_request_on_a_connection_of_its_own_may_be_a_subscription(void **state)
