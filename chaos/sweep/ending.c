@@ -289,8 +289,13 @@ static int stress(struct sweep *sweep, struct error *error)
     int code = sweep->final.has_no_leak ? 0 : search_for_leak(sweep, error);
     /* This comes late, so that a slow task has had time to show. A baseline needs its period. */
     if (code == 0 && needs_slow_tasks(sweep)) {
+        struct sweep_schedule schedule = sweep->final.schedule;
+        uint64_t start_ns = monotonic_now_ns();
         sweep->final.schedule = (struct sweep_schedule){0};
         code = sweep_background_find_slow_tasks(sweep, error);
+        uint64_t end_ns = monotonic_now_ns();
+        sweep_schedule_end_stage(&schedule, SWEEP_STAGE_LEAK, end_ns, end_ns - start_ns);
+        sweep->final.schedule = schedule;
     }
     return code < 0 || has_failed(sweep) ? code : sweep_background_break(sweep, error);
 }

@@ -323,6 +323,7 @@ def test_a_subscriber_without_messages_must_subscribe_again(connections, subscri
     ('watch news', '', 1, "did not subscribe to 'feed' again")],
     ids=['correct', 'dies in an unknown protocol', 'dies under --strict'])
 def test_a_service_may_have_only_a_subscriber(line, caught, status, message):
+    strict = ['--strict'] if status else []
     with socket.create_server(('127.0.0.1', 0)) as feed:
         port = feed.getsockname()[1]
         assert message in sweep_page(status, f'''
@@ -333,8 +334,7 @@ def test_a_service_may_have_only_a_subscriber(line, caught, status, message):
                         ask('{line}', link)
             threading.Thread(target=listen).start()
             def page():
-                ask('price')''', *FEW_RUNS, '--port', f'feed={port}',
-            *(['--strict'] if status else []))
+                ask('price')''', *FEW_RUNS, '--port', f'feed={port}', *strict)
 
 
 def test_a_command_with_its_own_time_limit_gets_a_warning():
