@@ -9,7 +9,15 @@ void cold_standby_note_role(struct real_cluster *cluster, size_t node, bool lead
 {
     struct cluster_node *own = &cluster->nodes[node];
     atomic_store(leads ? &own->led_ns : &own->followed_ns, monotonic_now_ns());
-    atomic_store(&own->is_cold_standby, false);
+    if (leads)
+        cold_standby_set(cluster, node, false);
+}
+
+void cold_standby_set(struct real_cluster *cluster, size_t node, bool is_standby)
+{
+    atomic_store(&cluster->nodes[node].is_cold_standby, is_standby);
+    if (is_standby)
+        atomic_store(&cluster->nodes[node].was_cold_standby, true);
 }
 
 static bool leads_and_listens(struct real_cluster *cluster, size_t node)
@@ -27,6 +35,8 @@ static bool leads_and_listens(struct real_cluster *cluster, size_t node)
 static bool was_last_leader(const struct real_cluster *cluster, size_t node, size_t leader)
 {
     uint64_t led_ns = atomic_load(&cluster->nodes[node].led_ns);
+    if (led_ns && atomic_load(&cluster->nodes[node].was_cold_standby))
+        return true; /* Later failovers between other nodes change nothing for it. */
     if (led_ns > atomic_load(&cluster->nodes[node].followed_ns))
         return true;
     for (size_t other = 0; other < cluster->node_count; other++)
@@ -44,12 +54,13 @@ enum cold_standby cold_standby_classify(struct real_cluster *cluster, size_t nod
         leader++;
     if (leader == cluster->node_count)
         return COLD_STANDBY_NO;
-    if (was_last_leader(cluster, node, leader))
-        return atomic_load(&cluster->nodes[leader].followed_ns) ? COLD_STANDBY_POSSIBLE
-                                                                : COLD_STANDBY_LIKELY;
-    bool has_listened = atomic_load(&cluster->nodes[node].has_opened_tcp) ||
-                        atomic_load(&cluster->nodes[node].has_reported_role);
-    return has_listened ? COLD_STANDBY_NO : COLD_STANDBY_POSSIBLE;
+    if (!was_last_leader(cluster, node, leader))
+        return atomic_load(&cluster->nodes[node].has_opened_tcp) ? COLD_STANDBY_NO
+                                                                 : COLD_STANDBY_POSSIBLE;
+    const struct cluster_node *successor = &cluster->nodes[leader];
+    bool was_warm =
+        atomic_load(&successor->followed_ns) && !atomic_load(&successor->was_cold_standby);
+    return was_warm ? COLD_STANDBY_POSSIBLE : COLD_STANDBY_LIKELY;
 }
 
 void cold_standby_warn(const struct real_cluster *cluster, struct text *warnings)

@@ -24,6 +24,8 @@ void cluster_follow_readiness(struct real_cluster *cluster, struct observer *obs
                               struct cluster_condition *condition);
 int cluster_check_readiness(struct real_cluster *cluster, size_t node, bool is_last,
                             struct cluster_condition *condition, struct error *error);
+/* Marks those of the ready nodes whose ports are closed as cold standbys (cold_standby.h). */
+void cluster_find_standbys(struct real_cluster *cluster, node_set ready);
 /* Makes cluster_check_readiness repeat the health check, and the client's `ready` if asked. */
 void cluster_doubt_readiness(struct real_cluster *cluster, size_t node, bool asks_client);
 /* Returns the first of the node's TCP ports on which it listens, or 0. */

@@ -77,6 +77,7 @@ struct cluster_node {
     uint64_t seen_ready_ns;            /* when a wrap last found it ready */
     _Atomic uint64_t led_ns, followed_ns; /* when it last reported that it leads, or another role */
     atomic_bool is_cold_standby;          /* It counts as ready although its ports are closed. */
+    atomic_bool was_cold_standby;
     atomic_bool has_reported_role;
     atomic_bool needs_ping;     /* The observer has to find out whether it serves again. */
     atomic_bool has_opened_tcp; /* One of its TCP ports has been open at some time. */

@@ -118,7 +118,7 @@ static bool is_client_blind(const struct real_cluster *cluster)
            !answers[EXPERIMENT_REQUEST_READ] && !answers[EXPERIMENT_REQUEST_FINAL];
 }
 
-/* A run has to notice a former leader that hangs at its start, so a mere possibility is not enough. */
+/* A run must notice a former leader that hangs at its start, so a possibility is not enough. */
 static bool has_returned_to_standby(struct real_cluster *cluster, size_t node)
 {
     if (!is_client_blind(cluster) || !atomic_load(&cluster->nodes[node].led_ns))
@@ -129,7 +129,7 @@ static bool has_returned_to_standby(struct real_cluster *cluster, size_t node)
     if (cluster_find_open_port(cluster, node) ||
         cold_standby_classify(cluster, node) != COLD_STANDBY_LIKELY)
         return false;
-    atomic_store(&cluster->nodes[node].is_cold_standby, true);
+    cold_standby_set(cluster, node, true);
     return true;
 }
 
@@ -376,27 +376,46 @@ static enum obstacle find_own_obstacle(struct inquiry *self)
     return obstacle;
 }
 
+/* Returns whether the node's ports are closed, and no request but that for its role is known. */
+static bool is_known_only_by_role(struct real_cluster *cluster, size_t node)
+{
+    if (!cluster->experiment->cluster.leader_line || is_idle_on_purpose(cluster, node))
+        return false;
+    return is_client_blind(cluster) && has_only_closed_ports(cluster, node);
+}
+
 /* A node that may be a slow follower first gets time to open its ports. A client that can tell
  * whether its server is ready has the last word. */
 static bool is_cold_standby(const struct inquiry *self)
 {
     struct real_cluster *cluster = self->cluster;
     const struct cluster_node *node = &cluster->nodes[self->node];
-    if (!is_client_blind(cluster) || !has_only_closed_ports(cluster, self->node))
+    if (!is_known_only_by_role(cluster, self->node))
         return false;
     enum cold_standby kind = cold_standby_classify(cluster, self->node);
     if (kind != COLD_STANDBY_POSSIBLE)
         return kind == COLD_STANDBY_LIKELY;
-    return self->is_last || atomic_load(&node->is_cold_standby) ||
+    return self->is_last || atomic_load(&node->was_cold_standby) ||
            monotonic_now_ns() >= atomic_load(&node->since_ns) + PORTS_WAIT_NS;
 }
 
 static enum obstacle find_obstacle(struct inquiry *self)
 {
     enum obstacle obstacle = find_own_obstacle(self);
-    bool is_standby = obstacle == OBSTACLE_PORTS && is_cold_standby(self);
-    atomic_store(&self->cluster->nodes[self->node].is_cold_standby, is_standby);
-    return is_standby ? OBSTACLE_NONE : obstacle;
+    if (obstacle == OBSTACLE_PORTS && is_cold_standby(self))
+        obstacle = OBSTACLE_NONE;
+    if (self->purpose != FOR_START)
+        cold_standby_set(self->cluster, self->node,
+                         obstacle == OBSTACLE_NONE &&
+                             is_known_only_by_role(self->cluster, self->node));
+    return obstacle;
+}
+
+void cluster_find_standbys(struct real_cluster *cluster, node_set ready)
+{
+    for (size_t node = 0; node < cluster->node_count; node++)
+        cold_standby_set(cluster, node,
+                         node_set_has(ready, node) && is_known_only_by_role(cluster, node));
 }
 
 static bool is_ready(struct real_cluster *cluster, size_t node)

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "chaos/cluster/internal.h"
+#include "chaos/experiment/expect/type.h"
 #include "chaos/experiment/experiment.h"
 #include "proxy/base/json_text.h"
 
@@ -294,7 +295,7 @@ static bool is_checked(const struct real_cluster *cluster, size_t node)
             !node_set_has(experiment->probes[i].workload.skipped_nodes, node))
             return true;
     for (size_t i = 0; i < experiment->expectation_count; i++)
-        if (experiment->expectations[i].kind == EXPECT_TRAFFIC &&
+        if (expectation_type_of(experiment->expectations[i].kind)->input == INPUT_TRAFFIC &&
             strcmp(experiment->expectations[i].node, cluster_node_name(cluster, node)) == 0)
             return true;
     return cluster->nodes[node].health.arguments || cluster->nodes[node].service.finished_ns ||

@@ -18,6 +18,7 @@
 #include <unistd.h>
 
 #include "chaos/cluster/cold_standby.h"
+#include "chaos/cluster/condition.h"
 #include "chaos/cluster/exit_watch.h"
 #include "chaos/cluster/local/discovery.h"
 #include "chaos/cluster/local/disks.h"
@@ -566,6 +567,15 @@ static void end_timeline(struct run *run)
         run->context->experiment.duration_ns = monotonic_now_ns() - observed->start_ns;
 }
 
+static void warn_of_standbys(struct run *run)
+{
+    const struct periods *periods = nemesis_periods(run->nemesis);
+    if (run->load.audit.service == CHECK_SERVICE_LOST)
+        return;
+    cluster_find_standbys(run->cluster, periods->items[periods->count - 1].alive);
+    cold_standby_warn(run->cluster, &run->context->report.verdicts.warnings);
+}
+
 static void collect_records(struct run *run)
 {
     struct observations *observed = &run->context->report.observed;
@@ -646,7 +656,7 @@ static int play(struct run *run, struct error *error)
         report->observed.audit = &run->load.audit;
         if (run->load.audit.has_vanished && !expectation_any_examines(experiment, INPUT_VALUES))
             experiment_imply(&run->context->experiment, EXPECT_SERVES_AGAIN);
-        cold_standby_warn(run->cluster, &report->verdicts.warnings);
+        warn_of_standbys(run);
         cluster_warn_of_shared_files(run->cluster, &report->verdicts.warnings);
         image_warnings_append_stray_data(run->cluster, &report->verdicts.warnings);
         doubt_power_losses(run);

@@ -72,7 +72,8 @@ def test_a_cold_standby_is_ready_only_while_a_leader_serves():
     os.environ['SEVER_URL'] = 'unix:lab/severd.sock'
     with subprocess.Popen(['sever', 'wrap', '--json', '--out', 'lab', '--nodes', '2', '--port',
                            '8080', '--role', 'http://{address}:8080/role', '--', 'flock',
-                           Path.cwd() / 'lock', 'sh', '-c', server], stdout=subprocess.PIPE) as wrap:
+                           Path.cwd() / 'lock', 'sh', '-c', server],
+                          stdout=subprocess.PIPE) as wrap:
         try:
             assert wrap.stdout.readline()
             leader = ctl('wait leader').stdout.strip()
