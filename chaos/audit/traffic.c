@@ -12,6 +12,7 @@
 #include "chaos/audit/internal.h"
 #include "chaos/check/liveness/progress.h"
 #include "chaos/check/liveness/resumption.h"
+#include "chaos/experiment/expect/type.h"
 
 struct watched_link {
     size_t from, to;
@@ -333,7 +334,7 @@ static const struct experiment_expectation *find_pending(struct audit *audit)
     audit->findings->watched_ns = audit_now_ns(audit);
     for (size_t i = 0; i < audit->experiment->expectation_count; i++) {
         const struct experiment_expectation *expectation = &audit->experiment->expectations[i];
-        if (expectation->kind == EXPECT_TRAFFIC &&
+        if (expectation_type_of(expectation->kind)->input == INPUT_TRAFFIC &&
             resumption_find(expectation, &audit->timeline).state == RESUMPTION_PENDING)
             return expectation;
     }
@@ -361,7 +362,7 @@ static bool is_checked(const struct audit *audit, size_t from, size_t to)
 {
     for (size_t i = 0; i < audit->experiment->expectation_count; i++) {
         const struct experiment_expectation *expectation = &audit->experiment->expectations[i];
-        if (expectation->kind != EXPECT_TRAFFIC ||
+        if (expectation_type_of(expectation->kind)->input != INPUT_TRAFFIC ||
             strcmp(expectation->node, audit_node_name(audit, from)) != 0)
             continue;
         if (strcmp(expectation->receiver, audit_node_name(audit, to)) == 0)

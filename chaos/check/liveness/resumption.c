@@ -17,6 +17,7 @@ struct flow {
     const struct check_timeline *timeline;
     uint64_t within_ns;
     node_set sender, receivers;
+    node_set ends;                      /* the sender, and the receivers that it has used */
     struct silence_link sent, received; /* Each combines the links of one direction. */
 };
 
@@ -25,6 +26,7 @@ struct heal {
     uint64_t end_ns;          /* The next fault began then, or the observation ended. */
     uint64_t held_ns;         /* The network may have held data back for this long. */
     uint64_t pause_ns;        /* the link's longest normal pause, or 0 if it was never steady */
+    bool needs_new_connection;
 };
 
 /* ---- the traffic ----------------------------------------------------------------------------- */
@@ -54,6 +56,15 @@ static struct silence_link merge_links(const struct silence_network *network, no
     return all;
 }
 
+/* Returns the normal pause of a link that was steadily busy at this time, or else 0. Reconnecting
+ * after each of the earlier heals does not make a link busy. */
+static uint64_t find_pace_ns(const struct flow *flow, size_t heals, uint64_t at_ns)
+{
+    if (silence_count_until(&flow->sent, at_ns) <= 1 + heals * (LASTING_SAMPLES - 1))
+        return 0;
+    return silence_find_pause_ns(&flow->sent, at_ns);
+}
+
 /* A receiver that has never responded need not do so now. */
 static bool has_response(const struct flow *flow, const struct heal *heal, uint64_t sent_ns)
 {
@@ -77,7 +88,7 @@ static struct resumption judge_heal(const struct flow *flow, const struct heal *
     size_t first = silence_count_until(&flow->sent, heal->at_ns);
     size_t end = silence_count_until(&flow->sent, heal->end_ns);
     struct resumption result = {RESUMPTION_IN_TIME, heal->at_ns,
-                                first < end ? samples[first].at_ns : 0};
+                                first < end ? samples[first].at_ns : 0, heal->at_ns};
     uint64_t limit_ns = heal->at_ns + flow->within_ns;
     for (size_t i = first; i < end && samples[i].after_ns < limit_ns; i++) {
         if (i > first && samples[i].after_ns > samples[i - 1].at_ns + heal->pause_ns + LASTING_NS)
@@ -91,8 +102,12 @@ static struct resumption judge_heal(const struct flow *flow, const struct heal *
     }
     if (heal->end_ns < limit_ns)
         result.state = RESUMPTION_PENDING;
+    else if (!end)
+        result.state = RESUMPTION_NEVER_USED;
+    else if (!heal->pause_ns && !heal->needs_new_connection && first == end)
+        result.state = RESUMPTION_IDLE;
     else
-        result.state = end ? RESUMPTION_MISSED : RESUMPTION_NEVER_USED;
+        result.state = RESUMPTION_MISSED;
     return result;
 }
 
@@ -164,6 +179,15 @@ static bool is_restarted_in_silence(const struct flow *flow, const struct heal *
     return false;
 }
 
+/* Returns whether an end of the link has restarted or gone between these two periods. */
+static bool has_lost_connection(const struct flow *flow, size_t earlier, size_t later)
+{
+    node_set nodes = find_stopped(flow->timeline, later) & ~find_stopped(flow->timeline, earlier);
+    for (size_t index = earlier + 1; index <= later; index++)
+        nodes |= find_restarted(flow->timeline, index);
+    return nodes & flow->ends;
+}
+
 static bool is_worse(const struct resumption *one, const struct resumption *other)
 {
     if (one->state == RESUMPTION_IN_TIME && other->state == RESUMPTION_IN_TIME)
@@ -175,23 +199,36 @@ static struct resumption judge_heals(const struct flow *flow)
 {
     const struct check_timeline *timeline = flow->timeline;
     const struct check_period *periods = timeline->periods;
-    struct resumption worst = {RESUMPTION_NO_HEAL, 0, 0};
-    uint64_t pause_ns = 0;
+    struct resumption worst = {.state = RESUMPTION_NO_HEAL};
+    uint64_t pause_ns = 0, silent_ns = 0;
+    size_t settled = 0; /* The restarts up to this period have been judged. */
     size_t index = is_calm(flow, 0) ? find_next_fault(flow, 0) : 0;
-    while (index < timeline->count) {
+    for (size_t heals = 0; index < timeline->count; heals++) {
         struct heal heal = {.fault_ns = periods[index].begin_ns};
-        for (; index < timeline->count && !is_calm(flow, index); index++)
-            if (!has_whole_network(timeline, index) && !periods[index].delay_ns)
+        pause_ns = pause_ns ?: find_pace_ns(flow, heals, heal.fault_ns);
+        for (; index < timeline->count && !is_calm(flow, index); index++) {
+            if (periods[index].delay_ns) /* A link shows its pace under a delay too. */
+                pause_ns = pause_ns ?: find_pace_ns(flow, heals, periods[index].end_ns);
+            else if (!has_whole_network(timeline, index))
                 heal.held_ns += periods[index].end_ns - periods[index].begin_ns;
+        }
         if (index == timeline->count)
             break;
-        pause_ns = pause_ns ?: silence_find_pause_ns(&flow->sent, heal.fault_ns);
         heal.pause_ns = pause_ns;
         heal.at_ns = periods[index].begin_ns;
+        heal.needs_new_connection = has_lost_connection(flow, settled, index);
         index = find_next_fault(flow, index);
         bool is_last = index == timeline->count;
         heal.end_ns = is_last ? timeline->audit->watched_ns : periods[index].begin_ns;
         struct resumption result = judge_heal(flow, &heal);
+        if (result.state == RESUMPTION_IN_TIME)
+            settled = index - 1;
+        if (result.first_ns)
+            silent_ns = 0;
+        else if (silent_ns)
+            result.silent_ns = silent_ns;
+        else if (pause_ns)
+            silent_ns = heal.at_ns;
         if (result.state == RESUMPTION_PENDING && !is_last)
             result.state = is_restarted_in_silence(flow, &heal, index) ? RESUMPTION_INTERRUPTED
                                                                        : RESUMPTION_NO_HEAL;
@@ -212,8 +249,13 @@ struct resumption resumption_find(const struct experiment_expectation *expectati
                  strcmp(timeline->nodes[node], expectation->receiver) == 0)
             flow.receivers |= node_set_of(node);
     }
-    flow.sent = merge_links(timeline->audit->traffic, flow.sender, flow.receivers);
-    flow.received = merge_links(timeline->audit->traffic, flow.receivers, flow.sender);
+    const struct silence_network *traffic = timeline->audit->traffic;
+    flow.ends = flow.sender;
+    for (size_t i = 0; i < traffic->node_count * traffic->node_count; i++)
+        if (traffic->links[i].count && node_set_has(flow.sender, i / traffic->node_count))
+            flow.ends |= flow.receivers & node_set_of(i % traffic->node_count);
+    flow.sent = merge_links(traffic, flow.sender, flow.receivers);
+    flow.received = merge_links(traffic, flow.receivers, flow.sender);
     struct resumption result = judge_heals(&flow);
     free(flow.sent.samples);
     free(flow.received.samples);
@@ -261,11 +303,14 @@ static void report_miss(struct checker *checker, const struct resumption *found,
                          expectation->node);
         return;
     }
-    violation_set_named(checker, expectation->node, found->healed_ns);
+    violation_set_named(checker, expectation->node, found->silent_ns);
     checker_conclude(
         checker, CAUSE_VIOLATION, "%s sent %s to %s in the %.4g s after the heal at %.2f s",
         expectation->node, has_sent ? "data only briefly" : "no data", receiver,
         checker_seconds(expectation->within_ns), checker_time(checker, found->healed_ns));
+    if (found->silent_ns < found->healed_ns)
+        check_result_append(checker->result, "; it has been silent since the heal at %.2f s",
+                            checker_time(checker, found->silent_ns));
 }
 
 void checker_traffic(struct checker *checker)
@@ -290,6 +335,12 @@ void checker_traffic(struct checker *checker)
             checker, CAUSE_EXPERIMENT,
             "%s never sent data to %s; check the names, or add a probe that gives it work", sender,
             receiver);
+        break;
+    case RESUMPTION_IDLE:
+        checker_untested(checker, CAUSE_DRAWN_FAULTS,
+                         "%s was idle before the faults too, and its connection may have survived; "
+                         "begin the faults later, kill its server, or check the opposite direction",
+                         sender);
         break;
     case RESUMPTION_IN_TIME:
         checker_conclude(checker, CAUSE_NONE,

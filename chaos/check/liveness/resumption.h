@@ -9,7 +9,8 @@
  * A client that has given up may still send something: one request on a dead connection, or what
  * its kernel retransmits. A link that was steadily busy must therefore keep sending, and may show
  * that at its usual pace after the deadline. For any other link, such as that of an idle
- * subscriber, one exchange is enough. */
+ * subscriber, one exchange is enough. Such a link owes nothing unless one of its ends has
+ * restarted or is gone, because its connection may have survived. */
 #ifndef SEVER_CHAOS_CHECK_LIVENESS_RESUMPTION_H
 #define SEVER_CHAOS_CHECK_LIVENESS_RESUMPTION_H
 
@@ -18,6 +19,7 @@
 enum resumption_state {
     RESUMPTION_NO_HEAL,    /* The faults never left both nodes alone for long enough. */
     RESUMPTION_NEVER_USED, /* The link had carried no data that could resume. */
+    RESUMPTION_IDLE,       /* The link was idle, and may have had no reason to carry data. */
     RESUMPTION_IN_TIME,
     RESUMPTION_INTERRUPTED, /* A step restarted the silent sender, which may have cured it. */
     RESUMPTION_PENDING,     /* More time has to pass. */
@@ -27,7 +29,8 @@ enum resumption_state {
 struct resumption {
     enum resumption_state state; /* Of several heals, the state that is listed last counts. */
     uint64_t healed_ns;
-    uint64_t first_ns; /* when the data began to flow after that heal, or 0 */
+    uint64_t first_ns;  /* when the data began to flow after that heal, or 0 */
+    uint64_t silent_ns; /* This heal, or an earlier one, is the first that no data has followed. */
 };
 
 /* Judges the traffic in the timeline's audit, which may still be under way. */

@@ -372,7 +372,7 @@ def test_a_known_failure_with_another_cause_does_not_wait_for_a_silent_link():
     write_worker(JOBS + IDLE)
     probes = {"db": {"shell": "busybox nc {address} 7000 </dev/null", "nodes": ["db"],
                      "every": "100ms"}}
-    output = run(FAIL, expect=["serves again", "availability at least 100%", 'logs never match "x"'],
+    output = run(FAIL, expect=["serves again", "availability at least 100%"],
                  expected="fail", probes=probes, duration="6s",
                  timeline=[{"at": "1200ms", "kill": "db", "for": "1s"}])
     assert "expect 'traffic resumes from worker to db" in output

@@ -99,7 +99,7 @@ static void fail_elsewhere(void)
 
 static void fall_silent(void)
 {
-    static struct silence_sample samples[] = {{MS(1000), 1, MS(800)}, {MS(3600), 2, MS(3400)}};
+    static struct silence_sample samples[] = {{MS(1000), 1, MS(800)}, {MS(1600), 2, MS(1400)}};
     static struct silence_link links[9] = {[1] = {samples, .count = 2}};
     static const struct silence_network network = {links, .node_count = 3};
     for (size_t i = 0; i < 5; i++)
@@ -188,7 +188,7 @@ static const struct scenario {
     [EXPECT_LATENCY] = {"n1", 12010, stop_serving,
                         .expectation = {.share_ppb = 990000000, .within_ns = MS(50)}},
     [EXPECT_SERVES_AGAIN] = {"n1", 12010, .prepare = stop_serving},
-    [EXPECT_TRAFFIC] = {"n1", 18000, fall_silent,
+    [EXPECT_TRAFFIC] = {"n1", 3000, fall_silent,
                         .expectation = {.node = "n1", .within_ns = MS(1000)}},
     [EXPECT_STEPS_DOWN] = {"n1", 12000, lead_twice, .expectation.within_ns = MS(1000)},
     [EXPECT_NEW_LEADER] = {"n1", 12000, lead_twice, .expectation.within_ns = MS(1000)},

@@ -291,7 +291,7 @@ static void parse(const char *keys, struct experiment *experiment)
 
 static void report(const char *rule, const unsigned wrong[RHYTHMS], unsigned most_percent)
 {
-    print_message("%s: wrong of %d: %3u regular, %3u random and %3u in batches\n", rule, SEEDS,
+    print_message("%s, of %d: %3u regular, %3u random and %3u in batches\n", rule, SEEDS,
                   wrong[REGULAR], wrong[RANDOM], wrong[BATCHES]);
     if (!getenv("FIRST_SEED")) /* The limits are those of the usual seeds. */
         assert_compare(100 * (wrong[REGULAR] + wrong[RANDOM] + wrong[BATCHES]), <=,
@@ -321,7 +321,7 @@ static void check_that_the_default_only_warns(const struct behaviour *behaviour)
 static void measure_expectation(const struct behaviour *behaviour)
 {
     static struct check_audit found;
-    unsigned wrong[RHYTHMS] = {0};
+    unsigned wrong[RHYTHMS] = {0}, unknown[RHYTHMS] = {0};
     struct experiment experiment;
     parse("audit: {within: 1s}\nexpect: [traffic resumes from n1 to n2 within 1s, serves again]",
           &experiment);
@@ -332,10 +332,15 @@ static void measure_expectation(const struct behaviour *behaviour)
         experiment.expectations->within_ns = (uint64_t)(within_s * 1e9);
         enum resumption_state right =
             behaviour->backoff_s && !is_late ? RESUMPTION_IN_TIME : RESUMPTION_MISSED;
-        wrong[world.rhythm] += run(&experiment, world, &found) != right;
+        enum resumption_state state = run(&experiment, world, &found);
+        if (state == RESUMPTION_IDLE)
+            unknown[world.rhythm]++;
+        else if (state != right)
+            wrong[world.rhythm]++;
     }
     experiment_free(&experiment);
-    report("traffic resumes", wrong, behaviour->leftovers ? 2 : 0);
+    report("traffic resumes is unknown", unknown, behaviour->finishes ? 8 : 1);
+    report("traffic resumes is wrong", wrong, behaviour->leftovers ? 2 : 0);
 }
 
 static void measure_strict_audit(const struct behaviour *behaviour)
@@ -353,7 +358,7 @@ static void measure_strict_audit(const struct behaviour *behaviour)
             is_blamed(&experiment, world) != (behaviour->is_broken || behaviour->fails_if_strict);
     }
     experiment_free(&experiment);
-    report("strict", wrong, behaviour->wrong_percent);
+    report("the strict audit is wrong", wrong, behaviour->wrong_percent);
 }
 
 static void measure(void **state)
