@@ -13,6 +13,7 @@ from decision import PASS, Result
 
 # These test the release's Makefile and the text of its manual, and not the programs' behaviour.
 OMITTED = ('integration/make/', 'integration/documents/test_usage')
+RUNNER = builds.TOP / 'tests/run.sh'
 KERNEL = 'lib/sever-linux'
 LIBRARIES = ('lib/libsever-clock.so', KERNEL)
 
@@ -52,11 +53,13 @@ class ReleaseTests:
             copy.chmod(0o755)
             variables = {'SEVER_SOURCE_DIR': directory, 'SEVER_BIN_DIR': f'{copy}/build/bin'}
             results = copy / 'build/results.json'
-            done = subprocess.run(
-                [builds.TOP / 'tests/run.sh', '-r', results, *self.options, *targets], cwd=copy,
-                env=builds.clean_environment() | variables, capture_output=True, errors='replace')
+            log = copy / 'build/tests.log'
+            print(f'  Testing {build}/bin. The progress is in {log}.')
+            with log.open('w') as output:
+                subprocess.run([RUNNER, '-r', results, *self.options, *targets],
+                               cwd=copy, env=builds.clean_environment() | variables, stdout=output)
             if not results.exists():
-                raise builds.CannotCompare(f'the tests did not run:\n{done.stdout}{done.stderr}')
+                raise builds.CannotCompare(f'the tests did not finish:\n{log.read_text()}')
             rows = json.loads(results.read_text())
         self.targets |= {row['name']: row['target'] for row in rows}
         return {row['name']: Result(row['result'], log=row['failure']) for row in rows}
