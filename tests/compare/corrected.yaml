@@ -16,3 +16,30 @@
   defect: >-
     The release passed servers that leak connections or that never reconnect. The final tests that
     find them may take 15 s, and longer while a circuit breaker is open.
+
+- releases: [01ee7725]
+  jobs:
+    - "*/test_services::test_a_worker_that_connects_but_never_sends_again_fails"
+    - "*/test_services::test_a_client_that_was_left_down_does_not_excuse_all_links[*]"
+    - "*/test_services::test_only_a_server_that_takes_over_the_work_is_a_fallback[*]"
+    - "*/test_services::test_a_dead_worker_fails_although_the_workload_is_a_command"
+    - "*/test_services::test_random_faults_wait_for_the_pace_of_a_slow_worker"
+    - "*/test_sweep_server::test_a_poller_that_*_is_found*"
+    - "*/test_sweep_server::test_each_poller_on_a_shared_connection_gets_a_fault"
+    - "*/test_sweep_server::test_a_subscriber_without_messages_must_subscribe_again[dies]"
+    - "*/test_sweep_server::test_a_subscriber_without_messages_must_subscribe_again[only reconnects]"
+    - "*/test_sweep_server::test_a_service_may_have_only_a_subscriber[dies in an unknown protocol]"
+  subject: verdict
+  defect: >-
+    The test demands that silence decides a verdict by default, which also fails healthy systems.
+    That needs a strict run or a stated expectation.
+
+- releases: [60c6b88c, 01ee7725]
+  jobs: ["*/test_disk_server::a_directory_that_is_in_use_is_refused"]
+  subject: verdict
+  defect: The test demands that the files of a killed disk server are refused instead of recovered.
+
+- releases: [01ee7725]
+  jobs: ["*/localhost/test_nodes::test_a_start_without_servers_is_explained"]
+  subject: verdict
+  defect: The test demands that a whole Procfile is refused for one line without a label.
