@@ -69,8 +69,8 @@ struct experiment_nemesis {
     uint64_t added_quiet_ns; /* The baseline has added this to it, and to the duration. */
     bool has_default_interval, has_default_quiet;
     bool spares_majority;
-    bool spares_starting; /* A restarted node is not stopped again until it responds. */
-    node_set spared;      /* These nodes get no faults. */
+    bool spares_starting;  /* A restarted node is not stopped again until it responds. */
+    node_set spared;       /* These nodes get no faults. */
     node_set kept_running; /* These cannot be restarted, so no fault stops them. */
     /* A node that logs a line with one of these patterns may get a fault at once. */
     char triggers[EXPERIMENT_TRIGGERS_MAX][EXPERIMENT_LOG_PATTERN_MAX];

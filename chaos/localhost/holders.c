@@ -16,7 +16,8 @@ static bool examine_socket(void *context, uint32_t inode)
     for (size_t i = 0; i < census->endpoint_count; i++) {
         const struct endpoint *endpoint = &census->endpoints[i];
         if (endpoint->inode == inode && program_node(endpoint->program) == node_index(search->node))
-            search->is_found = !search->port || grouping_ports_overlap(&endpoint->port, search->port);
+            search->is_found =
+                !search->port || grouping_ports_overlap(&endpoint->port, search->port);
     }
     return !search->is_found;
 }

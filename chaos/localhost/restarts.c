@@ -113,7 +113,8 @@ const char *restarts_refuse(const struct census_node *node, const struct part *p
     if (part->restart.has_failed)
         return "an earlier restart has failed without what the launcher provides: " PROCFILE_ADVICE;
     if (has_word(command->arguments, "--multiprocessing-fork"))
-        return "it gets its work from its parent through Python's multiprocessing: " PROCFILE_ADVICE;
+        return "it gets its work from its parent through Python's "
+               "multiprocessing: " PROCFILE_ADVICE;
     if (names_unrecorded_input(command))
         return "an argument names a pipe whose data Sever could not record: pass a file instead";
     return NULL;
@@ -196,7 +197,8 @@ static void note_lost_file(struct restart *restart, const struct command *comman
                            struct inherited_file *file)
 {
     if (file->number == STDIN_FILENO) {
-        text_append(add_loss(restart, command->has_used_input ? LOSS_SERIOUS : LOSS_OF_INPUT), "its standard input from the launcher");
+        text_append(add_loss(restart, command->has_used_input ? LOSS_SERIOUS : LOSS_OF_INPUT),
+                    "its standard input from the launcher");
     } else if (file->number <= STDERR_FILENO) {
         if (!restart->lacks_reader)
             text_append(add_loss(restart, LOSS_HARMLESS),
@@ -308,7 +310,7 @@ static bool waits_for_input(const struct part *part)
     char path[64], call[64], wanted[32];
     snprintf(path, sizeof(path), "/proc/%d/syscall", (int)part->pid);
     int length = snprintf(wanted, sizeof(wanted), "%d 0x0 ", SYS_read);
-    return            strncmp(kernel_file_read(path, call, sizeof(call)), wanted, (size_t)length) == 0;
+    return strncmp(kernel_file_read(path, call, sizeof(call)), wanted, (size_t)length) == 0;
 }
 
 static bool has_failed(const struct part *part, bool is_final)

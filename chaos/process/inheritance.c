@@ -242,6 +242,7 @@ void inheritance_apply(const struct inheritance *inheritance, int *kept_fd)
         sigaction(number, &(struct sigaction){.sa_handler = is_ignored ? SIG_IGN : SIG_DFL}, NULL);
     }
     for (unsigned i = 0; i < RLIM_NLIMITS; i++)
-        if (i != RLIMIT_LOCKS) /* Linux ignores it, and chaos/localhost/census.h uses it as a tag. */
+        if (i !=
+            RLIMIT_LOCKS) /* Linux ignores it, and chaos/localhost/census.h uses it as a tag. */
             setrlimit(i, &inheritance->limits[i]);
 }

@@ -97,7 +97,7 @@ struct process_setup {
     pid_t pid_in_node;    /* It gets this PID if possible, unless this is 0. */
     bool is_pid_1;        /* It creates the image's container (wire/lab_image.h). */
     bool joins_container; /* It runs in that container, if there is one and `shares_node` is set. */
-    void (*before_exec)(void); /* The new process calls this, unless it is NULL. */
+    void (*before_exec)(void);             /* The new process calls this, unless it is NULL. */
     const struct inheritance *inheritance; /* See inheritance.h. This may be NULL. */
     struct process_clock clock;
     int watcher; /* Unless this is 0, the process runs in a lab, and is watched (clock_tracer.h). */

@@ -14,12 +14,15 @@ def read_proc(name):
 
 
 def describe_start():
-    keys = 'Umask', 'SigBlk', 'SigIgn', 'Uid', 'Gid', 'Cpus_allowed'
+    keys = 'Umask', 'SigBlk', 'Uid', 'Gid', 'Cpus_allowed'
     files = {fd: f'/proc/self/fd/{fd}' for fd in range(3, 256)}
     return {
         # Linux ignores the limit on locks, in which Sever keeps its tag.
         'limits': [line for line in read_proc('limits') if 'file locks' not in line],
         'status': [line for line in read_proc('status') if line.startswith(keys)],
+        # The C library reserves two signals, which make ignores. They are not listed as valid.
+        'ignored': [number for number in sorted(signal.valid_signals())
+                    if signal.getsignal(number) == signal.SIG_IGN],
         'priority': os.nice(0), 'directory': os.getcwd(), 'host': socket.gethostname(),
         'arguments': sys.argv, 'variable': os.environ.get('MODE'),
         'input': (os.isatty(0), stat.S_IFMT(os.fstat(0).st_mode)),
