@@ -34,7 +34,7 @@
     The test demands that silence decides a verdict by default, which also fails healthy systems.
     That needs a strict run or a stated expectation.
 
-- releases: [60c6b88c, 01ee7725]
+- releases: [01ee7725]
   jobs: ["*/test_disk_server::a_directory_that_is_in_use_is_refused"]
   subject: verdict
   defect: The test demands that the files of a killed disk server are refused instead of recovered.
@@ -43,3 +43,41 @@
   jobs: ["*/localhost/test_nodes::test_a_start_without_servers_is_explained"]
   subject: verdict
   defect: The test demands that a whole Procfile is refused for one line without a label.
+
+- releases: [60c6b88c]
+  jobs:
+    - "*/test_severctl::test_faults"
+    - "*/test_severctl::test_lab"
+    - "*/test_severctl::test_partitions"
+    - "*/test_severctl::test_regions"
+    - "*/test_severctl::test_tables"
+    - "*/test_severctl::test_typing"
+    - "*/test_coverage::a_delay_under_a_cut_meets_the_traffic_after_the_heal"
+    - "*/test_run_load::a_table_shows_the_commands_traffic"
+    - "*/test_live::test_the_status_lists_every_kind_of_fault"
+    - "*/test_with::test_a_clock_that_is_not_used_prevents_a_pass"
+    - "*/test_scripting::test_severctl_finds_the_only_wrap"
+    - "*/test_wrap::*"
+  subject: verdict
+  defect: The test or its fixture demands the exact wording of a message that is meant for people.
+
+- releases: [60c6b88c]
+  jobs:
+    - "*/test_severctl::test_completion"
+    - "*/test_severctl::test_sever_manuals_have_its_options"
+    - "*/test_completion::test_every_command_has_options"
+    - "*/test_with::test_every_fault_of_severctl_is_an_option"
+    - "*/test_init::every_experiment_refers_to_the_schema_beside_it"
+    - "*/test_scripting::test_every_response_matches_the_openapi_description"
+  subject: verdict
+  defect: The test demands that no command, option, route or generated key is added.
+
+- releases: [60c6b88c]
+  jobs: ["*/test_disk_server::*"]
+  subject: verdict
+  defect: The test depends on the private message by which sever passes a fault to sever-disk.
+
+- releases: [60c6b88c]
+  jobs: ["*/test_seeds::test_a_command_that_works_only_once_does_not_blame_the_system"]
+  subject: verdict
+  defect: The test demands an error for a command that works only once even without faults.
