@@ -81,3 +81,8 @@
   jobs: ["*/test_seeds::test_a_command_that_works_only_once_does_not_blame_the_system"]
   subject: verdict
   defect: The test demands an error for a command that works only once even without faults.
+
+- releases: [01ee7725]
+  jobs: ["*/test_with::test_every_fault_of_severctl_is_an_option"]
+  subject: verdict
+  defect: The test demands that no option is added.

@@ -21,7 +21,7 @@ def describe_start():
         'limits': [line for line in read_proc('limits') if 'file locks' not in line],
         'status': [line for line in read_proc('status') if line.startswith(keys)],
         # The C library reserves two signals, which make ignores. They are not listed as valid.
-        'ignored': [number for number in sorted(signal.valid_signals())
+        'ignored': [int(number) for number in sorted(signal.valid_signals())
                     if signal.getsignal(number) == signal.SIG_IGN],
         'priority': os.nice(0), 'directory': os.getcwd(), 'host': socket.gethostname(),
         'arguments': sys.argv, 'variable': os.environ.get('MODE'),

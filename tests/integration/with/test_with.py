@@ -213,7 +213,7 @@ def test_every_fault_of_severctl_is_an_option():
     for_clusters |= set('power-off disk kill stop pause resume restart cpu wait logs'.split())
     settings = {'port', 'all', 'add', 'network', 'nemesis', 'seed', 'help'}
     settings |= set('sweep setup check must-succeed deadline time only show-requests out '
-                    'json server faults strict'.split())
+                    'json server faults strict recovery'.split())
     commands = listed(r'^  ([a-z][a-z-]*) ', 'severctl') - no_faults - for_clusters
     options = listed(r'^  --([a-z-]+) ', 'sever', 'with') - settings
     assert commands == options and {'cut', 'clock', 'delay'} < options, commands ^ options
