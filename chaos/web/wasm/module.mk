@@ -10,7 +10,7 @@ WASM_DIRECTORIES := $(addprefix chaos/,sim audit workload nemesis check check/re
     chaos/experiment/step chaos/nemesis/step chaos/nemesis/random \
     examples/common examples/common/store examples/apkv/core examples/raftkv/core examples/raftkv/node
 WASM_DIRECTORIES += $(addprefix chaos/,check/coverage check/data check/kv check/liveness check/txn experiment/expect)
-WASM_SOURCES := $(filter-out $(patsubst %,chaos/experiment/%.c,document stack system_bundle system_file write) %/store/posix.c, \
+WASM_SOURCES := $(filter-out $(patsubst %,chaos/experiment/%.c,document system_bundle system_file write) %/store/posix.c, \
     $(wildcard $(WASM_DIRECTORIES:=/*.c))) \
     $(patsubst %,proxy/base/%.c,address reply_limit clock_words crc32c date error log log_pattern memory option plain random text units version) \
     $(patsubst %,chaos/history/%.c,history kv operation reads txn) \
