@@ -86,3 +86,20 @@
   jobs: ["*/test_with::test_every_fault_of_severctl_is_an_option"]
   subject: verdict
   defect: The test demands that no option is added.
+
+- releases: [01ee7725]
+  jobs: ["*/test_sweep_server::test_a_strict_sweep_needs_its_final_tests[plain]"]
+  subject: verdict
+  defect: The test demands that --time cuts the final tests short, which lets a crash in them pass.
+
+- releases: [01ee7725]
+  jobs: ["*/test_nodes::test_a_terminal_records_echoed_answers_and_lets_a_server_read_its_input"]
+  subject: verdict
+  defect: The test demands that a recorded script goes on although its server never opens a port.
+
+- releases: [60c6b88c]
+  jobs: ["*/test_services::test_a_dependent_waits_for_the_declared_port_and_restarts_after_*"]
+  subject: verdict
+  defect: >-
+    The application crashes if it starts while its database is down. The release hid that by
+    postponing the restart that the timeline demands.
