@@ -26,14 +26,22 @@ void process_append_open_log_tail(int fd, struct text *message)
 {
     char buffer[TAIL_BYTES];
     ssize_t n = read_tail(fd, buffer);
-    while (n > 0 && strchr("\r\n ", buffer[n - 1]))
-        n--;
-    if (n <= 0)
-        return;
-    const char *last = memrchr(buffer, '\n', (size_t)n);
-    const char *line = last ? last + 1 : buffer;
-    text_append(message, ": ");
-    plain_append(message, line, (size_t)(buffer + n - line), PLAIN_LINE);
+    struct text line = {0};
+    size_t length = 0;
+    while (n > 0 && length == 0) {
+        const char *last = memrchr(buffer, '\n', (size_t)n);
+        const char *start = last ? last + 1 : buffer;
+        log_line_clean(start, (size_t)(buffer + n - start), &line);
+        length = line.length;
+        while (length > 0 && strchr("\r ", line.data[length - 1]))
+            length--;
+        n = last ? last - buffer : 0;
+    }
+    if (length > 0) {
+        text_append(message, ": ");
+        plain_append(message, line.data, length, PLAIN_LINE);
+    }
+    text_free(&line);
 }
 
 void process_append_log_tail(const char *path, struct text *message)

@@ -7,7 +7,8 @@
 
 #include "proxy/base/text.h"
 
-/* Appends ": " and the last line of a log that is not empty, if there is one, to a message. */
+/* Appends ": " and the last line of a log that is not empty, if there is one, to a message. The
+ * line loses its colours and other terminal escape sequences. */
 void process_append_log_tail(const char *path, struct text *message);
 /* Does the same with the last line that mentions an error or an exception, if there is one. */
 void process_append_last_error(const char *path, struct text *message);

@@ -65,7 +65,8 @@ def test_scripts_and_modules_are_found_where_the_user_is():
 
 
 def test_a_long_wait_quotes_the_output():
-    output = wrap(PASS, '--once', 'echo no quorum yet; sleep 2.5', '--', 'sleep', 4)
+    Path('coloured').write_text('starting\nno \033[31mquorum yet \r\n\033[0m\n')
+    output = wrap(PASS, '--once', f'cat {Path.cwd()}/coloured; sleep 2.5', '--', 'sleep', 4)
     assert "'once' (its last output: no quorum yet) for 2 s" in output
 
 
