@@ -191,13 +191,29 @@ size_t launcher_signal(struct real_cluster *cluster, enum launcher_scope scope, 
     return count;
 }
 
+static size_t count_named(const struct census_process *processes, size_t count, const char *name)
+{
+    size_t total = 0;
+    for (size_t i = 0; i < count; i++)
+        total += strcmp(processes[i].stat.name, name) == 0;
+    return total;
+}
+
 void launcher_append_names(struct real_cluster *cluster, enum launcher_scope scope,
                            struct text *names)
 {
     struct census_process *processes;
     size_t count = list_scope(cluster, scope, &processes);
-    for (size_t i = 0; i < count; i++)
-        text_append(names, "%s%s", names->length ? ", " : "", processes[i].stat.name);
+    for (size_t i = 0; i < count; i++) {
+        const char *name = processes[i].stat.name;
+        bool is_listed = count_named(processes, i, name) > 0;
+        if (is_listed)
+            continue;
+        text_append(names, "%s%s", names->length ? ", " : "", name);
+        size_t total = count_named(processes, count, name);
+        if (total > 1)
+            text_append(names, " (%zu processes)", total);
+    }
     free(processes);
 }
 

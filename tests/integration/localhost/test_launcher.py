@@ -59,12 +59,13 @@ def test_a_run_lets_the_launcher_clean_up():
 
 
 def test_what_has_to_be_killed_is_named():
-    with wrap(script='trap "" TERM; python3 member.py 7001; true') as process:
+    script = 'trap "" TERM; sleep 600 & sleep 600 & python3 member.py 7001; true'
+    with wrap(script=script) as process:
         process.terminate()
         wait_until(lambda: 'Waiting for' in screen())
         process.send_signal(signal.SIGHUP)
         process.wait(timeout=100)
-    assert 'SIGKILL to what has not exited: n1, sh\n' in screen()
+    assert 'SIGKILL to what has not exited: n1, sh, sleep (2 processes)\n' in screen()
 
 
 @also_as_nobody
