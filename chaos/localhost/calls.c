@@ -216,6 +216,7 @@ static int take_exec(struct census *census, struct call *call)
         program->command.file_arguments = restarts_find_file_arguments(&program->command);
     detach_from_terminal(call);
     servers_name_program(program);
+    channels_note_exec(census, program);
     parts_note_exec(census, program);
     call->program = program;
     if (program->is_fixed || (program->parent == call->watch->root && program_node(program) >= 0))

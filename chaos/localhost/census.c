@@ -22,7 +22,7 @@
 #include "proxy/wire/lab_entry.h"
 
 #define COLLECT_NS (2 * NS_PER_S)
-enum { TICK_MS = 50, HELD_EXEC_TICK_MS = 2 };
+enum { TICK_MS = 50, SHORT_TICK_MS = 2 };
 enum { POLLED_WAKE, POLLED_CLOCKS, POLLED_HOST, POLLED_WATCHES };
 
 /* ---- the thread ------------------------------------------------------------------------------ */
@@ -106,10 +106,10 @@ static void turn(struct census *census)
         add_polled(census, watch->listener >= 0 ? watch->listener : watch->tracer);
     for (size_t i = 0; i < census->output_count; i++)
         add_polled(census, census->outputs[i].is_pipe ? census->outputs[i].fd : -1);
-    int timeout_ms = TICK_MS;
+    int timeout_ms = census->records_channels ? SHORT_TICK_MS : TICK_MS;
     for (size_t i = 0; i < census->hold_count; i++)
         if (census->holds[i].node == NODE_NONE)
-            timeout_ms = HELD_EXEC_TICK_MS;
+            timeout_ms = SHORT_TICK_MS;
     pthread_mutex_unlock(&census->lock);
     poll(census->polled, census->polled_count, timeout_ms);
     pthread_mutex_lock(&census->lock);
@@ -127,6 +127,7 @@ static void turn(struct census *census)
     if (has_output)
         outputs_copy(census);
     holds_update(census);
+    channels_record(census);
     if (monotonic_now_ns() >= census->tick_ns)
         tick(census, monotonic_now_ns());
 }

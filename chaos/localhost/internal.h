@@ -22,8 +22,9 @@ struct command {
     gid_t group;
     int64_t began_s;                 /* the wall-clock time of the exec */
     struct inheritance *inheritance; /* This is NULL if Sever has started the node. */
-    uint64_t file_arguments; /* Bit i is set if argument i named an existing file at the exec. */
-    bool has_used_input;     /* Its unrecorded input had ended when it opened its first port. */
+    uint64_t file_arguments;    /* Bit i is set if argument i named an existing file at the exec. */
+    bool has_used_input;        /* Its unrecorded input had ended when it opened its first port. */
+    struct text first_messages; /* See channels.c. */
 };
 
 struct program {
@@ -44,6 +45,7 @@ struct program {
     int followed; /* The page is a copy of this node's, at this sequence number. */
     uint32_t sequence;
     unsigned missed_scans;
+    uint64_t records_until_ns; /* Sever looks for its first messages until this time. */
 };
 
 /* A command that Sever has started has one filter for all its descendants. */
@@ -85,7 +87,9 @@ enum restart_loss {
 struct restart {
     enum restart_loss loss; /* This becomes LOSS_NONE once the server has reopened its port. */
     struct text lost;
-    int channel; /* our end of a substitute for a channel to the launcher, or -1 */
+    int channel;        /* our end of a substitute for a channel to the launcher, or -1 */
+    struct text unsent; /* These messages are due on that channel at the time below. */
+    uint64_t send_ns;
     bool lacks_reader, has_failed;
 };
 
@@ -162,7 +166,8 @@ struct census {
     size_t closed_count, hold_count;
     size_t stated_node_count; /* This many nodes existed before the first server. */
     bool needs_regrouping;
-    uint64_t version; /* This grows whenever the nodes or their ports may have changed. */
+    bool records_channels; /* Some program may still get its first messages. */
+    uint64_t version;      /* This grows whenever the nodes or their ports may have changed. */
     struct recent_scan recent;
     ino_t awaited_pipes[AWAITED_PIPES_MAX]; /* a ring of the pipes for which an exec was held */
     size_t awaited_pipe_count;
@@ -264,9 +269,21 @@ const char *restarts_refuse(const struct census_node *node, const struct part *p
 int restarts_spawn(struct census_node *node, struct part *part, struct process_setup setup,
                    struct watch **watch, struct error *error);
 bool restarts_take_failure(struct census_node *node, bool is_final, struct text *message);
-/* Discards what the server has sent to the substitute for its parent. */
-void restarts_drain(const struct restart *restart);
+void restarts_use_command(struct process_setup *setup, const struct command *command);
 void restarts_forget(struct restart *restart);
+
+void channels_note_exec(struct census *census, struct program *program);
+void channels_record(struct census *census);
+/* Returns whether the file is the channel to a Node.js parent, and now has a substitute. */
+bool channels_replace(struct restart *restart, const struct command *command,
+                      struct inherited_file *file);
+/* Discards what the server has sent to that substitute, and sends the messages that are due. */
+void channels_serve(const struct census_node *node, struct part *part);
+
+/* Returns the tee that reads or has read this output, or NULL. */
+struct program *tees_find(const struct census *census, const struct inherited_file *output);
+/* Returns the pipe to a new tee, or -1. It releases the lock meanwhile. */
+int tees_start(struct census *census, const struct command *command, struct process_setup setup);
 
 enum process_choice {
     PROCESS_ANY,            /* any process of the part */

@@ -180,6 +180,13 @@ static void program_keep(struct program *program)
         program->missed_scans = 0;
 }
 
+static void keep_tees(const struct census *census, struct program *server)
+{
+    const struct inheritance *inheritance = program_executed(server)->command.inheritance;
+    for (size_t i = 0; inheritance && i < inheritance->file_count; i++)
+        program_keep(tees_find(census, &inheritance->files[i]));
+}
+
 void program_free(struct program *program)
 {
     page_free(program);
@@ -187,6 +194,7 @@ void program_free(struct program *program)
     free(program->command.directory);
     placeholders_free_words(program->command.arguments);
     placeholders_free_words(program->command.environment);
+    text_free(&program->command.first_messages);
     inheritance_free(program->command.inheritance);
     free(program);
 }
@@ -215,6 +223,7 @@ void programs_collect(struct census *census)
     for (size_t i = 0; i < census->node_count; i++)
         for (size_t k = 0; k < census->nodes[i].part_count; k++) {
             program_keep(census->nodes[i].parts[k].origin);
+            keep_tees(census, census->nodes[i].parts[k].origin);
             program_keep(census->nodes[i].parts[k].current);
             program_keep(census->nodes[i].parts[k].parked);
             program_keep(census->nodes[i].parts[k].server);

@@ -150,9 +150,9 @@ static int borrow_from(pid_t pid, const struct inherited_file *file)
 /* Returns a copy of the descriptor from a process that still has it, or -1. Sever keeps no copy
  * itself, because the launcher must see the end of a pipe when its server dies. It may then close
  * the pipe, so a stream is only reused if it serves other nodes too. */
-static int borrow(const struct census_node *node, const struct inherited_file *file)
+static int borrow(const struct census_node *node, const struct inherited_file *file,
+                  bool may_be_closed)
 {
-    bool may_be_closed = file->number <= STDERR_FILENO && file->kind != INHERITED_DELETED;
     struct proc_tree tree;
     int fd = -1;
     if (file->kind == INHERITED_OTHER) /* Its link does not identify it. */
@@ -178,19 +178,12 @@ static struct text *add_loss(struct restart *restart, enum restart_loss loss)
     return &restart->lost;
 }
 
-/* Node.js fails at its first message if the channel of child_process.fork() is missing. */
-static bool replace_channel(struct restart *restart, const struct command *command,
-                            struct inherited_file *file)
+static void note_lost_reader(struct restart *restart)
 {
-    char variable[32];
-    int ends[2];
-    snprintf(variable, sizeof(variable), "NODE_CHANNEL_FD=%d", file->number);
-    if (!has_word(command->environment, variable) ||
-        socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, ends) < 0)
-        return false;
-    restart->channel = ends[0];
-    file->substitute = ends[1];
-    return true;
+    if (!restart->lacks_reader)
+        text_append(add_loss(restart, LOSS_HARMLESS),
+                    "the reader of its output (which goes to its log instead)");
+    restart->lacks_reader = true;
 }
 
 static void note_lost_file(struct restart *restart, const struct command *command,
@@ -200,12 +193,10 @@ static void note_lost_file(struct restart *restart, const struct command *comman
         text_append(add_loss(restart, command->has_used_input ? LOSS_SERIOUS : LOSS_OF_INPUT),
                     "its standard input from the launcher");
     } else if (file->number <= STDERR_FILENO) {
-        if (!restart->lacks_reader)
-            text_append(add_loss(restart, LOSS_HARMLESS),
-                        "the reader of its output (which goes to its log instead)");
-        restart->lacks_reader = true;
-    } else if (replace_channel(restart, command, file)) {
-        text_append(add_loss(restart, LOSS_SERIOUS), "the messages of its Node.js parent");
+        note_lost_reader(restart);
+    } else if (channels_replace(restart, command, file)) {
+        text_append(add_loss(restart, LOSS_SERIOUS), "the %smessages of its Node.js parent",
+                    command->first_messages.length ? "later " : "");
     } else {
         text_append(add_loss(restart, LOSS_SERIOUS), "its descriptor %d (%s)", file->number,
                     file->target);
@@ -225,8 +216,37 @@ static bool is_from_sever(const struct program *program, const struct inherited_
     return is_endless || outputs_is_launcher_log(program, file->inode);
 }
 
+/* Returns the pipe to a new tee if the output led to one that has no writer left, or else -1. */
+static int replace_tee(const struct census_node *node, struct restart *restart,
+                       const struct inherited_file *file, const struct process_setup *setup)
+{
+    const struct program *reader = tees_find(node->census, file);
+    if (!reader)
+        return -1;
+    int writer = borrow(node, file, false);
+    if (writer >= 0) {
+        close(writer);
+        return -1;
+    }
+    const struct inherited_file *output = &reader->command.inheritance->files[STDOUT_FILENO];
+    if (!is_from_sever(reader, output) && strcmp(output->target, "/dev/null") != 0)
+        note_lost_reader(restart);
+    return tees_start(node->census, &reader->command, *setup);
+}
+
+/* Returns a copy of the substitute for an earlier descriptor of the same pipe, as after 2>&1, or -1. */
+static int copy_substitute(const struct inheritance *inheritance, const struct inherited_file *file)
+{
+    for (const struct inherited_file *other = inheritance->files; other < file; other++)
+        if (other->kind == INHERITED_PIPE && other->substitute > STDERR_FILENO &&
+            other->flags == file->flags && strcmp(other->target, file->target) == 0)
+            return fcntl(other->substitute, F_DUPFD_CLOEXEC, STDERR_FILENO + 1);
+    return -1;
+}
+
 static void prepare_file(const struct census_node *node, struct restart *restart,
-                         const struct program *program, struct inherited_file *file)
+                         const struct program *program, struct inherited_file *file,
+                         const struct process_setup *setup)
 {
     /* A named pipe opens at once if it is both read and written. */
     bool is_open_fifo = file->kind == INHERITED_PIPE && file->target[0] == '/' &&
@@ -241,7 +261,12 @@ static void prepare_file(const struct census_node *node, struct restart *restart
     } else if (is_from_sever(program, file)) {
         file->substitute = file->number > STDERR_FILENO ? STDERR_FILENO : -1;
     } else if (!has_descriptor(getpid(), file->number, file)) {
-        file->substitute = borrow(node, file);
+        bool may_be_closed = file->number <= STDERR_FILENO && file->kind != INHERITED_DELETED;
+        file->substitute = borrow(node, file, may_be_closed);
+        if (file->substitute < 0)
+            file->substitute = copy_substitute(program->command.inheritance, file);
+        if (file->substitute < 0)
+            file->substitute = replace_tee(node, restart, file, setup);
         if (file->substitute < 0)
             note_lost_file(restart, &program->command, file);
     }
@@ -250,13 +275,13 @@ static void prepare_file(const struct census_node *node, struct restart *restart
 /* ---- the restart ----------------------------------------------------------------------------- */
 
 static void prepare(struct census_node *node, struct restart *restart,
-                    const struct program *program)
+                    const struct program *program, const struct process_setup *setup)
 {
     const struct command *command = &program->command;
     struct inheritance *inheritance = command->inheritance;
     uint64_t deleted = command->file_arguments & ~restarts_find_file_arguments(command);
     for (size_t i = 0; inheritance && i < inheritance->file_count; i++)
-        prepare_file(node, restart, program, &inheritance->files[i]);
+        prepare_file(node, restart, program, &inheritance->files[i], setup);
     if (inheritance && inheritance->has_more_files)
         text_append(add_loss(restart, LOSS_SERIOUS), "its descriptors after the first %d",
                     INHERITED_FILES_MAX);
@@ -270,19 +295,24 @@ static void prepare(struct census_node *node, struct restart *restart,
     }
 }
 
+void restarts_use_command(struct process_setup *setup, const struct command *command)
+{
+    setup->program = command->path;
+    setup->arguments = command->arguments;
+    setup->environment = command->environment;
+    setup->directory = command->directory;
+    setup->user = command->user == geteuid() ? 0 : command->user;
+    setup->group = command->group;
+}
+
 int restarts_spawn(struct census_node *node, struct part *part, struct process_setup setup,
                    struct watch **watch, struct error *error)
 {
     const struct program *program = find_repeated(node, part);
     const struct command *command = &program->command;
     restarts_forget(&part->restart);
-    prepare(node, &part->restart, program);
-    setup.program = command->path;
-    setup.arguments = command->arguments;
-    setup.environment = command->environment;
-    setup.directory = command->directory;
-    setup.user = command->user == geteuid() ? 0 : command->user;
-    setup.group = command->group;
+    prepare(node, &part->restart, program, &setup);
+    restarts_use_command(&setup, command);
     setup.inheritance = command->inheritance;
     int code = census_spawn(node->census, node_index(node), &setup, watch, error);
     for (size_t i = 0; command->inheritance && i < command->inheritance->file_count; i++)
@@ -295,14 +325,8 @@ void restarts_forget(struct restart *restart)
 {
     kernel_close(&restart->channel);
     text_free(&restart->lost);
+    text_free(&restart->unsent);
     *restart = (struct restart){.channel = -1, .has_failed = restart->has_failed};
-}
-
-void restarts_drain(const struct restart *restart)
-{
-    char ignored[1 << 16];
-    if (restart->channel >= 0)
-        recv(restart->channel, ignored, sizeof(ignored), MSG_DONTWAIT);
 }
 
 static bool waits_for_input(const struct part *part)

@@ -150,6 +150,24 @@ def test_a_restart_inherits_what_the_first_start_did():
     assert 'restarts without' not in screen()
 
 
+@also_as_nobody
+def test_a_restart_gets_a_new_tee_that_appends():
+    def await_starts(count):
+        for name in 'one', 'copy', 'two':
+            wait_until(lambda path=Path(name): path.read_text().count('serving') == count)
+
+    with wrap('--nodes', '2', '--localhost', '--', 'bash', '-c', '''touch one copy two
+            python3 member.py 7001 2>&1 | tee one copy &
+            python3 member.py 7002 > >(tee two) 2>&1 & wait'''):
+        for count in 1, 2:
+            await_starts(count)
+            restart(7001)
+            restart(7002)
+        await_starts(3)
+        wait_until(lambda: 'serving 7001' in ctl('logs n1'))
+    assert 'restarts without' not in screen() and 'SIGKILL' not in screen()
+
+
 def write_launcher_with_channel():
     Path('boss.py').write_text('''if 1:
         import socket, subprocess
@@ -184,6 +202,17 @@ def test_a_child_of_node_can_send_to_its_parent_after_a_restart():
     with wrap(script='''node -e "child_process.fork('child.js', {execArgv: []})"'''):
         restart(7001)
         wait_until(lambda: 'the messages of its Node.js parent' in screen())
+
+
+def test_a_child_of_node_gets_its_first_message_again():
+    if not shutil.which('node'):
+        skip('node is not installed')
+    Path('child.js').write_text('''require('child_process').execSync('sleep 0.5');
+        process.on('message', port =>
+            require('http').createServer((_, response) => response.end('up')).listen(port))''')
+    with wrap(script='''node -e "child_process.fork('child.js', {execArgv: []}).send(7001)"'''):
+        restart(7001)
+        wait_until(lambda: 'the later messages of its Node.js parent' in screen())
 
 
 def test_the_launchers_restart_replaces_one_that_waits_for_a_message():

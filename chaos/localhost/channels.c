@@ -1,0 +1,104 @@
+/* Stands in for the channel between a child of Node's fork() and its parent.
+ *
+ * Such a child often learns its port from a message, which waits in the channel while Node.js
+ * starts. Sever copies it from there without consuming it. The launcher's own restart has a real
+ * channel, and is therefore better. Sever's restart gets the copy only if the port stays closed. */
+#include <stdio.h>
+#include <string.h>
+#include <sys/socket.h>
+#include <sys/stat.h>
+
+#include "chaos/localhost/internal.h"
+#include "proxy/base/kernel.h"
+#include "proxy/base/monotonic.h"
+
+#define RECORDING_NS (2 * NS_PER_S)
+#define LAUNCHER_FIRST_NS (3 * NS_PER_S)
+
+static const struct inherited_file *find_channel(const struct command *command)
+{
+    for (size_t i = 0; command->inheritance && i < command->inheritance->file_count; i++) {
+        const struct inherited_file *file = &command->inheritance->files[i];
+        char variable[32];
+        snprintf(variable, sizeof(variable), "NODE_CHANNEL_FD=%d", file->number);
+        for (char *const *word = command->environment; *word; word++)
+            if (strcmp(*word, variable) == 0)
+                return file;
+    }
+    return NULL;
+}
+
+void channels_note_exec(struct census *census, struct program *program)
+{
+    if (!find_channel(&program->command))
+        return;
+    program->records_until_ns = monotonic_now_ns() + RECORDING_NS;
+    census->records_channels = true;
+}
+
+/* Returns false once the child has read its first messages, or has closed the channel. */
+static bool record(struct program *program)
+{
+    const struct inherited_file *file = find_channel(&program->command);
+    struct text *known = &program->command.first_messages;
+    char bytes[INHERITED_BYTES_MAX];
+    struct stat status;
+    int fd = program_borrow_descriptor(program->pid, file->number);
+    bool is_open = fd >= 0 && fstat(fd, &status) == 0 && status.st_ino == file->inode;
+    ssize_t length = is_open ? recv(fd, bytes, sizeof(bytes), MSG_PEEK | MSG_DONTWAIT) : 0;
+    kernel_close(&fd);
+    if (length <= 0)
+        return is_open && !known->length;
+    if ((size_t)length < known->length || memcmp(bytes, text_get(known), known->length) != 0)
+        return false;
+    text_append_bytes(known, bytes + known->length, (size_t)length - known->length);
+    return true;
+}
+
+void channels_record(struct census *census)
+{
+    if (!census->records_channels)
+        return;
+    uint64_t now_ns = monotonic_now_ns();
+    census->records_channels = false;
+    for (size_t i = 0; i < census->program_count; i++) {
+        struct program *program = census->programs[i];
+        if (!program || now_ns >= program->records_until_ns)
+            continue;
+        if (!program->is_followed && record(program))
+            census->records_channels = true;
+        else
+            program->records_until_ns = 0;
+    }
+}
+
+/* Node.js fails at its first message if the channel is missing. */
+bool channels_replace(struct restart *restart, const struct command *command,
+                      struct inherited_file *file)
+{
+    int ends[2];
+    if (file != find_channel(command) ||
+        socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, ends) < 0)
+        return false;
+    restart->channel = ends[0];
+    file->substitute = ends[1];
+    text_append_bytes(&restart->unsent, text_get(&command->first_messages),
+                      command->first_messages.length);
+    restart->send_ns = monotonic_now_ns() + LAUNCHER_FIRST_NS;
+    return true;
+}
+
+void channels_serve(const struct census_node *node, struct part *part)
+{
+    struct restart *restart = &part->restart;
+    char ignored[1 << 16];
+    if (restart->channel < 0)
+        return;
+    recv(restart->channel, ignored, sizeof(ignored), MSG_DONTWAIT);
+    if (!restart->unsent.length || monotonic_now_ns() < restart->send_ns)
+        return;
+    if (!servers_is_open(node, &part->port) && restart->loss == LOSS_SERIOUS)
+        send(restart->channel, restart->unsent.data, restart->unsent.length,
+             MSG_DONTWAIT | MSG_NOSIGNAL);
+    text_clear(&restart->unsent);
+}
