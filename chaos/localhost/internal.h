@@ -134,6 +134,7 @@ struct census_node {
     bool is_regrouped; /* See struct census_server. */
     bool is_pinned;    /* A recorded step may name it. */
     enum restart_loss reported_loss;
+    bool has_reported_unwatched; /* A server that the census cannot see has taken its port. */
     struct clock_page *page;
     char *page_path;
     char disk[PATH_MAX]; /* where its disk is mounted, or "" */

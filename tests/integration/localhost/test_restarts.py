@@ -3,6 +3,7 @@ import json
 import os
 import shutil
 import socket
+import subprocess
 from pathlib import Path
 
 from harness import also_as_nobody, sever, skip, wait_until
@@ -111,6 +112,17 @@ def test_an_instant_restart_does_not_hide_a_crash():
         ask(7001, 'os._exit(3)')
         wait_until(lambda: 'the launcher has started n1 again' in screen())
     assert 'exit status 3' in screen()
+
+
+def test_an_unwatched_server_on_the_port_of_a_node_is_reported():
+    with wrap(script='python3 member.py 7001'):
+        ctl('kill n1')
+        with subprocess.Popen(['severctl', 'lab', 'exec', 'launcher', '--', 'python3', '-c', '''if 1:
+                import socket, sys
+                with socket.create_server(('', 7001)):
+                    sys.stdin.read()'''], stdin=subprocess.PIPE):
+            wait_until(lambda: 'n1 counts as down, although' in screen())
+        restart(7001)
 
 
 def test_a_held_node_has_no_listener_whatever_its_next_command_is():
