@@ -2,7 +2,8 @@
  *
  * Such a child often learns its port from a message, which waits in the channel while Node.js
  * starts. Sever copies it from there without consuming it. The launcher's own restart has a real
- * channel, and is therefore better. Sever's restart gets the copy only if the port stays closed. */
+ * channel, and is therefore better. Sever's restart gets the copy once the launcher has had its
+ * chance. That time counts from the kill, so that it rarely delays a recovery. */
 #include <stdio.h>
 #include <string.h>
 #include <sys/socket.h>
@@ -13,7 +14,7 @@
 #include "proxy/base/monotonic.h"
 
 #define RECORDING_NS (2 * NS_PER_S)
-#define LAUNCHER_FIRST_NS (3 * NS_PER_S)
+#define LAUNCHER_FIRST_NS NS_PER_S
 
 static const struct inherited_file *find_channel(const struct command *command)
 {
@@ -77,27 +78,27 @@ bool channels_replace(struct restart *restart, const struct command *command,
                       struct inherited_file *file)
 {
     int ends[2];
-    if (file != find_channel(command) ||
+    const struct inherited_file *channel = find_channel(command);
+    if (!channel || channel->number != file->number ||
         socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, ends) < 0)
         return false;
     restart->channel = ends[0];
     file->substitute = ends[1];
     text_append_bytes(&restart->unsent, text_get(&command->first_messages),
                       command->first_messages.length);
-    restart->send_ns = monotonic_now_ns() + LAUNCHER_FIRST_NS;
     return true;
 }
 
-void channels_serve(const struct census_node *node, struct part *part)
+void channels_serve(struct part *part)
 {
     struct restart *restart = &part->restart;
     char ignored[1 << 16];
     if (restart->channel < 0)
         return;
     recv(restart->channel, ignored, sizeof(ignored), MSG_DONTWAIT);
-    if (!restart->unsent.length || monotonic_now_ns() < restart->send_ns)
+    if (!restart->unsent.length || monotonic_now_ns() < part->ended_ns + LAUNCHER_FIRST_NS)
         return;
-    if (!servers_is_open(node, &part->port) && restart->loss == LOSS_SERIOUS)
+    if (!part->is_supervised)
         send(restart->channel, restart->unsent.data, restart->unsent.length,
              MSG_DONTWAIT | MSG_NOSIGNAL);
     text_clear(&restart->unsent);

@@ -88,8 +88,7 @@ struct restart {
     enum restart_loss loss; /* This becomes LOSS_NONE once the server has reopened its port. */
     struct text lost;
     int channel;        /* our end of a substitute for a channel to the launcher, or -1 */
-    struct text unsent; /* These messages are due on that channel at the time below. */
-    uint64_t send_ns;
+    struct text unsent; /* These messages have yet to be repeated on that channel. */
     bool lacks_reader, has_failed;
 };
 
@@ -279,7 +278,7 @@ void channels_record(struct census *census);
 bool channels_replace(struct restart *restart, const struct command *command,
                       struct inherited_file *file);
 /* Discards what the server has sent to that substitute, and sends the messages that are due. */
-void channels_serve(const struct census_node *node, struct part *part);
+void channels_serve(struct part *part);
 
 /* Returns the tee that reads or has read this output, or NULL. */
 struct program *tees_find(const struct census *census, const struct inherited_file *output);

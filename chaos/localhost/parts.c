@@ -211,7 +211,7 @@ bool parts_update(struct census_node *node)
 {
     bool all_live = node->part_count > 0;
     for (struct part *part = node->parts; part < node->parts + node->part_count; part++) {
-        channels_serve(node, part);
+        channels_serve(part);
         if (part->parked && !servers_is_open(node, &part->port) && yield_to_launcher(part))
             unpark(node, part);
         all_live &= lives(node, part) || (!node->is_held && unpark(node, part));

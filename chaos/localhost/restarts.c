@@ -234,7 +234,7 @@ static int replace_tee(const struct census_node *node, struct restart *restart,
     return tees_start(node->census, &reader->command, *setup);
 }
 
-/* Returns a copy of the substitute for an earlier descriptor of the same pipe, as after 2>&1, or -1. */
+/* Returns a copy of the substitute that the same pipe has already, as after 2>&1, or -1. */
 static int copy_substitute(const struct inheritance *inheritance, const struct inherited_file *file)
 {
     for (const struct inherited_file *other = inheritance->files; other < file; other++)

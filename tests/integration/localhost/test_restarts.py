@@ -117,7 +117,8 @@ def test_an_instant_restart_does_not_hide_a_crash():
 def test_an_unwatched_server_on_the_port_of_a_node_is_reported():
     with wrap(script='python3 member.py 7001'):
         ctl('kill n1')
-        with subprocess.Popen(['severctl', 'lab', 'exec', 'launcher', '--', 'python3', '-c', '''if 1:
+        with subprocess.Popen(['severctl', 'lab', 'exec', 'launcher', '--',
+                               'python3', '-c', '''if 1:
                 import socket, sys
                 with socket.create_server(('', 7001)):
                     sys.stdin.read()'''], stdin=subprocess.PIPE):
@@ -231,10 +232,11 @@ def test_the_launchers_restart_replaces_one_that_waits_for_a_message():
     if not shutil.which('node'):
         skip('node is not installed')
     os.mkfifo('../go')
-    Path('child.js').write_text('''process.on('message', port =>
+    Path('child.js').write_text('''process.send('ready'); process.on('message', port =>
         require('http').createServer((_, response) => response.end('up')).listen(port))''')
     Path('boss.js').write_text('''const start = () => require('child_process').fork('child.js')
-        .on('exit', () => require('fs').readFile('../go', start)).send(7001); start()''')
+        .on('exit', () => require('fs').readFile('../go', start))
+        .on('message', function () { this.send(7001) }); start()''')
     with wrap(script='node boss.js'):
         ctl('restart n1')
         Path('../go').write_text('')
