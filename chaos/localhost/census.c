@@ -372,6 +372,16 @@ bool census_is_running(struct census *census, size_t node)
     return runs;
 }
 
+bool census_is_supervised(struct census *census, size_t node)
+{
+    bool is_supervised = false;
+    pthread_mutex_lock(&census->lock);
+    for (size_t k = 0; k < census->nodes[node].part_count; k++)
+        is_supervised |= census->nodes[node].parts[k].is_supervised;
+    pthread_mutex_unlock(&census->lock);
+    return is_supervised;
+}
+
 bool census_listens(struct census *census, size_t index, const struct address *address)
 {
     const struct census_node *node = &census->nodes[index];

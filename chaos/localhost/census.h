@@ -98,6 +98,8 @@ int census_start_node(struct census *census, size_t node, const struct process_s
 
 /* Returns whether each server of the node is alive, whoever has started it. */
 bool census_is_running(struct census *census, size_t node);
+/* Returns whether the launcher has been seen to restart a server of the node. */
+bool census_is_supervised(struct census *census, size_t node);
 /* Returns true if the node's present life had a TCP listener at this address a moment ago.
  * Unlike the other functions, this one may be called by any thread. */
 bool census_listens(struct census *census, size_t node, const struct address *address);

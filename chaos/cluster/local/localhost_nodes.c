@@ -216,7 +216,9 @@ static bool has_ended(struct real_cluster *cluster, size_t node, char *what, siz
     int status = cluster->nodes[node].process.status;
     bool was_stopped = !status || status == PROCESS_STATUS_UNKNOWN || WTERMSIG(status) == SIGTERM ||
                        WTERMSIG(status) == SIGINT || WTERMSIG(status) == SIGPIPE;
-    if (was_stopped && localhost_of(cluster)->section->localhost->launcher.count)
+    bool may_stop_all = localhost_of(cluster)->section->localhost->launcher.count &&
+                        !census_is_supervised(localhost_of(cluster)->census, node);
+    if (was_stopped && may_stop_all)
         snprintf(what + strlen(what), size - strlen(what),
                  " (if the launcher stops all servers when one exits, as foreman does, give Sever "
                  "a Procfile instead)");

@@ -233,6 +233,16 @@ def test_a_closed_port_is_not_printed_and_a_launcher_like_foreman_gets_a_hint():
         wait_until(lambda: 'give Sever a Procfile instead' in screen())
 
 
+def test_a_launcher_that_restarts_its_server_is_not_taken_for_foreman():
+    with wrap(script='while true; do python3 member.py 7001; done'):
+        ask(7001, 'os._exit(3)')
+        wait_until(lambda: 'the launcher has started n1 again' in screen())
+        ctl('wait ready')
+        ask(7001, 'os._exit(0)')
+        wait_until(lambda: screen().count('the launcher has started n1 again') == 2)
+    assert 'as foreman does' not in screen()
+
+
 def test_a_start_without_servers_is_explained():
     assert 'exit status 7' in sever(2, 'wrap', '--localhost', '--', 'sh', '-c', 'exit 7')
     assert 'no server has opened' in sever(2, 'wrap', '--localhost', '--', 'true')
