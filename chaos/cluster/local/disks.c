@@ -563,13 +563,14 @@ static void note_power_off(struct real_cluster *cluster, struct local_node *node
     outcome->is_stateless =
         unused && !effect->missed && !disk->shared.length && !disk->outside.length;
     disk_effect_format(effect, DISK_POWER_OFF, &outcome->evidence);
+    const char *directory = disk->directory ?: "{dir}";
     if (disk->outside.length)
-        text_append(&outcome->evidence, "; %s is outside {dir} and can lose nothing",
-                    text_get(&disk->outside));
+        text_append(&outcome->evidence, "; %s is outside %s and can lose nothing",
+                    text_get(&disk->outside), directory);
     if (disk->shared.length)
         text_append(&outcome->evidence, "; %s" SHARED_ADVICE, disk->shared.data);
     else if (unused && !effect->missed)
-        text_append(&outcome->evidence, " (the node must keep its data in {dir})");
+        text_append(&outcome->evidence, " (the node must keep its data in %s)", directory);
 }
 
 static bool doubt_shared_volumes(const struct real_cluster *cluster, struct text *doubt)
@@ -593,7 +594,7 @@ bool cluster_doubt_power_losses(struct real_cluster *cluster, uint64_t written_n
                                 struct text *doubt)
 {
     bool has_restarted = false, has_synced = false, needs_directory = false;
-    const char *outside = NULL;
+    const char *outside = NULL, *directory = "{dir}";
     if (!cluster->local)
         return false;
     if (doubt_shared_volumes(cluster, doubt))
@@ -607,14 +608,19 @@ bool cluster_doubt_power_losses(struct real_cluster *cluster, uint64_t written_n
             return false;
         has_restarted |= disk->has_restarted;
         needs_directory |= disk->has_restarted && !cluster->nodes[i].local->image;
+        if (disk->has_restarted && disk->directory)
+            directory = disk->directory;
         has_synced |= disk->has_synced;
         outside = disk->outside.length ? text_get(&disk->outside) : outside;
     }
     if (!has_restarted)
         return false;
-    text_append(doubt, "no node that lost power read back a file that it had written %s",
-                needs_directory ? "under {dir} during the workload: keep the data in {dir}"
-                                : "during the workload: keep the data in files");
+    text_append(doubt, "no node that lost power read back a file that it had written ");
+    if (needs_directory)
+        text_append(doubt, "under %s during the workload: keep the data in %s", directory,
+                    directory);
+    else
+        text_append(doubt, "during the workload: keep the data in files");
     if (outside)
         text_append(doubt, " (%s is elsewhere)", outside);
     text_append(doubt, ", and cut the power after some writes");

@@ -18,7 +18,7 @@ def test_conflicts_and_recoveries_are_reported():
     Path('data/server.conf').write_text('old')
     with wrap('--data', 'n1=data', script='python3 member.py 7001'):
         Path('data/server.conf').write_text('edited')
-        ctl('power-off n1 --for 100ms --wait')
+        assert '{dir}' not in ctl('power-off n1 --for 100ms --wait') + screen()
         wait_until(lambda: ask(7001))
         assert 'conflict: server.conf was changed outside' in screen()
         assert ask(7001, 'open("data/server.conf").read()') == 'edited'
