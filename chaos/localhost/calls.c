@@ -78,7 +78,8 @@ static int take_socket(struct census *census, const struct call *call)
     const __u64 *arguments = call->notice.data.args;
     int type = (int)arguments[1] & ~(SOCK_CLOEXEC | SOCK_NONBLOCK);
     uint32_t mark = program_mark(census, call->program);
-    if ((type != SOCK_STREAM && type != SOCK_DGRAM) ||
+    call->watch->has_used_network = true;
+    if ((type != SOCK_STREAM && type != SOCK_DGRAM) || visitors_is_outside_nodes(call) ||
         read_inode(call->pid, "ns/net") != census->network)
         return CONTINUES;
     int fd = socket((int)arguments[0], (int)arguments[1] | SOCK_CLOEXEC, (int)arguments[2]);
@@ -112,7 +113,10 @@ static int open_port(struct census *census, struct call *call, int fd)
     bool listens = call->notice.data.nr == SYS_listen;
     struct address wanted = read_local_address(fd);
     struct stat status;
-    if (!read_option(fd, SOL_SOCKET, SO_MARK) || fstat(fd, &status) < 0 ||
+    bool is_in_cluster = call->watch->is_visitor
+                             ? read_inode(call->pid, "ns/net") == census->network
+                             : read_option(fd, SOL_SOCKET, SO_MARK) != 0;
+    if (!is_in_cluster || fstat(fd, &status) < 0 ||
         (wanted.storage.ss_family != AF_INET && wanted.storage.ss_family != AF_INET6) ||
         (!listens && ((socklen_t)arguments[2] > sizeof(wanted.storage) ||
                       !peek(call->pid, arguments[1], &wanted.storage, (socklen_t)arguments[2]))))
@@ -123,6 +127,7 @@ static int open_port(struct census *census, struct call *call, int fd)
                  .is_ipv6_only = read_option(fd, IPPROTO_IPV6, IPV6_V6ONLY)},
         .inode = (uint32_t)status.st_ino};
     bool serves = listens || (endpoint.port.is_udp && address_port(&wanted));
+    serves = serves && !visitors_is_private_port(census, call, &endpoint.port);
     if (serves && call->program->pid != call->pid) /* A fork may be a node of its own. */
         call->program = program_create(census, call->program, call->pid);
     if (serves && holds_take_port(census, call, &endpoint.port))
@@ -201,7 +206,8 @@ static int take_exec(struct census *census, struct call *call)
         text_free(&path);
         return IS_HELD;
     }
-    if (call->program == call->watch->root && !census->setup.keeps_output)
+    if (call->program == call->watch->root && !census->setup.keeps_output &&
+        !call->watch->is_visitor)
         call->program->output = read_inode(call->pid, "fd/2");
     struct program *program = program_create(census, call->program, call->pid);
     program->command = (struct command){.path = path.data,
@@ -214,10 +220,12 @@ static int take_exec(struct census *census, struct call *call)
     program->command.inheritance = inheritance;
     if (inheritance)
         program->command.file_arguments = restarts_find_file_arguments(&program->command);
-    detach_from_terminal(call);
+    if (!call->watch->is_visitor)
+        detach_from_terminal(call);
     servers_name_program(program);
     channels_note_exec(census, program);
-    parts_note_exec(census, program);
+    if (!call->watch->is_visitor) /* A user who repeats a command is not a supervisor. */
+        parts_note_exec(census, program);
     call->program = program;
     if (program->is_fixed || (program->parent == call->watch->root && program_node(program) >= 0))
         outputs_follow(census, call);

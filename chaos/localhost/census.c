@@ -23,7 +23,7 @@
 
 #define COLLECT_NS (2 * NS_PER_S)
 enum { TICK_MS = 50, SHORT_TICK_MS = 2 };
-enum { POLLED_WAKE, POLLED_CLOCKS, POLLED_HOST, POLLED_WATCHES };
+enum { POLLED_WAKE, POLLED_CLOCKS, POLLED_HOST, POLLED_VISITORS, POLLED_WATCHES };
 
 /* ---- the thread ------------------------------------------------------------------------------ */
 
@@ -44,6 +44,13 @@ static void serve_watch(struct census *census, struct watch *watch, short events
     }
 }
 
+static void free_watch(struct watch *watch)
+{
+    if (watch->is_visitor)
+        close(watch->severctl_pidfd);
+    free(watch);
+}
+
 static void forget_watches(struct census *census)
 {
     for (struct watch **at = &census->watches, *watch; (watch = *at);) {
@@ -55,7 +62,7 @@ static void forget_watches(struct census *census)
             at = &watch->next;
         } else {
             *at = watch->next;
-            free(watch);
+            free_watch(watch);
         }
     }
 }
@@ -102,6 +109,7 @@ static void turn(struct census *census)
     add_polled(census, census->wake);
     add_polled(census, census->clock_changes);
     add_polled(census, host_poll_fd(census->host));
+    add_polled(census, census->visitor_listener);
     for (const struct watch *watch = first; watch; watch = watch->next)
         add_polled(census, watch->listener >= 0 ? watch->listener : watch->tracer);
     for (size_t i = 0; i < census->output_count; i++)
@@ -118,6 +126,8 @@ static void turn(struct census *census)
             pages_update(census);
     if (census->polled[POLLED_HOST].revents)
         host_take_attempt(census->host);
+    if (census->polled[POLLED_VISITORS].revents)
+        visitors_accept(census);
     size_t at = POLLED_WATCHES;
     for (struct watch *watch = first; watch; watch = watch->next, at++)
         if (census->polled[at].revents)
@@ -157,9 +167,11 @@ int census_create(const struct census_setup *setup, struct census **out, struct 
     census->wake = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
     census->clock_changes = inotify_init1(IN_CLOEXEC | IN_NONBLOCK); /* The tick does without it. */
     census->sock_diag = socket(AF_NETLINK, SOCK_RAW | SOCK_CLOEXEC, NETLINK_SOCK_DIAG);
+    census->visitor_listener = code < 0 ? -1 : visitors_listen(setup->init_pid);
     if (code < 0)
         return code;
-    if (census->wake < 0 || census->sock_diag < 0 || stat("/proc/thread-self/ns/net", &network) < 0)
+    if (census->wake < 0 || census->sock_diag < 0 || census->visitor_listener < 0 ||
+        stat("/proc/thread-self/ns/net", &network) < 0)
         code = -errno;
     census->network = network.st_ino;
     code = code ?: -pthread_create(&census->thread, NULL, serve, census);
@@ -186,7 +198,7 @@ void census_destroy(struct census *census)
     if (census->has_thread)
         pthread_join(census->thread, NULL);
     outputs_copy(census);
-    for (struct watch *watch; (watch = census->watches); free(watch)) {
+    for (struct watch *watch; (watch = census->watches); free_watch(watch)) {
         census->watches = watch->next;
         process_kill(&watch->process);
         kernel_close(&watch->listener);
@@ -202,6 +214,7 @@ void census_destroy(struct census *census)
     kernel_close(&census->wake);
     kernel_close(&census->clock_changes);
     kernel_close(&census->sock_diag);
+    kernel_close(&census->visitor_listener);
     pthread_mutex_destroy(&census->lock);
     text_free(&census->notices);
     free(census->programs);
@@ -253,6 +266,8 @@ int census_spawn(struct census *census, int node, const struct process_setup *se
     if (code < 0)
         return code;
     *watch = census->watches;
+    while ((*watch)->root != root) /* A visitor may have arrived meanwhile. */
+        *watch = (*watch)->next;
     (*watch)->process = process;
     return 0;
 }

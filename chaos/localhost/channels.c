@@ -4,6 +4,7 @@
  * starts. Sever copies it from there without consuming it. The launcher's own restart has a real
  * channel, and is therefore better. Sever's restart gets the copy once the launcher has had its
  * chance. That time counts from the kill, so that it rarely delays a recovery. */
+#include <signal.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/socket.h>
@@ -11,10 +12,12 @@
 
 #include "chaos/localhost/internal.h"
 #include "proxy/base/kernel.h"
+#include "proxy/base/kernel_file.h"
 #include "proxy/base/monotonic.h"
 
 #define RECORDING_NS (2 * NS_PER_S)
 #define LAUNCHER_FIRST_NS NS_PER_S
+enum { RESPONSE_WAIT_S = 10 };
 
 static const struct inherited_file *find_channel(const struct command *command)
 {
@@ -89,13 +92,41 @@ bool channels_replace(struct restart *restart, const struct command *command,
     return true;
 }
 
+static bool is_asleep(pid_t pid)
+{
+    char path[64], text[256];
+    snprintf(path, sizeof(path), "/proc/%d/status", (int)pid);
+    return strstr(kernel_file_read(path, text, sizeof(text)), "\nState:\tS") != NULL;
+}
+
+/* A child reads the response to its own message too quickly for Sever to record it. The kill turns
+ * its endless wait into a failed restart. A child that uses the network, computes or is paused may
+ * be late because of a fault instead. */
+static void end_unanswered(struct part *part)
+{
+    struct restart *restart = &part->restart;
+    bool is_starting = part->watch && restart->loss == LOSS_SERIOUS;
+    if (!is_starting || part->is_supervised || part->watch->has_used_network)
+        return;
+    uint64_t now_ns = monotonic_now_ns();
+    if (is_asleep(part->pid))
+        restart->waited_ns += now_ns - restart->checked_ns;
+    restart->checked_ns = now_ns;
+    int64_t limit_s = program_executed(part->origin)->command.startup_s + RESPONSE_WAIT_S;
+    if ((int64_t)(restart->waited_ns / NS_PER_S) >= limit_s)
+        process_signal(&part->watch->process, SIGKILL);
+}
+
 void channels_serve(struct part *part)
 {
     struct restart *restart = &part->restart;
     char ignored[1 << 16];
     if (restart->channel < 0)
         return;
-    recv(restart->channel, ignored, sizeof(ignored), MSG_DONTWAIT);
+    if (recv(restart->channel, ignored, sizeof(ignored), MSG_DONTWAIT) > 0 && !restart->checked_ns)
+        restart->checked_ns = monotonic_now_ns();
+    if (restart->checked_ns)
+        end_unanswered(part);
     if (!restart->unsent.length || monotonic_now_ns() < part->ended_ns + LAUNCHER_FIRST_NS)
         return;
     if (!part->is_supervised)

@@ -24,6 +24,7 @@ struct command {
     struct inheritance *inheritance; /* This is NULL if Sever has started the node. */
     uint64_t file_arguments;    /* Bit i is set if argument i named an existing file at the exec. */
     bool has_used_input;        /* Its unrecorded input had ended when it opened its first port. */
+    int64_t startup_s;          /* It took at most this long to open its first port. */
     struct text first_messages; /* See channels.c. */
 };
 
@@ -54,7 +55,11 @@ struct watch {
     struct program *root;
     int tracer, listener;
     bool is_starting;
-    struct process process; /* This is empty for a guest. */
+    bool has_used_network;  /* One of its processes has created an IP socket. */
+    struct process process; /* This is empty for a guest and for a visitor. */
+    bool is_visitor;        /* See visitors.c. Only a visitor has the members below. */
+    pid_t severctl;         /* the parent of its first process */
+    int severctl_pidfd;
 };
 
 struct endpoint { /* a listening socket */
@@ -87,8 +92,10 @@ enum restart_loss {
 struct restart {
     enum restart_loss loss; /* This becomes LOSS_NONE once the server has reopened its port. */
     struct text lost;
-    int channel;        /* our end of a substitute for a channel to the launcher, or -1 */
-    struct text unsent; /* These messages have yet to be repeated on that channel. */
+    int channel;         /* our end of a substitute for a channel to the launcher, or -1 */
+    struct text unsent;  /* These messages have yet to be repeated on that channel. */
+    uint64_t checked_ns; /* This is 0 until the server has sent a message there. */
+    uint64_t waited_ns;  /* It has slept for this long since that message. */
     bool lacks_reader, has_failed;
 };
 
@@ -133,7 +140,6 @@ struct census_node {
     bool is_regrouped; /* See struct census_server. */
     bool is_pinned;    /* A recorded step may name it. */
     enum restart_loss reported_loss;
-    bool has_reported_unwatched; /* A server that the census cannot see has taken its port. */
     struct clock_page *page;
     char *page_path;
     char disk[PATH_MAX]; /* where its disk is mounted, or "" */
@@ -152,7 +158,7 @@ struct census {
     pthread_mutex_t lock;
     pthread_t thread;
     bool has_thread, stops;
-    int wake, clock_changes, sock_diag;
+    int wake, clock_changes, sock_diag, visitor_listener;
     ino_t network;
     struct pollfd *polled;
     size_t polled_count, polled_capacity;
@@ -206,6 +212,17 @@ int census_spawn(struct census *census, int node, const struct process_setup *se
                  struct watch **watch, struct error *error);
 
 void census_free_node(struct census_node *node);
+
+/* Returns a listening socket in the caller's network, or -1 with errno set. */
+int visitors_listen(pid_t init_pid);
+void visitors_accept(struct census *census);
+/* Returns the severctl that has started the watch's command if it still runs, or else 0. */
+pid_t visitors_find_parent(const struct watch *watch);
+/* The sockets of such a caller have no mark, so that no fault applies to them. */
+bool visitors_is_outside_nodes(const struct call *call);
+/* Returns whether a visitor opens a port that has nothing to do with the nodes. */
+bool visitors_is_private_port(const struct census *census, const struct call *call,
+                              const struct host_port *port);
 
 void calls_take(struct census *census, struct watch *watch);
 void calls_respond(struct census *census, struct call *call);
@@ -277,7 +294,8 @@ void channels_record(struct census *census);
 /* Returns whether the file is the channel to a Node.js parent, and now has a substitute. */
 bool channels_replace(struct restart *restart, const struct command *command,
                       struct inherited_file *file);
-/* Discards what the server has sent to that substitute, and sends the messages that are due. */
+/* Discards what the server has sent to that substitute, and sends the messages that are due.
+ * Kills a server that waits in vain for a response. */
 void channels_serve(struct part *part);
 
 /* Returns the tee that reads or has read this output, or NULL. */

@@ -116,6 +116,8 @@ void programs_list_processes(const struct census *census, struct proc_tree *tree
     for (const struct watch *watch = census->watches; watch; watch = watch->next)
         if (watch->process.running)
             ARRAY_APPEND(roots, count, watch->process.reaper);
+        else if (visitors_find_parent(watch))
+            ARRAY_APPEND(roots, count, watch->severctl);
     proc_read_tree(roots, count, tree);
     free(roots);
 }

@@ -20,6 +20,7 @@
 #include "chaos/localhost/internal.h"
 #include "proxy/base/kernel.h"
 #include "proxy/base/kernel_file.h"
+#include "proxy/base/monotonic.h"
 
 #define PROCFILE_ADVICE "give the server a command of its own in a Procfile"
 enum { FILE_ARGUMENTS_MAX = 64 };
@@ -92,6 +93,8 @@ static bool names_unrecorded_input(const struct command *command)
 void restarts_note_listen(const struct call *call)
 {
     struct command *command = &program_executed(call->program)->command;
+    if (!command->startup_s)
+        command->startup_s = wall_now_ns() / (int64_t)NS_PER_S - command->began_s + 1;
     if (!command->inheritance || !command->inheritance->file_count)
         return;
     const struct inherited_file *first = command->inheritance->files;

@@ -128,33 +128,11 @@ void servers_add_endpoint(struct census *census, struct endpoint endpoint)
     host_publish(census->host, &endpoint.port, &census->notices);
 }
 
-/* The census sees no call of a program that `severctl lab exec` has started. */
-static void warn_of_unwatched(struct census_node *node, const struct sock_diag_socket *found)
-{
-    const struct host_port port = {.address = found->local, .is_ipv6_only = found->ipv6_only};
-    for (const struct part *part = node->parts; part < node->parts + node->part_count; part++) {
-        if (node->has_reported_unwatched || part->life != PART_ENDED ||
-            !grouping_ports_overlap(&part->port, &port))
-            continue;
-        node->has_reported_unwatched = true;
-        text_append(
-            &node->census->notices,
-            "%s counts as down, although a server listens on its port %u. Sever cannot follow "
-            "a server from 'severctl lab exec': stop it, and run 'severctl restart %s'\n",
-            node->name, address_port(&port.address), node->name);
-    }
-}
-
 static bool note_open(void *context, const struct sock_diag_socket *found)
 {
     struct census *census = context;
-    bool is_known = false;
     for (size_t i = 0; i < census->endpoint_count; i++)
-        if (census->endpoints[i].inode == found->inode)
-            is_known = census->endpoints[i].is_listed = true;
-    if (!is_known && found->state == TCP_LISTEN)
-        for (size_t i = 0; i < census->node_count; i++)
-            warn_of_unwatched(&census->nodes[i], found);
+        census->endpoints[i].is_listed |= census->endpoints[i].inode == found->inode;
     return true;
 }
 
@@ -213,7 +191,7 @@ static void forget_closed(struct census *census)
         census->endpoints[i].is_listed = false;
         has_udp |= census->endpoints[i].port.is_udp;
     }
-    for (int i = 0; i < (has_udp ? 4 : 2); i++)
+    for (int i = 0; census->endpoint_count && i < (has_udp ? 4 : 2); i++)
         sock_diag_list_servers(census->sock_diag, i % 2 ? AF_INET6 : AF_INET,
                                i / 2 ? IPPROTO_UDP : IPPROTO_TCP, note_open, census);
     for (size_t i = census->endpoint_count; i-- > 0;)

@@ -26,10 +26,12 @@
 #include "proxy/base/inherit.h"
 #include "proxy/base/kernel.h"
 #include "proxy/base/text.h"
+#include "proxy/clock/clock_filter.h"
 #include "proxy/clock/clock_page.h"
 #include "proxy/clock/clock_program.h"
 #include "proxy/clock/clock_tracer.h"
 #include "proxy/wire/lab.h"
+#include "proxy/wire/lab_census.h"
 #include "proxy/wire/lab_entry.h"
 #include "proxy/wire/lab_image.h"
 
@@ -44,12 +46,14 @@ struct program {
     pid_t node; /* the init process of the node */
     char **argv;
     bool privileged;
-    bool on_host; /* The node shares the host's network, including its loopback. */
+    bool is_localhost; /* The lab is that of a cluster on localhost. */
+    bool on_host;      /* The node shares the host's network, including its loopback. */
     struct lab_loopback loopback;
     struct clock_launch clock;
     /* This is a pidfd of severctl, or negative. The program cannot see its parent's PID from inside
      * the node. */
     int severctl;
+    pid_t severctl_pid;
 };
 
 /* Forwards only signals that a process sent. The program gets the terminal's signals directly. */
@@ -113,6 +117,7 @@ static int find_node(struct session *session, const char *name, bool has_host_po
         code = refuse_ended(session, lab, name);
     if (node) {
         program->node = node->pid;
+        program->is_localhost = session->is_localhost;
         program->on_host = node->host;
         if (!node->host)
             drop_unreachable_proxies(lab, has_host_ports);
@@ -159,15 +164,43 @@ static int enter_image(const struct lab_image *image)
     return result;
 }
 
+/* Returns a tracer that reports to the census of a cluster on localhost, or a negative number. If
+ * the node cannot be entered, `enter` reports that later. */
+static int start_watched_tracer(const struct program *program)
+{
+    struct error ignored = {0};
+    if (lab_entry_join(program->node, &ignored) || lab_entry_use_network(program->node, &ignored))
+        return -1;
+    int census = lab_census_connect(program->node, program->severctl_pid);
+    if (census == -ETIMEDOUT)
+        fprintf(stderr, "severctl: sever does not respond, so it will not see the servers that "
+                        "this command starts\n");
+    if (census < 0)
+        return census;
+    int tracer = clock_tracer_start_watched(census);
+    close(census);
+    return tracer;
+}
+
+static int join_tracer(const struct program *program, int watched_tracer)
+{
+    if (clock_tracer_join_watched(watched_tracer) < 0)
+        return clock_tracer_join(program->clock.tracer, program->clock.needed);
+    unsetenv(CLOCK_PAGE_ENVIRONMENT); /* The census gives each program the clock of its node. */
+    if (!kernel_is_from(6, 15))
+        setenv(CLOCK_FILTER_EXIT_ENVIRONMENT, "1", 1);
+    return 0;
+}
+
 static _Noreturn void exec_program(const struct program *program, const struct lab_image *image,
-                                   const sigset_t *mask)
+                                   int watched_tracer, const sigset_t *mask)
 {
     struct sigaction plain = {.sa_handler = SIG_DFL};
     struct pollfd ended = {.fd = program->severctl, .events = POLLIN};
     char **argv = program->argv;
     for (int i = 0; i < FORWARDED; i++)
         sigaction(forwarded[i], &plain, NULL);
-    int joined = clock_tracer_join(program->clock.tracer, program->clock.needed);
+    int joined = join_tracer(program, watched_tracer);
     if (joined && program->clock.needed) {
         fprintf(stderr, "severctl: can't replace the vDSO of %s: %s\n", argv[0], strerror(-joined));
         _exit(EXEC_NOT_EXECUTABLE);
@@ -216,13 +249,14 @@ static _Noreturn void run_helper(const struct program *program, const sigset_t *
 {
     struct error error = {0};
     struct lab_image *image = NULL;
+    int watched_tracer = program->is_localhost ? start_watched_tracer(program) : -1;
     if (enter(program->node, &image, &error)) {
         fprintf(stderr, "severctl: %s\n", error.message);
         _exit(SESSION_REFUSED);
     }
     pid_t pid = (pid_t)syscall(SYS_clone, CLONE_PARENT | SIGCHLD, NULL, NULL, NULL, NULL);
     if (pid == 0)
-        exec_program(program, image, mask);
+        exec_program(program, image, watched_tracer, mask);
     if (pid < 0)
         fprintf(stderr, "severctl: can't start a process in the node: %s\n", strerror(errno));
     _exit(pid > 0 && write(report, &pid, sizeof(pid)) == sizeof(pid) ? SESSION_DONE
@@ -273,7 +307,8 @@ int lab_exec(struct session *session, const struct arguments *arguments)
 {
     struct program program = {.argv = arguments->rest,
                               .privileged = arguments->given & OPTION_PRIVILEGED,
-                              .severctl = kernel_open_process(getpid())};
+                              .severctl = kernel_open_process(getpid()),
+                              .severctl_pid = getpid()};
     if (arguments->word_count != 3 || !arguments->rest || !arguments->rest[0])
         return session_usage(session, "usage: severctl lab exec NODE -- COMMAND...");
     const char *node = arguments->words[2];

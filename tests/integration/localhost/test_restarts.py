@@ -114,16 +114,30 @@ def test_an_instant_restart_does_not_hide_a_crash():
     assert 'exit status 3' in screen()
 
 
-def test_an_unwatched_server_on_the_port_of_a_node_is_reported():
-    with wrap(script='python3 member.py 7001'):
+@also_as_nobody
+def test_a_server_from_lab_exec_takes_over_the_node_of_its_port():
+    def await_return(count):
+        wait_until(lambda: screen().count('has started n1 again') == count and ask(7001))
+
+    command = ['severctl', 'lab', 'exec', 'launcher', '--', 'python3', 'member.py']
+    Path('again.sh').write_text('python3 member.py 7001 daemon </dev/null >again.log 2>&1 &')
+    with wrap('--nodes', '2', script='python3 member.py 7001 & python3 member.py 7002 & wait'):
+        other = subprocess.Popen([*command, '7009'])
+        wait_until(lambda: reaches(7002, 7009))
         ctl('kill n1')
-        with subprocess.Popen(['severctl', 'lab', 'exec', 'launcher', '--',
-                               'python3', '-c', '''if 1:
-                import socket, sys
-                with socket.create_server(('', 7001)):
-                    sys.stdin.read()'''], stdin=subprocess.PIPE):
-            wait_until(lambda: 'n1 counts as down, although' in screen())
+        foreground = subprocess.Popen([*command, '7001'], stdout=subprocess.PIPE)
+        await_return(1)
+        ctl('isolate n1')
+        assert is_cut(7002, 7001) and is_cut(7001, 7002)
+        ctl('kill n1')
+        assert b'serving 7001' in foreground.communicate()[0] and foreground.returncode == 137
+        ctl('lab exec launcher -- sh again.sh')
+        await_return(2)
         restart(7001)
+        assert ask(7001, 'sys.argv[2]') == 'daemon'
+        other.terminate()
+        other.wait()
+    assert 'by itself' not in screen() and ':7009' not in screen()
 
 
 def test_a_held_node_has_no_listener_whatever_its_next_command_is():
@@ -242,6 +256,18 @@ def test_the_launchers_restart_replaces_one_that_waits_for_a_message():
         Path('../go').write_text('')
         wait_until(lambda: ask(7001))
     assert 'by itself' not in screen()
+
+
+def test_a_restart_that_gets_no_response_from_its_parent_is_reported():
+    if not shutil.which('node'):
+        skip('node is not installed')
+    Path('child.js').write_text('''setTimeout(() => process.send('ready'), 2100);
+        process.on('message', port => require('net').createServer().listen(port))''')
+    Path('boss.js').write_text('''require('child_process').fork('child.js')
+        .on('message', function () { this.send(7001) })''')
+    output = run(2, 'node boss.js', cluster={'nodes': {'a': 7001}}, duration='1h',
+                 timeline=[{'at': '100ms', 'restart': 'a'}])
+    assert 'Sever could not restart a' in output and 'by itself' not in output
 
 
 def test_random_faults_spare_the_nodes_that_cannot_return():
