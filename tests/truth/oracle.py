@@ -212,6 +212,13 @@ def single_leader(run):
     return reaction('healthy', *REACTING, undecided=['two-masters'])(run)
 
 
+def traffic(run):
+    """A server sends heartbeats for as long as it runs."""
+    if run.find('shutdown'):
+        return UNTESTED
+    return reaction('healthy', 'two-masters', *REACTING)(run)
+
+
 def checks(run):
     if run.cell.behaviour == 'check-always-fails':
         return VIOLATED if run.cell.fault == 'none' else {CANNOT_RUN}
@@ -251,6 +258,7 @@ RULES = {
     'terms': reaction('healthy', 'waits', 'two-masters'),
     'one-leader': one_leader,
     'single-leader': single_leader,
+    'traffic': traffic,
     'checks': checks,
     'invariants': lambda run: {CANNOT_RUN},  # Only a simulation can check them.
 }

@@ -103,6 +103,7 @@ EXPECTATIONS = {
     'terms': Expectation('terms rise by at most 0', 'partition', ['register']),
     'one-leader': Expectation('one leader per term', 'partition', ['register']),
     'single-leader': Expectation('at most one leader within 500ms', 'partition', ['register']),
+    'traffic': Expectation('traffic resumes from n1 to n2 within 2s', 'partition', ['register']),
     'checks': Expectation('checks pass', 'service', WITH_HISTORY),
     'invariants': Expectation('invariants hold', 'simulation', ['register']),
 }
