@@ -16,6 +16,8 @@ static bool covers(const struct run_result *result, const struct result_expectat
     bool is_wrong = other->subject == SUBJECT_DATA || other->subject == SUBJECT_SPLIT_BRAIN;
     if (known->subject == SUBJECT_FRESHNESS && other->subject == SUBJECT_DATA)
         return !result->has_lost_data; /* A stale read is not linearizable. */
+    if (other->subject == SUBJECT_FRESHNESS && known->subject != SUBJECT_FRESHNESS)
+        is_wrong = result->has_lost_data; /* A write that never appears is lost, and not late. */
     if (known->subject == SUBJECT_AVAILABILITY || known->subject == SUBJECT_FRESHNESS ||
         known->subject == SUBJECT_LOG)
         return !is_wrong && other->subject != SUBJECT_CRASH && other->subject != SUBJECT_SERVICE;

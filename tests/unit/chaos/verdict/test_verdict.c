@@ -91,6 +91,10 @@ static void a_known_failure_never_hides_a_graver_one(void **state)
     dead.expectations[1].cause = CAUSE_NO_SERVICE;
     assert_int_equal(grade(crashed, "a", false), SUITE_FAIL);
     assert_int_equal(grade(lost, "f", false), SUITE_FAIL);
+    struct run_result never_seen = make("lf");
+    never_seen.has_lost_data = true;
+    assert_int_equal(grade(never_seen, "l", false), SUITE_FAIL);
+    assert_int_equal(grade(make("lf"), "l", false), SUITE_EXPECTED_FAIL);
     assert_int_equal(grade(dead, "a", false), SUITE_UNKNOWN);
     struct run_result broken =
         with(make("cd"), (struct test_suspect){TEST_CLIENT, .is_broken = true});
