@@ -51,9 +51,10 @@ struct header_match {
 
 static void add_matching_rule(struct nft *nft, const struct header_match *match)
 {
+    const uint16_t ethertype = htons(match->ethertype);
     nft_add_rule(nft, "out");
     nft_load_meta(nft, NFT_META_PROTOCOL);
-    nft_if_equal(nft, &(uint16_t){htons(match->ethertype)}, sizeof(uint16_t));
+    nft_if_equal(nft, &ethertype, sizeof(ethertype));
     nft_load_header(nft, NFT_PAYLOAD_NETWORK_HEADER, match->offset, match->size);
     nft_keep_bits(nft, match->mask, match->size);
     nft_if_equal(nft, match->value, match->size);
