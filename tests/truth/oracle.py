@@ -340,7 +340,9 @@ def of_seeds(runs):
     served = [run for run in runs if run.work]
     if served and served != runs and runs[0].fault.random:
         return of_seeds(served) | UNTESTED
-    verdicts = set(map(worst, itertools.product(*map(of_run, runs))))
+    verdicts = set(HELD)
+    for run in runs:  # A suite may add dozens of seeds, whose whole product would take too long.
+        verdicts = set(map(worst, itertools.product(verdicts, of_run(run))))
     if len(runs) > 1 and all(run.shows('forgets-locks') for run in runs):
         return verdicts - HELD  # One seed may miss that by chance, but a search must notice.
     return verdicts
