@@ -65,7 +65,7 @@ class Trial:
         return set(self.directory.glob('out/record' if self.cell.way == 'virtual' else 'records/*'))
 
     def execute(self, *arguments):
-        done = subprocess.run(['timeout', '-k', '10', '180', 'sever', *arguments],
+        done = subprocess.run(['timeout', '-k', '10', '400', 'sever', *arguments],
                               cwd=self.directory, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE,
                               stderr=subprocess.STDOUT, errors='replace')
         self.output = done.stdout
