@@ -29,6 +29,7 @@ static int free_node(struct real_cluster *cluster, size_t index, struct error *e
            errno == ENOTEMPTY);
     text_free(&local->disk.path);
     text_free(&local->disk.log_path);
+    free(local->disk.data_times);
     placeholders_free_words(node->environment);
     free(local->clock.page);
     free(node->listeners);
