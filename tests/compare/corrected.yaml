@@ -103,3 +103,10 @@
   defect: >-
     The application crashes if it starts while its database is down. The release hid that by
     postponing the restart that the timeline demands.
+
+- releases: [01ee7725]
+  jobs: [healthy/finished-transfer/*]
+  subject: member .control
+  defect: >-
+    The release did a needless control run because a link was silent. The member exists only after
+    a control run.
