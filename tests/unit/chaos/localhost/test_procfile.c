@@ -63,6 +63,16 @@ static void comments_exports_and_long_values_are_read(void **state)
     check_values(cases);
 }
 
+static void a_line_that_foreman_reads_differently_gets_a_warning(void **state)
+{
+    (void)state;
+    struct procfile file = parse("A=p #q\nB = no\nC=p#q\n", PROCFILE_VARIABLES);
+    assert_non_null(strstr(text_get(&file.warnings), "file:1: # begins a comment"));
+    assert_non_null(strstr(text_get(&file.warnings), "file:2: Sever sets this variable"));
+    assert_null(strstr(text_get(&file.warnings), "file:3"));
+    procfile_free(&file);
+}
+
 static void a_skipped_line_is_named_but_not_quoted(void **state)
 {
     (void)state;
@@ -132,6 +142,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(values_are_those_of_foreman),
         cmocka_unit_test(comments_exports_and_long_values_are_read),
+        cmocka_unit_test(a_line_that_foreman_reads_differently_gets_a_warning),
         cmocka_unit_test(a_skipped_line_is_named_but_not_quoted),
         cmocka_unit_test(every_label_gets_a_name_of_its_own),
         cmocka_unit_test(labels_and_commands_suggest_a_kind),
