@@ -3,6 +3,7 @@
 Its servers must have the same limits and connections both times. After Ctrl-C, they must have got
 the same signals, and the project must have the same files."""
 import ast
+import contextlib
 import os
 import select
 import shutil
@@ -22,6 +23,19 @@ A, B = (f'python3 witness.py {port}' for port in PORTS)
 def setup_function():
     prepare()
     Path('witness.py').write_text(WITNESS)
+
+
+@contextlib.contextmanager
+def kill_remaining_witnesses():
+    """A failed test may leave daemons behind. The working directory identifies them."""
+    try:
+        yield
+    finally:
+        for process in Path('/proc').glob('[0-9]*'):
+            with contextlib.suppress(OSError):
+                is_own = (process / 'cwd').readlink() == Path.cwd()
+                if is_own and b'witness.py' in (process / 'cmdline').read_bytes():
+                    os.kill(int(process.name), signal.SIGKILL)
 
 
 def describe_servers():
@@ -70,7 +84,7 @@ def compare(script, signals, keys='\x03', survivors=()):
     Path('start').write_text(script)
     os.chmod('start', 0o755)
     before = set(Path().iterdir())
-    with UserTerminal() as terminal:
+    with kill_remaining_witnesses(), UserTerminal() as terminal:
         terminal.type('ulimit -Sn 1024; umask 027\n')
         terminal.wait()
         plain = run_plainly(terminal, keys, survivors)
