@@ -126,6 +126,18 @@ static void excuse_suites_stop(const struct real_cluster *cluster, int status,
                  process_describe_status(status, described, sizeof(described)));
 }
 
+static void excuse_deliberate_stop(const struct real_cluster *cluster, size_t node, int status,
+                                   struct cluster_exit *exit)
+{
+    char described[64];
+    if (!cluster->backend->was_stopped || exit->is_intended || exit->node_survives ||
+        !cluster->backend->was_stopped(cluster, node))
+        return;
+    exit->is_intended = true;
+    snprintf(exit->what, sizeof(exit->what), "was stopped by another process, %s",
+             process_describe_status(status, described, sizeof(described)));
+}
+
 static bool poll_exit(void *context, struct cluster_exit *exit)
 {
     struct real_cluster *cluster = cluster_of(context);
@@ -155,6 +167,7 @@ static bool poll_exit(void *context, struct cluster_exit *exit)
         !exit->node_survives &&
         (exit->status == 128 + SIGSEGV || (WIFSIGNALED(status) && WTERMSIG(status) == SIGSEGV));
     excuse_suites_stop(cluster, status, exit);
+    excuse_deliberate_stop(cluster, (size_t)node, status, exit);
     return true;
 }
 

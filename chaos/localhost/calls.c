@@ -79,6 +79,7 @@ static int take_socket(struct census *census, const struct call *call)
     int type = (int)arguments[1] & ~(SOCK_CLOEXEC | SOCK_NONBLOCK);
     uint32_t mark = program_mark(census, call->program);
     call->watch->has_used_network = true;
+    call->program->has_used_network = true;
     if ((type != SOCK_STREAM && type != SOCK_DGRAM) || visitors_is_outside_nodes(call) ||
         read_inode(call->pid, "ns/net") != census->network)
         return CONTINUES;
@@ -246,6 +247,10 @@ static int handle(struct census *census, struct call *call)
     call->pid = (pid_t)program_read_status(call->pid, "\nTgid:");
     if (call->pid <= 0)
         return CONTINUES;
+    if (data->nr == SYS_kill || data->nr == SYS_pidfd_send_signal) {
+        stops_note_signal(census, call);
+        return CONTINUES;
+    }
     if (data->nr == SYS_exit_group || (int)data->args[0] == CLOCK_FILTER_EXIT_DESCRIPTOR) {
         parts_note_exit(census, call->pid,
                         W_EXITCODE((int)data->args[data->nr == SYS_listen] & 0xff, 0));

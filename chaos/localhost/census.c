@@ -397,6 +397,14 @@ bool census_is_supervised(struct census *census, size_t node)
     return is_supervised;
 }
 
+bool census_was_stopped(struct census *census, size_t node)
+{
+    pthread_mutex_lock(&census->lock);
+    bool was_stopped = census->nodes[node].has_ended && census->nodes[node].was_stopped;
+    pthread_mutex_unlock(&census->lock);
+    return was_stopped;
+}
+
 bool census_listens(struct census *census, size_t index, const struct address *address)
 {
     const struct census_node *node = &census->nodes[index];

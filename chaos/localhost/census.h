@@ -29,6 +29,7 @@ struct census_setup {
     pid_t init_pid, gateway_pid; /* the inits of the lab's first two nodes */
     bool publishes;              /* The servers' ports are opened on the host too. */
     bool keeps_output;    /* The launcher writes to the user's streams, and not to its log. */
+    bool finds_agents;    /* See supervision.h. */
     const char *log_path; /* the launcher's log */
     /* These two must outlive the census. The page is that of the lab's first node. */
     const char *page_path;
@@ -100,6 +101,10 @@ int census_start_node(struct census *census, size_t node, const struct process_s
 bool census_is_running(struct census *census, size_t node);
 /* Returns whether the launcher has been seen to restart a server of the node. */
 bool census_is_supervised(struct census *census, size_t node);
+/* Returns whether the node's latest exit was clean, and another process had asked for it. */
+bool census_was_stopped(struct census *census, size_t node);
+/* Returns true once if a restart of the node may lack the responses of a Node.js parent. */
+bool census_take_channel_warning(struct census *census, size_t node);
 /* Returns true if the node's present life had a TCP listener at this address a moment ago.
  * Unlike the other functions, this one may be called by any thread. */
 bool census_listens(struct census *census, size_t node, const struct address *address);

@@ -32,6 +32,20 @@ static const struct inherited_file *find_channel(const struct command *command)
     return NULL;
 }
 
+bool census_take_channel_warning(struct census *census, size_t index)
+{
+    struct census_node *node = &census->nodes[index];
+    bool warns = false;
+    pthread_mutex_lock(&census->lock);
+    for (size_t k = 0; !node->has_warned_of_channel && k < node->part_count; k++) {
+        const struct part *part = &node->parts[k];
+        warns = !part->is_supervised && find_channel(&program_executed(part->origin)->command);
+        node->has_warned_of_channel = warns;
+    }
+    pthread_mutex_unlock(&census->lock);
+    return warns;
+}
+
 void channels_note_exec(struct census *census, struct program *program)
 {
     if (!find_channel(&program->command))

@@ -39,14 +39,16 @@ struct program {
     bool is_fixed; /* It was started as the node, so no port can move its descendants to another. */
     bool is_guest; /* It has the node's links and clock, but is not one of its processes. */
     bool serves, is_launcher, is_shared, has_been_part;
-    bool is_followed; /* outputs_follow has examined it. */
-    ino_t output;     /* a pipe that leads to the launcher's log, or 0 */
+    bool has_used_network; /* It has created an IP socket. */
+    bool is_followed;      /* outputs_follow has examined it. */
+    ino_t output;          /* a pipe that leads to the launcher's log, or 0 */
     struct clock_page *page;
     char *page_path;
     int followed; /* The page is a copy of this node's, at this sequence number. */
     uint32_t sequence;
     unsigned missed_scans;
-    uint64_t records_until_ns; /* Sever looks for its first messages until this time. */
+    unsigned supervised_number; /* It is an agent of the node with this number, unless that is 0. */
+    uint64_t records_until_ns;  /* Sever looks for its first messages until this time. */
 };
 
 /* A command that Sever has started has one filter for all its descendants. */
@@ -99,6 +101,12 @@ struct restart {
     bool lacks_reader, has_failed;
 };
 
+/* A process of the cluster has sent a signal that tells the server to exit (stops.c). */
+struct stop_request {
+    uint64_t until_ns; /* The signal explains an exit until this time. */
+    bool is_deliberate;
+};
+
 enum part_life {
     PART_ENDED,
     PART_RUNS,    /* It lives until `pid` exits and no other process holds its port. */
@@ -122,6 +130,7 @@ struct part {
     uint64_t last_serial; /* This was the latest program when Sever last ended the part. */
     bool is_supervised;   /* The launcher has been seen to restart it. */
     struct restart restart;
+    struct stop_request stop;
 };
 
 struct census_node {
@@ -137,6 +146,8 @@ struct census_node {
     bool is_held;   /* See census_release. */
     bool has_ended; /* A part has ended with `status` since census_start_node. */
     int status;
+    bool was_stopped; /* See census_was_stopped. */
+    bool has_warned_of_channel, has_warned_of_supervisor;
     bool is_regrouped; /* See struct census_server. */
     bool is_pinned;    /* A recorded step may name it. */
     enum restart_loss reported_loss;
@@ -266,6 +277,17 @@ size_t servers_list_new(const struct census *census, struct census_server *serve
 
 void regroup(struct census *census);
 
+void agents_update(struct census *census);
+/* Warns once of a program that may be an agent of the node, but has no peer. */
+void agents_warn_of_supervisor(struct census_node *node);
+/* Returns the number of the node whose agent is the program or one of its ancestors, or 0. */
+unsigned agents_find_number(const struct program *program);
+bool agents_is_user_shell(const struct program *program);
+
+void stops_note_signal(struct census *census, const struct call *call);
+/* Returns whether an exit with this wait status is the clean end of a deliberate stop. */
+bool stops_is_clean(const struct census *census, const struct part *part, int status);
+
 /* These return whether they have held the call. */
 bool holds_take_port(struct census *census, const struct call *call, const struct host_port *port);
 bool holds_take_exec(struct census *census, const struct call *call,
@@ -279,6 +301,7 @@ void holds_cancel_signalled(const struct census *census);
 void holds_free(struct census *census);
 
 uint64_t restarts_find_file_arguments(const struct command *command);
+bool restarts_has_started_other_node(const struct census_node *node, const struct program *program);
 void restarts_note_listen(const struct call *call);
 /* Returns why Sever cannot repeat the part's command, or NULL. */
 const char *restarts_refuse(const struct census_node *node, const struct part *part);

@@ -43,6 +43,7 @@ static void begin_life(struct census_node *node, struct part *part, struct progr
     part->current = program;
     part->server = NULL;
     part->signal = part->earlier_status = 0;
+    part->stop = (struct stop_request){0};
     node->census->needs_regrouping = true;
     node->census->version++;
     follow(part, pid);
@@ -71,8 +72,10 @@ static void await_launcher(struct part *part, pid_t pid, int status)
 
 static void end_life(struct census_node *node, struct part *part, int status)
 {
-    if (!node->has_ended)
+    if (!node->has_ended || node->was_stopped) { /* A stop must not hide a later crash. */
         node->status = status;
+        node->was_stopped = stops_is_clean(node->census, part, status);
+    }
     node->has_ended = true;
     part->watch = NULL;
     part->life = PART_ENDED;

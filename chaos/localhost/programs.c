@@ -79,8 +79,9 @@ int program_node(const struct program *program)
 uint32_t program_mark(const struct census *census, const struct program *program)
 {
     const struct program *head = program_find_head(program);
-    return loopback_mark(head && head->node >= 0 ? census->nodes[head->node].number
-                                                 : LOOPBACK_SHARED);
+    if (!head)
+        return loopback_mark(agents_find_number(program) ?: LOOPBACK_SHARED);
+    return loopback_mark(head->node >= 0 ? census->nodes[head->node].number : LOOPBACK_SHARED);
 }
 
 bool program_descends(const struct program *program, const struct program *ancestor)

@@ -159,6 +159,7 @@ void regroup(struct census *census)
     for (size_t i = 0; i < census->endpoint_count; i++)
         if (census->endpoints[i].lasts)
             learn_port(census, &census->endpoints[i]);
+    agents_update(census);
     pages_update(census);
 }
 
@@ -208,8 +209,10 @@ void census_pin(struct census *census)
     for (size_t i = 0; (endpoint = endpoint_at(census, i)); i++)
         if (endpoint->tie == PORT_KNOWN && endpoint->node == endpoint->owner)
             endpoint->tie = PORT_PINNED;
-    for (size_t i = 0; i < census->node_count; i++)
+    for (size_t i = 0; i < census->node_count; i++) {
         census->nodes[i].is_pinned = true;
+        agents_warn_of_supervisor(&census->nodes[i]);
+    }
     pthread_mutex_unlock(&census->lock);
 }
 

@@ -22,7 +22,9 @@
 #include "proxy/base/kernel_file.h"
 #include "proxy/base/monotonic.h"
 
-#define PROCFILE_ADVICE "give the server a command of its own in a Procfile"
+#define PROCFILE_ADVICE                                                                            \
+    "give the server a command of its own in a Procfile"                                           \
+    ", or let the launcher restart it"
 enum { FILE_ARGUMENTS_MAX = 64 };
 
 /* ---- the command ----------------------------------------------------------------------------- */
@@ -48,7 +50,7 @@ uint64_t restarts_find_file_arguments(const struct command *command)
     return found;
 }
 
-static bool has_started_other_node(const struct census_node *node, const struct program *program)
+bool restarts_has_started_other_node(const struct census_node *node, const struct program *program)
 {
     const struct census *census = node->census;
     for (size_t i = 0; i < census->node_count; i++) {
@@ -66,7 +68,7 @@ static struct program *find_repeated(const struct census_node *node, const struc
     if (!program->parent || access(program->command.path, X_OK) == 0)
         return program;
     struct program *maker = program_executed(program->parent);
-    return maker->command.path && !has_started_other_node(node, maker) ? maker : program;
+    return maker->command.path && !restarts_has_started_other_node(node, maker) ? maker : program;
 }
 
 static bool has_word(char *const *words, const char *word)
@@ -163,7 +165,8 @@ static int borrow(const struct census_node *node, const struct inherited_file *f
     programs_list_processes(node->census, &tree);
     for (size_t i = 0; fd < 0 && i < tree.count; i++) {
         const struct program *holder = program_of(node->census, tree.items[i].stat.pid);
-        bool serves_others = program_node(holder) >= 0 || has_started_other_node(node, holder);
+        bool serves_others =
+            program_node(holder) >= 0 || restarts_has_started_other_node(node, holder);
         if (holder && (serves_others || !may_be_closed))
             fd = borrow_from(tree.items[i].stat.pid, file);
     }

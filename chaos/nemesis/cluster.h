@@ -94,7 +94,7 @@ struct cluster_exit {
     int status;          /* The exit status, or -1 if a signal ended it. */
     bool was_killed;     /* It got SIGKILL, as from the kernel's OOM killer. */
     bool has_segfaulted; /* It got SIGSEGV, which is no way to react to an error. */
-    bool is_intended;    /* The test suite that has started the node may have stopped it. */
+    bool is_intended;    /* A test suite or another process has stopped it on purpose. */
     bool node_survives;  /* Only one of its processes has crashed. */
     char what[CLUSTER_EXIT_TEXT_MAX]; /* For example, "ended by itself, exit status 3". */
     char message[CHECK_MESSAGE_MAX];  /* What the process itself gave as the reason, or "". */

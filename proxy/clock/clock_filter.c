@@ -10,6 +10,7 @@
 #include <linux/filter.h>
 #include <linux/futex.h>
 #include <linux/seccomp.h>
+#include <signal.h>
 #include <stddef.h>
 #include <string.h>
 #include <sys/socket.h>
@@ -51,7 +52,7 @@ enum {
     WAITS = sizeof(waits) / sizeof(waits[0]),
     SYNC_LENGTH = 7,
     SERVERS_AT = 10,
-    HEAD_LENGTH = 21,
+    HEAD_LENGTH = 27,
     WAIT_LENGTH = 14
 };
 
@@ -109,6 +110,12 @@ int clock_filter_install(unsigned parts)
         EQUALS(SYS_execveat, 0, 1),
         RETURN(SECCOMP_RET_USER_NOTIF),
         BPF_STMT(BPF_JMP | BPF_JA, parts & CLOCK_FILTER_SERVERS ? 0 : HEAD_LENGTH - SERVERS_AT - 1),
+        EQUALS(SYS_kill, 1, 0),
+        EQUALS(SYS_pidfd_send_signal, 0, 4),
+        LOAD(args, 8),
+        EQUALS(SIGTERM, 11, 0),
+        EQUALS(SIGINT, 10, 0),
+        EQUALS(SIGQUIT, 9, 10),
         EQUALS(SYS_bind, 8, 0),
         EQUALS(SYS_listen, 7, 0),
         EQUALS(SYS_exit_group, 0, 2),

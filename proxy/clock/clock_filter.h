@@ -8,9 +8,9 @@
 /* These flags select what the filter reports. */
 enum { CLOCK_FILTER_CLOCK = 1, CLOCK_FILTER_SYNC = 2, CLOCK_FILTER_SERVERS = 4 };
 
-/* The last flag adds execs, IP sockets, bind and listen, and before Linux 6.15 the exits of static
- * programs. If the variable is set, the preload library announces the exit of another server with
- * listen(CLOCK_FILTER_EXIT_DESCRIPTOR, status). */
+/* The last flag adds execs, IP sockets, bind, listen, the sending of SIGTERM, SIGINT and SIGQUIT,
+ * and before Linux 6.15 the exits of static programs. If the variable is set, the preload library
+ * announces the exit of another server with listen(CLOCK_FILTER_EXIT_DESCRIPTOR, status). */
 enum { CLOCK_FILTER_EXIT_DESCRIPTOR = -0x5e5e };
 #define CLOCK_FILTER_EXIT_ENVIRONMENT "SEVER_ANNOUNCE_EXIT"
 

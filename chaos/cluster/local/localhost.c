@@ -71,11 +71,14 @@ static int start_census(struct real_cluster *cluster, const struct wire_lab *mad
     self->init_pid = wire_lab_find_node(made, LOCALHOST_LAUNCHER)->pid;
     self->page = find_page(cluster, LOCALHOST_LAUNCHER);
     text_append(&self->log_path, "%s/" CLUSTER_LAUNCHER_LOG, cluster->directory);
+    /* The parallel workers of a test suite would look like agents. */
+    bool finds_agents = !self->section->localhost->is_suite;
     const struct census_setup setup = {.init_pid = self->init_pid,
                                        .gateway_pid =
                                            wire_lab_find_node(made, WIRE_LAB_GATEWAY)->pid,
                                        .publishes = self->is_wrapped,
                                        .keeps_output = self->section->localhost->is_suite,
+                                       .finds_agents = finds_agents,
                                        .log_path = self->log_path.data,
                                        .page_path = self->page,
                                        .log_patterns = &cluster->log_patterns};
@@ -184,6 +187,11 @@ static bool listens(const struct real_cluster *cluster, size_t node, uint16_t po
     return census_listens(localhost_of(cluster)->census, node, &address);
 }
 
+static bool was_stopped(const struct real_cluster *cluster, size_t node)
+{
+    return census_was_stopped(localhost_of(cluster)->census, node);
+}
+
 const struct cluster_backend backend_localhost = {
     .nodes = &nodes_localhost,
     .state_size = sizeof(struct localhost),
@@ -201,6 +209,7 @@ const struct cluster_backend backend_localhost = {
     .start = localhost_start,
     .launch = localhost_launch,
     .listens = listens,
+    .was_stopped = was_stopped,
     .check_restarts = discovery_check_restarts,
     .refuse_step = localhost_refuse_step,
     .warn_of_bypasses = localhost_warn_of_bypasses,

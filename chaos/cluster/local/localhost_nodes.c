@@ -191,9 +191,25 @@ const char *localhost_refuse_step(const struct real_cluster *cluster,
     return restarts && !step->command.count ? discovery_refuse_restart(cluster, node) : NULL;
 }
 
+/* Sever cannot see whether the child has needed a response, so it cannot refuse the step. */
+static void warn_of_lost_channel(const struct real_cluster *cluster, size_t node)
+{
+    struct text line = {0};
+    if (!cluster->notify || !census_take_channel_warning(localhost_of(cluster)->census, node))
+        return;
+    text_append(&line,
+                "warning: %s is a child of Node's fork(). Unless the launcher restarts it, it will "
+                "get no responses from its parent, and may fail to start",
+                cluster_node_name(cluster, node));
+    cluster->notify(cluster->context, text_get(&line));
+    text_free(&line);
+}
+
 static int begin(struct real_cluster *cluster, size_t node, enum experiment_action action,
                  struct error *error)
 {
+    if (step_starts_nodes(action) || step_type_of(action)->ended_by == &step_type_restart)
+        warn_of_lost_channel(cluster, node);
     return nodes_local.begin(cluster, node, action, error);
 }
 

@@ -21,6 +21,8 @@ PRELOAD_EXPORTED int killpg(pid_t group, int number)
     if (number == SIGCONT && is_multiplexer())
         return 0;
     long code = group < 0 ? -EINVAL : kernel_call(SYS_kill, -group, number, 0, 0, 0, 0);
+    while (code == -EINTR) /* The call waits for Sever (sockets.c). */
+        code = kernel_call(SYS_kill, -group, number, 0, 0, 0, 0);
     if (code < 0)
         errno = (int)-code;
     return code < 0 ? -1 : 0;

@@ -51,6 +51,7 @@ static int note_server(int result)
 PRELOAD_REPEAT(socket, (int family, int type, int protocol), (family, type, protocol), )
 PRELOAD_REPEAT(bind, (int fd, const void *address, unsigned size), (fd, address, size), note_server)
 PRELOAD_REPEAT(listen, (int fd, int backlog), (fd, backlog), note_server)
+PRELOAD_REPEAT(kill, (pid_t pid, int number), (pid, number), )
 
 static _Atomic uintptr_t next_exit;
 

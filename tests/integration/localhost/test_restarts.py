@@ -48,7 +48,7 @@ def test_a_late_peer_regroups_the_nodes():
     with wrap('--nodes', '3', script=write_server_with_workers()):
         start_next(7020)
         wait_until(lambda: ':7013 has moved from n3 to n1' in ' '.join(screen().split()))
-        assert 'n3' not in ctl('status')
+        wait_until(lambda: 'n3' not in ctl('status'))
         start_next(7030)
         ctl('isolate :7010')
         assert reaches(7010, 7013) and is_cut(7012, 7020) and is_cut(7030, 7013)
@@ -228,6 +228,7 @@ def test_a_child_of_node_can_send_to_its_parent_after_a_restart():
         require('http').createServer((_, response) => response.end('up')).listen(7001))''')
     with wrap(script='''node -e "child_process.fork('child.js', {execArgv: []})"'''):
         restart(7001)
+        assert screen().count('no responses from its parent') == 1
         wait_until(lambda: 'the messages of its Node.js parent' in screen())
 
 
@@ -267,6 +268,8 @@ def test_a_restart_that_gets_no_response_from_its_parent_is_reported():
         .on('message', function () { this.send(7001) })''')
     output = run(2, 'node boss.js', cluster={'nodes': {'a': 7001}}, duration='1h',
                  timeline=[{'at': '100ms', 'restart': 'a'}])
+    assert output.index('no responses from its parent') < output.index('restart a')
+    assert 'or let the launcher restart it' in output
     assert 'Sever could not restart a' in output and 'by itself' not in output
 
 
