@@ -100,10 +100,8 @@ static uint64_t choose_wait_ns(const struct real_cluster *cluster, size_t node)
     bool may_listen = service_may_listen(line_of(cluster, node)->value);
     bool expects_ports =
         !experiment->workload.is_absent && !format_has(experiment, FORMAT_FINDS_WORKERS);
-    bool gets_requests =
-        has_default_probe(experiment) || experiment_workload_has_clients(&experiment->workload);
     if (kind == SERVICE_WORKER)
-        return (may_listen || gets_requests) && expects_ports ? long_ns : 0;
+        return may_listen && expects_ports ? long_ns : 0;
     if (experiment->workload.is_absent)
         return kind == SERVICE_UNKNOWN ? short_ns : long_ns;
     /* From here on, the run sends requests, which must not come before a server or a migration. */

@@ -50,15 +50,6 @@ def test_a_run_probes_only_servers_and_names_the_worker():
     assert 'assets finished with status 0 during the startup' in output
 
 
-def test_an_older_format_probes_a_late_server_that_is_named_like_a_worker():
-    Path('late.sh').write_text('sleep 18; exec python3 member.py 7002')
-    write(f'{WEB}scheduler: sh late.sh\n')
-    Path('chaos.yaml').write_text(Path('chaos.yaml').read_text().replace('"format": 10, ', ''))
-    output = sever(0, 'run', 'chaos.yaml', '--out', '../out')
-    assert re.search('scheduler +:7002', output)
-    assert 'not probed' not in output and 'nothing checked' not in output
-
-
 def test_a_job_has_to_succeed_and_a_server_has_to_stay():
     write(f'release: exit 3\n{WEB}')
     assert 'release ended by itself, exit status 3' in sever(2, 'run', 'chaos.yaml')
