@@ -5,7 +5,7 @@
 # After 5 s (net_ticktime) each side declares the other down. What happens next depends on the queue
 # type.
 #
-# A quorum queue continues on the majority side. Clients of n1 wait until the partition heals, and
+# A quorum queue continues on the majority side. Clients of n1 wait until it has rejoined, and
 # then find every acknowledged message. The client acknowledges a message only after receiving it,
 # so a dequeue without a response loses nothing. If the partition drops that acknowledgement, the
 # message is delivered again. Delivery is at least once, so the experiment does not expect "messages
@@ -13,12 +13,12 @@
 #
 # Add --set queue=classic to test a classic queue, which the policy below mirrors in RabbitMQ 3.
 # Each side then continues with its own replica, which is a split brain. n1 delivers messages that
-# n2 and n3 also deliver, and acknowledges messages that they never see. After the partition heals,
-# RabbitMQ keeps one side's replica (autoheal) and discards the other, with its messages.
+# n2 and n3 also deliver, and acknowledges messages that they never see. When n1 rejoins the others,
+# RabbitMQ discards its replica, with its messages.
 #
-# With both queue types, autoheal restarts nodes, which are then unavailable for a few seconds.
-# Occasionally, a restarted node of RabbitMQ 3.10 hangs in Erlang's global name server, and
-# "recovers" then fails.
+# The experiment restarts n1 when the partition ends, as an operator would. The setting autoheal is
+# meant to do that, but in RabbitMQ 3.10 it may restart the wrong node first, and a restarted node
+# may then hang in Erlang's global name server.
 #
 # This example needs the Debian package rabbitmq-server.
 name: rabbitmq, partition
@@ -43,6 +43,7 @@ cluster:
     RABBITMQ_CONFIG_FILE: "{dir}/rabbitmq.conf"
     RABBITMQ_MNESIA_BASE: "{dir}"
     RABBITMQ_LOG_BASE: "{dir}"
+    RABBITMQ_SERVER_ADDITIONAL_ERL_ARGS: +S 1 +sbwt none   # spinning threads delay a start on a busy machine
   once: [/usr/lib/rabbitmq/bin/rabbitmqctl, set_policy, mirror, "^sever$", '{"ha-mode": "all"}']
   start: one by one               # so that n2 and n3 find a cluster to join
   ready: {within: 600s}           # on a busy machine each node takes minutes
@@ -55,8 +56,10 @@ workload:
 audit: {within: 90s}              # by default, a hung node would get as long as for its start
 timeline:
   - {at: 5s, isolate: n1, name: cable}
+  - {at: 29s, kill: n1}
   - {at: 30s, heal: cable}
+  - {at: 32s, restart: n1}
 expect:
   - no acknowledged write lost
   - minority stops within 1s
-  - recovers within 25s
+  - recovers within 60s           # this includes the start of n1

@@ -41,9 +41,6 @@ for example; do
     if ((index++ % ${part#*/} + 1 != ${part%/*})); then
         echo "  left out: $example, because this run takes only part $part"
         continue
-    elif [ "$example" = rabbitmq ] && [ -n "${TEST_PART-}" ]; then
-        echo "  left out: $example, because RabbitMQ 3.10 sometimes hangs after a partition. The whole suite includes it."
-        continue
     elif [ -n "${TEST_DEADLINE-}" ] && ((EPOCHSECONDS >= TEST_DEADLINE)); then
         echo "  left out: $example, because the time limit was reached"
         continue
