@@ -196,12 +196,12 @@ def test_a_dependent_waits_for_the_declared_port_and_restarts_after_its_dependen
     app = "echo start; nc db 7000 </dev/null && exec nc -ll -p 7001 -e cat"
     write_stack({"db": database("nc -ll -p 4369 -e cat & sleep 0.5; "),
                  "app": service(app, after={"db": "started"}, expose=["7001"])})
-    kill = {"at": "600ms", "kill": "db", "for": "500ms"}
+    kill = {"at": "1600ms", "kill": "db", "for": "500ms"}
     for keys in [{"timeline": [kill | {"kill": ["app", "db"]}]},
                  {"timeline": [kill | {"kill": "app"}, kill]},
-                 {"timeline": [kill, {"at": "700ms", "kill": "app", "for": "100ms"}],
+                 {"timeline": [kill, {"at": "1700ms", "kill": "app", "for": "100ms"}],
                   "replay": True, "format": 9}]:
-        run(PASS, duration="2500ms", **keys)
+        run(PASS, duration="3500ms", **keys)
         assert log("app") == "start\nstart\n"
 
 
