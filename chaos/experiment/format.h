@@ -13,7 +13,7 @@
 
 #include "proxy/base/text.h"
 
-enum { EXPERIMENT_FORMAT = 10 };
+enum { EXPERIMENT_FORMAT = 11 };
 enum { FORMAT_UNSTATED = 9 }; /* This never changes. */
 
 /* Each rule applies from some version on. */

@@ -92,7 +92,7 @@ static void append_step(const struct model_fault *fault, struct text *out)
 
 void describe_experiment(const struct model_case *drawn, struct text *out)
 {
-    text_append(out, "format: 10\nname: model\nseed: %" PRIu64 "\n", drawn->seed + drawn->attempt);
+    text_append(out, "format: 11\nname: model\nseed: %" PRIu64 "\n", drawn->seed + drawn->attempt);
     if (drawn->duration_s > 0)
         text_append(out, "duration: %gs\n", drawn->duration_s);
     append_cluster(drawn, out);

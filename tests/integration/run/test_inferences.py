@@ -87,4 +87,4 @@ def test_a_cold_standby_is_ready_only_while_a_leader_serves():
             assert 'ports' in ctl(f'wait ready {leader} --within 1s', status=1).stderr
         finally:
             wrap.terminate()
-    assert '\nformat: 10\n' in Path('lab/replay.yaml').read_text()
+    assert '\nformat: 11\n' in Path('lab/replay.yaml').read_text()
