@@ -84,6 +84,9 @@ static int check_step(const void *context, const struct experiment_step *step, s
     const struct ruleset_fault *fault = &step->fault;
     const char *why = NULL;
     bool is_fault = step_has_link_fault(step->action);
+    if (system->run_command && step_type_of(step->action)->family == STEP_COMMAND &&
+        !step_is_check(step->action))
+        return 0;
     if (step_type_of(step->action)->family == STEP_COMMAND)
         why = "the simulator starts no programs";
     else if (step_type_of(step->action)->family == STEP_CPU)

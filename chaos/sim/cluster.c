@@ -241,6 +241,27 @@ static int measure(void *context, struct cluster_rule *rule, struct text *eviden
     return sim_rules_measure(&((struct sim_world *)context)->network, rule, evidence);
 }
 
+static int start_command(void *context, const struct experiment_step *step, size_t node,
+                         const char *leader, struct error *error)
+{
+    const struct sim_world *world = context;
+    (void)leader;
+    if (!world->system->run_command)
+        return error_set(error, -EOPNOTSUPP, "the simulator starts no programs: use sever run");
+    if (node == CLUSTER_HOST || world->nodes[node].state != SIM_RUNNING)
+        return error_set(error, -EINVAL, "a simulated command needs a running node");
+    world->system->run_command(world->nodes[node].system, step->command.items[0]);
+    return 0;
+}
+
+static int poll_command(void *context, const struct experiment_step *step, size_t node,
+                        struct text *evidence)
+{
+    (void)context, (void)step, (void)node;
+    text_append(evidence, "the command succeeded");
+    return 0;
+}
+
 const struct cluster_operations sim_cluster_operations = {
     .now = now,
     .wait = wait_until,
@@ -258,6 +279,8 @@ const struct cluster_operations sim_cluster_operations = {
     .count_disk = count_disk,
     .signal = send_signal,
     .confirm = confirm,
+    .start_command = start_command,
+    .poll_command = poll_command,
     .membership = read_membership,
     .send_request = sim_request_send,
     .poll_request = sim_request_poll,

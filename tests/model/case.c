@@ -13,7 +13,8 @@ const struct family *case_family_of(uint64_t seed)
     static const struct family *const families[MODEL_FAMILIES_MAX] = {
         &family_recovers,  &family_serves_again, &family_several_faults, &family_dead_nodes,
         &family_come_back, &family_supervisors,  &family_availability,   &family_latency,
-        &family_minority,  &family_leaders,      &family_random,         &family_reports};
+        &family_minority,  &family_leaders,      &family_random,         &family_reports,
+        &family_planned,   &family_pairs,        &family_replicas};
     return families[seed % MODEL_FAMILIES_MAX];
 }
 

@@ -35,6 +35,7 @@ struct model_system {
     bool proxy_retries; /* The proxy repeats a request whose backend has gone. */
     bool writes_wait;   /* A write waits until its node reaches all others. */
     bool reuses_terms;
+    bool has_replicas; /* Each follower has its own data, and is ready only while it replicates. */
     double error_rate, latency_s; /* These apply even without faults. */
     double start_s, restart_s;    /* The port opens this long after the first and later starts. */
     double loading_s;             /* A restarted node then refuses all requests for this long. */
@@ -43,6 +44,7 @@ struct model_system {
     unsigned extra_terms;         /* Each election wastes this many terms. */
     /* A node does each of these things this long after it has lost its majority. */
     double stop_s, step_down_s, exit_s;
+    double drain_s; /* It refuses requests for this long before that exit is complete. */
     int exit_status;
 };
 
@@ -56,7 +58,21 @@ struct model_load {
     double every_s, timeout_s;
 };
 
-enum fault_kind { KILL, STOP, PAUSE, ISOLATE, SPLIT, CUT, LOSS, DELAY, CLIENT_DELAY, RESTART };
+/* An upgrade is a restart with a new command. A promotion is a `run` step that makes its node lead. */
+enum fault_kind {
+    KILL,
+    STOP,
+    PAUSE,
+    ISOLATE,
+    SPLIT,
+    CUT,
+    LOSS,
+    DELAY,
+    CLIENT_DELAY,
+    RESTART,
+    UPGRADE,
+    PROMOTE
+};
 struct model_fault {
     enum fault_kind kind;
     unsigned nodes;     /* It has one bit for each node. */
@@ -93,7 +109,8 @@ struct behaviour {
     bool (*draw)(struct model_case *drawn);
     double (*respond)(const struct moment *at);
     bool (*exits)(const struct moment *at);
-    bool (*usurps)(const struct moment *at); /* The node claims to lead without an election. */
+    bool (*usurps)(const struct moment *at);   /* The node claims to lead without an election. */
+    bool (*detaches)(const struct moment *at); /* The replica does not copy its leader. */
 };
 enum { DEFECT = 1 }; /* The right verdict is `fail`, unless the family decides otherwise. */
 
@@ -145,7 +162,8 @@ struct model_case {
 
 extern const struct family family_recovers, family_serves_again, family_several_faults,
     family_dead_nodes, family_come_back, family_supervisors, family_availability, family_latency,
-    family_minority, family_leaders, family_random, family_reports;
+    family_minority, family_leaders, family_random, family_reports, family_planned, family_pairs,
+    family_replicas;
 
 /* Returns NULL if the seed is reserved for a future family. */
 const struct family *case_family_of(uint64_t seed);

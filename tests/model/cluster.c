@@ -60,6 +60,19 @@ bool model_claims(const struct model_cluster *cluster, size_t node)
     return behaviour->usurps(&at);
 }
 
+bool model_is_detached(const struct model_cluster *cluster, size_t node)
+{
+    const struct behaviour *behaviour = cluster->drawn->behaviour;
+    if (!cluster->drawn->system.has_replicas || node == cluster->leader)
+        return false;
+    if (!(cluster->members[node].group >> cluster->leader & 1))
+        return true;
+    if (!behaviour->detaches || !model_is_victim(cluster, node))
+        return false;
+    struct moment at = model_moment(cluster, node);
+    return behaviour->detaches(&at);
+}
+
 /* ---- majorities ------------------------------------------------------------------------------ */
 
 static bool is_blocked(const struct sim_world *world, size_t from, size_t to)
@@ -81,8 +94,8 @@ static void find_groups(struct model_cluster *cluster)
     struct member *members = cluster->members;
     size_t voters = world->node_count - cluster->drawn->system.has_non_voter;
     for (size_t i = 0; i < voters; i++) {
-        bool is_up =
-            world->nodes[i].state == SIM_RUNNING && model_now(cluster) >= members[i].listens_s;
+        bool is_up = members[i].drained_s <= 0 && world->nodes[i].state == SIM_RUNNING &&
+                     model_now(cluster) >= members[i].listens_s;
         unsigned group = is_up ? 1U << i : 0;
         for (size_t k = 0; is_up && k < i; k++)
             if (!is_blocked(world, i, k) && !is_blocked(world, k, i))
@@ -131,6 +144,8 @@ static void hand_over(struct model_cluster *cluster)
 static void update_member(struct model_cluster *cluster, size_t node)
 {
     struct member *member = &cluster->members[node];
+    if (!model_is_detached(cluster, node))
+        memcpy(cluster->copies[node], cluster->value, MODEL_VALUE_MAX);
     if (has_majority(cluster, node)) {
         member->alone_s = 0;
         member->has_joined = true;
@@ -153,6 +168,8 @@ static bool meets_guilty_fault(const struct model_cluster *cluster)
     double since_s = load_time(cluster) - guilty->at_s;
     if (since_s < 0 || (guilty->for_s > 0 && since_s > guilty->for_s))
         return false;
+    if (guilty->kind >= RESTART)
+        return model_now(cluster) - cluster->planned_s <= since_s + TICK_S;
     bool is_disturbed =
         world->network.ruleset.fault_count || world->network.ruleset.partition_count;
     for (size_t i = 0; i < world->node_count; i++)

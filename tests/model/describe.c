@@ -8,19 +8,21 @@
 static const char *const topologies[] = {"single", "all-serve", "leader-writes", "leader-only",
                                          "proxy"};
 static const char *const loads[] = {"clients", "probes", "none"};
-/* The value of a step is its nodes, followed by the suffix. */
+/* The value of a step is its nodes, followed by the suffix. A step with a command has a map. */
 static const struct {
-    const char *key, *suffix;
-} steps[] = {[KILL] = {"kill", ""},
-             [STOP] = {"stop", ""},
-             [PAUSE] = {"pause", ""},
-             [ISOLATE] = {"isolate", ""},
-             [SPLIT] = {"split", " / rest"},
-             [CUT] = {"cut", "<->rest"},
-             [LOSS] = {"loss", " rest 100%"},
-             [DELAY] = {"delay", " rest"},
-             [CLIENT_DELAY] = {"delay", " *"},
-             [RESTART] = {"restart", ""}};
+    const char *key, *suffix, *command;
+} steps[] = {[KILL] = {"kill", "", NULL},
+             [STOP] = {"stop", "", NULL},
+             [PAUSE] = {"pause", "", NULL},
+             [ISOLATE] = {"isolate", "", NULL},
+             [SPLIT] = {"split", " / rest", NULL},
+             [CUT] = {"cut", "<->rest", NULL},
+             [LOSS] = {"loss", " rest 100%", NULL},
+             [DELAY] = {"delay", " rest", NULL},
+             [CLIENT_DELAY] = {"delay", " *", NULL},
+             [RESTART] = {"restart", "", NULL},
+             [UPGRADE] = {"restart", "", "[server, new]"},
+             [PROMOTE] = {"run", "", "[promote]"}};
 
 static void append_nodes(unsigned nodes, struct text *out)
 {
@@ -79,12 +81,16 @@ static void append_load(const struct model_case *drawn, struct text *out)
 
 static void append_step(const struct model_fault *fault, struct text *out)
 {
-    text_append(out, "{at: %gs, %s: \"", fault->at_s, steps[fault->kind].key);
+    const char *command = steps[fault->kind].command;
+    text_append(out, "{at: %gs, %s: %s\"", fault->at_s, steps[fault->kind].key,
+                command ? "{node: " : "");
     append_nodes(fault->nodes, out);
     text_append(out, "%s", steps[fault->kind].suffix);
     if (fault->kind == DELAY || fault->kind == CLIENT_DELAY)
         text_append(out, " %gms", fault->delay_s * 1000);
     text_append(out, "\"");
+    if (command)
+        text_append(out, ", command: %s}", command);
     if (fault->for_s > 0)
         text_append(out, ", for: %gs", fault->for_s);
     text_append(out, "}\n");
@@ -120,7 +126,7 @@ void describe_truth(const struct model_case *drawn, struct text *out)
     text_append(out, "The right verdict is '%s' (%s, %s).\n  %s\n",
                 drawn->must_pass ? "pass" : "fail", drawn->family->name, behaviour->name,
                 behaviour->description);
-    if (behaviour->respond || behaviour->exits || behaviour->usurps) {
+    if (behaviour->respond || behaviour->exits || behaviour->usurps || behaviour->detaches) {
         text_append(out, "  This applies to %s", drawn->victims == THE_LEADER ? "the leader" : "");
         append_nodes(drawn->victims, out);
         text_append(out, ".\n");

@@ -43,6 +43,8 @@ static int start(const struct sim_node_setup *setup, void *disk, struct sim_time
     member->listens_s = member->started_s + (is_first ? system->start_s : system->restart_s);
     member->serves_s = member->listens_s + (is_first ? 0 : system->loading_s);
     cluster->facts.restarts += !is_first;
+    if (!is_first)
+        cluster->planned_s = member->started_s;
     *out = memory_copy(&node, 1, sizeof(node));
     return 0;
 }
@@ -79,6 +81,8 @@ static bool refuses_anyway(const struct node *node)
 {
     const struct model_system *system = &node->cluster->drawn->system;
     double now_s = model_now(node->cluster);
+    if (node->member->drained_s > 0)
+        return true;
     return now_s < node->member->serves_s || (system->has_hiccups && fmod(now_s, 4) > 3.8) ||
            model_chance(node->cluster) < system->error_rate;
 }
@@ -119,13 +123,14 @@ static void execute(struct node *node, const char *value, struct reply *reply)
 {
     struct model_cluster *cluster = node->cluster;
     const struct model_system *system = &cluster->drawn->system;
+    const char *stored =
+        model_is_detached(cluster, node->index) ? cluster->copies[node->index] : cluster->value;
     if (*value)
         snprintf(cluster->value, sizeof(cluster->value), "%s", value);
-    if (*value || !cluster->value[0])
+    if (*value || !*stored)
         snprintf(reply->text, sizeof(reply->text), "%s", *value ? "+OK\r\n" : "$-1\r\n");
     else
-        snprintf(reply->text, sizeof(reply->text), "$%zu\r\n%s\r\n", strlen(cluster->value),
-                 cluster->value);
+        snprintf(reply->text, sizeof(reply->text), "$%zu\r\n%s\r\n", strlen(stored), stored);
     reply->needs = *value && system->writes_wait ? case_voters(cluster->drawn) : 0;
     if (system->topology == PROXY && node->index == 0 && !system->proxy_retries)
         forward(node, reply);
@@ -200,8 +205,13 @@ static void send_heartbeats(const struct node *node)
 static bool must_exit(const struct node *node)
 {
     const struct model_case *drawn = node->cluster->drawn;
-    if (node->member->has_joined && node->member->alone_s > drawn->system.exit_s)
-        return true;
+    struct member *member = node->member;
+    if (member->drained_s <= 0 && member->has_joined && member->alone_s > drawn->system.exit_s) {
+        member->drained_s = model_now(node->cluster) + drawn->system.drain_s;
+        member->leads = false;
+    }
+    if (member->drained_s > 0)
+        return model_now(node->cluster) >= member->drained_s;
     if (!drawn->behaviour->exits || !model_is_victim(node->cluster, node->index))
         return false;
     struct moment at = model_moment(node->cluster, node->index);
@@ -238,6 +248,16 @@ static void receive(void *self, size_t from, const void *bytes, size_t length, s
     (void)self, (void)from, (void)bytes, (void)length, (void)time;
 }
 
+/* The only command is a promotion. */
+static void run_command(void *self, const char *program)
+{
+    const struct node *node = self;
+    (void)program;
+    node->cluster->leader = node->index;
+    node->cluster->term++;
+    node->cluster->planned_s = model_now(node->cluster);
+}
+
 /* ---- status ---------------------------------------------------------------------------------- */
 
 static bool listens(const void *self, uint64_t now_ns)
@@ -249,6 +269,8 @@ static bool listens(const void *self, uint64_t now_ns)
 static bool is_ready(const void *self, uint64_t now_ns)
 {
     const struct node *node = self;
+    if (model_is_detached(node->cluster, node->index))
+        return false;
     return !node->cluster->drawn->system.ready_is_honest ||
            (double)now_ns / 1e9 >= node->member->serves_s;
 }
@@ -295,4 +317,5 @@ const struct sim_system model_node = {.program = "server",
                                       .disk_create = create_no_disk,
                                       .disk_free = free,
                                       .listens = listens,
-                                      .is_ready = is_ready};
+                                      .is_ready = is_ready,
+                                      .run_command = run_command};

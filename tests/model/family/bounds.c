@@ -197,6 +197,21 @@ static bool majority_stalls(struct model_case *drawn)
     return partition(drawn, " of majority", 1);
 }
 
+static bool survivors_serve(struct model_case *drawn)
+{
+    set_outage(drawn, N3, 0);
+    drawn->subject = " of majority";
+    return drawn->system.nodes > 1;
+}
+
+static bool survivors_stall(struct model_case *drawn)
+{
+    set_outage(drawn, N3, 1);
+    drawn->subject = " of majority";
+    drawn->victims = case_voters(drawn);
+    return drawn->system.nodes > 1;
+}
+
 static double fails_during(const struct moment *at)
 {
     return fails_if(at->since_s < 0);
@@ -280,6 +295,10 @@ static const struct behaviour behaviours[] = {
      .respond = slows_after},
     {"majority-serves", "The majority keeps serving.", ONLY_DURING, .draw = majority_serves},
     {"majority-stalls", "Even the majority fails.", ONLY_DURING, majority_stalls,
+     .respond = fails_during},
+    {"survivors-serve", "The majority serves while a node is down.", ONLY_DURING,
+     .draw = survivors_serve},
+    {"survivors-stall", "The majority fails while a node is down.", ONLY_DURING, survivors_stall,
      .respond = fails_during},
     {"minority-serves", "The minority keeps serving.", ONLY_DURING | UPPER_BOUND,
      .draw = minority_serves},

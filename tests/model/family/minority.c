@@ -80,6 +80,52 @@ static bool is_supervised(struct model_case *drawn)
     return exits(drawn);
 }
 
+static bool drains_briefly(struct model_case *drawn)
+{
+    drawn->system.drain_s = 0.25 * drawn->deadline_s;
+    return exits(drawn);
+}
+
+/* No step restarts the node while it drains. */
+static bool drains_past_heal(struct model_case *drawn)
+{
+    drawn->system.drain_s = 3 * drawn->deadline_s + 3 + PICK(drawn, "drain", 2, 8);
+    drawn->duration_s += 10;
+    return exits(drawn);
+}
+
+static bool outlives_heal(struct model_case *drawn)
+{
+    drawn->system.exit_status = 3;
+    drawn->duration_s += 6;
+    return drawn->system.topology == ALL_SERVE;
+}
+
+static bool exits_after_serving(const struct moment *at)
+{
+    return at->since_s > 6;
+}
+
+static bool is_paused(struct model_case *drawn)
+{
+    drawn->faults[0] = (struct model_fault){PAUSE, N1, drawn->faults->at_s, .for_s = 5};
+    drawn->fault_count = 1;
+    drawn->system.exit_status = 3;
+    draw_expect(drawn, "no node crashes");
+    return true;
+}
+
+static double refuses(const struct moment *at)
+{
+    (void)at;
+    return FAILS;
+}
+
+static bool exits_after_pause(const struct moment *at)
+{
+    return at->since_s > 2;
+}
+
 static bool exits_again(const struct moment *at)
 {
     return at->alone_s > 0.4 * at->deadline_s;
@@ -143,6 +189,16 @@ static const struct behaviour behaviours[] = {
      DEFECT | SHUTS_DOWN, .draw = quits_after_kills},
     {"majority-exits", "A node of the majority exits too.", DEFECT | SHUTS_DOWN | KEEPS_MAJORITY,
      hits_majority, .exits = exits_anyway},
+    {"drains", "The minority drains its requests, and exits in time.", SHUTS_DOWN,
+     .draw = drains_briefly},
+    {"drains-past-heal", "The minority stops serving in time, and exits after the heal.",
+     KEEPS_MAJORITY, .draw = drains_past_heal},
+    {"drains-too-long", "The minority must exit in time, but does so after the heal.",
+     DEFECT | SHUTS_DOWN | KEEPS_MAJORITY, .draw = drains_past_heal},
+    {"exits-after-pause", "A paused node never serves again, and exits with the declared status.",
+     KEEPS_MAJORITY, is_paused, refuses, .exits = exits_after_pause},
+    {"exits-after-serving", "The node serves for 6 s after the heal, and then exits.",
+     DEFECT | KEEPS_MAJORITY, outlives_heal, .exits = exits_after_serving},
     {"writes-wait", "The leader holds its writes until it reaches all replicas.",
      WAITS | KEEPS_MAJORITY, .draw = replicates_first},
     {"writes-go-on", "The leader acknowledges writes without its replicas.",
@@ -182,7 +238,8 @@ static bool draw(struct model_case *drawn)
     if (!draw_adapt(drawn))
         return false;
     bool needs_restart = 2 * __builtin_popcount(minority) >= __builtin_popcount(case_voters(drawn));
-    if (system->exit_s < NEVER && !drawn->restart &&
+    bool exits_before_heal = system->exit_s + system->drain_s < for_s;
+    if (exits_before_heal && !drawn->restart &&
         (needs_restart || case_one_in(drawn, "restarts", 2)))
         draw_add_fault(drawn, RESTART, minority, at_s + for_s + 0.2, 0);
     return has_enough_requests(drawn);

@@ -1,5 +1,5 @@
-/* These families test `recovers` and `serves again`: after one fault, after several, and after a
- * kill that nothing ends. The load continues for four deadlines and 4 s after the last fault. */
+/* These families test `recovers` and `serves again`: after one fault, after several, after a
+ * kill that nothing ends, and after planned restarts and handovers. The load continues for four deadlines and 4 s after the last fault. */
 #include <math.h>
 
 #include "tests/model/draw.h"
@@ -115,6 +115,16 @@ static double flaps(const struct moment *at)
     return fails_if(fmod(at->since_s, 2.5) > 1.5);
 }
 
+static double recurs(const struct moment *at)
+{
+    return fails_if(fmod(at->since_s, 5) > 3.8);
+}
+
+static double recurs_briefly(const struct moment *at)
+{
+    return fails_if(fmod(at->since_s, 3) > 2.4);
+}
+
 static double keeps_freezing(const struct moment *at)
 {
     double phase_s = fmod(at->since_s, 3);
@@ -154,6 +164,12 @@ static bool has_many_requests(struct model_case *drawn)
 static bool has_some_requests(struct model_case *drawn)
 {
     return victim_rate(drawn) >= 4;
+}
+
+static bool sees_many_outages(struct model_case *drawn)
+{
+    drawn->duration_s += PICK(drawn, "longer", 16, 18, 20);
+    return victim_rate(drawn) >= 8;
 }
 
 /* The clients must keep their rate, because half of it would be an outage. */
@@ -232,6 +248,10 @@ static const struct behaviour behaviours[] = {
      .respond = dies_later},
     {"flaps", "After the fault, requests fail for 1 s in every 2.5 s.", DEFECT, has_some_requests,
      .respond = flaps},
+    {"recurs", "After the fault, requests fail for 1.2 s in every 5 s.", DEFECT, sees_many_outages,
+     .respond = recurs},
+    {"recurs-briefly", "After the fault, requests fail for 0.6 s in every 3 s.", DEFECT,
+     sees_many_outages, .respond = recurs_briefly},
     {"keeps-freezing", "After the fault, the node freezes for 1.2 s in every 3 s.", DEFECT,
      feels_freezes, .respond = keeps_freezing},
     {"dies-at-end", "All requests fail from 0.3 s before the load ends.", DEFECT | TOTAL | AT_END,
@@ -443,6 +463,28 @@ static bool draw_dead_nodes(struct model_case *drawn)
     return finish(drawn, at_s, draw_has_deadline(drawn));
 }
 
+/* The timeline restarts, upgrades or promotes one node after another, and injects no fault. */
+static bool draw_planned(struct model_case *drawn)
+{
+    struct model_system *system = &drawn->system;
+    double at_s = begin(drawn), last_s = 0;
+    enum fault_kind kind = PICK_INTEGER(drawn, "fault", RESTART, UPGRADE, PROMOTE);
+    unsigned count = system->nodes == 1 ? 1 : PICK_INTEGER(drawn, "steps", 1, 3);
+    if (kind == PROMOTE && system->nodes == 1)
+        return false;
+    system->has_roles |= kind == PROMOTE;
+    drawn->guilty += PICK_INTEGER(drawn, "guilty", 0, count - 1);
+    for (unsigned i = 0; i < count; i++) {
+        bool needs_room = drawn->fault_count == drawn->guilty && case_has_trait(drawn, LATE);
+        unsigned node = kind == PROMOTE ? (i + 1) % system->nodes : i;
+        last_s = draw_add_fault(drawn, kind, 1U << node, at_s, 0);
+        at_s +=
+            needs_room ? 3 * drawn->deadline_s + 3 : PICK(drawn, "gap", 1.5, drawn->deadline_s + 2);
+    }
+    return finish(drawn, last_s, draw_has_deadline(drawn));
+}
+
+const struct family family_planned = {"planned", behaviours, .draw = draw_planned};
 const struct family family_recovers = {"recovers", behaviours, draw_one_fault,
                                        .omitted = AT_END | BETWEEN_FAULTS};
 const struct family family_serves_again = {"serves-again", behaviours, draw_one_fault,
