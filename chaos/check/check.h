@@ -178,6 +178,11 @@ struct check_crash {
     int status;          /* The exit status, or -1 if a signal ended it. */
     const char *message; /* The node's own message, or NULL. */
     uint64_t loop_ns; /* If the exit continues a restart loop, that began then. Else this is 0. */
+    /* The exit came since_loss_ns after the loss of the quorum, and `minority_exit` could allow
+     * it by listing shell_status. */
+    bool without_quorum;
+    int shell_status;
+    uint64_t since_loss_ns;
 };
 /* What a search of the nodes' logs has found. */
 struct check_log_search {
@@ -237,7 +242,8 @@ struct check_timeline {
     size_t role_count;
     const struct check_role_span *role_spans; /* Those of each node are in time order. */
     size_t role_span_count;
-    node_set unqueried; /* These nodes have no role. */
+    node_set unqueried;      /* These nodes have no role. */
+    node_set ended_entirely; /* No exit of these nodes has left a process that could serve. */
     const struct check_step *checks;
     size_t check_count;
     const struct check_crash *crashes; /* in time order */

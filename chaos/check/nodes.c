@@ -24,6 +24,11 @@ static void blame_crash(struct checker *checker, const struct check_crash *crash
     if (crash->loop_ns)
         check_result_append(checker->result, "; it has kept exiting since %.2f s",
                             checker_time(checker, crash->loop_ns));
+    if (crash->without_quorum)
+        check_result_append(checker->result,
+                            "; it had lost the majority %.1f s earlier, so if this exit is "
+                            "intended, add 'minority_exit: [%d]' to the cluster",
+                            checker_seconds(crash->since_loss_ns), crash->shell_status);
 }
 
 void checker_no_crash(struct checker *checker)

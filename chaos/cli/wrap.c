@@ -16,6 +16,7 @@
 #include "chaos/cli/commands.h"
 #include "chaos/cluster/local/discovery.h"
 #include "chaos/cluster/local/image_warnings.h"
+#include "chaos/experiment/expect/type.h"
 #include "chaos/nemesis/nemesis.h"
 #include "chaos/process/proc.h"
 #include "chaos/run/directory.h"
@@ -234,15 +235,44 @@ static void print_test_command(const struct text *file)
     terminal_print_line(stdout, "%s%s", command, text_get(file));
 }
 
+/* Returns the first crash if every crash may have been a minority's shutdown, and otherwise NULL. */
+static const struct nemesis_exit *find_undeclared_shutdown(const struct observations *observed)
+{
+    const struct nemesis_exit *first = NULL;
+    for (size_t i = observed->exit_count; i-- > 0;) {
+        if (observed->exits[i].without_quorum)
+            first = &observed->exits[i];
+        else if (!observed->exits[i].excused)
+            return NULL;
+    }
+    return first;
+}
+
+static void print_undeclared_shutdown(const struct wrap *wrap, const struct nemesis_exit *exit)
+{
+    wrap_print_line("", "%s exited with status %d, %.1f s after it lost the majority%s%s",
+                    wrap->run.experiment.cluster.nodes[exit->node], exit->shell_status,
+                    (double)exit->since_loss_ns / (double)NS_PER_S, exit->message[0] ? ": " : ".",
+                    exit->message);
+    wrap_print_line("",
+                    "This counts as a crash. If it is intended, add 'minority_exit: [%d]' to the "
+                    "test's cluster.",
+                    exit->shell_status);
+}
+
 static void print_test(const struct wrap *wrap, const char *file)
 {
     const struct run_result *result = &wrap->run.result;
+    const struct nemesis_exit *shutdown = find_undeclared_shutdown(&wrap->run.report.observed);
     struct text word = {0};
     report_append_shell_word(&word, file);
     printf("\n");
+    if (shutdown)
+        print_undeclared_shutdown(wrap, shutdown);
     for (size_t i = 0; i < result->expectation_count; i++) {
         const struct result_expectation *item = &result->expectations[i];
-        if (item->is_checked && item->verdict == CHECK_FAIL)
+        bool is_printed = shutdown && item->subject == SUBJECT_CRASH;
+        if (item->is_checked && item->verdict == CHECK_FAIL && !is_printed)
             wrap_print_line("", "The cluster has violated '%s': %s", text_get(&item->text),
                             text_get(&item->summary));
     }

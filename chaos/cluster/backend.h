@@ -66,6 +66,8 @@ struct cluster_backend {
     bool (*listens)(const struct real_cluster *cluster, size_t node, uint16_t port);
     /* Returns whether the node's latest exit was clean, and another process had asked for it. */
     bool (*was_stopped)(const struct real_cluster *cluster, size_t node);
+    /* Returns whether a process of the node has outlived its exit. If this is NULL, none can. */
+    bool (*has_processes)(const struct real_cluster *cluster, size_t node);
     /* Fails once Sever has been unable to restart a node, which ends the run. */
     int (*check_restarts)(struct real_cluster *cluster, bool is_final, struct error *error);
     /* Returns why the step cannot be applied to the node, or NULL. */

@@ -138,6 +138,13 @@ static void excuse_deliberate_stop(const struct real_cluster *cluster, size_t no
              process_describe_status(status, described, sizeof(described)));
 }
 
+static bool has_ended_entirely(const struct real_cluster *cluster, size_t node)
+{
+    if (cluster->nodes[node].sidecar_count)
+        return false;
+    return !cluster->backend->has_processes || !cluster->backend->has_processes(cluster, node);
+}
+
 static bool poll_exit(void *context, struct cluster_exit *exit)
 {
     struct real_cluster *cluster = cluster_of(context);
@@ -160,6 +167,9 @@ static bool poll_exit(void *context, struct cluster_exit *exit)
     exit->status = cluster_exit_status(status);
     /* An adopted node has a signal as its status only if the real status is unknown. */
     bool is_adopted = cluster_type_of(cluster->experiment->cluster.network)->adopts_nodes;
+    bool is_known = !is_adopted && status != PROCESS_STATUS_UNKNOWN;
+    exit->ended_entirely = !exit->node_survives && has_ended_entirely(cluster, exit->node);
+    exit->signal = is_known && WIFSIGNALED(status) ? WTERMSIG(status) : 0;
     exit->was_killed = !exit->node_survives &&
                        (exit->status == 128 + SIGKILL ||
                         (!is_adopted && WIFSIGNALED(status) && WTERMSIG(status) == SIGKILL));

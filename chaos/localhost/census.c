@@ -405,6 +405,17 @@ bool census_was_stopped(struct census *census, size_t node)
     return was_stopped;
 }
 
+bool census_has_processes(struct census *census, size_t index)
+{
+    const struct census_node *node = &census->nodes[index];
+    bool has_processes = false;
+    pthread_mutex_lock(&census->lock);
+    for (size_t k = 0; k < node->part_count && !has_processes; k++)
+        has_processes = holders_find(node, &node->parts[k], PROCESS_ANY) != 0;
+    pthread_mutex_unlock(&census->lock);
+    return has_processes;
+}
+
 bool census_listens(struct census *census, size_t index, const struct address *address)
 {
     const struct census_node *node = &census->nodes[index];

@@ -103,6 +103,8 @@ bool census_is_running(struct census *census, size_t node);
 bool census_is_supervised(struct census *census, size_t node);
 /* Returns whether the node's latest exit was clean, and another process had asked for it. */
 bool census_was_stopped(struct census *census, size_t node);
+/* Returns whether any process of the node is alive, such as a worker whose parent has exited. */
+bool census_has_processes(struct census *census, size_t node);
 /* Returns true once if a restart of the node may lack the responses of a Node.js parent. */
 bool census_take_channel_warning(struct census *census, size_t node);
 /* Returns true if the node's present life had a TCP listener at this address a moment ago.

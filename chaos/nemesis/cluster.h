@@ -96,6 +96,8 @@ struct cluster_exit {
     bool has_segfaulted; /* It got SIGSEGV, which is no way to react to an error. */
     bool is_intended;    /* A test suite or another process has stopped it on purpose. */
     bool node_survives;  /* Only one of its processes has crashed. */
+    bool ended_entirely; /* No process that could serve is left. This is false if unknown. */
+    int signal;          /* The signal that ended it, or 0 if none did or it is unknown. */
     char what[CLUSTER_EXIT_TEXT_MAX]; /* For example, "ended by itself, exit status 3". */
     char message[CHECK_MESSAGE_MAX];  /* What the process itself gave as the reason, or "". */
 };

@@ -4,6 +4,7 @@
 #define SEVER_CHAOS_NEMESIS_INTERNAL_H
 
 #include "chaos/nemesis/nemesis.h"
+#include "chaos/nemesis/quorum_loss.h"
 #include "chaos/nemesis/select.h"
 
 #define NEMESIS_LATE_NS UINT64_C(100000000) /* A delay of this length is never tolerated. */
@@ -39,6 +40,8 @@ struct nemesis_node {
     uint64_t restart_ns;  /* when the restart policy last started it, or will start it */
     uint64_t loop_ns;     /* the first of its consecutive restarts without a fault, or 0 */
     uint64_t stable_ns;   /* If it runs until then, it is not in a restart loop. */
+    bool is_paused;
+    struct quorum_loss quorum;
 };
 
 /* A step that sends requests has one for each of its nodes. */

@@ -27,6 +27,7 @@
 #define NODES_INTERVAL_NS NS_PER_S
 #define EXIT_GRACE_NS NS_PER_S
 #define STALL_NS (250 * NS_PER_MS)
+enum { SHELL_SIGNAL_BASE = 128 };
 
 static void declare_votes(const struct experiment_cluster *cluster, uint8_t *membership)
 {
@@ -183,6 +184,21 @@ static void fail_restart(struct nemesis *nemesis, size_t node, const char *evide
         nemesis_set_proof(nemesis, record, NEMESIS_UNPROVED, evidence);
 }
 
+/* A paused node hears nothing from its peers, so it may wake up without a quorum. */
+static bool lacks_quorum(const struct nemesis *nemesis, size_t node)
+{
+    bool misses_peers = nemesis->nodes[node].is_paused && nemesis->state.count > 1;
+    return misses_peers || node_set_has(nemesis->minority, node) ||
+           nemesis->side[node] == CHECK_SIDE_MINORITY;
+}
+
+void nemesis_note_service(struct nemesis *nemesis, node_set served)
+{
+    for (; served; served &= served - 1)
+        quorum_loss_note_service(&nemesis->nodes[node_set_first(served)].quorum,
+                                 nemesis_now(nemesis));
+}
+
 void nemesis_state_changed(struct nemesis *nemesis, uint64_t at_ns)
 {
     if (nemesis->finished)
@@ -206,9 +222,11 @@ void nemesis_state_changed(struct nemesis *nemesis, uint64_t at_ns)
     nemesis->minority =
         periods_find_minority(&nemesis->state, nemesis->state.alive & ~nemesis->state.incomplete);
     periods_state_sides(&nemesis->state, nemesis->side);
-    for (size_t i = 0; i < nemesis->state.count; i++)
+    for (size_t i = 0; i < nemesis->state.count; i++) {
         if (nemesis->side[i] != CHECK_SIDE_MINORITY)
             nemesis->state.quit &= ~node_set_of(i);
+        quorum_loss_update(&nemesis->nodes[i].quorum, lacks_quorum(nemesis, i), at_ns);
+    }
 }
 
 /* ---- nodes that end by themselves ------------------------------------------------------------ */
@@ -253,10 +271,24 @@ static bool follows_closely(const struct cluster_exit *exit, uint64_t at_ns)
     return at_ns && exit->at_ns <= at_ns + EXIT_GRACE_NS;
 }
 
+static int find_shell_status(const struct cluster_exit *exit)
+{
+    return exit->signal ? SHELL_SIGNAL_BASE + exit->signal : exit->status;
+}
+
 static bool reports_no_quorum(const struct nemesis *nemesis, const struct cluster_exit *exit)
 {
-    return exit->status >= 0 && !exit->node_survives &&
-           nemesis->setup.experiment->cluster.minority_exits[exit->status];
+    int status = find_shell_status(exit);
+    return status >= 0 && !exit->node_survives &&
+           nemesis->setup.experiment->cluster.minority_exits[status];
+}
+
+static bool is_declared_shutdown(const struct nemesis *nemesis, const struct cluster_exit *exit)
+{
+    const struct nemesis_node *node = &nemesis->nodes[exit->node];
+    bool has_reason = quorum_loss_explains_exit(&node->quorum, exit->at_ns) ||
+                      follows_closely(exit, node->minority_ns);
+    return has_reason && reports_no_quorum(nemesis, exit);
 }
 
 /* A node without a majority may shut down, as may one that is not a member, but it may not crash.
@@ -264,14 +296,35 @@ static bool reports_no_quorum(const struct nemesis *nemesis, const struct cluste
 static bool is_excused(const struct nemesis *nemesis, const struct cluster_exit *exit)
 {
     const struct nemesis_node *node = &nemesis->nodes[exit->node];
-    if (reports_no_quorum(nemesis, exit) &&
-        (node_set_has(nemesis->minority, exit->node) || follows_closely(exit, node->minority_ns)))
+    if (is_declared_shutdown(nemesis, exit))
         return true;
     bool in_minority = nemesis->side[exit->node] == CHECK_SIDE_MINORITY ||
                        !check_belongs(nemesis->state.membership[exit->node]) ||
                        follows_closely(exit, node->cut_off_ns);
-    return (in_minority || was_disturbed(nemesis, exit->at_ns)) && !exit->node_survives &&
+    if (exit->node_survives || !(in_minority || was_disturbed(nemesis, exit->at_ns)))
+        return false;
+    return reports_no_quorum(nemesis, exit) ||
            nemesis_excuses_status(&nemesis->setup.experiment->cluster, exit->node, exit->status);
+}
+
+/* A segmentation fault, the crash of a child process and a failed start are never on purpose. */
+static bool may_be_shutdown(const struct nemesis *nemesis, const struct cluster_exit *exit)
+{
+    if (exit->has_segfaulted || exit->node_survives || find_shell_status(exit) < 0)
+        return false;
+    return !node_set_has(nemesis->state.restarting, exit->node);
+}
+
+static void relate_to_quorum(const struct nemesis *nemesis, const struct cluster_exit *exit,
+                             struct nemesis_exit *found)
+{
+    const struct quorum_loss *loss = &nemesis->nodes[exit->node].quorum;
+    if (!quorum_loss_explains_exit(loss, exit->at_ns) || exit->at_ns < loss->lost_ns)
+        return;
+    found->without_quorum = !found->excused && may_be_shutdown(nemesis, exit);
+    found->since_loss_ns = exit->at_ns - loss->lost_ns;
+    if (loss->state == QUORUM_HEALED && exit->at_ns > loss->healed_ns)
+        found->since_heal_ns = exit->at_ns - loss->healed_ns;
 }
 
 static void note_node_down(struct nemesis *nemesis, const struct nemesis_exit *exit,
@@ -313,8 +366,12 @@ static struct nemesis_exit note_exit(struct nemesis *nemesis, const struct clust
     bool disk_failed = nemesis_disk_has_failed(nemesis, node);
     bool gave_up_on_disk = disk_failed && !exit->has_segfaulted;
     enum nemesis_restart restart = nemesis_apply_policy(nemesis, exit);
-    struct nemesis_exit found = {exit->at_ns, node, .restarts = restart == RESTART_PLANNED,
+    struct nemesis_exit found = {exit->at_ns,
+                                 node,
+                                 .restarts = restart == RESTART_PLANNED,
                                  .status = exit->status,
+                                 .ended_entirely = exit->ended_entirely,
+                                 .shell_status = find_shell_status(exit),
                                  .reports_no_quorum = reports_no_quorum(nemesis, exit)};
     if (restart == RESTART_NONE)
         found.excused = exit->is_intended || gave_up_on_disk || is_excused(nemesis, exit);
@@ -324,6 +381,7 @@ static struct nemesis_exit note_exit(struct nemesis *nemesis, const struct clust
         /* A node without a policy is restarted only if a fault has disturbed its start. */
         found.excused =
             gave_up_on_disk || !policy->delay_ns || restart_policy_expects(policy, exit->status);
+        found.excused |= is_declared_shutdown(nemesis, exit);
         nemesis->nodes[node].had_disk_error = false;
     }
     snprintf(found.what, sizeof(found.what), "%.40s%.*s%s", prefixes[restart],
@@ -334,7 +392,10 @@ static struct nemesis_exit note_exit(struct nemesis *nemesis, const struct clust
                        (found.reports_no_quorum && node_set_has(nemesis->minority, node)));
     bool was_killed = follows_child(nemesis, exit);
     found.excused |= was_killed;
+    if (restart != RESTART_GIVEN_UP)
+        relate_to_quorum(nemesis, exit, &found);
     nemesis->nodes[node].child_killed_ns = 0;
+    nemesis->nodes[node].is_paused &= exit->node_survives;
     if (found.restarts || (!exit->node_survives && !was_killed))
         nemesis_release_processes(nemesis, node, NULL);
     if (was_killed && !found.restarts) {

@@ -55,8 +55,10 @@ void nemesis_add(struct nemesis *nemesis, struct experiment_step *step);
 /* Returns the present moment as an `at`. It goes back when the timeline is postponed. */
 uint64_t nemesis_timeline_ns(const struct nemesis *nemesis);
 
-/* Tells the random nemesis which nodes have served a request since the last call, and on which
- * nodes one has failed. */
+/* Reports the nodes that have served a request since the last call. They have regained their
+ * quorum, so they have no reason to shut down any more. */
+void nemesis_note_service(struct nemesis *nemesis, node_set served);
+/* Does the same, and also tells the random nemesis of them and of the nodes with a failed one. */
 void nemesis_note_requests(struct nemesis *nemesis, node_set served, node_set failed);
 /* Tells the random nemesis whether a link has been used, but too briefly to show its pace. */
 void nemesis_note_traffic(struct nemesis *nemesis, bool lacks_pace);

@@ -132,6 +132,13 @@ struct nemesis_exit {
      * node. It fails the run, whatever the file expects. */
     bool is_failure;
     char message[CHECK_MESSAGE_MAX]; /* What the process itself gave as the reason, or "". */
+    /* This crash followed the loss of the node's quorum. It would have been allowed if the file had
+     * listed shell_status under `minority_exit`. */
+    bool without_quorum;
+    bool ended_entirely; /* No process that could serve is left. This is false if unknown. */
+    int shell_status;    /* The exit status, 128 plus the number of a signal, or -1 if unknown. */
+    uint64_t since_loss_ns; /* The time since the loss of the quorum, if that explains the exit. */
+    uint64_t since_heal_ns; /* The time since the end of that fault, or 0 if it had not ended. */
 };
 
 /* Returns whether a node without a majority may end by itself with this exit status. It may with 0,

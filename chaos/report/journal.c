@@ -142,6 +142,11 @@ static json_t *encode_exits(const struct report *report)
             json_object_set_new(item, "status", json_integer(report->observed.exits[i].status));
         if (report->observed.exits[i].restarts)
             json_object_set_new(item, "restarts", json_true());
+        if (report->observed.exits[i].without_quorum)
+            json_object_set_new(item, "without_quorum", json_true());
+        if (report->observed.exits[i].shell_status > 0 && report->observed.exits[i].status < 0)
+            json_object_set_new(item, "shell_status",
+                                json_integer(report->observed.exits[i].shell_status));
         json_array_append_new(list, item);
     }
     return list;

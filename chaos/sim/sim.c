@@ -186,6 +186,14 @@ static void on_exit_by_itself(void *context, const struct nemesis_exit *exit)
         experiment_imply(world->setup->amendable, EXPECT_NO_CRASH);
 }
 
+static void on_tick(void *context, uint64_t now_ns, const uint8_t *side)
+{
+    struct sim_world *world = context;
+    (void)now_ns, (void)side;
+    nemesis_note_service(world->result->nemesis, world->served);
+    world->served = 0;
+}
+
 struct nemesis *sim_create_nemesis(struct sim_world *world)
 {
     bool is_custom = world->setup->system != NULL;
@@ -202,7 +210,7 @@ struct nemesis *sim_create_nemesis(struct sim_world *world)
                    .on_step = on_step,
                    .on_takeover = is_custom ? sim_custom_on_takeover : NULL,
                    .on_exit = on_exit_by_itself,
-                   .on_tick = is_custom ? sim_custom_on_tick : NULL},
+                   .on_tick = is_custom ? sim_custom_on_tick : on_tick},
     });
     return world->result->nemesis;
 }

@@ -79,10 +79,22 @@ static struct check_crash *find_crashes(const struct experiment_cluster *cluster
         previous[exit->node] = exit;
         if (!exit->excused)
             crashes[(*count)++] =
-                (struct check_crash){exit->at_ns,  exit->node,    exit->what,
-                                     exit->status, exit->message, loop_ns[exit->node]};
+                (struct check_crash){exit->at_ns,          exit->node,         exit->what,
+                                     exit->status,         exit->message,      loop_ns[exit->node],
+                                     exit->without_quorum, exit->shell_status, exit->since_loss_ns};
     }
     return crashes;
+}
+
+static node_set find_entirely_ended(const struct observations *observed)
+{
+    node_set exited = 0, with_workers = 0;
+    for (size_t i = 0; i < observed->exit_count; i++) {
+        exited |= node_set_of(observed->exits[i].node);
+        if (!observed->exits[i].ended_entirely)
+            with_workers |= node_set_of(observed->exits[i].node);
+    }
+    return exited & ~with_workers;
 }
 
 /* Returns the last of the first `count` steps that has begun a fault, or NULL. */
@@ -173,6 +185,7 @@ struct verdict_input verdict_input_create(const struct experiment_cluster *clust
         .role_spans = observed->role_spans,
         .role_span_count = observed->role_span_count,
         .unqueried = cluster->unqueried,
+        .ended_entirely = find_entirely_ended(observed),
         .crashes = crashes,
         .crash_count = crash_count,
         .command = observed->command,

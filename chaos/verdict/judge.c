@@ -470,6 +470,24 @@ static void warn_of_restarts(const struct judge *judge)
     }
 }
 
+/* The user may think that the heal has saved a node, although it is down. */
+static void warn_of_late_shutdowns(const struct judge *judge)
+{
+    node_set named = 0;
+    for (size_t i = 0; i < judge->observed->exit_count; i++) {
+        const struct nemesis_exit *exit = &judge->observed->exits[i];
+        bool is_late = exit->excused && exit->reports_no_quorum && exit->since_heal_ns;
+        if (!is_late || node_set_has(named, exit->node))
+            continue;
+        named |= node_set_of(exit->node);
+        text_append(&judge->findings->warnings,
+                    "%s shut down %.2f s after the heal, when it could reach a majority again: "
+                    "make sure that something restarts it in production\n",
+                    judge->experiment->cluster.nodes[exit->node],
+                    (double)exit->since_heal_ns / 1e9);
+    }
+}
+
 void judge_run(const struct judge *judge, const struct check_settings *settings)
 {
     const struct experiment *experiment = judge->experiment;
@@ -488,6 +506,7 @@ void judge_run(const struct judge *judge, const struct check_settings *settings)
     warn_of_freezes(judge);
     warn_of_silence(judge);
     warn_of_restarts(judge);
+    warn_of_late_shutdowns(judge);
     judge_find_suspects(judge);
     verdict_input_free(&input);
 }

@@ -5,27 +5,49 @@
 
 #include "chaos/check/liveness/progress.h"
 
+/* What one period means for a node's stay without a majority. */
+enum standing {
+    STANDING_OUTSIDE, /* The node has a majority, or the expectation ignores this period. */
+    STANDING_RUNNING, /* It runs without a majority. Only this begins a stay. */
+    STANDING_EXITED,  /* It has exited by itself, which continues a stay. */
+    STANDING_STOPPED, /* A step has killed or paused it. */
+};
+
+static enum standing find_standing(const struct checker *checker, const struct check_period *period,
+                                   size_t node, bool outlasts_stops)
+{
+    const struct experiment_expectation *expectation = checker->expectation;
+    bool runs = node_set_has(period->alive, node);
+    bool is_relevant = period->partitioned || expectation_is_about_minority(expectation);
+    if (!is_relevant || !node_set_has(period->minority, node))
+        return STANDING_OUTSIDE;
+    bool needs_window = expectation_type_of(expectation->kind)->needs_window == EXPECTATION_YES;
+    bool needs_calm =
+        fault_policy_of(expectation)->faults_overlap && (outlasts_stops || needs_window);
+    bool is_disturbed = period->degraded || (outlasts_stops && !runs);
+    if (needs_calm && is_disturbed)
+        return STANDING_OUTSIDE;
+    if (runs)
+        return STANDING_RUNNING;
+    return period->exit[node] == CHECK_EXIT_NONE ? STANDING_STOPPED : STANDING_EXITED;
+}
+
 static bool find_stay(const struct checker *checker, size_t node, bool outlasts_stops,
                       struct minority_stay *stay)
 {
     const struct check_timeline *timeline = checker->timeline;
-    const struct expectation_type *type = expectation_type_of(checker->expectation->kind);
-    bool needs_calm = fault_policy_of(checker->expectation)->faults_overlap &&
-                      (outlasts_stops || type->needs_window == EXPECTATION_YES);
     size_t at = stay->last ? (size_t)(stay->last - timeline->periods) + 1 : 0;
-    for (const struct check_period *first = stay->first = NULL; at < timeline->count; at++) {
+    for (stay->first = NULL; at < timeline->count; at++) {
         const struct check_period *period = &timeline->periods[at];
-        bool runs = node_set_has(period->alive, node);
-        bool counts =
-            node_set_has(period->minority, node) &&
-            (period->partitioned || expectation_is_about_minority(checker->expectation)) &&
-            !(needs_calm && (period->degraded || (outlasts_stops && !runs)));
-        if (counts && (runs || (first && period->exit[node] != CHECK_EXIT_NONE))) {
-            first = first ?: period;
-            *stay = (struct minority_stay){first, period, first->begin_ns, period->end_ns};
-        } else if (first && !(counts && outlasts_stops)) {
+        enum standing standing = find_standing(checker, period, node, outlasts_stops);
+        if (!stay->first && standing != STANDING_RUNNING)
+            continue;
+        if (standing == STANDING_STOPPED && outlasts_stops)
+            continue;
+        if (standing == STANDING_STOPPED || standing == STANDING_OUTSIDE)
             break;
-        }
+        const struct check_period *first = stay->first ?: period;
+        *stay = (struct minority_stay){first, period, first->begin_ns, period->end_ns};
     }
     return stay->first != NULL;
 }

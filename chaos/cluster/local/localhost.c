@@ -187,6 +187,11 @@ static bool listens(const struct real_cluster *cluster, size_t node, uint16_t po
     return census_listens(localhost_of(cluster)->census, node, &address);
 }
 
+static bool has_processes(const struct real_cluster *cluster, size_t node)
+{
+    return census_has_processes(localhost_of(cluster)->census, node);
+}
+
 static bool was_stopped(const struct real_cluster *cluster, size_t node)
 {
     return census_was_stopped(localhost_of(cluster)->census, node);
@@ -210,6 +215,7 @@ const struct cluster_backend backend_localhost = {
     .launch = localhost_launch,
     .listens = listens,
     .was_stopped = was_stopped,
+    .has_processes = has_processes,
     .check_restarts = discovery_check_restarts,
     .refuse_step = localhost_refuse_step,
     .warn_of_bypasses = localhost_warn_of_bypasses,

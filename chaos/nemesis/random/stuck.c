@@ -39,6 +39,7 @@ void nemesis_note_requests(struct nemesis *nemesis, node_set served, node_set fa
 {
     struct generator *generator = nemesis->generator;
     const struct experiment *experiment = nemesis->setup.experiment;
+    nemesis_note_service(nemesis, served);
     if (!generator || !format_has(experiment, FORMAT_SPARES_STUCK_NODES))
         return;
     struct generator_service *service = &generator->service;

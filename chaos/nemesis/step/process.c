@@ -182,6 +182,10 @@ static void note_outcome(struct nemesis *nemesis, size_t node, struct cluster_ou
         note_move(nemesis, node, effect_ns);
     bool continues = step_type_of(action)->signal.result == STEP_NODE_CONTINUES;
     bool starts = step_starts_nodes(action) || (continues && nemesis->nodes[node].was_starting);
+    nemesis->nodes[node].is_paused =
+        nemesis->cluster->state(nemesis->context, node) == CLUSTER_PAUSED;
+    if (step_starts_nodes(action))
+        quorum_loss_note_start(&nemesis->nodes[node].quorum);
     node_set_put(&nemesis->state.alive, node, continues && !starts);
     node_set_put(&nemesis->state.restarting, node, starts);
     node_set_put(&nemesis->state.stopped, node,

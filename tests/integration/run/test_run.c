@@ -237,6 +237,7 @@ static void a_minority_that_crashes_prevents_a_pass(void **state)
          "ended by itself, exit status 9: \\x1b[2Jwrites are lost"},
         {"named", "exit 9", "  minority_exit: [9]\n", shuts_down, PASS,
          "ended by itself, exit status 9"},
+        {"signal", "kill -TERM $$", "  minority_exit: [143]\n", shuts_down, PASS, "signal 15"},
     };
     enum { COUNT = sizeof(cases) / sizeof(cases[0]) };
     struct child children[COUNT];

@@ -2,6 +2,7 @@
 #include "tests/lib/test.h"
 
 #include <errno.h>
+#include <signal.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -27,10 +28,12 @@ struct fake {
     bool generates;   /* Each tick may add a step. */
     uint64_t exit_ms; /* The first node aborts at this time, unless it is 0. */
     uint64_t life_ms; /* Unless this is 0, it exits with 0 this long after each restart. */
-    bool aborts_when_signalled; /* It does so once. */
-    bool is_single;             /* There is one node, which needs 3 s to start. */
-    bool writes_slowly;         /* Its disk delays writes or syncs, */
-    uint64_t slow_ms;           /* and it has served for so long since then. */
+    bool aborts_when_signalled;   /* It does so once. */
+    bool is_single;               /* There is one node, which needs 3 s to start. */
+    bool writes_slowly;           /* Its disk delays writes or syncs, */
+    uint64_t slow_ms;             /* and it has served for so long since then. */
+    int exit_status, exit_signal; /* If one is set, the first node ends so instead of aborting. */
+    uint64_t serves_ms;           /* It answers a request at this time. */
     uint64_t seed;
     const char *more; /* further sections of the experiment */
     uint64_t (*starves)(void *context, size_t node);
@@ -154,6 +157,9 @@ static bool poll_exit(void *context, struct cluster_exit *exit)
         return false;
     *exit = (struct cluster_exit){
         .at_ns = now(fake), .status = fake->life_ms ? 0 : -1, .what = "aborted"};
+    exit->status = fake->exit_status ?: exit->status;
+    exit->signal = fake->exit_signal;
+    exit->has_segfaulted = fake->exit_signal == SIGSEGV;
     fake->states[0] = CLUSTER_DOWN;
     fake->exit_ms = 0;
     return true;
@@ -202,6 +208,8 @@ static void generate(void *context, uint64_t now_ns, const uint8_t *side)
 {
     struct fake *fake = context;
     (void)side;
+    if (fake->now_ms == fake->serves_ms)
+        nemesis_note_service(fake->nemesis, node_set_of(0));
     if (!fake->generates || now_ns % NS_PER_S || fake->now_ms > 2000)
         return;
     struct experiment_step *step = memory_allocate_zeroed(1, sizeof(*step));
@@ -224,7 +232,8 @@ static int parse(struct fake *fake, const char *timeline)
                 "name: test\nduration: 10s\nexpect: [linearizable]\n"
                 "workload: {kind: register, clients: 3, rate: 10}\n"
                 "cluster: {nodes: %d, command: [raftkv], ports: {client: 6379}, leader: "
-                "'role:leader', ready: {within: 5s}}\ntimeline: [%s]\n%s",
+                "'role:leader', ready: {within: 5s}, minority_exit: [70, 143]}\n"
+                "timeline: [%s]\n%s",
                 fake->is_single ? 1 : NODES, timeline, fake->more ? fake->more : "");
     int code = experiment_parse(text.data, text.length, "test", &fake->experiment, &fake->error);
     text_free(&text);
@@ -606,6 +615,53 @@ static void an_exit_is_not_allowed_just_because_another_node_exited(void **state
     forget(&fake);
 }
 
+static void a_declared_exit_is_allowed_until_the_node_serves_again(void **state)
+{
+    (void)state;
+#define ISOLATE "{at: 1s, isolate: n1, for: 2s}"
+#define PAUSE "{at: 1s, pause: n1, for: 2s}"
+    enum result { ALLOWED, UNDECLARED, CRASH };
+    static const struct {
+        const char *timeline;
+        uint64_t serves_ms, exit_ms;
+        int status, signal;
+        enum result result;
+    } cases[] = {
+        {ISOLATE, 0, 8000, 70, 0, ALLOWED},
+        {ISOLATE, 2000, 8000, 70, 0, ALLOWED},
+        {ISOLATE, 5000, 8000, 70, 0, CRASH},
+        {ISOLATE, 0, 500, 70, 0, CRASH},
+        {ISOLATE ", {at: 4s, restart: n1}", 0, 8000, 70, 0, CRASH},
+        {"{at: 1s, isolate: n2, for: 2s}", 0, 4000, 70, 0, CRASH},
+        {"{at: 1s, kill: n1, for: 2s}", 0, 4000, 70, 0, CRASH},
+        {"{at: 1s, kill: 'n2,n3', for: 2s}", 0, 8000, 70, 0, ALLOWED},
+        {PAUSE, 3100, 5000, 70, 0, ALLOWED},
+        {PAUSE, 4500, 5000, 70, 0, CRASH},
+        {PAUSE, 0, 3100, 1, 0, UNDECLARED},
+        {ISOLATE, 0, 2000, 1, 0, UNDECLARED},
+        {ISOLATE, 0, 2000, 0, SIGTERM, ALLOWED},
+        {ISOLATE, 0, 2000, 0, SIGINT, UNDECLARED},
+        {ISOLATE, 0, 2000, 0, SIGSEGV, CRASH},
+    };
+    for (size_t i = 0, count; i < sizeof(cases) / sizeof(cases[0]); i++) {
+        struct fake fake = {.serves_ms = cases[i].serves_ms,
+                            .exit_ms = cases[i].exit_ms,
+                            .exit_status = cases[i].status,
+                            .exit_signal = cases[i].signal};
+        assert_int_equal(play(&fake, cases[i].timeline), 0);
+        const struct nemesis_exit *exit = nemesis_exits(fake.nemesis, &count);
+        assert_int_equal(count, 1);
+        if (exit->excused != (cases[i].result == ALLOWED) ||
+            exit->without_quorum != (cases[i].result == UNDECLARED))
+            fail_msg("case %zu has the wrong result", i);
+        if (cases[i].result != CRASH)
+            assert_int_equal(exit->since_heal_ns > 0, cases[i].exit_ms > 3000);
+        forget(&fake);
+    }
+#undef ISOLATE
+#undef PAUSE
+}
+
 static void a_crash_that_comes_just_before_a_kill_is_recorded(void **state)
 {
     (void)state;
@@ -832,6 +888,7 @@ int main(void)
         cmocka_unit_test(a_node_may_finish_starting_after_the_run),
         cmocka_unit_test(a_short_search_slows_the_disk_of_a_single_node),
         cmocka_unit_test(the_power_often_fails_in_the_middle_of_a_slow_fsync),
+        cmocka_unit_test(a_declared_exit_is_allowed_until_the_node_serves_again),
         cmocka_unit_test(a_crash_that_comes_just_before_a_kill_is_recorded),
         cmocka_unit_test(a_signal_that_meets_an_allowed_exit_does_not_end_a_replay),
         cmocka_unit_test(every_fault_ends_after_its_duration),

@@ -131,6 +131,62 @@ static void the_whole_minority_and_nobody_else_must_exit(void **state)
                  CHECK_FAIL, "n3 exited although it was on the majority side");
 }
 
+/* The node n1 is isolated at 1 s, so its deadline is at 3 s. */
+struct shutdown {
+    uint64_t exit_ms, heal_ms, served_ms;
+    bool ended_entirely;
+};
+
+static void assert_shutdown(struct shutdown shutdown, enum check_verdict verdict,
+                            const char *summary)
+{
+    static const char nodes[][RULESET_NAME_MAX] = {"n1", "n2", "n3"};
+    struct periods_state state = {.count = 3, .alive = node_set_all(3)};
+    struct periods periods = {0};
+    struct check_result found;
+    for (uint64_t at_ms = 1000; at_ms < 9000; at_ms += 500) {
+        for (size_t i = 0; i < 9; i++)
+            state.cut[i] = at_ms < shutdown.heal_ms && (i / 3 == 0) != (i % 3 == 0);
+        if (at_ms == shutdown.exit_ms)
+            periods_state_exit(&state, 0, CHECK_SIDE_MINORITY, true);
+        periods_change(&periods, at_ms * NS_PER_MS, &state);
+    }
+    periods_end(&periods, 9 * NS_PER_S);
+    struct history_operation request = {.node = "n1",
+                                        .outcome = HISTORY_OK,
+                                        .invoke_ns = shutdown.served_ms * NS_PER_MS,
+                                        .return_ns = shutdown.served_ms * NS_PER_MS + 1};
+    struct check_timeline timeline = {.periods = periods.items,
+                                      .count = periods.count,
+                                      .nodes = nodes,
+                                      .node_count = 3,
+                                      .ended_entirely = shutdown.ended_entirely};
+    struct experiment_expectation expectation = {.kind = EXPECT_SHUTS_DOWN,
+                                                 .within_ns = 2 * NS_PER_S};
+    check_expectation(&expectation, &(struct history){.operations = &request, .count = 1},
+                      &timeline, &found);
+    assert_result(&found, verdict, summary);
+    periods_free(&periods);
+}
+
+static void a_worker_may_serve_only_until_the_deadline(void **state)
+{
+    (void)state;
+    assert_shutdown((struct shutdown){1500, 6000, .served_ms = 2500}, CHECK_PASS, "n1 after 0.50");
+    assert_shutdown((struct shutdown){1500, 6000, .served_ms = 4000}, CHECK_FAIL, "still served");
+    /* This client has failed over to another node. */
+    assert_shutdown((struct shutdown){1500, 6000, 4000, .ended_entirely = true}, CHECK_PASS, "n1");
+}
+
+static void an_exit_after_the_heal_counts_if_it_meets_the_deadline(void **state)
+{
+    (void)state;
+    assert_shutdown((struct shutdown){2500, .heal_ms = 2000}, CHECK_PASS,
+                    "1.50 s (after the heal)");
+    assert_shutdown((struct shutdown){5000, .heal_ms = 2000}, CHECK_UNKNOWN, "keep the fault");
+    assert_shutdown((struct shutdown){5000, .heal_ms = 4000}, CHECK_FAIL, "still running");
+}
+
 static void an_exited_node_does_not_count_as_a_fault_after_the_heal(void **state)
 {
     (void)state;
@@ -179,7 +235,7 @@ static void every_fault_that_takes_the_majority_starts_the_deadlines(void **stat
         assert_simulated("refuse", faults[i], "leader steps down within 2s", CHECK_PASS, "stepped");
     }
     policy = "";
-    assert_simulated("exit", faults[0], "no node crashes", CHECK_FAIL, "crashed");
+    assert_simulated("exit", faults[0], "no node crashes", CHECK_FAIL, "add 'minority_exit: [3]'");
     assert_simulated("refuse", "{at: 1s, loss: {link: n1<->rest, by: 50%}}", SHUTS_DOWN,
                      CHECK_UNKNOWN, "no running node lost");
 }
@@ -210,6 +266,8 @@ int main(void)
         cmocka_unit_test(a_node_that_the_timeline_stops_proves_nothing),
         cmocka_unit_test(the_shutdown_verdict_is_unknown_without_a_lasting_minority),
         cmocka_unit_test(the_whole_minority_and_nobody_else_must_exit),
+        cmocka_unit_test(a_worker_may_serve_only_until_the_deadline),
+        cmocka_unit_test(an_exit_after_the_heal_counts_if_it_meets_the_deadline),
         cmocka_unit_test(an_exited_node_does_not_count_as_a_fault_after_the_heal),
         cmocka_unit_test(recovery_counts_from_a_late_restart),
         cmocka_unit_test(the_restart_policy_brings_a_minority_back),
