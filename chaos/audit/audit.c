@@ -218,6 +218,7 @@ static void audit_readiness(struct audit *audit)
     if (last->alive || !last->restarting ||
         last->end_ns - last->begin_ns < audit->experiment->cluster.ready_within_ns) {
         *audit->findings = (struct check_audit){.baseline = audit->findings->baseline,
+                                                .stale_replica = audit->findings->stale_replica,
                                                 .traffic = audit->findings->traffic,
                                                 .watched_ns = audit->findings->watched_ns};
         return;
@@ -251,6 +252,7 @@ int audit_run(const struct audit_setup *setup, struct check_audit *findings, str
     if (sends_requests || findings->service_is_expected)
         audit_compare_with_baseline(&audit);
     audit_traffic(&audit);
+    audit_replication(&audit);
     findings->ended_ns = audit_now_ns(&audit);
     if (!sends_requests && !findings->service_is_expected)
         audit_readiness(&audit);

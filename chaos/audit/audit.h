@@ -8,7 +8,7 @@
  * acknowledged writes. It repeats that until all nodes are complete or their time is over. It then
  * makes sure that writes and probes succeed again. Writing comes last, as it could hide a loss.
  * Finally it sends requests until no outage remains (service.c), and until the links that
- * the experiment asks about are busy again (traffic.c).
+ * the experiment asks about are busy again (traffic.c). Replicas must also be ready again (replication.c).
  *
  * Its requests are not part of the history, except for the final read of a set or a queue. The
  * module is pure, so real and simulated runs share it. */
@@ -19,6 +19,14 @@
 #include "chaos/check/liveness/silence.h"
 #include "chaos/experiment/experiment.h"
 #include "chaos/workload/workload.h"
+
+/* What a node reports about itself. */
+struct audit_status {
+    struct text
+        lines; /* These have its role and its readiness, and are empty without a response. */
+    bool names_master;
+    node_set master; /* This is the named node, unless the name is that of no node. */
+};
 
 /* How the audit reaches the nodes. A function that is interrupted returns -ECANCELED. */
 struct audit_operations {
@@ -38,6 +46,8 @@ struct audit_operations {
                  uint64_t deadline_ns);
     /* Returns whether the node responds as it must after a start. This function may be NULL. */
     bool (*responds)(void *context, size_t node, struct history_operation *outcome);
+    /* Repeats the test of readiness that these nodes passed at the start, and fills in their entries. This function may be NULL. */
+    void (*read_statuses)(void *context, node_set nodes, struct audit_status *statuses);
     /* These are used only with `traffic`. The first adds a sample to it, and returns the nodes
  * that have finished their work. The second finds the peers for silence_has_moved. */
     node_set (*sample_traffic)(void *context);
@@ -58,6 +68,7 @@ struct audit_setup {
     const struct check_baseline *baseline; /* what was measured before the load, or NULL */
     const struct silence_network *traffic; /* NULL unless it was measured */
     const struct check_silent_links *silent; /* With NULL, only stated links are judged. */
+    node_set leaders; /* These nodes have led at some time during the load. */
 };
 
 /* Sends one read to each node before the load, and returns the nodes that have answered. It needs

@@ -109,6 +109,8 @@ void audit_writes(struct audit *audit, bool has_read_data);
 void audit_probes(struct audit *audit);
 /* Waits until the cluster serves as in its baseline, and reports an outage that does not end. */
 void audit_compare_with_baseline(struct audit *audit);
+/* Waits until the replicas of running masters are ready, and reports one that is not. */
+void audit_replication(struct audit *audit);
 /* Returns the running members. */
 node_set audit_find_obliged(const struct audit *audit);
 /* Adds the busy links to the baseline, waits for those that must resume, and warns of others. */

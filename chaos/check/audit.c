@@ -3,6 +3,18 @@
 #include "chaos/check/violation.h"
 #include "chaos/experiment/expect/type.h"
 
+bool checker_blame_stale_replica(struct checker *checker)
+{
+    const struct check_audit *audit = checker->timeline->audit;
+    if (!audit || !audit->stale_replica.reason[0])
+        return false;
+    violation_set(checker, audit->stale_replica.node, checker->end_ns);
+    checker_conclude(checker, CAUSE_VIOLATION,
+                     "%s; 'audit: {catch_up: DURATION}' can allow more time",
+                     audit->stale_replica.reason);
+    return true;
+}
+
 void checker_serves_again(struct checker *checker)
 {
     const struct check_audit *audit = checker->timeline->audit;
@@ -13,7 +25,7 @@ void checker_serves_again(struct checker *checker)
         checker->result->shortfalls = audit->shortfalls;
         if (audit->found_garbage)
             checker_untested(checker, CAUSE_NO_SERVICE, "%s", audit->violation);
-        else
+        else if (!checker_blame_stale_replica(checker))
             checker_conclude(checker, CAUSE_NONE, "the cluster %s after the last fault",
                              checker->history->count ? "served requests" : "responded");
         break;

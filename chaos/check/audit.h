@@ -28,10 +28,17 @@ struct check_baseline {
     struct check_usual probe_rates[EXPERIMENT_PROBES_MAX][EXPERIMENT_NODES_MAX];
     /* If one node steadily sent data to another, this is the longest pause that is normal. */
     uint32_t pauses_ms[EXPERIMENT_NODES_MAX][EXPERIMENT_NODES_MAX];
-    node_set replaceable; /* A majority of the others can serve without these nodes. */
+    node_set replaceable;     /* A majority of the others can serve without these nodes. */
+    bool survivor_must_serve; /* One node of a pair is such a majority. */
     bool has_leader, has_single_leader;
     bool reads_own_write;
     uint64_t end_ns; /* when the first fault began, or UINT64_MAX */
+};
+
+/* A replica of a running master was not ready at the end, unless `reason` is empty. */
+struct check_stale_replica {
+    size_t node;
+    char reason[CHECK_AUDIT_TEXT_MAX];
 };
 
 struct check_audit {
@@ -52,6 +59,7 @@ struct check_audit {
     /* These requests have tested the service after the load. The key of each is the name of its
      * probe, or empty. The owner of the findings frees them. */
     struct history requests;
+    struct check_stale_replica stale_replica;
     struct check_shortfalls shortfalls;
     struct check_shortfalls silences; /* the silent links of a strict audit */
     /* This is NULL unless the links were watched, until `watched_ns`. The run owns it. */

@@ -103,6 +103,9 @@ static inline node_set check_find_voters(const uint8_t *membership, size_t count
     return voters;
 }
 
+/* A planned step disturbs a cluster without a fault (chaos/check/liveness/planned.h). */
+enum check_planned { CHECK_UNPLANNED, CHECK_PLANNED_RESTART, CHECK_PLANNED_HANDOVER };
+
 struct check_period { /* an interval in which neither the rules nor the live nodes change */
     uint64_t begin_ns, end_ns;
     node_set alive;
@@ -143,6 +146,7 @@ struct check_period { /* an interval in which neither the rules nor the live nod
     uint64_t delay_ns; /* Unless this is 0, only delays of at most this much in all disturb it. */
     /* A container is being stopped, so the next period's state may begin in this one. */
     bool changing;
+    enum check_planned planned; /* The period only marks the instant of such a step. */
 };
 /* The role that a node reported from this moment on. */
 struct check_role {
@@ -232,6 +236,10 @@ struct check_timeline {
     size_t probe_count;
     struct check_period *periods; /* contiguous, from the start of the workload to its end */
     size_t count;
+    /* Unless this is NULL, recovery is judged by these periods, which also mark planned steps. */
+    struct check_period *marked;
+    size_t marked_count;
+    bool assumes_takeover; /* Any survivors stand in for the servers that were left down. */
     const char (*nodes)[RULESET_NAME_MAX];
     size_t node_count;
     node_set clientless; /* These nodes get no requests, and are not required to serve. */

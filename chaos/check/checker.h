@@ -85,4 +85,7 @@ void checker_conclude(struct checker *checker, enum check_cause cause, const cha
 void EXPERIMENT_EXPECTATION_LIST(CHECKER);
 #undef CHECKER
 
+/* Concludes with a failure and returns true if the audit has found a replica that is not ready. */
+bool checker_blame_stale_replica(struct checker *checker);
+
 #endif

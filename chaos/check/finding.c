@@ -349,9 +349,25 @@ static void evaluate(const struct experiment_expectation *expectation, const str
         state == CHECK_RUN_COMPLETE && check_is_covered(expectation, run);
 }
 
-void check_evaluate(const struct experiment_expectation *expectation, const struct check_run *run,
-                    enum check_run_state state, const struct check_settings *settings,
-                    struct check_result *finding)
+/* Replaces an untested result if the run passes beyond doubt under another assumption. */
+static void prefer_pass(const struct experiment_expectation *expectation,
+                        const struct check_run *run, enum check_run_state state,
+                        const struct check_settings *settings, struct check_result *finding)
+{
+    struct check_result second;
+    evaluate(expectation, run, state, settings, &second);
+    bool doubts_takeover = run->timeline->assumes_takeover && second.shortfalls.count;
+    if (second.verdict == CHECK_PASS && !doubts_takeover) {
+        check_result_free(finding);
+        *finding = second;
+    } else {
+        check_result_free(&second);
+    }
+}
+
+static void evaluate_leniently(const struct experiment_expectation *expectation,
+                               const struct check_run *run, enum check_run_state state,
+                               const struct check_settings *settings, struct check_result *finding)
 {
     evaluate(expectation, run, state, settings, finding);
     if (finding->verdict == CHECK_PASS || !run->timeline->count)
@@ -368,15 +384,31 @@ void check_evaluate(const struct experiment_expectation *expectation, const stru
                                          "so use 'kill' to take its majority away");
     }
     if (check_cause_is_untested(finding->cause) &&
-        quorum_keep_only_partitions(expectation, &timeline)) {
-        struct check_result second;
-        evaluate(expectation, &lenient, state, settings, &second);
-        if (second.verdict == CHECK_PASS) {
-            check_result_free(finding);
-            *finding = second;
-        } else {
-            check_result_free(&second);
-        }
-    }
+        quorum_keep_only_partitions(expectation, &timeline))
+        prefer_pass(expectation, &lenient, state, settings, finding);
+    /* Survivors that need not serve have still recovered if they were seen to serve. */
+    timeline.assumes_takeover = expectation_type_of(expectation->kind)->demand == DEMAND_RECOVERY;
+    if (check_cause_is_untested(finding->cause) && timeline.assumes_takeover)
+        prefer_pass(expectation, &lenient, state, settings, finding);
     free(timeline.periods);
+}
+
+void check_evaluate(const struct experiment_expectation *expectation, const struct check_run *run,
+                    enum check_run_state state, const struct check_settings *settings,
+                    struct check_result *finding)
+{
+    const struct expectation_type *type = expectation_type_of(expectation->kind);
+    struct check_timeline timeline = *run->timeline;
+    const struct check_run own = {run->workload, run->history, &timeline};
+    struct check_period *copy = NULL;
+    if (timeline.marked &&
+        (type->demand == DEMAND_RECOVERY || type->demand == DEMAND_EVENTUAL_SERVICE)) {
+        timeline.periods = timeline.marked;
+        timeline.count = timeline.marked_count;
+    } else if (timeline.count && expectation->side == EXPERIMENT_SIDE_MAJORITY) {
+        timeline.periods = copy = memory_copy(timeline.periods, timeline.count, sizeof(*copy));
+        quorum_add_survivors(expectation, &timeline);
+    }
+    evaluate_leniently(expectation, &own, state, settings, finding);
+    free(copy);
 }

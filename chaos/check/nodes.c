@@ -185,7 +185,7 @@ void checker_come_back(struct checker *checker)
         blame_crash(checker, crash, " and stayed down");
         return;
     }
-    if (blame_silent_node(checker))
+    if (blame_silent_node(checker) || checker_blame_stale_replica(checker))
         return;
     checker_conclude(checker, CAUSE_NONE, "every %s was running at the end",
                      memchr(last->membership, CHECK_NO_MEMBER, timeline->node_count) ? "member"

@@ -234,3 +234,33 @@ int direct_find_leaders(const struct driver_setup *setup, node_set nodes, uint64
     return check_sentinels(setup, answered & setup->sentinels, masters, node_set_first(*leaders),
                            error);
 }
+
+void direct_read_status(const struct driver_setup *setup, size_t node, struct text *status)
+{
+    struct visit visit = {
+        .setup = setup, .driver = driver_of(setup->system), .abort_fd = setup->abort_fd};
+    if (visit_node(&visit, node, SLOW_ROLE_NS, UINT64_MAX, query_role) == 0)
+        text_append(status, "%s", text_get(&visit.status));
+    text_free(&visit.status);
+}
+
+/* Nodes that share a host differ by their ports. */
+bool direct_find_master(const struct driver_setup *setup, const struct text *status,
+                        node_set *master)
+{
+    char host[ADDRESS_TEXT_MAX], port[sizeof("65535")], address[sizeof(host) + sizeof(port)];
+    node_set by_host = 0, by_port = 0;
+    if (!resp_info_field(text_get(status), status->length, "master_host", host, sizeof(host)) ||
+        !resp_info_field(text_get(status), status->length, "master_port", port, sizeof(port)))
+        return false;
+    snprintf(address, sizeof(address), "%s:%s", host, port);
+    for (size_t i = 0; i < setup->node_count; i++) {
+        node_set_put(&by_host, i, refers_to_node(setup, address, i));
+        node_set_put(&by_port, i,
+                     address_port(direct_address(setup, i)) == strtoul(port, NULL, 10));
+    }
+    node_set matches = node_set_count(by_port) == 1 ? by_port : by_port & by_host;
+    *master = node_set_count(matches) == 1 ? matches : 0;
+    /* With routes, the address is that of a relay. */
+    return *master || !cluster_type_of(setup->cluster->network)->relays_streams;
+}

@@ -15,6 +15,11 @@ void direct_end_abandoned(const struct driver_setup *setup, node_set nodes);
  * is one and Redis Sentinels disagree with it, this returns -EAGAIN with the reason. */
 int direct_find_leaders(const struct driver_setup *setup, node_set nodes, uint64_t since_ns,
                         node_set *leaders, struct error *error);
+/* Appends the node's status, or nothing if it does not respond. */
+void direct_read_status(const struct driver_setup *setup, size_t node, struct text *status);
+/* Returns whether a replica's status shows where its master is. It then sets *master to that node, or to the empty set if the address belongs to none. */
+bool direct_find_master(const struct driver_setup *setup, const struct text *status,
+                        node_set *master);
 /* Performs the request, and fills in its outcome. A read of all elements is the final read, which
  * drains a queue. */
 int direct_send(const struct driver_setup *setup, const struct driver *driver, size_t node,

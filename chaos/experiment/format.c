@@ -36,6 +36,7 @@ static const struct {
     [FORMAT_FINDS_WORKERS] = {10, "a Procfile's lines get longer to open a port"},
     [FORMAT_FREEZE_IS_DOWNTIME] = {10, "waiting for a frozen node is no downtime"},
     [FORMAT_IGNORES_KNOWN_FAILURES] = {10, "known failures are checked strictly"},
+    [FORMAT_JUDGES_LIFE_CYCLE] = {11, "restarts and handovers count only without other faults"},
 };
 
 bool format_has(const struct experiment *experiment, enum format_rule rule)

@@ -43,6 +43,7 @@ enum format_rule {
     FORMAT_FREEZE_IS_DOWNTIME,     /* A request that has waited for a frozen node has failed. */
     FORMAT_IGNORES_KNOWN_FAILURES, /* Before, `expected` could select stricter rules. */
     FORMAT_FINDS_WORKERS,          /* A Procfile's line without a port soon counts as a worker. */
+    FORMAT_JUDGES_LIFE_CYCLE,      /* See expectation_judges_life_cycle. */
     FORMAT_RULES,
 };
 

@@ -228,6 +228,7 @@ void periods_free(struct periods *periods)
     for (size_t i = 0; i < periods->cut_count; i++)
         free(periods->cuts[i].cut);
     free(periods->items);
+    free(periods->marked);
     free(periods->startup);
     free(periods->cuts);
     free(periods->stalls);

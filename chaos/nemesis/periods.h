@@ -53,6 +53,9 @@ struct periods_cuts { /* the links that are cut from a given time on */
 struct periods {
     struct check_period *items;
     size_t count;
+    struct check_period *marked; /* as in struct check_timeline */
+    size_t marked_count;
+    node_set leaders;             /* These nodes have led at some time during the load. */
     struct check_period *startup; /* the periods before the workload, with the key `startup` */
     size_t startup_count;
     struct periods_cuts *cuts; /* every change of the cuts, even if the sides stay the same */

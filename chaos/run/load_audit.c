@@ -23,7 +23,8 @@ struct access {
     struct nemesis *nemesis;
     const struct report *report;
     uint64_t began_ns;
-    node_set asked;        /* The audit has asked whether these nodes respond. */
+    node_set asked; /* The audit has asked whether these nodes respond. */
+    bool has_read_statuses;
     struct error progress; /* what the audit is doing */
 };
 
@@ -93,6 +94,20 @@ static bool responds(void *context, size_t node, struct history_operation *outco
         return cluster_node_serves(access->load->cluster, node, NS_PER_S);
     outcome_refuse(outcome, error.message);
     return false;
+}
+
+/* A client remembers that its node was ready, so it has to be told to ask again. */
+static void read_statuses(void *context, node_set nodes, struct audit_status *statuses)
+{
+    struct access *access = context;
+    for (node_set left = nodes; left && !access->has_read_statuses; left &= left - 1)
+        cluster_forget_readiness(access->load->cluster, node_set_first(left));
+    access->has_read_statuses = true;
+    for (; nodes; nodes &= nodes - 1) {
+        struct audit_status *status = &statuses[node_set_first(nodes)];
+        direct_read_status(access->setup, node_set_first(nodes), &status->lines);
+        status->names_master = direct_find_master(access->setup, &status->lines, &status->master);
+    }
 }
 
 void load_watch_links(struct load *load)
@@ -168,6 +183,7 @@ static const struct audit_operations operations = {.now_ns = now_ns,
                                                    .send = send_request,
                                                    .probe = send_probe,
                                                    .responds = responds,
+                                                   .read_statuses = read_statuses,
                                                    .sample_traffic = sample_traffic,
                                                    .find_peers = find_peers,
                                                    .shows_known_failure = shows_known_failure};
@@ -215,8 +231,9 @@ int load_audit(struct load *load, const struct driver_setup *setup, struct nemes
     struct audit_setup audit = {.experiment = load->experiment,
                                 .operations = &operations,
                                 .context = &access,
-                                .periods = periods->items,
-                                .period_count = periods->count,
+                                .periods = periods->marked ?: periods->items,
+                                .period_count = periods->marked_count ?: periods->count,
+                                .leaders = periods->leaders,
                                 .startup = periods->startup,
                                 .history = &load->history,
                                 .probes = &load->probe_history,

@@ -32,6 +32,7 @@
 #include "chaos/experiment/format.h"
 #include "chaos/experiment/probes.h"
 #include "chaos/experiment/type.h"
+#include "chaos/nemesis/handovers.h"
 #include "chaos/nemesis/startup.h"
 #include "chaos/run/directory.h"
 #include "chaos/run/guest/virtual.h"
@@ -456,6 +457,15 @@ static void stop_observing(struct run *run)
     run->observer = NULL;
 }
 
+static void find_handovers(const struct run *run)
+{
+    size_t count = 0;
+    struct check_role_span *spans =
+        run->observer ? observer_copy_spans(run->observer, &count) : NULL;
+    handovers_note_roles(run->nemesis, spans, count);
+    free(spans);
+}
+
 static void announce_shutdown(const struct run *run)
 {
     const struct run_origin *origin = run->context->options.origin;
@@ -648,6 +658,7 @@ static int play(struct run *run, struct error *error)
     if (code == 0) {
         load_print_table(&run->load, &run->context->event_log);
         run->reminder_ns = monotonic_now_ns() + REMINDER_INTERVAL_NS / 3;
+        find_handovers(run);
         code = load_audit(&run->load, &run->driver_setup, run->nemesis, report, error);
     }
     code = run_check_restarts(run, code, error);

@@ -2,6 +2,7 @@
 #include "chaos/audit/audit.h"
 
 #include "chaos/experiment/type.h"
+#include "chaos/nemesis/handovers.h"
 #include "chaos/sim/world.h"
 
 static uint64_t now_ns(void *context)
@@ -62,13 +63,26 @@ static bool responds(void *context, size_t index, struct history_operation *outc
                                          (sim_node_listens(node) && sim_custom_is_ready(node)));
 }
 
+static void read_statuses(void *context, node_set nodes, struct audit_status *statuses)
+{
+    const struct sim_world *world = context;
+    for (; nodes; nodes &= nodes - 1) {
+        struct sim_node *node = &world->nodes[node_set_first(nodes)];
+        bool was_ready = node->was_ready;
+        node->was_ready = sim_custom_is_ready(node);
+        sim_node_report(node, &statuses[node->index].lines);
+        node->was_ready |= was_ready;
+    }
+}
+
 static const struct audit_operations operations = {.now_ns = now_ns,
                                                    .wait = wait_until,
                                                    .find_exits = find_exits,
                                                    .find_leaders = find_leaders,
                                                    .send = sim_send_directly,
                                                    .probe = sim_probe_send,
-                                                   .responds = responds};
+                                                   .responds = responds,
+                                                   .read_statuses = read_statuses};
 
 static int measure_probe(struct sim_world *world, size_t probe)
 {
@@ -108,12 +122,14 @@ int sim_measure_baseline(struct sim_world *world)
 int sim_audit(struct sim_world *world, struct error *error)
 {
     struct sim_result *result = world->result;
+    handovers_note_roles(result->nemesis, result->role_spans, result->role_span_count);
     const struct periods *periods = nemesis_periods(result->nemesis);
     struct audit_setup setup = {.experiment = world->experiment,
                                 .operations = &operations,
                                 .context = world,
-                                .periods = periods->items,
-                                .period_count = periods->count,
+                                .periods = periods->marked ?: periods->items,
+                                .period_count = periods->marked_count ?: periods->count,
+                                .leaders = periods->leaders,
                                 .history = &result->history,
                                 .probes = &result->probes,
                                 .baseline = world->baseline};

@@ -173,6 +173,8 @@ struct verdict_input verdict_input_create(const struct experiment_cluster *clust
     struct check_timeline timeline = {
         .periods = periods ? periods->items : NULL,
         .count = periods ? periods->count : 0,
+        .marked = periods ? periods->marked : NULL,
+        .marked_count = periods ? periods->marked_count : 0,
         .nodes = (const char(*)[RULESET_NAME_MAX])cluster->nodes,
         .node_count = cluster->node_count,
         .clientless = cluster->clientless,

@@ -402,8 +402,9 @@ bool coverage_share_has_a_sample(struct coverage *coverage)
     bool needs_sides = side == EXPERIMENT_SIDE_MAJORITY || side == EXPERIMENT_SIDE_MINORITY;
     if (!sent && needs_sides && !had_partition(checker->timeline))
         return coverage_missing(coverage, CAUSE_DRAWN_FAULTS,
-                                "a majority and a minority exist only during a partition, and the "
-                                "run had none; add a partition, or name a node instead of a side");
+                                "no operation was sent to that side; a majority and a minority "
+                                "exist only during a partition, or while nodes are down, so add "
+                                "such a fault, or name a node instead of a side");
     if (sent < (always_holds ? 1 : SAMPLE_MIN) && !(at_most && share.waited_ns >= SAMPLE_WAIT_NS))
         return coverage_missing(coverage, CAUSE_DRAWN_FAULTS,
                                 "%zu such operation%s sent on that side and in that phase, but a "

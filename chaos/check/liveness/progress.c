@@ -52,19 +52,33 @@ struct progress_faults progress_find_faults(const struct check_timeline *timelin
     return faults.exist ? faults : progress_find_all_faults(timeline);
 }
 
+static bool must_survivors_serve(const struct check_timeline *timeline, node_set lost)
+{
+    const struct check_baseline *baseline = &timeline->audit->baseline;
+    const uint8_t *membership = timeline->periods[timeline->count - 1].membership;
+    node_set voters = check_find_voters(membership, timeline->node_count);
+    if (lost & ~baseline->replaceable || !(voters & ~lost))
+        return false;
+    if (check_side_of_group(~lost, membership, timeline->node_count) == CHECK_SIDE_MAJORITY)
+        return true;
+    return timeline->assumes_takeover ||
+           (node_set_count(voters) == 2 && baseline->survivor_must_serve);
+}
+
 node_set progress_find_lost(const struct check_timeline *timeline)
 {
     if (!timeline->audit || !timeline->count)
         return 0;
     const struct check_period *last = &timeline->periods[timeline->count - 1];
-    node_set lost = 0, replaceable = timeline->audit->baseline.replaceable;
+    node_set lost = 0, exited = 0;
     for (size_t node = 0; node < timeline->node_count; node++) {
         node_set_put(&lost, node, last->membership[node] != CHECK_NO_MEMBER);
-        replaceable &= last->exit[node] == CHECK_EXIT_NONE ? replaceable : ~node_set_of(node);
+        node_set_put(&exited, node, last->exit[node] != CHECK_EXIT_NONE);
     }
     lost &= ~(last->alive | last->restarting);
-    uint8_t side = check_side_of_group(~lost, last->membership, timeline->node_count);
-    return last->only_nodes && side == CHECK_SIDE_MAJORITY && !(lost & ~replaceable) ? lost : 0;
+    if (!last->only_nodes || lost & exited)
+        return 0;
+    return must_survivors_serve(timeline, lost) ? lost : 0;
 }
 
 uint64_t progress_last_heal_ns(const struct check_timeline *timeline)

@@ -24,7 +24,7 @@ bool progress_has_fault(const struct progress_faults *faults, const struct check
 /* Returns whether all faults have ended, although restarted nodes may not respond yet. */
 bool progress_is_quiet(const struct progress_faults *faults, const struct check_period *period);
 
-/* Returns the nodes that a step has left down for good, if the remaining majority has to serve. */
+/* Returns the nodes that a step has left down for good, if the others have to serve. */
 node_set progress_find_lost(const struct check_timeline *timeline);
 /* Returns when the last fault ended: 0 if there was none, HISTORY_NEVER if it never did. The loss
  * of such a node ends as soon as it has happened. */

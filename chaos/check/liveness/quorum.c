@@ -46,3 +46,28 @@ bool quorum_keep_only_partitions(const struct experiment_expectation *expectatio
     }
     return has_changed;
 }
+
+static bool has_voter_down(const struct check_period *period, size_t node_count)
+{
+    for (size_t node = 0; node < node_count; node++)
+        if (period->membership[node] == CHECK_MEMBER && !node_set_has(period->alive, node))
+            return true;
+    return false;
+}
+
+void quorum_add_survivors(const struct experiment_expectation *expectation,
+                          struct check_timeline *timeline)
+{
+    bool had_partition = false;
+    for (size_t i = 0; i < timeline->count; i++)
+        had_partition |= timeline->periods[i].partitioned;
+    if (!expectation_judges_life_cycle(expectation, had_partition))
+        return;
+    for (size_t i = 0; i < timeline->count; i++) {
+        struct check_period *period = &timeline->periods[i];
+        if (period->partitioned || !period->faulty || !has_voter_down(period, timeline->node_count))
+            continue;
+        for (node_set left = period->majority; left; left &= left - 1)
+            period->side[node_set_first(left)] = CHECK_SIDE_MAJORITY;
+    }
+}

@@ -3,10 +3,11 @@
  * After every heal that leaves no fault active, the cluster must provide each service as it did
  * before the faults, without an outage that is longer than DURATION (service.h). The last
  * heal decides whether the expectation was tested. An earlier one can only fail, and only if no
- * later fault can have done harm before the deadline. */
+ * later fault can have done harm before the deadline. A planned step counts as a heal (planned.h). */
 #include <stdio.h>
 
 #include "chaos/check/data/collections.h"
+#include "chaos/check/liveness/planned.h"
 #include "chaos/check/liveness/progress.h"
 #include "chaos/check/liveness/service.h"
 #include "chaos/check/violation.h"
@@ -369,8 +370,8 @@ static size_t check_earlier_heals(struct recovery *recovery, struct check_result
         struct quiet_time quiet = {healed_ns, period->begin_ns - PROGRESS_MARGIN_NS,
                                    .allowed_ns = checker->expectation->within_ns};
         recovery->last = before;
-        snprintf(quiet.name, sizeof(quiet.name), "the heal at %.2f s",
-                 checker_time(checker, healed_ns));
+        snprintf(quiet.name, sizeof(quiet.name), "the %s at %.2f s",
+                 planned_name_at(timeline, healed_ns, "heal"), checker_time(checker, healed_ns));
         bool is_brief = quiet.end_ns <= healed_ns + checker->expectation->within_ns;
         if (is_brief ? !check_brief_heal(recovery, quiet, period)
                      : !check_quiet_time(recovery, &quiet))
@@ -435,7 +436,8 @@ static void check_last_heal(struct recovery *recovery)
         struct quiet_time quiet = {healed_ns, recovery->last->end_ns,
                                    checker->expectation->within_ns, .is_final = true};
         snprintf(quiet.name, sizeof(quiet.name), "the last %s",
-                 progress_find_lost(checker->timeline) ? "fault" : "heal");
+                 planned_name_at(checker->timeline, healed_ns,
+                                 progress_find_lost(checker->timeline) ? "fault" : "heal"));
         check_quiet_time(recovery, &quiet);
         name_absent_nodes(checker);
         if (checker->result->verdict == CHECK_PASS)

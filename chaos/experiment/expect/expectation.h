@@ -71,6 +71,7 @@ struct experiment_expectation {
     bool random_faults, simulates_startup; /* as in the experiment */
     bool is_first_format;                  /* See format.h. */
     bool accepts_freezes;      /* A request that has waited for a frozen node counts as answered. */
+    bool predates_life_cycle;  /* See expectation_judges_life_cycle. */
     bool keeps_known_failure;  /* See experiment_keep_known_failures. */
     char *pattern;             /* the regular expression of "logs never match" */
     bool in_simulation;        /* A real run leaves this expectation out. */

@@ -13,6 +13,7 @@
  *    property or example. */
 #include "chaos/experiment/expect/type.h"
 
+#include "chaos/experiment/expect/optional.h"
 #include "chaos/experiment/experiment.h"
 
 #define ROW(NAME, name) [EXPECT_##NAME] = &expectation_type_##name
@@ -44,4 +45,12 @@ bool expectation_concerns_final_data(const struct experiment_expectation *expect
     return expectation_type_of(expectation->kind)->concerns_data == EXPECTATION_YES &&
            (expectation->phase == EXPERIMENT_PHASE_ALL ||
             expectation->phase == EXPERIMENT_PHASE_AFTER);
+}
+
+bool expectation_judges_life_cycle(const struct experiment_expectation *expectation,
+                                   bool has_other_test)
+{
+    bool may_stay_untested =
+        expectation_is_optional(expectation) || fault_policy_of(expectation)->seed_draws_faults;
+    return !expectation->predates_life_cycle || !(has_other_test || may_stay_untested);
 }

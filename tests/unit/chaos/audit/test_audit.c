@@ -43,8 +43,11 @@ struct scenario {
     int holder;       /* This owner has the lock until it is released or `held_s` is over. */
     unsigned held_s;
     bool is_read_only, is_interrupted, cannot_release;
+    node_set unready; /* These fail the test of readiness for `unready_s`, or else for good. */
+    unsigned unready_s;
+    node_set former_leaders, named_master;
     /* The expected findings follow. A text that is NULL must be empty. */
-    const char *violation, *warning, *outage;
+    const char *violation, *warning, *outage, *stale;
     size_t final_count;
 };
 
@@ -82,6 +85,21 @@ static struct scenario scenarios[] = {
     {"probe that one node fails", SERVES PROBE("n1, n2, n3"), .probed = ALL, .silent = N3,
      .silent_s = NEVER, .outage = "n3 had answered the probe up"},
     {"former leader that stays", SERVES, .also_leading = N2, .outage = "n1,n2 all led"},
+    {"replica that never replicates", SERVES, .starting = N2, .unready = N2,
+     .stale = "n2, a replica of n1"},
+    {"replica that resynchronizes", SERVES, .starting = N2, .unready = N2, .unready_s = 15},
+    {"replica that is as slow as a start", SERVES "audit: {within: 1s}\n", .starting = N2,
+     .unready = N2, .unready_s = 15, .ready_s = 30},
+    {"replica of which nothing is expected", REGISTER, .starting = N2, .unready = N2},
+    {"test of readiness that the master fails too", SERVES, .starting = N2, .unready = ALL},
+    {"fenced former master", SERVES, .starting = N2, .unready = N2, .former_leaders = N2},
+    {"former master that names its successor", SERVES, .starting = N2, .unready = N2,
+     .former_leaders = N2, .named_master = N1, .stale = "n2, a replica of n1"},
+    {"replica after a complete failover", SERVES, .starting = N2, .unready = N3,
+     .former_leaders = N2, .stale = "n3, a replica of n1"},
+    {"replica that names a dead master", SERVES, .down = N2, .unready = N3, .named_master = N2},
+    {"replica that may follow a dead master", SERVES, .down = N2, .unready = N3,
+     .former_leaders = N2},
     {"no leader", SERVES, .is_leaderless = true, .outage = "no node was the leader"},
     {"hung node without a load", "workload: {}\nexpect: [serves again]\n", .silent = N2,
      .outage = "n2 had responded"},
@@ -165,6 +183,20 @@ static bool responds(void *context, size_t node, struct history_operation *outco
 {
     (void)outcome;
     return !node_set_has(((struct model *)context)->scenario->silent, node);
+}
+
+static void read_statuses(void *context, node_set nodes, struct audit_status *statuses)
+{
+    const struct model *model = context;
+    const struct scenario *scenario = model->scenario;
+    bool has_caught_up = model->elapsed_ns >= (scenario->unready_s ?: NEVER) * NS_PER_S;
+    for (; nodes; nodes &= nodes - 1) {
+        size_t node = node_set_first(nodes);
+        text_append(&statuses[node].lines, "role:%s\r\nready:%d\r\n", node ? "replica" : "leader",
+                    has_caught_up || !node_set_has(scenario->unready, node));
+        statuses[node].names_master = scenario->named_master != 0;
+        statuses[node].master = scenario->named_master;
+    }
 }
 
 static int64_t last_value(const struct model *model, size_t node)
@@ -259,7 +291,8 @@ static int parse(const char *sections, struct experiment *experiment, struct err
 static void audit_scenario(void **state)
 {
     static const struct audit_operations operations = {
-        now_ns, wait_until, find_exits, find_leaders, serve, serve_probe, .responds = responds};
+        now_ns, wait_until,  find_exits,           find_leaders,
+        serve,  serve_probe, .responds = responds, .read_statuses = read_statuses};
     const struct scenario *scenario = *state;
     struct experiment experiment;
     struct error error = {0};
@@ -280,14 +313,22 @@ static void audit_scenario(void **state)
     struct check_period periods[] = {period, period, period};
     periods[1] = (struct check_period){
         .begin_ns = 100 * NS_PER_MS, .end_ns = 200 * NS_PER_MS, .faulty = true};
-    struct audit_setup setup = {&experiment, &operations, &model,
-                                periods,     3,           NULL,
-                                &history,    &probes,     .baseline = &baseline};
+    struct audit_setup setup = {&experiment,
+                                &operations,
+                                &model,
+                                periods,
+                                3,
+                                NULL,
+                                &history,
+                                &probes,
+                                .baseline = &baseline,
+                                .leaders = N1 | scenario->former_leaders};
 
     assert_int_equal(audit_run(&setup, &findings, &error),
                      scenario->is_interrupted ? -ECANCELED : 0);
     assert_finding(findings.violation, scenario->violation);
     assert_finding(findings.warning, scenario->warning);
+    assert_finding(findings.stale_replica.reason, scenario->stale);
     assert_finding(findings.outage, scenario->outage);
     assert_int_equal(findings.service == CHECK_SERVICE_LOST, scenario->outage && !scenario->down &&
                                                                  !scenario->crashed &&
@@ -297,7 +338,7 @@ static void audit_scenario(void **state)
     assert_int_equal(history.final.count, scenario->final_count);
     assert_compare(model.elapsed_ns, <=,
                    experiment.audit.within_ns + experiment.audit.catch_up_ns +
-                       experiment.workload.lease_ms * NS_PER_MS);
+                       scenario->unready_s * NS_PER_S + experiment.workload.lease_ms * NS_PER_MS);
     history_free(&history);
     history_free(&probes);
     history_free(&findings.requests);

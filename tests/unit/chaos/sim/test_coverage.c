@@ -227,9 +227,12 @@ static void an_availability_percentage_needs_enough_operations(void **state)
     assert_run(RAFTKV REGISTER "timeline: [{at: 20ms, isolate: n1}]\n"
                                "expect: [availability before faults at least 90%]\n",
                CHECK_UNKNOWN, "a percentage needs at least 10");
-    assert_run(RAFTKV REGISTER "timeline: [{at: 1s, pause: n1, for: 2s}]\n"
+    assert_run(RAFTKV REGISTER "timeline: [{at: 1s, pause: follower, for: 2s}]\n"
                                "expect: [availability of majority during faults at least 90%]\n",
-               CHECK_UNKNOWN, "exist only during a partition, and the run had none");
+               CHECK_PASS, "sent to 2 nodes");
+    assert_run(RAFTKV REGISTER "timeline: [{at: 1s, delay: n1 rest 1ms, for: 2s}]\n"
+                               "expect: [availability of majority during faults at least 90%]\n",
+               CHECK_UNKNOWN, "exist only during a partition, or while nodes are down");
     assert_run(APKV "workload: {kind: register, clients: 2}\ntimeline: [{at: 1s, isolate: n3}]\n"
                     "expect: [availability during faults at least 90%]\n",
                CHECK_UNKNOWN, "n3 was on the minority side, but it has no client");

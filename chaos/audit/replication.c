@@ -1,0 +1,129 @@
+/* A run begins only when every replica is ready, and its end demands the same. A replica that has
+ * lost its master for good may still answer every request, so only that test can show it. */
+#include <stdio.h>
+#include <string.h>
+
+#include "chaos/audit/internal.h"
+#include "chaos/check/liveness/progress.h"
+#include "chaos/experiment/type.h"
+#include "chaos/workload/resp.h"
+
+/* One round of status requests. A node that is in neither role has reported none. */
+struct survey {
+    struct audit_status statuses[EXPERIMENT_NODES_MAX];
+    node_set masters, replicas, ready;
+};
+
+static bool has_line(const struct text *lines, const char *line)
+{
+    return resp_info_has_line(text_get(lines), lines->length, line);
+}
+
+static bool is_replica(const struct text *lines)
+{
+    static const char *const roles[] = {"role:replica",   "role:slave",    "role:standby",
+                                        "role:secondary", "role:follower", "role:backup"};
+    for (size_t i = 0; i < sizeof(roles) / sizeof(roles[0]); i++)
+        if (has_line(lines, roles[i]))
+            return true;
+    return false;
+}
+
+static const char *find_leader_line(const struct experiment_cluster *cluster)
+{
+    return cluster->leader_line ?: system_type_of(cluster->system)->leader_line;
+}
+
+static void take_survey(const struct audit *audit, struct survey *survey)
+{
+    node_set nodes = audit_find_obliged(audit) & audit->running;
+    audit->setup.operations->read_statuses(audit->setup.context, nodes, survey->statuses);
+    for (; nodes; nodes &= nodes - 1) {
+        size_t node = node_set_first(nodes);
+        const struct text *lines = &survey->statuses[node].lines;
+        node_set_put(&survey->masters, node,
+                     has_line(lines, find_leader_line(&audit->experiment->cluster)));
+        node_set_put(&survey->replicas, node, is_replica(lines));
+        /* A linked replica of Redis can only be waiting for its sentinel to find other nodes. */
+        node_set_put(&survey->ready, node,
+                     has_line(lines, "ready:1") || has_line(lines, "master_link_status:up"));
+    }
+}
+
+/* Returns the running master of a replica that is not ready, or the empty set. A replica that names
+ * no master may still follow any former one, or may itself be a former one that stays fenced. */
+static node_set find_master(const struct audit *audit, const struct survey *survey, size_t node)
+{
+    if (survey->statuses[node].names_master)
+        return survey->statuses[node].master & survey->masters;
+    node_set former_masters = audit->setup.leaders & ~survey->masters;
+    if (former_masters & ~survey->ready)
+        return 0;
+    /* If the master fails the user's own test too, that test may be about something else. */
+    if (system_type_of(audit->experiment->cluster.system)->answers_by_program)
+        return survey->masters & survey->ready;
+    return survey->masters;
+}
+
+static struct check_stale_replica find_stale_replica(const struct audit *audit)
+{
+    struct check_stale_replica stale = {0};
+    struct survey survey = {0};
+    take_survey(audit, &survey);
+    for (node_set left = survey.replicas & ~survey.ready; left; left &= left - 1) {
+        size_t node = node_set_first(left);
+        const struct text *lines = &survey.statuses[node].lines;
+        node_set master = find_master(audit, &survey, node);
+        char obstacle[CHECK_AUDIT_TEXT_MAX / 2] = "";
+        if (!master)
+            continue;
+        bool is_own_test = system_type_of(audit->experiment->cluster.system)->answers_by_program;
+        resp_info_field(text_get(lines), lines->length, "waiting", obstacle, sizeof(obstacle));
+        stale.node = node;
+        snprintf(stale.reason, sizeof(stale.reason),
+                 "%s, a replica of %s, has not become ready again: %s%s",
+                 audit_node_name(audit, node), audit_node_name(audit, node_set_first(master)),
+                 is_own_test ? "" : "it is waiting for ", obstacle);
+        break;
+    }
+    for (size_t node = 0; node < EXPERIMENT_NODES_MAX; node++)
+        text_free(&survey.statuses[node].lines);
+    return stale;
+}
+
+static bool can_test_replicas(const struct audit *audit)
+{
+    const struct experiment_cluster *cluster = &audit->experiment->cluster;
+    if (!audit->setup.operations->read_statuses || !find_leader_line(cluster) ||
+        cluster->node_count < 2)
+        return false;
+    return system_type_of(cluster->system)->has_standbys ||
+           cluster->client.answers[EXPERIMENT_REQUEST_READY];
+}
+
+/* A short `within` is about service, so a replica also gets the time that its start was allowed. */
+static uint64_t find_deadline_ns(const struct audit *audit)
+{
+    uint64_t began_ns = audit->findings->began_ns;
+    uint64_t caught_up_ns = began_ns + audit->experiment->audit.catch_up_ns;
+    uint64_t started_ns =
+        (audit->faults_end_ns ?: began_ns) + audit->experiment->cluster.ready_within_ns;
+    uint64_t later_ns = caught_up_ns > started_ns ? caught_up_ns : started_ns;
+    return later_ns > audit->deadline_ns ? later_ns : audit->deadline_ns;
+}
+
+void audit_replication(struct audit *audit)
+{
+    struct check_audit *findings = audit->findings;
+    bool expects_return = experiment_expects(audit->experiment, EXPECT_COME_BACK);
+    bool expects_service =
+        findings->service_is_expected && findings->service == CHECK_SERVICE_RESUMED;
+    if (!expects_return && !expects_service)
+        return;
+    if (!can_test_replicas(audit) || !progress_find_faults(&audit->timeline).exist)
+        return;
+    do
+        findings->stale_replica = find_stale_replica(audit);
+    while (findings->stale_replica.reason[0] &&
+           audit_retry(audit, find_deadline_ns(audit), findings->stale_replica.reason));
+}

@@ -1,0 +1,86 @@
+"""Tests the verdicts on restarts, handovers, pairs and replicas. tests/model has many more cases."""
+import json
+import shutil
+from pathlib import Path
+
+import pytest
+from harness import FAIL, PASS, UNKNOWN, sever
+
+REQUIRES = ['namespaces']
+RAFTKV = {'nodes': 3, 'ports': {'client': 6379, 'peer': 16379}, 'leader': 'role:leader',
+          'peers': '{name}={address}:{port.peer}',
+          'command': 'raftkv --id {name} --bind {address} --peers {peers} --data {dir}'.split()}
+APKV = {'nodes': 3, 'system': 'apkv', 'ports': RAFTKV['ports'], 'peers': RAFTKV['peers'],
+        'command': ['apkv', *RAFTKV['command'][1:]]}
+LOAD = {'kind': 'register', 'clients': 6, 'rate': 60, 'timeout': '300ms',
+        'mix': {'read': 1, 'write': 1}}
+REDIS = 'redis-server --protected-mode no --repl-diskless-sync-delay 0'
+
+
+def simulate(status, expect, timeline, **keys):
+    experiment = {'name': 'e', 'duration': '16s', 'cluster': RAFTKV, 'workload': LOAD,
+                  'timeline': timeline, 'expect': expect}
+    Path('e.yaml').write_text(json.dumps(experiment | keys))
+    return ' '.join(sever(status, 'sim e.yaml').split())
+
+
+def run_pair(status, expect, timeline):
+    """Runs a master and a replica of Redis, and returns the results of the expectations."""
+    if not shutil.which('redis-server'):
+        pytest.skip('redis-server is not installed')
+    cluster = {'network': 'lab', 'system': 'redis', 'nodes': 2, 'command': REDIS,
+               'overrides': {'n2': {'command': REDIS + ' --replicaof {address.n1} 6379'}},
+               'ports': {'client': 6379}, 'ready': {'within': '10s'}}
+    Path('e.yaml').write_text(json.dumps({
+        'name': 'e', 'duration': '5s', 'cluster': cluster, 'audit': {'within': '3s'},
+        'workload': {'kind': 'set', 'clients': 2, 'rate': 20, 'failover': True},
+        'timeline': timeline, 'expect': expect}))
+    return sever(status, 'run e.yaml --json')['expectations']
+
+
+def test_a_rolling_restart_tests_recovery():
+    timeline = [{'at': f'{4 * i - 2}s', 'restart': f'n{i}'} for i in (1, 2, 3)]
+    assert 'after 2 earlier heals' in simulate(PASS, ['recovers within 3s'], timeline)
+
+
+def test_beside_a_fault_a_restart_counts_from_format_11_on():
+    timeline = [{'at': '2s', 'restart': 'n1'}, {'at': '8s', 'kill': 'n2', 'for': '1s'}]
+    assert 'earlier heal' not in simulate(PASS, ['recovers within 3s'], timeline, format=10)
+    assert '1 earlier heal' in simulate(PASS, ['recovers within 3s'], timeline, format=11)
+
+
+def test_only_a_stated_deadline_obliges_the_survivor_of_a_pair():
+    timeline, pair = [{'at': '2s', 'kill': 'n1'}], RAFTKV | {'nodes': 2}
+    simulate(FAIL, ['recovers within 3s'], timeline, cluster=pair)
+    simulate(UNKNOWN, ['serves again'], timeline, cluster=pair)
+    optional = ['availability before faults at least 90%', 'if tested, recovers within 3s']
+    simulate(PASS, optional, timeline, cluster=pair, format=10)
+    simulate(FAIL, optional, timeline, cluster=pair, format=11)
+
+
+def test_a_survivor_without_a_majority_may_serve_but_need_not():
+    timeline = [{'at': '2s', 'kill': 'n1,n2'}]
+    simulate(PASS, ['recovers within 3s'], timeline, cluster=APKV)
+    simulate(UNKNOWN, ['recovers within 3s'], timeline)
+
+
+def test_beside_a_partition_a_kill_makes_a_majority_from_format_11_on():
+    timeline = [{'at': '2s', 'isolate': 'follower', 'for': '3s'},
+                {'at': '10s', 'kill': 'leader', 'for': '1s'}]
+    expect = ['availability of majority during faults at least 50%']
+    assert 'sent to 2 nodes' in simulate(PASS, expect, timeline, format=10)
+    assert 'sent to 3 nodes' in simulate(PASS, expect, timeline, format=11)
+
+
+def test_a_command_is_a_handover_only_if_the_leader_changes():
+    for status, command in (PASS, 'failover'), (UNKNOWN, 'ping'):
+        run_pair(status, ['recovers within 10s', 'serves again'],
+                 [{'at': '1s', 'run': {'node': 'n1', 'command': f'redis-cli -e {command}'}}])
+
+
+def test_a_replica_that_never_replicates_again_has_not_come_back():
+    command = REDIS + ' --replicaof {address.n1} 6379 --masteruser nobody --masterauth wrong'
+    results = run_pair(FAIL, ['all nodes come back', 'serves again', 'recovers within 10s'],
+                       [{'at': '1s', 'restart': {'node': 'n2', 'command': command}}])
+    assert [result['verdict'] for result in results] == ['fail', 'fail', 'pass']
+    assert 'n2, a replica of n1' in results[0]['summary']
