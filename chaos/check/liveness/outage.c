@@ -101,7 +101,8 @@ static void offer(struct inquiry *inquiry, enum outage_kind kind, struct tally t
     if (kind >= OUTAGE_LASTING &&
         progress_stalls_explain(inquiry->checker, tally.from_ns, tally.until_ns))
         kind = OUTAGE_UNPROVEN;
-    if (kind && kind >= worst->kind && (is_open || !inquiry->quiet->only_end))
+    bool counts = is_open || !inquiry->quiet->only_end;
+    if (counts && kind != OUTAGE_NONE && kind >= worst->kind)
         *worst = (struct outage){kind,         tally.from_ns, tally.until_ns, tally.answered,
                                  tally.failed, is_open,       worst->first_ns};
 }
@@ -121,45 +122,91 @@ static uint64_t earlier(uint64_t a_ns, uint64_t b_ns)
     return a_ns < b_ns ? a_ns : b_ns;
 }
 
+/* A gap follows either the heal or a success, and either ends with a success or is still open. */
+static bool follows_success(const struct gap *gap)
+{
+    return gap->served_ns != 0;
+}
+
+static enum outage_kind name_violation(const struct gap *gap, bool is_open)
+{
+    if (follows_success(gap))
+        return OUTAGE_RELAPSE;
+    return is_open ? OUTAGE_TOTAL : OUTAGE_LATE;
+}
+
+static bool has_waited_longer(const struct gap *gap, uint64_t length_ns)
+{
+    return earlier(gap->waited_ns, gap->tally.until_ns) > gap->asked_ns + length_ns;
+}
+
 /* A few failures of a rare kind of request may be ordinary errors. */
-static enum outage_kind judge_gap(const struct inquiry *inquiry, const struct gap *gap,
-                                  bool is_open)
+static bool may_be_chance(const struct inquiry *inquiry, const struct gap *gap, bool is_open)
+{
+    if (!inquiry->server->has_other_kinds || !gap->tally.events)
+        return false;
+    bool keeps_failing = is_open && gap->tally.events >= RELAPSES_MIN;
+    return !keeps_failing && find_evidence(inquiry, gap->tally) < PROOF;
+}
+
+/* Returns whether the gap is too long, and has signs of an outage that its requests cannot prove. */
+static bool may_hide_outage(const struct inquiry *inquiry, const struct gap *gap)
 {
     const struct quiet_time *quiet = inquiry->quiet;
     const struct tally *tally = &gap->tally;
-    enum outage_kind proven = gap->served_ns ? OUTAGE_RELAPSE
-                              : is_open      ? OUTAGE_TOTAL
-                                             : OUTAGE_LATE;
-    bool is_rare = inquiry->server->has_other_kinds;
-    uint64_t waited_ns = earlier(gap->waited_ns, tally->until_ns);
-    if (quiet->only_end && !tally->events)
-        return gap->served_ns && gap->served_ns >= quiet->fresh_ns ? OUTAGE_NONE : OUTAGE_NOT_ASKED;
-    if (quiet->only_end)
-        return gap->served_ns < quiet->end_ns || find_evidence(inquiry, *tally) >= 2 * PROOF
-                   ? proven
-                   : OUTAGE_SUSPECTED;
-    if (waited_ns > gap->asked_ns + quiet->allowed_ns &&
-        (!is_rare || !tally->events || (is_open && tally->events >= RELAPSES_MIN) ||
-         find_evidence(inquiry, *tally) >= PROOF))
-        return proven;
-    if (is_open && !gap->served_ns)
-        return tally->events               ? OUTAGE_UNFINISHED
-               : tally->failed || !is_rare ? OUTAGE_NOT_ASKED
-                                           : OUTAGE_NONE;
-    if (earlier(tally->until_ns, gap->served_ns ? quiet->end_ns : HISTORY_NEVER) >
-            tally->from_ns + quiet->allowed_ns &&
-        (is_rare ? tally->events > (gap->served_ns != 0) &&
-                       waited_ns > gap->asked_ns + quiet->allowed_ns / 2
-                 : tally->events || !gap->served_ns))
+    uint64_t until_ns =
+        follows_success(gap) ? earlier(tally->until_ns, quiet->end_ns) : tally->until_ns;
+    if (until_ns <= tally->from_ns + quiet->allowed_ns)
+        return false;
+    if (!inquiry->server->has_other_kinds)
+        return tally->events || !follows_success(gap);
+    uint64_t ordinary_errors = follows_success(gap) ? 1 : 0;
+    return tally->events > ordinary_errors && has_waited_longer(gap, quiet->allowed_ns / 2);
+}
+
+/* The audit has no deadline for a gap, and asks only whether the server serves now. */
+static enum outage_kind judge_gap_at_end(const struct inquiry *inquiry, const struct gap *gap,
+                                         bool is_open)
+{
+    bool has_fresh_success = follows_success(gap) && gap->served_ns >= inquiry->quiet->fresh_ns;
+    bool has_served_audit = gap->served_ns >= inquiry->quiet->end_ns;
+    if (!gap->tally.events)
+        return has_fresh_success ? OUTAGE_NONE : OUTAGE_NOT_ASKED;
+    if (has_served_audit && find_evidence(inquiry, gap->tally) < 2 * PROOF)
+        return OUTAGE_SUSPECTED;
+    return name_violation(gap, is_open);
+}
+
+/* The first of these cases applies:
+ *
+ * 1. Requests have waited in vain for longer than allowed, which is a violation.
+ * 2. Nothing has succeeded since the heal, but the requests ended early, or none was sent.
+ * 3. The gap is too long, but has too few requests.
+ * 4. The gap is short. If it is still open, it may be the beginning of an outage. */
+static enum outage_kind judge_gap(const struct inquiry *inquiry, const struct gap *gap,
+                                  bool is_open)
+{
+    bool has_failures = gap->tally.events > 0;
+    if (has_waited_longer(gap, inquiry->quiet->allowed_ns) && !may_be_chance(inquiry, gap, is_open))
+        return name_violation(gap, is_open);
+    if (is_open && !follows_success(gap)) {
+        bool was_due = gap->tally.failed || !inquiry->server->has_other_kinds;
+        if (has_failures)
+            return OUTAGE_UNFINISHED;
+        return was_due ? OUTAGE_NOT_ASKED : OUTAGE_NONE;
+    }
+    if (may_hide_outage(inquiry, gap))
         return OUTAGE_UNPROVEN;
-    return is_open && tally->events ? OUTAGE_SUSPECTED : OUTAGE_NONE;
+    return is_open && has_failures ? OUTAGE_SUSPECTED : OUTAGE_NONE;
 }
 
 static void close_gap(struct inquiry *inquiry, struct gap *gap, uint64_t at_ns, bool is_open)
 {
     gap->tally.from_ns = gap->served_ns ?: inquiry->quiet->healed_ns;
     gap->tally.until_ns = at_ns;
-    offer(inquiry, judge_gap(inquiry, gap, is_open), gap->tally, is_open);
+    enum outage_kind kind = inquiry->quiet->only_end ? judge_gap_at_end(inquiry, gap, is_open)
+                                                     : judge_gap(inquiry, gap, is_open);
+    offer(inquiry, kind, gap->tally, is_open);
     *gap = (struct gap){.served_ns = at_ns};
 }
 
@@ -187,9 +234,10 @@ static void find_total_outages(struct inquiry *inquiry)
             continue;
         gap.tally.events += !request->is_answered;
         gap.asked_ns = gap.asked_ns ?: request->due_ns;
-        if (request->settled_ns > gap.waited_ns &&
-            (!request->is_answered ||
-             (!request->is_of_audit && request->due_ns <= gap.asked_ns + quiet->allowed_ns)))
+        bool was_sent_in_time =
+            !request->is_of_audit && request->due_ns <= gap.asked_ns + quiet->allowed_ns;
+        bool shows_wait = !request->is_answered || was_sent_in_time;
+        if (shows_wait && request->settled_ns > gap.waited_ns)
             gap.waited_ns = request->settled_ns;
         if (request->is_answered && (quiet->is_final || request->settled_ns <= end_ns)) {
             close_gap(inquiry, &gap, find_success_ns(inquiry->server, i), false);
@@ -214,8 +262,9 @@ static void close_partial(struct inquiry *inquiry, uint64_t from_ns, uint64_t un
     const struct quiet_time *quiet = inquiry->quiet;
     struct tally tally = count(inquiry, from_ns, until_ns);
     bool is_at_end = is_open && count(inquiry, until_ns, inquiry->end_ns).answered < RELAPSES_MIN;
-    if (tally.bursts < 2 && !is_at_end && from_ns < inquiry->worst.first_ns &&
-        inquiry->worst.first_ns < quiet->end_ns)
+    bool precedes_recovery =
+        from_ns < inquiry->worst.first_ns && inquiry->worst.first_ns < quiet->end_ns;
+    if (precedes_recovery && tally.bursts < 2 && !is_at_end)
         return; /* This is the usual start of a recovery. */
     if (!quiet->only_end && is_abnormal(inquiry, from_ns + quiet->allowed_ns, until_ns) &&
         is_abnormal(inquiry, from_ns, until_ns - quiet->allowed_ns))
@@ -225,6 +274,13 @@ static void close_partial(struct inquiry *inquiry, uint64_t from_ns, uint64_t un
         offer(inquiry, OUTAGE_UNFINISHED, tally, true);
     else if (is_open && find_evidence(inquiry, tally) >= SUSPICION)
         offer(inquiry, OUTAGE_SUSPECTED, tally, true);
+}
+
+static bool has_recovered(uint64_t normal_requests, uint64_t normal_ns)
+{
+    if (normal_requests >= DENSE_REQUESTS)
+        return normal_ns >= NS_PER_S;
+    return normal_requests >= SPARSE_REQUESTS && normal_ns >= 2 * NS_PER_S;
 }
 
 /* An outage reaches as far as its failures exceed the normal share by the most. */
@@ -244,8 +300,7 @@ static void find_partial_outages(struct inquiry *inquiry)
             highest = excess;
             until_ns = now_ns;
             normal = 0;
-        } else if (excess <= 0 || (normal >= DENSE_REQUESTS && now_ns >= until_ns + NS_PER_S) ||
-                   (normal >= SPARSE_REQUESTS && now_ns >= until_ns + 2 * NS_PER_S)) {
+        } else if (excess <= 0 || has_recovered(normal, now_ns - until_ns)) {
             close_partial(inquiry, from_ns, until_ns, false);
             from_ns = 0;
             excess = highest = 0;
@@ -317,11 +372,15 @@ struct outage outage_find(const struct checker *checker, const struct quiet_time
     inquiry.end_ns = last_ns > quiet->end_ns && !usual.is_pace ? last_ns : quiet->end_ns;
     inquiry.limit =
         usual.is_pace ? (1 + usual.share) / 2 : 2 * usual.share / (1 + usual.share) + TOLERANCE;
-    if (!usual.is_pace) {
-        find_total_outages(&inquiry);
-        find_partial_outages(&inquiry);
+    if (usual.is_pace) {
+        bool is_fast_again = quiet->only_end && has_sped_up(&inquiry);
+        if (!is_fast_again)
+            find_lasting_outage(&inquiry);
+        return inquiry.worst;
     }
-    if (usual.is_pace ? !quiet->only_end || !has_sped_up(&inquiry) : quiet->is_final)
+    find_total_outages(&inquiry);
+    find_partial_outages(&inquiry);
+    if (quiet->is_final)
         find_lasting_outage(&inquiry);
     return inquiry.worst;
 }

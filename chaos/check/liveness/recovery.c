@@ -100,9 +100,11 @@ static struct service_finding examine_services(const struct recovery *recovery,
     const struct service_finding *rarer = finding.servers < of_reads.servers ? &finding : &of_reads;
     size_t servers = rarer->may_move && !unasked ? rarer->servers : most + unasked;
     /* The first request of a rare kind may have been sent long after the recovery. */
-    finding.slowest_ns *= finding.slowest_ns <= quiet->healed_ns + quiet->allowed_ns;
-    of_reads.slowest_ns *=
-        of_reads.slowest_ns <= quiet->healed_ns + quiet->allowed_ns && servers < most;
+    uint64_t deadline_ns = quiet->healed_ns + quiet->allowed_ns;
+    if (finding.slowest_ns > deadline_ns)
+        finding.slowest_ns = 0;
+    if (of_reads.slowest_ns > deadline_ns || servers >= most)
+        of_reads.slowest_ns = 0;
     service = (struct service){
         recovery->checker, &recovery->account, &any, "", false, live, servers, servers};
     struct service_finding of_any = service_find_outages(&service, quiet, NULL);
@@ -194,10 +196,12 @@ static void reconsider_default(struct recovery *recovery, const struct quiet_tim
     struct checker *checker = recovery->checker;
     const struct check_audit *audit = checker->timeline->audit;
     const struct outage *outage = &finding->outage;
-    if (!checker->expectation->has_default_deadline || !audit ||
-        audit->service != CHECK_SERVICE_RESUMED ||
-        (outage->kind == OUTAGE_SLOW && quiet->is_final) ||
-        (outage->kind == OUTAGE_RELAPSE && outage->from_ns > quiet->healed_ns + quiet->allowed_ns))
+    bool serves_at_end = audit && audit->service == CHECK_SERVICE_RESUMED;
+    bool stays_slow = outage->kind == OUTAGE_SLOW && quiet->is_final;
+    bool relapses_later =
+        outage->kind == OUTAGE_RELAPSE && outage->from_ns > quiet->healed_ns + quiet->allowed_ns;
+    bool is_only_late = serves_at_end && !stays_slow && !relapses_later;
+    if (!checker->expectation->has_default_deadline || !is_only_late)
         return;
     checker->result->evidence_count = 0;
     if (recovers_later(recovery, finding)) {

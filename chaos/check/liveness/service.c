@@ -82,9 +82,11 @@ static void fill_places(const struct service *service, const struct quiet_time *
     size_t end = quiet->is_final ? account->count : account_find(account, quiet->end_ns);
     for (size_t i = quiet->is_final ? 0 : account_find(account, quiet->healed_ns); i < end; i++) {
         const struct account_request *request = &account->requests[i];
-        if (request->node != ACCOUNT_NO_NODE && node_set_has(service->nodes, request->node) &&
-            belongs(quiet, request) &&
-            (request->is_held ? request->kinds & duty->kind : account_tests(request, duty->kind)))
+        bool is_to_server =
+            request->node != ACCOUNT_NO_NODE && node_set_has(service->nodes, request->node);
+        bool is_of_kind =
+            request->is_held ? request->kinds & duty->kind : account_tests(request, duty->kind);
+        if (is_to_server && is_of_kind && belongs(quiet, request))
             assign(places, count, request);
     }
 }
@@ -174,12 +176,80 @@ static double find_excuse(const struct service *service, const struct quiet_time
     for (size_t i = 0; i < HALVINGS; i++) {
         struct usual usual = {(low + high) / 2, 0, is_pace};
         struct outage outage = outage_find(service->checker, quiet, server, usual);
-        *(outage_is_violation(&outage) ? &low : &high) = usual.share;
+        if (outage_is_violation(&outage))
+            low = usual.share;
+        else
+            high = usual.share;
     }
     return high;
 }
 
-/* Returns whether the server has had an outage in the strict view. */
+/* Notes when the server first succeeded, and which nodes the audit should ask again. */
+static void note_progress(const struct service *service, const struct outage *strict, size_t node,
+                          struct service_finding *finding)
+{
+    if (strict->is_open) {
+        bool has_stopped = !strict->answered && strict->kind != OUTAGE_NOT_ASKED;
+        bool needs_successor = finding->may_move && has_stopped;
+        finding->pending |= needs_successor ? service->nodes : node_set_of(node);
+        finding->is_intermittent |= strict->answered || strict->kind == OUTAGE_SUSPECTED;
+    }
+    if (strict->first_ns != HISTORY_NEVER && strict->first_ns >= finding->slowest_ns) {
+        finding->slowest_ns = strict->first_ns;
+        finding->slowest = node;
+    }
+}
+
+static bool is_worse(const struct outage *outage, const struct outage *other)
+{
+    if (outage->kind == other->kind)
+        return outage->until_ns > other->until_ns;
+    return outage->kind > other->kind;
+}
+
+/* A missed default deadline is only a warning, and an earlier heal matters only if it fails. */
+static bool deserves_control_run(const struct service *service, const struct quiet_time *quiet,
+                                 const struct outage *strict, bool is_pace)
+{
+    bool has_default_deadline =
+        !quiet->only_end && service->checker->expectation->has_default_deadline;
+    bool stays_slow = is_pace && quiet->is_final;
+    if (has_default_deadline && !stays_slow)
+        return false;
+    return quiet->is_final || outage_is_violation(strict);
+}
+
+static void add_shortfall(const struct service *service, const struct quiet_time *quiet,
+                          const struct server *server, const struct outage *strict, bool is_pace,
+                          const struct service_finding *finding,
+                          struct check_shortfalls *shortfalls)
+{
+    size_t node = server->node;
+    struct check_shortfall shortfall = {
+        .writes = service->duty->kind == ACCOUNT_WRITES,
+        .is_pace = is_pace,
+        .is_violation = outage_is_violation(strict),
+        .candidates = service->nodes,
+        .servers = finding->servers > service->least ? finding->servers : 0,
+        .node = node,
+        .from_ns = strict->from_ns,
+        .excuse = outage_is_violation(strict) ? find_excuse(service, quiet, server, is_pace) : 1};
+    snprintf(shortfall.probe, sizeof(shortfall.probe), "%s", service->probe);
+    describe(service, quiet, strict, node, finding->may_move, shortfall.summary);
+    size_t length = strlen(shortfall.summary);
+    if (*service->probe)
+        snprintf(shortfall.summary + length, sizeof(shortfall.summary) - length, " (probe %s)",
+                 service->probe);
+    if (!shortfalls->count) {
+        memcpy(shortfalls->summary, shortfall.summary, sizeof(shortfall.summary));
+        shortfalls->at_ns = strict->from_ns;
+        shortfalls->node = node;
+    }
+    check_shortfalls_add(shortfalls, &shortfall);
+}
+
+/* Returns whether the server has had an outage in the strict view. That outage is confirmed if the
+ * lenient view shows it too. Otherwise it is a shortfall, which only a control run can confirm. */
 static bool examine(const struct service *service, const struct quiet_time *quiet,
                     const struct server *server, bool is_pace, struct service_finding *finding,
                     struct check_shortfalls *shortfalls)
@@ -187,61 +257,26 @@ static bool examine(const struct service *service, const struct quiet_time *quie
     const struct checker *checker = service->checker;
     const struct duty *duty = service->duty;
     size_t node = server->node;
+    bool may_owe_nothing = finding->servers > service->least;
     struct outage strict =
         outage_find(checker, quiet, server, find_usual(duty, node, is_pace, true));
-    struct outage certain = {0};
-    if (strict.kind && finding->servers == service->least)
-        certain = outage_find(checker, quiet, server, find_usual(duty, node, is_pace, false));
-    finding->is_intermittent |=
-        strict.is_open && (strict.answered || strict.kind == OUTAGE_SUSPECTED);
-    if (strict.is_open)
-        finding->pending |= finding->may_move && !strict.answered && strict.kind != OUTAGE_NOT_ASKED
-                                ? service->nodes
-                                : node_set_of(node);
-    if (strict.first_ns != HISTORY_NEVER && strict.first_ns >= finding->slowest_ns) {
-        finding->slowest_ns = strict.first_ns;
-        finding->slowest = node;
-    }
-    /* A node that may owe nothing is no reason to doubt the recovery, if a control run clears
-     * it. */
-    bool has_outage = outage_is_violation(&strict) ||
-                      (strict.kind > OUTAGE_SUSPECTED && finding->servers > service->least);
-    bool is_shortfall = has_outage && !outage_is_violation(&certain);
-    if (!is_shortfall && certain.kind > OUTAGE_SUSPECTED &&
-        (certain.kind == finding->outage.kind ? certain.until_ns > finding->outage.until_ns
-                                              : certain.kind > finding->outage.kind)) {
-        finding->outage = certain;
+    struct outage lenient = {0};
+    if (strict.kind != OUTAGE_NONE && !may_owe_nothing)
+        lenient = outage_find(checker, quiet, server, find_usual(duty, node, is_pace, false));
+    note_progress(service, &strict, node, finding);
+    /* A node that may owe nothing is no reason to doubt the recovery, if a control run clears it. */
+    bool has_outage =
+        outage_is_violation(&strict) || (may_owe_nothing && strict.kind > OUTAGE_SUSPECTED);
+    bool is_unconfirmed = has_outage && !outage_is_violation(&lenient);
+    if (is_unconfirmed) {
+        if (shortfalls && deserves_control_run(service, quiet, &strict, is_pace))
+            add_shortfall(service, quiet, server, &strict, is_pace, finding, shortfalls);
+    } else if (lenient.kind > OUTAGE_SUSPECTED && is_worse(&lenient, &finding->outage)) {
+        finding->outage = lenient;
         finding->node = node;
-        describe(service, quiet, &certain, node, finding->may_move, finding->summary);
+        describe(service, quiet, &lenient, node, finding->may_move, finding->summary);
     }
-    /* A missed default deadline is only a warning, so it is not worth a control run. */
-    bool is_warning = !quiet->only_end && checker->expectation->has_default_deadline &&
-                      !(is_pace && quiet->is_final);
-    if (!is_shortfall || !shortfalls || is_warning ||
-        (!quiet->is_final && !outage_is_violation(&strict)))
-        return has_outage;
-    struct check_shortfall shortfall = {
-        .writes = duty->kind == ACCOUNT_WRITES,
-        .is_pace = is_pace,
-        .is_violation = outage_is_violation(&strict),
-        .candidates = service->nodes,
-        .servers = finding->servers > service->least ? finding->servers : 0,
-        .node = node,
-        .from_ns = strict.from_ns,
-        .excuse = outage_is_violation(&strict) ? find_excuse(service, quiet, server, is_pace) : 1};
-    snprintf(shortfall.probe, sizeof(shortfall.probe), "%s", service->probe);
-    describe(service, quiet, &strict, node, finding->may_move, shortfall.summary);
-    size_t length = strlen(shortfall.summary);
-    if (*service->probe)
-        snprintf(shortfall.summary + length, sizeof(shortfall.summary) - length, " (probe %s)",
-                 service->probe);
-    if (!shortfalls->count) {
-        memcpy(shortfalls->summary, shortfall.summary, sizeof(shortfall.summary));
-        shortfalls->at_ns = strict.from_ns;
-        shortfalls->node = node;
-    }
-    check_shortfalls_add(shortfalls, &shortfall);
-    return true;
+    return has_outage;
 }
 
 /* Tries ever fewer servers, until they show no outage or the baseline demands that many. */

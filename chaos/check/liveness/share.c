@@ -190,8 +190,11 @@ static enum standbys find_standbys(const struct question *question, enum account
         if (!period || request->node == ACCOUNT_NO_NODE || !account_tests(request, kind))
             continue;
         node_set node = node_set_of(request->node);
-        if (request->settled_ns < fault_ns)
-            *(request->is_answered ? &served : &refused) |= node;
+        bool is_in_baseline = request->settled_ns < fault_ns;
+        if (is_in_baseline && request->is_answered)
+            served |= node;
+        else if (is_in_baseline)
+            refused |= node;
         refused_later |=
             !request->is_answered && request->node != server ? node & period->majority : 0;
         turns += request->is_answered && request->node != server;
