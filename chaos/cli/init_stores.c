@@ -56,11 +56,14 @@ static const char *find_enabled(struct node_settings node, const struct document
 }
 
 /* An option overrides a variable, so the first setting that the node has decides. */
-static bool is_cache(struct node_settings node, const struct document_node *durable)
+bool init_stores_is_cache(const struct init_stores *stores, size_t node,
+                          const struct document_node *map)
 {
+    const struct node_settings settings = settings_of(stores, node);
+    const struct document_node *durable = list_of(map, "durable");
     char *value = NULL;
     for (size_t i = 0; !value && i < durable->count; i++)
-        value = node_settings_find(&node, durable->items[i]->text);
+        value = node_settings_find(&settings, durable->items[i]->text);
     bool loses_data = durable->count && (!value || is_off(value));
     free(value);
     return loses_data;
@@ -280,9 +283,7 @@ static bool joins(const struct init_stores *stores, const struct document_node *
 static void add_node(struct init_stores *stores, size_t node, const struct system_bundle *system,
                      const struct document_node *map)
 {
-    const struct document_node *durable = list_of(map, "durable");
-    struct init_store store = {system, node_set_of(node),
-                               is_cache(settings_of(stores, node), durable)};
+    struct init_store store = {system, node_set_of(node), init_stores_is_cache(stores, node, map)};
     size_t kept = 0;
     for (size_t i = 0; i < stores->count; i++) {
         const struct init_store *other = &stores->items[i];
@@ -366,9 +367,14 @@ static void append_assumptions(const struct init_stores *stores, const struct in
 }
 
 /* Only a number is copied, so that no other value of a variable reaches the file. */
-static void append_port(struct node_settings node, const struct document_node *port,
-                        struct text *out)
+uint16_t init_stores_find_port(const struct init_stores *stores, size_t index)
 {
+    const struct init_store *store = &stores->items[index];
+    const struct node_settings node = settings_of(stores, node_set_first(store->nodes));
+    struct document document = {0};
+    const struct document_node *port =
+        document_get(system_file_open(store->system, &document), "port");
+    uint16_t found = 0;
     for (size_t i = 0; port && i + 1 < port->count; i++) {
         char *value = node_settings_find(&node, port->items[i]->text), *end = NULL;
         const char *colon = value ? strrchr(value, ':') : NULL; /* as in HOST:PORT */
@@ -376,11 +382,13 @@ static void append_port(struct node_settings node, const struct document_node *p
         unsigned long number = isdigit((unsigned char)*digits) ? strtoul(digits, &end, 10) : 0;
         bool is_port = number && number <= UINT16_MAX && !*end;
         if (is_port && strcmp(digits, port->items[port->count - 1]->text) != 0)
-            text_append(out, ", port: %lu", number);
+            found = (uint16_t)number;
         free(value);
         if (is_port)
-            return;
+            break;
     }
+    document_free(&document);
+    return found;
 }
 
 static const struct system_type *find_driver(const struct document_node *map)
@@ -412,7 +420,9 @@ void init_stores_append_experiment(const struct init_stores *stores, size_t inde
                 store->system->name);
     append_names(stores, store->nodes, true, out);
     text_append(out, "]");
-    append_port(settings_of(stores, first), document_get(map, "port"), out);
+    uint16_t port = init_stores_find_port(stores, index);
+    if (port)
+        text_append(out, ", port: %u", port);
     text_append(out, "}\n");
     if (is_replicated && driver)
         text_append(out, "  leader: \"%s\"\n", driver->leader_line);

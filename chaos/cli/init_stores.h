@@ -22,6 +22,11 @@ struct init_stores {
 
 /* The caller sets `experiment` and `directory`, and later frees `notes`. */
 void init_stores_find(struct init_stores *stores);
+/* Returns whether the node lacks the settings that the system's map lists as `durable`. */
+bool init_stores_is_cache(const struct init_stores *stores, size_t node,
+                          const struct document_node *map);
+/* Returns the port that the store's settings name, or 0 if it has the system's default. */
+uint16_t init_stores_find_port(const struct init_stores *stores, size_t index);
 /* Appends a phrase such as "PostgreSQL in db". */
 void init_stores_describe(const struct init_stores *stores, size_t index, struct text *out);
 /* Appends the store's experiment. `compose` is the value of that key of the cluster. */

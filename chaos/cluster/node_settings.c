@@ -2,9 +2,11 @@
 
 #include <ctype.h>
 #include <dirent.h>
+#include <pwd.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
+#include <unistd.h>
 
 #include "chaos/driver/driver.h"
 #include "chaos/experiment/image.h"
@@ -73,13 +75,25 @@ static char *find_in_image(const struct experiment_image *image, const char *nam
     return value;
 }
 
+/* The servers on localhost inherit our environment. CI jobs often lack the variable USER. */
+static char *find_inherited(const char *name)
+{
+    const char *value = getenv(name);
+    const struct passwd *user = !value && strcmp(name, "USER") == 0 ? getpwuid(getuid()) : NULL;
+    if (user)
+        value = user->pw_name;
+    return value && *value ? memory_copy_text(value) : NULL;
+}
+
 static char *find_in_environment(const struct node_settings *node, const char *name)
 {
     const struct experiment_cluster *cluster = node->cluster;
     const struct experiment_settings *own = &launch_of(node)->settings;
-    return find_in_pairs(own->environment, own->environment_count, name)
-               ?: find_in_pairs(cluster->environment, cluster->environment_count, name)
-               ?: find_in_image(launch_of(node)->image, name);
+    char *value = find_in_pairs(own->environment, own->environment_count, name)
+                      ?: find_in_pairs(cluster->environment, cluster->environment_count, name);
+    if (value)
+        return value;
+    return cluster->localhost ? find_inherited(name) : find_in_image(launch_of(node)->image, name);
 }
 
 static char *read_mounted_file(const struct node_settings *node, const char *path)

@@ -141,7 +141,8 @@ static int refuse_name(const struct reader *reader, const struct document_node *
 
 static int check_detect(const struct reader *reader, const struct document_node *map)
 {
-    static const char *const keys[] = {"images", "programs", "unless", "joins", "durable"};
+    static const char *const keys[] = {"images", "programs", "sentinels",
+                                       "unless", "joins",    "durable"};
     const char *text;
     int result = reader_check_map(reader, map, "detect", keys, sizeof(keys) / sizeof(keys[0]), 0);
     for (size_t i = 1; !result && i < map->count; i += 2) {
@@ -217,6 +218,15 @@ static bool names_client_port(const struct document_node *cluster)
     return get(get(cluster, "ports"), "client") != NULL;
 }
 
+/* Such a cluster has no key `ports`, because each node has its own. */
+static bool is_on_localhost(const struct document_node *cluster)
+{
+    const struct document_node *name = get(cluster, "network");
+    enum experiment_network network;
+    return name && experiment_parse_network(name->text ?: "", &network, NULL) == 0 &&
+           cluster_type_of(network)->runs_in_project;
+}
+
 /* The default port is the last entry. The experiment may already have another name for it. */
 static struct document_node *add_port(struct document *document, struct document_node *cluster,
                                       struct document_node *port)
@@ -269,7 +279,7 @@ int system_file_apply(const struct reader *reader, const char *source, struct do
                    lay_over(document, get(system, "client"), get(cluster, "client")));
     cluster = with(document, cluster, "leader", get(cluster, "leader") ?: get(system, "leader"));
     bool has_ports = get(cluster, "ports") || get(get(document->root, "workload"), "port");
-    if (get(system, "port") && !(is_plain && has_ports))
+    if (get(system, "port") && !is_on_localhost(cluster) && !(is_plain && has_ports))
         cluster = add_port(document, cluster, get(system, "port"));
     replace_cluster(document, cluster);
     return 0;

@@ -10,6 +10,7 @@ advice: >-
 detect:
   images: [redis, redis-cluster, redis-stack, redis-stack-server, redismod]
   programs: [redis-server]
+  sentinels: [redis-sentinel]
   unless: [--sentinel, --cluster-enabled, $REDIS_NODES@bitnami]
   joins: [--replicaof, --slaveof, $REDIS_MASTER_HOST@bitnami]
   durable: [--appendonly, $REDIS_AOF_ENABLED@bitnami=yes]

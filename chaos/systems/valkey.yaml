@@ -7,6 +7,7 @@ login:
 detect:
   images: [valkey]
   programs: [valkey-server, redis-server]
+  sentinels: [valkey-sentinel]
   unless: [--sentinel, --cluster-enabled, $VALKEY_NODES@bitnami]
   joins: [--replicaof, --slaveof, $VALKEY_PRIMARY_HOST@bitnami, $VALKEY_MASTER_HOST@bitnami]
   durable: [--appendonly, $VALKEY_AOF_ENABLED@bitnami=yes]

@@ -260,6 +260,7 @@ static int await_servers(struct real_cluster *cluster, uint64_t deadline_ns, str
     struct localhost *self = localhost_of(cluster);
     struct cluster_wait wait = {.what = "waiting for the servers to open their ports"};
     uint64_t busy_ns = monotonic_now_ns();
+    bool is_attended = self->grows && self->is_wrapped;
     for (int code;;) {
         int status;
         bool runs = census_poll_launcher(self->census, &status),
@@ -268,19 +269,19 @@ static int await_servers(struct real_cluster *cluster, uint64_t deadline_ns, str
         uint64_t now_ns = monotonic_now_ns(), quiet_ns = now_ns - self->view.changed_ns;
         busy_ns = is_busy ? now_ns : busy_ns;
         bool is_idle = now_ns - busy_ns >= QUIET_NS / 2 && quiet_ns >= QUIET_NS;
-        bool waits_briefly = self->grows || procfile_nodes_are_settled(cluster);
+        bool waits_briefly = is_attended || procfile_nodes_are_settled(cluster);
         bool is_patient = quiet_ns < (waits_briefly ? BUSY_WRAP_NS : BUSY_RUN_NS);
         bool is_complete = self->view.changed_ns &&
                            (cluster->node_count || self->view.other_count) &&
                            find_missing(cluster, is_patient) == cluster->node_count;
-        bool is_late = now_ns >= deadline_ns && (!self->grows || self->view.changed_ns);
+        bool is_late = now_ns >= deadline_ns && (!is_attended || self->view.changed_ns);
         if ((code = cluster_check_alive(cluster, error)) < 0)
             return code;
-        if (self->grows && !self->section->once.count && launcher_has_called(cluster))
+        if (is_attended && !self->section->once.count && launcher_has_called(cluster))
             return 0; /* The launcher is waiting for us. */
-        if (is_complete && (self->grows || !status) && (is_idle || !is_patient || is_late))
+        if (is_complete && (is_attended || !status) && (is_idle || !is_patient || is_late))
             return 0;
-        bool may_come = runs ? is_patient || !self->view.changed_ns || !self->grows
+        bool may_come = runs ? is_patient || !self->view.changed_ns || !is_attended
                              : is_patient && self->view.other_count && !status;
         if (is_late || (is_idle && !may_come))
             return report_absence(cluster, status, error);
@@ -307,6 +308,37 @@ int localhost_start(struct real_cluster *cluster, uint64_t deadline_ns, struct e
     return code ?: discovery_take(cluster, error);
 }
 
+/* A launcher that sleeps without a child process, as one in Python does, looks idle. Its earlier
+ * pauses show how long the next one may be, and a cluster rarely has fewer than three servers. */
+static uint64_t choose_quiet_ns(struct real_cluster *cluster, uint64_t longest_pause_ns)
+{
+    bool may_start_more = discovery_launcher_runs(cluster, &(int){0});
+    uint64_t least_ns = may_start_more && cluster->node_count < 3 ? BUSY_WRAP_NS : 2 * QUIET_NS;
+    return least_ns + longest_pause_ns;
+}
+
+int discovery_settle(struct real_cluster *cluster, uint64_t deadline_ns, uint64_t *opened_ns,
+                     struct error *error)
+{
+    const struct census_view *view = &localhost_of(cluster)->view;
+    uint64_t longest_pause_ns = 0;
+    int code = 0;
+    for (*opened_ns = view->changed_ns; code == 0;) {
+        bool has_news = read_news(cluster);
+        if (view->changed_ns > *opened_ns + longest_pause_ns)
+            longest_pause_ns = view->changed_ns - *opened_ns;
+        *opened_ns = view->changed_ns;
+        uint64_t now_ns = monotonic_now_ns();
+        bool is_quiet = now_ns >= *opened_ns + choose_quiet_ns(cluster, longest_pause_ns);
+        if (now_ns >= deadline_ns || is_quiet)
+            return has_news ? discovery_take(cluster, error) : 0;
+        code = discovery_has_news(cluster) ? discovery_take(cluster, error) : 0;
+        code = code ?: cluster_pause(cluster, PAUSE_MS, error);
+        code = code ?: cluster_check_alive(cluster, error);
+    }
+    return code;
+}
+
 /* ---- while the cluster runs ------------------------------------------------------------------ */
 
 bool discovery_has_returned(struct real_cluster *cluster, size_t node)
@@ -329,6 +361,11 @@ const char *discovery_refuse_restart(const struct real_cluster *cluster, size_t 
     if (cluster->nodes[node].arguments)
         return NULL;
     return census_refuse_restart(localhost_of(cluster)->census, node);
+}
+
+const char *discovery_refuse_clock(const struct real_cluster *cluster, size_t node)
+{
+    return census_is_forked(localhost_of(cluster)->census, node) ? CENSUS_FORKED : NULL;
 }
 
 bool localhost_note_failed_restart(struct real_cluster *cluster, size_t node, bool is_final)

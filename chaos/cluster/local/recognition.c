@@ -1,0 +1,283 @@
+#include "chaos/cluster/local/recognition.h"
+
+#include <limits.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "chaos/cluster/local/localhost_internal.h"
+#include "chaos/cluster/node_settings.h"
+#include "chaos/driver/handshake.h"
+#include "chaos/experiment/document.h"
+#include "proxy/base/monotonic.h"
+#include "proxy/base/text_file.h"
+
+#define REQUEST_TIMEOUT_NS NS_PER_S
+enum { PAUSE_MS = 100, CLIENT_WORDS = 2, USERS = 2 };
+
+static const struct protocol {
+    const char *system; /* Without a system file, this is also the name of the program. */
+    handshake_fn *shake_hands;
+    const char *client_words[CLIENT_WORDS]; /* A command of its client contains one of these. */
+    const char *users[USERS]; /* These settings are tried if the default user is refused. */
+    bool reports_mode;        /* The handshake takes the place of the file's `unless`. */
+} protocols[] = {
+    {"etcd", handshake_etcd, .client_words = {"etcdctl", "/v3/kv/"}},
+    {"mongodb", handshake_mongodb, .client_words = {"mongo"}},
+    {"postgres", handshake_postgres, .client_words = {"psql"}, .users = {"$PGUSER", "$USER"}},
+    {"redis", handshake_redis, .client_words = {"redis-cli", "valkey-cli"}, .reports_mode = true},
+    {"valkey", handshake_redis, .client_words = {"redis-cli", "valkey-cli"}, .reports_mode = true},
+    {"raftkv", handshake_raftkv, .client_words = {"redis-cli"}},
+    {"apkv", handshake_apkv, .client_words = {"redis-cli"}},
+};
+enum { PROTOCOLS = sizeof(protocols) / sizeof(protocols[0]) };
+
+struct candidate {
+    const struct protocol *protocol; /* This is NULL if the node is no candidate. */
+    struct handshake handshake;
+    const char *user;
+    uint16_t port; /* This is 0 until the node is confirmed. */
+};
+
+/* ---- programs -------------------------------------------------------------------------------- */
+
+const struct document_node *recognition_open_file(const char *system, struct document *document)
+{
+    for (size_t i = 0; i < system_bundle_count; i++)
+        if (strcmp(system_bundles[i].name, system) == 0)
+            return system_file_open(&system_bundles[i], document);
+    return NULL;
+}
+
+static bool detect_lists(const struct document_node *file, const char *key, const char *word)
+{
+    const struct document_node *list = document_get(document_get(file, "detect"), key);
+    for (size_t i = 0; list && i < list->count; i++)
+        if (strcmp(list->items[i]->text, word) == 0)
+            return true;
+    return false;
+}
+
+static const struct protocol *find_protocol(const char *program)
+{
+    const struct protocol *found = NULL;
+    struct document document = {0};
+    for (size_t i = 0; !found && i < PROTOCOLS; i++) {
+        const struct document_node *file = recognition_open_file(protocols[i].system, &document);
+        bool matches = file ? detect_lists(file, "programs", program) ||
+                                  detect_lists(file, "sentinels", program)
+                            : strcmp(protocols[i].system, program) == 0;
+        if (matches)
+            found = &protocols[i];
+    }
+    document_free(&document);
+    return found;
+}
+
+const char *recognition_find_program(const char *name)
+{
+    const struct protocol *protocol = find_protocol(name);
+    return protocol ? protocol->system : NULL;
+}
+
+static bool is_ruled_out(const struct protocol *protocol, pid_t pid)
+{
+    struct document document = {0};
+    struct text words = {0};
+    char path[64];
+    bool found = false;
+    const struct document_node *file = recognition_open_file(protocol->system, &document);
+    snprintf(path, sizeof(path), "/proc/%d/cmdline", (int)pid);
+    if (file && !protocol->reports_mode)
+        text_file_read(path, EXPERIMENT_TEXT_MAX, &words, NULL);
+    for (size_t at = 0; at < words.length; at += strlen(words.data + at) + 1)
+        found |= detect_lists(file, "unless", words.data + at);
+    text_free(&words);
+    document_free(&document);
+    return found;
+}
+
+/* Either name may be the telling one. Debian's redis-server is a link to redis-check-rdb. */
+static const struct protocol *examine_process(const struct proc_stat *process)
+{
+    char link[64], executable[PATH_MAX] = "";
+    const struct protocol *protocol = NULL;
+    snprintf(link, sizeof(link), "/proc/%d/exe", (int)process->pid);
+    if (readlink(link, executable, sizeof(executable) - 1) > 0)
+        protocol = find_protocol(basename(executable));
+    protocol = protocol ?: find_protocol(process->name);
+    return protocol && !is_ruled_out(protocol, process->pid) ? protocol : NULL;
+}
+
+static const struct protocol *examine_node(const struct real_cluster *cluster, size_t node)
+{
+    const struct protocol *protocol = NULL;
+    struct proc_tree tree = {0};
+    if (cluster->nodes[node].process.running)
+        process_read_tree(&cluster->nodes[node].process, &tree);
+    for (size_t i = 0; !protocol && i < tree.count; i++)
+        protocol = examine_process(&tree.items[i].stat);
+    proc_tree_free(&tree);
+    return protocol;
+}
+
+const char *recognition_find_candidate(const struct real_cluster *cluster, size_t node)
+{
+    const struct protocol *protocol = examine_node(cluster, node);
+    return protocol ? protocol->system : NULL;
+}
+
+bool recognition_is_client(const char *system, const char *command)
+{
+    for (const struct protocol *each = protocols; each < protocols + PROTOCOLS; each++)
+        for (size_t i = 0; i < CLIENT_WORDS && each->client_words[i]; i++)
+            if (strcmp(each->system, system) == 0 && strstr(command, each->client_words[i]))
+                return true;
+    return false;
+}
+
+/* ---- protocols ------------------------------------------------------------------------------- */
+
+/* initdb names the superuser after the user who runs it. */
+static bool try_other_users(const struct real_cluster *cluster,
+                            const struct driver_endpoint *endpoint, struct candidate *candidate)
+{
+    const struct protocol *protocol = candidate->protocol;
+    const struct node_settings settings = {&cluster->experiment->cluster, endpoint->node,
+                                           .directory = cluster->file_directory};
+    for (size_t i = 0; !candidate->user && i < USERS && protocol->users[i]; i++) {
+        struct handshake handshake = {0};
+        char *user = node_settings_find(&settings, protocol->users[i]);
+        driver_set_login(user, NULL, NULL);
+        if (user &&
+            protocol->shake_hands(endpoint, monotonic_now_ns() + REQUEST_TIMEOUT_NS, &handshake)) {
+            candidate->user = protocol->users[i];
+            candidate->handshake = handshake;
+        }
+        free(user);
+    }
+    node_settings_log_in(cluster->experiment, cluster->file_directory, 0);
+    return candidate->user != NULL;
+}
+
+static bool is_undecided(const struct candidate *candidate)
+{
+    return candidate->protocol && !candidate->port && !candidate->handshake.needs_login;
+}
+
+static void try_ports(const struct real_cluster *cluster, size_t node, uint64_t deadline_ns,
+                      struct candidate *candidate)
+{
+    const struct experiment_server *server = &cluster->experiment->cluster.localhost->servers[node];
+    struct address target = *cluster_private_address(cluster, node);
+    const struct driver_endpoint endpoint = {
+        .target = &target, .abort_fd = cluster->abort_fd, .node_count = 1, .node = node};
+    for (size_t i = 0; i < server->port_count && is_undecided(candidate); i++) {
+        uint64_t now_ns = monotonic_now_ns();
+        if (now_ns >= deadline_ns)
+            return;
+        address_set_port(&target, server->ports[i]);
+        candidate->handshake = (struct handshake){0};
+        bool is_confirmed = candidate->protocol->shake_hands(&endpoint, now_ns + REQUEST_TIMEOUT_NS,
+                                                             &candidate->handshake);
+        if (!is_confirmed && candidate->handshake.needs_login)
+            is_confirmed = try_other_users(cluster, &endpoint, candidate);
+        if (is_confirmed)
+            candidate->port = server->ports[i];
+    }
+}
+
+static int confirm(struct real_cluster *cluster, uint64_t deadline_ns, struct candidate *candidates,
+                   struct error *error)
+{
+    int code = cluster_go_to_node(cluster, 0, error);
+    while (code == 0 && monotonic_now_ns() < deadline_ns) {
+        bool is_complete = true;
+        for (size_t i = 0; i < cluster->node_count; i++) {
+            try_ports(cluster, i, deadline_ns, &candidates[i]);
+            is_complete &= !is_undecided(&candidates[i]);
+        }
+        if (is_complete)
+            break;
+        code = cluster_pause(cluster, PAUSE_MS, error) ?: cluster_check_alive(cluster, error);
+    }
+    return code;
+}
+
+/* ---- stores ---------------------------------------------------------------------------------- */
+
+static bool belongs_to(const struct recognized_store *store, const struct candidate *candidates,
+                       size_t node)
+{
+    const struct candidate *own = &candidates[node];
+    if (store->system != own->protocol->system || store->is_sharded != own->handshake.is_sharded)
+        return false;
+    for (node_set rest = store->nodes; rest && own->handshake.primary_port; rest &= rest - 1) {
+        uint16_t other = candidates[node_set_first(rest)].handshake.primary_port;
+        if (other && other != own->handshake.primary_port)
+            return false;
+    }
+    return true;
+}
+
+static void add_node(struct recognition *result, const struct candidate *candidates, size_t node)
+{
+    const struct candidate *own = &candidates[node];
+    size_t index = 0;
+    while (index < result->store_count && !belongs_to(&result->stores[index], candidates, node))
+        index++;
+    if (index == result->store_count)
+        result->stores[result->store_count++] =
+            (struct recognized_store){.system = own->protocol->system,
+                                      .user = own->user,
+                                      .is_cache = true,
+                                      .is_sharded = own->handshake.is_sharded};
+    result->stores[index].nodes |= node_set_of(node);
+    result->stores[index].is_cache &= own->handshake.is_cache;
+}
+
+/* A witness most likely watches the store that has the most replicas. */
+static void add_witness(struct recognition *result, const char *system, size_t node)
+{
+    struct recognized_store *largest = NULL;
+    for (size_t i = 0; i < result->store_count; i++) {
+        struct recognized_store *store = &result->stores[i];
+        bool is_larger = !largest || node_set_count(store->nodes) > node_set_count(largest->nodes);
+        if (store->system == system && is_larger)
+            largest = store;
+    }
+    if (largest)
+        largest->witnesses |= node_set_of(node);
+}
+
+static void append_problem(const char *node, const struct candidate *candidate, struct text *out)
+{
+    text_append(out, "%s seems to run %s, but ", node, candidate->protocol->system);
+    if (candidate->handshake.needs_login)
+        text_append(out, "refuses the login: set SEVER_PASSWORD, and SEVER_USER if it has users\n");
+    else
+        text_append(out, "none of its ports responds in that protocol without TLS\n");
+}
+
+int recognition_run(struct real_cluster *cluster, uint64_t deadline_ns, struct recognition *result,
+                    struct error *error)
+{
+    struct candidate candidates[EXPERIMENT_NODES_MAX] = {0};
+    for (size_t i = 0; i < cluster->node_count; i++)
+        if (cluster->experiment->cluster.localhost->servers[i].port_count)
+            candidates[i].protocol = examine_node(cluster, i);
+    int code = confirm(cluster, deadline_ns, candidates, error);
+    for (size_t i = 0; i < cluster->node_count; i++) {
+        const struct candidate *candidate = &candidates[i];
+        result->ports[i] = candidate->port;
+        if (candidate->protocol && !candidate->port)
+            append_problem(cluster_node_name(cluster, i), candidate, &result->problems);
+        else if (candidate->protocol && !candidate->handshake.is_witness)
+            add_node(result, candidates, i);
+    }
+    for (size_t i = 0; i < cluster->node_count; i++)
+        if (candidates[i].port && candidates[i].handshake.is_witness)
+            add_witness(result, candidates[i].protocol->system, i);
+    return code;
+}

@@ -1,0 +1,45 @@
+/* Recognizes well-known stores among the running servers of a cluster on localhost.
+ *
+ * A node is a candidate if one of its processes has a name that a system file lists in `detect`.
+ * Only candidates get requests, which change no data. A response in the system's protocol confirms
+ * the candidate, and shows its client port. */
+#ifndef SEVER_CHAOS_CLUSTER_LOCAL_RECOGNITION_H
+#define SEVER_CHAOS_CLUSTER_LOCAL_RECOGNITION_H
+
+#include "chaos/cluster/cluster.h"
+
+struct document;
+struct document_node;
+
+struct recognized_store {
+    const char *system; /* the value for the cluster's key `system` */
+    const char *user;   /* This setting has the user of the login. NULL means the default user. */
+    node_set nodes;     /* These nodes hold the data. */
+    node_set witnesses; /* These nodes only vote, as Redis Sentinels and MongoDB's arbiters do. */
+    bool is_cache;      /* No node is configured to be durable. */
+    bool is_sharded;    /* It runs in Redis's cluster mode, which the driver does not support. */
+};
+
+struct recognition {
+    struct recognized_store stores[EXPERIMENT_NODES_MAX];
+    size_t store_count;
+    uint16_t ports[EXPERIMENT_NODES_MAX]; /* the client port of each node of a store */
+    struct text problems;                 /* Each line says why a candidate was not confirmed. */
+};
+
+/* Fills the zeroed result, whose `problems` the caller frees. It asks each candidate again until
+ * that responds or the deadline passes. It fails only if it is interrupted or a node exits. Call it
+ * while no client runs, because it may try other logins. */
+int recognition_run(struct real_cluster *cluster, uint64_t deadline_ns, struct recognition *result,
+                    struct error *error);
+
+/* Returns the recognizable system whose server has this file name, or NULL. */
+const char *recognition_find_program(const char *name);
+/* Returns the recognizable system whose server is one of the node's processes, or NULL. */
+const char *recognition_find_candidate(const struct real_cluster *cluster, size_t node);
+/* Returns whether a shell command seems to use the system's own client. */
+bool recognition_is_client(const char *system, const char *command);
+/* Returns the resolved map of the system's bundled file, or NULL. It belongs to the document. */
+const struct document_node *recognition_open_file(const char *system, struct document *document);
+
+#endif

@@ -1,0 +1,23 @@
+/* Finds out whether a port speaks the protocol of a known store, without changing any data. */
+#ifndef SEVER_CHAOS_DRIVER_HANDSHAKE_H
+#define SEVER_CHAOS_DRIVER_HANDSHAKE_H
+
+#include "chaos/driver/driver.h"
+
+struct handshake {
+    /* This is the port of the server's primary, which may be the server itself. It tells separate
+     * stores apart, and is 0 if it is unknown. */
+    uint16_t primary_port;
+    bool is_witness, is_cache, is_sharded;
+    bool needs_login;  /* The server has refused the login, so another attempt would not help. */
+    char refusal[256]; /* the server's error, or "" */
+};
+
+/* Returns whether the server has responded as that store does. The result starts zeroed. */
+typedef bool handshake_fn(const struct driver_endpoint *endpoint, uint64_t deadline_ns,
+                          struct handshake *result);
+
+handshake_fn handshake_apkv, handshake_etcd, handshake_mongodb, handshake_postgres,
+    handshake_raftkv, handshake_redis;
+
+#endif
