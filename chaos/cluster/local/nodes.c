@@ -259,13 +259,23 @@ void cluster_halt_nodes(struct real_cluster *cluster, node_set nodes)
                           &(struct error){0});
 }
 
+/* If the death of one node orphans a process group, the kernel sends SIGHUP to the halted nodes in
+ * that group. That is part of our own kill. */
 void cluster_kill_nodes(struct real_cluster *cluster)
 {
+    node_set running = 0;
+    for (size_t i = 0; i < cluster->node_count; i++)
+        if (cluster_node_state(cluster, i) != CLUSTER_DOWN)
+            node_set_put(&running, i, process_poll(&cluster->nodes[i].process));
     cluster_halt_nodes(cluster, node_set_all(cluster->node_count));
     for (size_t i = 0; i < cluster->node_count; i++) {
-        if (cluster_node_state(cluster, i) != CLUSTER_DOWN &&
-            (kill_all(&cluster->nodes[i]) || cluster_is_between_starts(cluster, i)))
-            cluster_set_state(&cluster->nodes[i], CLUSTER_DOWN);
+        struct cluster_node *node = &cluster->nodes[i];
+        if (cluster_node_state(cluster, i) == CLUSTER_DOWN)
+            continue;
+        bool was_killed = kill_all(node);
+        bool was_hung_up = node_set_has(running, i) && WTERMSIG(node->status) == SIGHUP;
+        if (was_killed || was_hung_up || cluster_is_between_starts(cluster, i))
+            cluster_set_state(node, CLUSTER_DOWN);
     }
 }
 
