@@ -59,3 +59,7 @@ bench-sweep: all ## measure what a sweep with --server costs
 .PHONY: bench-localhost
 bench-localhost: all ## compare a cluster on localhost with plain loopback
 	@PATH="$(abspath $(BUILD))/bin:$$PATH" tests/bench/localhost.py
+
+.PHONY: bench-overhead
+bench-overhead: all ## measure how much longer than its duration a healthy run takes
+	@PATH="$(abspath $(BUILD))/bin:$$PATH" tests/bench/overhead.py $(BENCH_ARGS)
