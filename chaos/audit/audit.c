@@ -114,14 +114,22 @@ bool audit_retry(struct audit *audit, uint64_t deadline_ns, const char *reason)
         audit->running &= ~exited;
         set_deadline(audit);
     }
+    bool is_sampling = deadline_ns == HISTORY_NEVER; /* The caller decides when it has enough. */
+    audit_review(audit, is_sampling);
+    if (audit->has_given_up && !is_sampling)
+        return false;
     uint64_t now_ns = audit_now_ns(audit), until_ns = now_ns + audit->pause_ns;
     if (audit->is_interrupted || now_ns >= deadline_ns)
         return false;
     if (audit->pause_ns < LONGEST_PAUSE_NS)
         audit->pause_ns += audit->pause_ns / 4;
+    struct text message = {0};
+    text_append(&message, "%s", reason);
+    audit_append_purpose(audit, deadline_ns, &message);
     audit->is_interrupted =
         setup->operations->wait(setup->context, until_ns < deadline_ns ? until_ns : deadline_ns,
-                                reason) < 0;
+                                text_get(&message)) < 0;
+    text_free(&message);
     return !audit->is_interrupted;
 }
 

@@ -54,6 +54,9 @@ struct audit_operations {
     void (*find_peers)(void *context, node_set *peers);
     /* Returns whether the requests so far show a known failure. This function may be NULL. */
     bool (*shows_known_failure)(void *context);
+    /* Checks the run so far, and sets one flag for each expectation. If this function is NULL,
+     * the audit never ends early. */
+    void (*find_failures)(void *context, bool *has_failed);
 };
 
 struct audit_setup {
@@ -69,6 +72,7 @@ struct audit_setup {
     const struct silence_network *traffic; /* NULL unless it was measured */
     const struct check_silent_links *silent; /* With NULL, only stated links are judged. */
     node_set leaders; /* These nodes have led at some time during the load. */
+    bool has_stalled; /* The machine was overloaded during the run. */
 };
 
 /* Sends one read to each node before the load, and returns the nodes that have answered. It needs

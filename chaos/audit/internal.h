@@ -52,6 +52,10 @@ struct audit {
     bool is_impatient;          /* The next request gets little more time than those of the load. */
     bool acts_as_client;        /* The next request follows redirects. */
     bool is_interrupted;
+    bool only_warns;   /* The present stage reports an outage as a warning. */
+    bool has_given_up; /* A review has found that no further wait can matter. */
+    unsigned review_count;
+    const char *awaited; /* the text of an expectation that depends on the wait, or NULL */
     struct audit_writer {
         struct workload_client client; /* It is zeroed until the first write. */
         struct txn_history txns;
@@ -69,6 +73,10 @@ bool audit_send(struct audit *audit, size_t node, struct workload_request *reque
 /* Pauses before another attempt. Returns false if the deadline has passed or the run was
  * interrupted. */
 bool audit_retry(struct audit *audit, uint64_t deadline_ns, const char *reason);
+/* Moves the audit's deadline to the present if a review is due and shows that waiting is futile. */
+void audit_review(struct audit *audit, bool is_intermittent);
+/* Appends how long and why the audit waits, unless this deadline precedes its own. */
+void audit_append_purpose(const struct audit *audit, uint64_t deadline_ns, struct text *out);
 /* Returns whether nodes are down without which the others need not serve. */
 bool audit_is_excused(const struct audit *audit);
 /* Records that the cluster does not serve, unless an earlier reason has been recorded. */

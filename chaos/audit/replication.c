@@ -106,8 +106,9 @@ static uint64_t find_deadline_ns(const struct audit *audit)
 {
     uint64_t began_ns = audit->findings->began_ns;
     uint64_t caught_up_ns = began_ns + audit->experiment->audit.catch_up_ns;
-    uint64_t started_ns =
-        (audit->faults_end_ns ?: began_ns) + audit->experiment->cluster.ready_within_ns;
+    uint64_t started_ns = audit->faults_end_ns ?: began_ns;
+    if (!audit->experiment->audit.is_measured)
+        started_ns += audit->experiment->cluster.ready_within_ns;
     uint64_t later_ns = caught_up_ns > started_ns ? caught_up_ns : started_ns;
     return later_ns > audit->deadline_ns ? later_ns : audit->deadline_ns;
 }

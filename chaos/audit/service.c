@@ -338,7 +338,9 @@ static void compare(struct audit *audit)
 static void compare_for_warning(struct audit *audit)
 {
     struct check_audit *findings = audit->findings;
+    audit->only_warns = true;
     compare(audit);
+    audit->only_warns = false;
     findings->serves_in_part = findings->service == CHECK_SERVICE_LOST;
     if (findings->serves_in_part)
         snprintf(findings->warning, sizeof(findings->warning),

@@ -152,7 +152,7 @@ void checker_apply_audit(const struct checker *checker, struct check_result *res
     }
     if (audit && audit->warning[0] && result->verdict == CHECK_PASS &&
         expectation_concerns_final_data(checker->expectation))
-        check_result_append(result, "; warning: %s", audit->warning);
+        check_result_append(result, "; see the warning");
     if (!audit || audit->lost_only_ports || result->cause > CAUSE_NO_SERVICE)
         return;
     if (audit->service == CHECK_SERVICE_LOST &&

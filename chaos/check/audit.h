@@ -48,6 +48,7 @@ struct check_audit {
     bool service_is_expected; /* The experiment has the expectation "serves again". */
     bool serves_in_part;      /* It lacks that, and a node has stayed below its baseline. */
     bool lost_only_ports;     /* The outage is that of a published port, and nothing else. */
+    bool has_failed_early;    /* The run had failed anyway, so the audit stopped waiting. */
     bool found_garbage;       /* The violation is a value that no client wrote. */
     bool has_vanished;        /* The violation is that a table or the like no longer exists. */
     size_t violation_node;    /* The violation was found on this node. */

@@ -15,6 +15,7 @@ struct experiment_audit {
     bool expects_silence; /* A known failure may be such a link. */
     bool has_default_limits;
     bool states_limit;  /* The file has the key `within`. */
+    bool is_measured;   /* The measured start has set that limit, in place of `ready.within`. */
     bool is_replicated; /* Every member has to serve all data. */
     bool
         reads_back; /* After a fault that can lose data, keys are read before they are overwritten. */

@@ -8,6 +8,7 @@
 #include "chaos/experiment/cluster_type.h"
 #include "chaos/experiment/expect/type.h"
 #include "chaos/experiment/experiment.h"
+#include "chaos/experiment/format.h"
 #include "chaos/experiment/type.h"
 #include "chaos/experiment/virtual.h"
 #include "proxy/base/monotonic.h"
@@ -16,6 +17,7 @@
 /* Elections and the backoff of TCP can take this long after the faults of a default nemesis. */
 #define SLOW_RECOVERY_NS (8 * NS_PER_S)
 #define FIRST_START_NS (60 * NS_PER_S)
+#define AUDIT_BASE_NS (30 * NS_PER_S)
 #define SPARE_QUIET_NS (2 * NS_PER_S)
 
 static bool is_default(const struct experiment *experiment, enum expectation_input input)
@@ -69,12 +71,30 @@ uint64_t defaults_begin_first_start(struct experiment *experiment)
     return usual_ns;
 }
 
+/* The startup limit on localhost allows for a build, which says nothing about a recovery. */
+static void shorten_audit(struct experiment *experiment, uint64_t starts_ns)
+{
+    struct experiment_audit *audit = &experiment->audit;
+    uint64_t needed_ns = starts_ns;
+    for (size_t i = 0; i < experiment->expectation_count; i++)
+        if (experiment->expectations[i].within_ns > needed_ns)
+            needed_ns = experiment->expectations[i].within_ns;
+    audit->is_measured = AUDIT_BASE_NS + needed_ns < audit->within_ns;
+    if (audit->is_measured)
+        audit->within_ns = AUDIT_BASE_NS + needed_ns;
+    if (audit->has_default_limits && audit->within_ns < audit->catch_up_ns)
+        audit->catch_up_ns = audit->within_ns;
+}
+
 void defaults_end_first_start(struct experiment *experiment, uint64_t usual_ns, uint64_t took_ns)
 {
     struct experiment_audit *audit = &experiment->audit;
     uint64_t needed_ns = 3 * took_ns / NS_PER_S * NS_PER_S;
     uint64_t added_ns =
         needed_ns > usual_ns && !experiment->cluster.states_ready_limit ? needed_ns - usual_ns : 0;
+    if (experiment->cluster.localhost && !audit->states_limit &&
+        format_has(experiment, FORMAT_MEASURES_AUDIT_LIMIT))
+        shorten_audit(experiment, needed_ns);
     if (experiment->cluster.ready_within_ns == usual_ns)
         return;
     experiment->cluster.ready_within_ns = usual_ns + added_ns;

@@ -37,6 +37,7 @@ static const struct {
     [FORMAT_FREEZE_IS_DOWNTIME] = {10, "waiting for a frozen node is no downtime"},
     [FORMAT_IGNORES_KNOWN_FAILURES] = {10, "known failures are checked strictly"},
     [FORMAT_JUDGES_LIFE_CYCLE] = {11, "restarts and handovers count only without other faults"},
+    [FORMAT_MEASURES_AUDIT_LIMIT] = {11, "the audit waits as long as the startup may take"},
 };
 
 bool format_has(const struct experiment *experiment, enum format_rule rule)
@@ -135,6 +136,7 @@ void format_describe(const struct experiment *experiment, struct text *out)
         [FORMAT_OBSERVES_JOBS] = has_services && cluster->job_count,
         [FORMAT_AWAITS_SERVICES] = has_services,
         [FORMAT_PACES_HEALTH] = experiment->probe_count && experiment->probes->is_health,
+        [FORMAT_MEASURES_AUDIT_LIMIT] = cluster->localhost && !experiment->audit.states_limit,
         [FORMAT_TERMINALS] = has_services,
         [FORMAT_FINDS_WORKERS] = experiment_has_procfile(cluster),
         [FORMAT_FOLLOWS_REDIRECTS] = has_services && format_has(experiment, FORMAT_PROBES_PORTS),

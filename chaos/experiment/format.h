@@ -44,6 +44,7 @@ enum format_rule {
     FORMAT_IGNORES_KNOWN_FAILURES, /* Before, `expected` could select stricter rules. */
     FORMAT_FINDS_WORKERS,          /* A Procfile's line without a port soon counts as a worker. */
     FORMAT_JUDGES_LIFE_CYCLE,      /* See expectation_judges_life_cycle. */
+    FORMAT_MEASURES_AUDIT_LIMIT,   /* On localhost, that limit follows from the first start. */
     FORMAT_RULES,
 };
 

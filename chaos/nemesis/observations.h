@@ -17,6 +17,7 @@ struct observations {
     const struct nemesis_record *records;
     size_t record_count;
     struct error misread_step; /* the first step of the command that Sever could not understand */
+    uint64_t stalled_ns; /* An overloaded machine has stalled the run for this long in total. */
     const struct nemesis_exit *exits;
     size_t exit_count;
     /* A Compose service that outlasted the startup has finished with status 0 at this time. */

@@ -14,6 +14,7 @@
 #include "chaos/report/loss_interval.h"
 #include "chaos/report/power_losses.h"
 #include "chaos/report/report.h"
+#include "chaos/report/warnings.h"
 #include "chaos/verdict/causes.h"
 #include "chaos/verdict/failover.h"
 #include "chaos/verdict/input.h"
@@ -471,7 +472,7 @@ struct run_result report_result(const struct report *report)
     text_append(&result.directory, "%s", report->directory ?: "");
     text_append(&result.run_error, "%s", findings->run_error);
     text_append(&result.run_error_summary, "%s", findings->run_error_summary);
-    text_append(&result.warnings, "%s", text_get(&findings->warnings));
+    warnings_append_distinct(text_get(&findings->warnings), &result.warnings);
     text_append(&result.explanation, "%s", text_get(&findings->explanation));
     text_append(&result.client_output, "%s", text_get(&observed->clients));
     if (report->options.file)
@@ -495,6 +496,7 @@ struct run_result report_result(const struct report *report)
             result.expectations[i].verdict == CHECK_FAIL)
             add_other_crashes(report, &result.expectations[i], &result);
     explain_losses(report, &result);
+    verdict_warn_of_overload(observed, &result);
     result.drawn = report_drawn_values(report->experiment, result.seed);
     return result;
 }

@@ -22,6 +22,24 @@ bool warnings_match(const char *a, const char *b)
     }
 }
 
+/* The length includes the newline, if there is one. */
+static size_t measure_line(const char *line)
+{
+    const char *end = strchr(line, '\n');
+    return end ? (size_t)(end + 1 - line) : strlen(line);
+}
+
+void warnings_append_distinct(const char *lines, struct text *out)
+{
+    for (const char *line = lines; *line; line += measure_line(line)) {
+        const char *known = text_get(out);
+        while (*known && strncmp(known, line, measure_line(line)) != 0)
+            known += measure_line(known);
+        if (!*known)
+            text_append_bytes(out, line, measure_line(line));
+    }
+}
+
 void warnings_collect(const struct run_result *result, json_t *warnings)
 {
     const char *line = text_get(&result->warnings);

@@ -25,6 +25,9 @@ struct load {
     const struct experiment *experiment;
     struct real_cluster *cluster;
     bool is_wrapped; /* The steps arrive from outside, and the user ends the load. */
+    /* This implements the audit's operation of the same name. */
+    void (*find_failures)(void *owner, bool *has_failed);
+    void *owner;
     struct threads *clients, *probes[EXPERIMENT_PROBES_MAX]; /* NULL unless they run */
     struct load_tally tallies[EXPERIMENT_PROBES_MAX];
     uint64_t start_ns; /* when the clients and the probes began */

@@ -176,6 +176,12 @@ static bool shows_known_failure(void *context)
     return has_failed;
 }
 
+static void find_failures(void *context, bool *has_failed)
+{
+    const struct access *access = context;
+    access->load->find_failures(access->load->owner, has_failed);
+}
+
 static const struct audit_operations operations = {.now_ns = now_ns,
                                                    .wait = wait_until,
                                                    .find_exits = find_exits,
@@ -186,6 +192,7 @@ static const struct audit_operations operations = {.now_ns = now_ns,
                                                    .read_statuses = read_statuses,
                                                    .sample_traffic = sample_traffic,
                                                    .find_peers = find_peers,
+                                                   .find_failures = find_failures,
                                                    .shows_known_failure = shows_known_failure};
 
 void load_measure_baseline(struct load *load, const struct driver_setup *setup)
@@ -218,6 +225,24 @@ void load_measure_baseline(struct load *load, const struct driver_setup *setup)
     begin_watching_links(load);
 }
 
+/* A step that restarts a node is proved only when that node responds. */
+static int await_restarts(struct access *access, uint64_t deadline_ns, struct error *error)
+{
+    for (;;) {
+        uint64_t until_ns = monotonic_now_ns() + PROGRESS_NS;
+        bool is_last = until_ns >= deadline_ns;
+        int code =
+            nemesis_await_late_restarts(access->nemesis, is_last ? deadline_ns : until_ns, error);
+        if (code < 0 || is_last || monotonic_now_ns() < until_ns)
+            return code;
+        error_set(&access->progress, -EAGAIN,
+                  "a restarted node does not respond yet; the audit waits up to %.0f s to confirm "
+                  "the restart",
+                  (double)access->load->experiment->audit.within_ns / (double)NS_PER_S);
+        show_progress(access);
+    }
+}
+
 int load_audit(struct load *load, const struct driver_setup *setup, struct nemesis *nemesis,
                const struct report *report, struct error *error)
 {
@@ -235,6 +260,7 @@ int load_audit(struct load *load, const struct driver_setup *setup, struct nemes
                                 .period_count = periods->marked_count ?: periods->count,
                                 .leaders = periods->leaders,
                                 .startup = periods->startup,
+                                .has_stalled = periods->stall_count > 0,
                                 .history = &load->history,
                                 .probes = &load->probe_history,
                                 .baseline = &load->baseline,
@@ -246,7 +272,6 @@ int load_audit(struct load *load, const struct driver_setup *setup, struct nemes
     node_set crashed;
     nemesis_find_late_exits(nemesis, &crashed);
     uint64_t from_ns = crashed ? periods->items[periods->count - 1].end_ns : access.began_ns;
-    return code
-               ?: nemesis_await_late_restarts(nemesis, from_ns + load->experiment->audit.within_ns,
-                                              error);
+    uint64_t within_ns = load->audit.has_failed_early ? 0 : load->experiment->audit.within_ns;
+    return code ?: await_restarts(&access, from_ns + within_ns, error);
 }

@@ -627,6 +627,8 @@ static int play(struct run *run, struct error *error)
     struct report *report = &run->context->report;
     run->load = (struct load){.experiment = experiment,
                               .cluster = run->cluster,
+                              .find_failures = run_find_failures,
+                              .owner = run,
                               .silent = &run->context->options.silent,
                               .is_wrapped = run->context->options.wrap != NULL};
     measure_baseline(run);
@@ -674,10 +676,7 @@ static int play(struct run *run, struct error *error)
         report->observed.periods = nemesis_periods(run->nemesis);
         code = play_final_checks(run, error) ?: repeat_commands(run, error);
     }
-    if (nemesis_periods(run->nemesis)->stalled_ns)
-        text_append(&report->verdicts.warnings,
-                    "the machine was overloaded and stalled the run for %.2f s in total\n",
-                    (double)nemesis_periods(run->nemesis)->stalled_ns / (double)NS_PER_S);
+    report->observed.stalled_ns = nemesis_periods(run->nemesis)->stalled_ns;
     collect_records(run);
     if (run->context->options.hold && !signals_count()) {
         if (code == 0)

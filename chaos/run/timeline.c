@@ -1,6 +1,7 @@
 #include "chaos/run/timeline.h"
 
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "chaos/cluster/services.h"
@@ -9,6 +10,7 @@
 #include "chaos/experiment/type.h"
 #include "chaos/nemesis/external.h"
 #include "chaos/run/localhost.h"
+#include "chaos/run/verdicts.h"
 #include "chaos/run/wrap.h"
 #include "chaos/terminal/signals.h"
 #include "chaos/verdict/input.h"
@@ -57,6 +59,34 @@ bool run_reports_terms(struct run *run)
         reports |= observed->roles[i].term[0] != '\0';
     pthread_mutex_unlock(&run->roles_lock);
     return reports;
+}
+
+/* The observer keeps adding roles, so the checkers get a copy. */
+void run_find_failures(void *argument, bool *has_failed)
+{
+    struct run *run = argument;
+    pthread_mutex_lock(&run->roles_lock);
+    struct report trial = run->context->report;
+    struct observations *observed = &trial.observed;
+    if (observed->roles)
+        observed->roles =
+            memory_copy(observed->roles, observed->role_count, sizeof(*observed->roles));
+    pthread_mutex_unlock(&run->roles_lock);
+    observed->role_spans =
+        run->observer ? observer_copy_spans(run->observer, &observed->role_span_count) : NULL;
+    observed->audit = &run->load.audit;
+    observed->periods = nemesis_periods(run->nemesis);
+    observed->records = nemesis_records(run->nemesis, &observed->record_count);
+    observed->exits = nemesis_exits(run->nemesis, &observed->exit_count);
+    observed->logs = run->control.logs;
+    observed->sidecar_logs = run->control.sidecar_logs;
+    trial.verdicts = (struct verdict_findings){0};
+    verdicts_check_report(&trial, NULL, NULL);
+    for (size_t i = 0; i < trial.verdicts.result_count; i++)
+        has_failed[i] = trial.verdicts.results[i].verdict == CHECK_FAIL;
+    verdict_findings_free(&trial.verdicts);
+    free(observed->role_spans);
+    free(observed->roles);
 }
 
 static void note_outage(const struct run *run)
@@ -124,11 +154,17 @@ static void on_exit_by_itself(void *argument, const struct nemesis_exit *exit)
         experiment_imply(&run->context->experiment, EXPECT_NO_CRASH);
 }
 
+/* The user of a wrap is watching. Any other run warns at its end, if the stalls may matter. */
 static void on_stall(void *argument, uint64_t now_ns, uint64_t stalled_ns)
 {
     struct run *run = argument;
-    event_log_print(&run->context->event_log, now_ns, EVENT_LOG_BAD,
-                    "the machine is overloaded: it did not let Sever or a node run for %.2f s",
+    if (run->has_reported_overload)
+        return;
+    run->has_reported_overload = true;
+    event_log_print(&run->context->event_log, now_ns,
+                    run->context->options.wrap ? EVENT_LOG_BAD : EVENT_LOG_PROGRESS,
+                    "the machine is overloaded: it did not let Sever or a node run for %.2f s; "
+                    "stop other work if nodes time out",
                     (double)stalled_ns / (double)NS_PER_S);
 }
 

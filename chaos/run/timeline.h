@@ -18,6 +18,7 @@ struct run {
     struct load load;
     uint64_t successes[EXPERIMENT_NODES_MAX], failures[EXPERIMENT_NODES_MAX]; /* at the last tick */
     bool has_short_stalls;
+    bool has_reported_overload;
     struct host_disk host_disk;
     char *file_directory; /* the absolute path of the experiment's directory */
     struct real_cluster *cluster;
@@ -45,6 +46,8 @@ bool run_is_supervised(const struct run *run);
 int run_start_observing(struct run *run, struct error *error);
 void run_begin_timeline(struct run *run, uint64_t start_ns);
 bool run_reports_terms(struct run *run);
+/* Checks a struct run during its audit, and sets one flag for each expectation. */
+void run_find_failures(void *argument, bool *has_failed);
 /* Shortens the stalls of a virtual run while a user's command runs. */
 void run_adjust_stalls(struct run *run);
 

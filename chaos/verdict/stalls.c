@@ -165,3 +165,12 @@ void verdict_blame_overload(struct run_result *result, const struct run_result *
             "; the machine was overloaded, and the control run shows the same without the faults");
     }
 }
+
+void verdict_warn_of_overload(const struct observations *observed, struct run_result *result)
+{
+    if (observed->stalled_ns && verdict_of_run(result) != VERDICT_PASS)
+        text_append(&result->warnings,
+                    "the machine was overloaded and stalled the run for %.2f s in total: if the "
+                    "result depends on timing, repeat the run on a less busy machine\n",
+                    checker_seconds(observed->stalled_ns));
+}

@@ -31,5 +31,7 @@ void verdict_note_overload(const struct experiment *experiment, const struct obs
                            struct run_result *result);
 bool verdict_suspects_overload(const struct run_result *result);
 void verdict_blame_overload(struct run_result *result, const struct run_result *control);
+/* Adds a warning about the stalls, unless the run has passed despite them. */
+void verdict_warn_of_overload(const struct observations *observed, struct run_result *result);
 
 #endif

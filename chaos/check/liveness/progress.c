@@ -6,6 +6,9 @@
 #include "proxy/base/sorted.h"
 
 enum { OVERLOAD_STALLS = 3, OVERLOAD_PERCENT = 4 };
+/* Short stalls are not recorded, so the nodes may have lost this many times the recorded time. The
+ * stalls within OVERLOAD_MARGIN_S of a delay count for it. */
+enum { OVERLOAD_FACTOR = 4, OVERLOAD_MARGIN_S = 10 };
 /* A delay is negligible if it exceeds neither this time nor this share of the deadline. */
 enum { NEGLIGIBLE_DELAY_MS = 10, NEGLIGIBLE_DELAY_PERCENT = 1 };
 
@@ -133,13 +136,15 @@ uint64_t progress_find_harm_ns(const struct check_timeline *timeline,
 static bool has_only_delays(const struct check_timeline *timeline,
                             const struct check_period *period)
 {
-    size_t delays = 0, others = 0;
+    bool has_delay = false;
     for (size_t i = 0; i < timeline->fault_count; i++) {
         const struct check_fault *fault = &timeline->faults[i];
-        if (fault->begin_ns < period->end_ns && fault->end_ns > period->begin_ns)
-            ++*(fault->delay_ns ? &delays : &others);
+        bool is_active = fault->begin_ns < period->end_ns && fault->end_ns > period->begin_ns;
+        if (is_active && !fault->delay_ns)
+            return false;
+        has_delay |= is_active;
     }
-    return delays && !others;
+    return has_delay;
 }
 
 uint64_t progress_add_calm_time(const struct check_timeline *timeline, uint64_t from_ns,
@@ -203,10 +208,12 @@ bool progress_window_covers(const struct check_timeline *timeline, size_t node, 
     const struct check_period *periods = timeline->periods;
     size_t first = SORTED_SEARCH(at, 0, timeline->count, periods[at].end_ns <= from_ns);
     for (size_t i = first; i < timeline->count && periods[i].begin_ns <= until_ns; i++) {
-        if (minority
-                ? periods[i].degraded || !node_set_has(periods[i].alive & periods[i].minority, node)
-                : !progress_is_in_majority(&periods[i], node) ||
-                      !have_same_majority(&periods[first], &periods[i]))
+        const struct check_period *period = &periods[i];
+        bool is_calm_minority =
+            !period->degraded && node_set_has(period->alive & period->minority, node);
+        bool is_steady_majority =
+            progress_is_in_majority(period, node) && have_same_majority(&periods[first], period);
+        if (!(minority ? is_calm_minority : is_steady_majority))
             return false;
     }
     return first < timeline->count;
@@ -237,15 +244,19 @@ static bool was_overloaded_throughout(const struct check_timeline *timeline)
     return progress_stalled_ns(timeline, 0, UINT64_MAX) >= run_ns / 100 * OVERLOAD_PERCENT;
 }
 
-bool progress_stalls_explain(const struct checker *checker, uint64_t from_ns, uint64_t until_ns)
+/* Returns the longest delay that overload can have caused during the interval. */
+static uint64_t find_lost_time_ns(const struct check_timeline *timeline, uint64_t from_ns,
+                                  uint64_t until_ns)
 {
-    const struct check_timeline *timeline = checker->timeline;
-    uint64_t within_ns = checker->expectation->within_ns;
-    if (checker->excuses_stalls && was_overloaded_throughout(timeline))
-        return true;
-    if (!checker->excuses_stalls ||
-        progress_stalled_ns(timeline, from_ns, until_ns) <= within_ns / 10)
-        return false;
+    uint64_t margin_ns = OVERLOAD_MARGIN_S * NS_PER_S;
+    from_ns = from_ns > margin_ns ? from_ns - margin_ns : 0;
+    return OVERLOAD_FACTOR * progress_stalled_ns(timeline, from_ns, until_ns + margin_ns);
+}
+
+/* Returns whether the cluster never had its whole deadline before, between or after the stalls. */
+static bool was_always_interrupted(const struct check_timeline *timeline, uint64_t from_ns,
+                                   uint64_t until_ns, uint64_t within_ns)
+{
     for (size_t i = 0; i < timeline->stall_count && timeline->stalls[i].begin_ns < until_ns; i++) {
         if (timeline->stalls[i].begin_ns > from_ns + within_ns)
             return false;
@@ -253,6 +264,22 @@ bool progress_stalls_explain(const struct checker *checker, uint64_t from_ns, ui
             from_ns = timeline->stalls[i].end_ns;
     }
     return until_ns <= from_ns + within_ns;
+}
+
+bool progress_stalls_explain(const struct checker *checker, uint64_t from_ns, uint64_t until_ns)
+{
+    const struct check_timeline *timeline = checker->timeline;
+    uint64_t within_ns = checker->expectation->within_ns;
+    if (!checker->excuses_stalls || until_ns == HISTORY_NEVER)
+        return false;
+    uint64_t delayed_ns = from_ns + within_ns + find_lost_time_ns(timeline, from_ns, until_ns);
+    if (until_ns <= delayed_ns && was_overloaded_throughout(timeline))
+        return true;
+    /* A stall may spoil one attempt, such as an election, so that the deadline begins again. */
+    bool fits_second_attempt = until_ns <= delayed_ns + within_ns;
+    bool is_significant = progress_stalled_ns(timeline, from_ns, until_ns) > within_ns / 10;
+    return fits_second_attempt && is_significant &&
+           was_always_interrupted(timeline, from_ns, until_ns, within_ns);
 }
 
 bool progress_meets_stall(const struct checker *checker, uint64_t from_ns, uint64_t until_ns)

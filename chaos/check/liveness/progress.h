@@ -67,7 +67,8 @@ uint64_t progress_stalled_ns(const struct check_timeline *timeline, uint64_t fro
  *
  * The first returns whether stalls may be the reason why the cluster was late throughout the
  * interval. They are not if they were short compared with the deadline, or if the cluster had the
- * whole deadline before, between or after them, unless they recurred throughout the run. */
+ * whole deadline before, between or after them, unless they recurred throughout the run. They
+ * never explain a delay that is many times longer than they were. */
 bool progress_stalls_explain(const struct checker *checker, uint64_t from_ns, uint64_t until_ns);
 /* The second returns whether the interval overlaps a stall or the settling time after one. */
 bool progress_meets_stall(const struct checker *checker, uint64_t from_ns, uint64_t until_ns);

@@ -112,6 +112,8 @@ void live_show(struct live *live)
         "{s:o, s:b, s:b, s:o, s:o*}", "name", live_encode_text(experiment->name), "has_roles",
         experiment->cluster.leader_line != NULL, "has_disks", experiment->cluster.has_disks,
         "nodes", nodes, "ended", live->has_ended ? json_true() : NULL);
+    if (nemesis_periods(live->setup.nemesis)->stalled_ns)
+        json_object_set_new(state, "overloaded", json_true());
     if (!json_equal(state, live->shown))
         wire_channel_send(live->channel, json_pack("{s:O}", "run", state));
     json_decref(live->shown);

@@ -76,6 +76,7 @@ function show(snapshot: Snapshot): void {
   one('#requests').hidden = !nodes.some((node) => node.requests);
   lanes.show(requests.timeline());
   showLogs(nodes);
+  one('#overload').hidden = !run?.overloaded;
   showEnding(run?.ended ? run : undefined);
   showTables(snapshot, rates);
   animate();

@@ -44,6 +44,7 @@ export interface RunVerdict {
 export interface Run {
   name?: string;
   has_disks?: boolean;
+  overloaded?: boolean;
   /** This is empty while the nodes are starting. */
   nodes: RunNode[];
   ended?: boolean;

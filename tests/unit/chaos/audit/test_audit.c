@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "chaos/audit/audit.h"
+#include "chaos/experiment/defaults.h"
 #include "proxy/base/memory.h"
 #include "proxy/base/monotonic.h"
 
@@ -25,6 +26,8 @@ enum { NODES = 3, WRITES = 6, N1 = 1, N2 = 2, N3 = 4, ALL = 7, NEVER = 9999 };
 #define PROBE(nodes) "probes: {up: {shell: check, nodes: [" nodes "]}}\n"
 #define REPLICATED "audit: {replicated: true, within: 20s, catch_up: 5s}\n"
 #define PATIENT "audit: {within: 100s}\n"
+#define EXPECTS(list) WORKLOAD("register, keys: 1") "expect: [" list "]\n"
+#define SLOW .silent = ALL, .silent_s = 100, .limit_s = 130
 
 struct scenario {
     const char *name, *text;
@@ -46,6 +49,8 @@ struct scenario {
     node_set unready; /* These fail the test of readiness for `unready_s`, or else for good. */
     unsigned unready_s;
     node_set former_leaders, named_master;
+    unsigned limit_s; /* Unless this is 0, it replaces the default time limit. */
+    bool has_failed;  /* The first expectation has failed. */
     /* The expected findings follow. A text that is NULL must be empty. */
     const char *violation, *warning, *outage, *stale;
     size_t final_count;
@@ -53,6 +58,17 @@ struct scenario {
 
 static struct scenario scenarios[] = {
     {"healthy", .text = SERVES REPLICATED},
+    {"missed deadline", EXPECTS("recovers within 2s"), SLOW, .has_failed = true, .longest_s = 3,
+     .outage = "after the"},
+    {"missed deadline beside a pass", EXPECTS("recovers within 2s, no node crashes"), SLOW,
+     .has_failed = true, .longest_s = 22, .outage = "after the"},
+    {"missed deadline beside an open result", EXPECTS("recovers within 2s, serves again"), SLOW,
+     .has_failed = true},
+    {"known missed deadline", EXPECTS("recovers within 2s") "expected: fail\n", SLOW,
+     .has_failed = true},
+    {"slow node without a deadline", EXPECTS("all nodes come back"), SLOW, .has_failed = true},
+    {"slow node with a long deadline", EXPECTS("recovers within 120s"), SLOW},
+    {"slow node without a failure", EXPECTS("no node crashes"), SLOW},
     {"total loss", REGISTER, .lagging = ALL, .lag = WRITES, .violation = "n1,n2,n3 still lacked"},
     {"loss on a replica", REGISTER REPLICATED, .lagging = N3, .lag = 1, .violation = "n3 still"},
     {"loss on a possible shard", REGISTER, .lagging = N3, .lag = 1, .warning = "n3 still"},
@@ -288,11 +304,22 @@ static int parse(const char *sections, struct experiment *experiment, struct err
     return experiment_parse(text, strlen(text), "t.yaml", experiment, error);
 }
 
+static void find_failures(void *context, bool *has_failed)
+{
+    has_failed[0] = ((const struct model *)context)->scenario->has_failed;
+}
+
 static void audit_scenario(void **state)
 {
-    static const struct audit_operations operations = {
-        now_ns, wait_until,  find_exits,           find_leaders,
-        serve,  serve_probe, .responds = responds, .read_statuses = read_statuses};
+    static const struct audit_operations operations = {now_ns,
+                                                       wait_until,
+                                                       find_exits,
+                                                       find_leaders,
+                                                       serve,
+                                                       serve_probe,
+                                                       .responds = responds,
+                                                       .read_statuses = read_statuses,
+                                                       .find_failures = find_failures};
     const struct scenario *scenario = *state;
     struct experiment experiment;
     struct error error = {0};
@@ -308,6 +335,8 @@ static void audit_scenario(void **state)
     if (parse(scenario->text, &experiment, &error) < 0)
         fail_msg("%s", error.message);
     experiment.cluster.ready_within_ns = scenario->ready_s ? scenario->ready_s * NS_PER_S : END_NS;
+    if (scenario->limit_s)
+        experiment.audit.within_ns = scenario->limit_s * NS_PER_S;
     record_writes(&history, experiment.workload.kind);
     history_add(&probes, &(struct history_operation){.key = "up", .node = "n3"});
     struct check_period periods[] = {period, period, period};
@@ -362,12 +391,45 @@ static void options_are_parsed(void **state)
     assert_int_equal(parse(REGISTER "audit: {replicas: 3}\n", &experiment, &error), -EINVAL);
 }
 
+static void the_limit_on_localhost_follows_the_start(void **state)
+{
+    (void)state;
+    static const struct {
+        const char *keys;
+        unsigned start_s, limit_s;
+    } cases[] = {{"format: 11\nexpect: [serves again]", 0, 30},
+                 {"format: 11\nexpect: [serves again]", 20, 90},
+                 {"format: 11\nexpect: [serves again]", 100, 130},
+                 {"format: 11\nexpect: [recovers within 50s]", 1, 80},
+                 {"format: 11\nexpect: [serves again]\n" PATIENT, 1, 100},
+                 {"format: 10\nexpect: [serves again]", 1, 130},
+                 {"expect: [serves again]", 1, 130}};
+    for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+        struct experiment experiment;
+        struct error error = {0};
+        char text[1024];
+        snprintf(
+            text, sizeof(text),
+            "name: t\nduration: 60s\ntimeline: [{at: 1s, kill: a, for: 1s}]\n"
+            "cluster: {network: localhost, launcher: start, nodes: {a: 8000}}\n" PROBE("a") "%s",
+            cases[i].keys);
+        if (experiment_parse(text, strlen(text), "t.yaml", &experiment, &error) < 0)
+            fail_msg("%s", error.message);
+        uint64_t usual_ns = defaults_begin_first_start(&experiment);
+        defaults_end_first_start(&experiment, usual_ns, cases[i].start_s * NS_PER_S);
+        assert_int_equal(experiment.audit.within_ns, cases[i].limit_s * NS_PER_S);
+        experiment_free(&experiment);
+    }
+}
+
 int main(void)
 {
     enum { COUNT = sizeof(scenarios) / sizeof(scenarios[0]) };
-    struct CMUnitTest tests[COUNT + 1] = {cmocka_unit_test(options_are_parsed)};
+    struct CMUnitTest tests[COUNT + 2] = {
+        cmocka_unit_test(options_are_parsed),
+        cmocka_unit_test(the_limit_on_localhost_follows_the_start)};
     for (size_t i = 0; i < COUNT; i++)
-        tests[i + 1] = (struct CMUnitTest){
+        tests[i + 2] = (struct CMUnitTest){
             .name = scenarios[i].name, .test_func = audit_scenario, .initial_state = &scenarios[i]};
     return cmocka_run_group_tests_name("audit", tests, NULL, NULL);
 }

@@ -5,6 +5,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "chaos/check/liveness/progress.h"
 #include "chaos/check/log_search.h"
 #include "chaos/experiment/expect/type.h"
 #include "chaos/process/log_file.h"
@@ -459,11 +460,61 @@ static void recover_late_and_stall_repeatedly(struct report *report)
     recover_late(report);
 }
 
-static void repeated_stalls_explain_any_missed_deadline(void **state)
+static void repeated_stalls_explain_a_short_delay(void **state)
 {
     (void)state;
     EXPECT(VERDICT_UNKNOWN, "was overloaded", TWICE "expect: [recovers within 1s]",
            .change = recover_late_and_stall_repeatedly);
+}
+
+/* The stalls add up to 1.8 s, and never leave the cluster its whole deadline. */
+static void short_stalls_do_not_explain_a_long_outage(void **state)
+{
+    (void)state;
+    struct check_stall stalls[6];
+    for (size_t i = 0; i < 6; i++)
+        stalls[i] = (struct check_stall){(3 + 5 * i) * NS_PER_S, (3300 + 5000 * i) * NS_PER_MS};
+    struct check_timeline timeline = {.periods = &(struct check_period){.end_ns = 30 * NS_PER_S},
+                                      .count = 1,
+                                      .stalls = stalls,
+                                      .stall_count = 6};
+    struct experiment_expectation expectation = {.within_ns = 5 * NS_PER_S};
+    struct checker checker = {
+        .expectation = &expectation, .timeline = &timeline, .excuses_stalls = true};
+    assert_true(progress_stalls_explain(&checker, 2 * NS_PER_S, 10 * NS_PER_S));
+    assert_false(progress_stalls_explain(&checker, 2 * NS_PER_S, 30 * NS_PER_S));
+}
+
+static void repeat_a_warning_and_stall(struct report *report)
+{
+    text_append(&report->verdicts.warnings, "n1 is odd\nn1 is odd\nn2 is odd\n");
+    report->observed.stalled_ns = NS_PER_S;
+}
+
+static void a_warning_appears_once_and_overload_only_if_it_may_matter(void **state)
+{
+    (void)state;
+    static const char *const texts[] = {FIXED ISOLATE "expect: [no node crashes]",
+                                        FIXED ISOLATE "expect: [new leader within 1ms]"};
+    for (size_t fails = 0; fails < 2; fails++) {
+        struct experiment experiment;
+        struct sim_result result = {0};
+        struct report report = {0};
+        assert_int_equal(experiment_parse(texts[fails], strlen(texts[fails]), "t.yaml", &experiment,
+                                          &(struct error){0}),
+                         0);
+        run_sim_report_play(&(struct sim_setup){&experiment, .seed = 1}, &result, &report);
+        repeat_a_warning_and_stall(&report);
+        verdicts_check_report(&report, NULL, NULL);
+        struct run_result verdict = report_result(&report);
+        const char *warnings = text_get(&verdict.warnings);
+        assert_ptr_equal(strstr(warnings, "n1 is odd\nn2 is odd\n"), warnings);
+        assert_int_equal(strstr(warnings, "overloaded") != NULL, fails);
+        run_result_free(&verdict);
+        report_free(&report);
+        sim_result_free(&result);
+        experiment_free(&experiment);
+    }
 }
 
 int main(void)
@@ -486,7 +537,9 @@ int main(void)
         cmocka_unit_test(a_node_that_never_recovers_is_no_dip),
         cmocka_unit_test(random_faults_leave_time_to_recover),
         cmocka_unit_test(a_stall_explains_only_a_failure_at_its_time),
-        cmocka_unit_test(repeated_stalls_explain_any_missed_deadline),
+        cmocka_unit_test(repeated_stalls_explain_a_short_delay),
+        cmocka_unit_test(short_stalls_do_not_explain_a_long_outage),
+        cmocka_unit_test(a_warning_appears_once_and_overload_only_if_it_may_matter),
     };
     return cmocka_run_group_tests_name("verdicts", tests, NULL, NULL);
 }
