@@ -89,6 +89,22 @@ static bool is_periodic_task(const struct nemesis *nemesis, const struct cluster
            !cluster->launches[exit->node].settings.ports;
 }
 
+/* Returns how long the next process may run before it fails in the same way. If a fault has caused
+ * the exit, the time that the node had run before that fault says nothing about it. */
+static uint64_t find_time_to_fail_ns(const struct nemesis *nemesis, const struct cluster_exit *exit,
+                                     uint64_t up_ns)
+{
+    const struct check_period *first = nemesis->periods.items;
+    const struct check_period *period = first + nemesis->periods.count - 1;
+    if (!has_fault(nemesis))
+        return up_ns;
+    while (period > first && period[-1].faulty)
+        period--;
+    bool ran_before_fault =
+        exit->at_ns - up_ns < period->begin_ns && period->begin_ns <= exit->at_ns;
+    return ran_before_fault ? exit->at_ns - period->begin_ns : up_ns;
+}
+
 enum nemesis_restart nemesis_apply_policy(struct nemesis *nemesis, const struct cluster_exit *exit)
 {
     const struct restart_policy *policy =
@@ -112,7 +128,8 @@ enum nemesis_restart nemesis_apply_policy(struct nemesis *nemesis, const struct 
         node->loop_ns = node->restart_ns;
     if (exit->at_ns > node->loop_ns + policy->within_ns && !nemesis->setup.keeps_restarting)
         return RESTART_GIVEN_UP;
-    node->stable_ns = node->restart_ns + (was_stable ? 0 : up_ns + up_ns / 2) + STABLE_MARGIN_NS;
+    uint64_t fail_ns = was_stable ? 0 : find_time_to_fail_ns(nemesis, exit, up_ns);
+    node->stable_ns = node->restart_ns + fail_ns + fail_ns / 2 + STABLE_MARGIN_NS;
     nemesis->cluster->plan_restart(nemesis->context, exit->node, node->restart_ns);
     return RESTART_PLANNED;
 }
