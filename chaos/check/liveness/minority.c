@@ -62,6 +62,22 @@ bool minority_next_deadline(const struct checker *checker, size_t node, struct m
     return find_stay(checker, node, false, stay);
 }
 
+/* The nemesis allows a shutdown without a new fault only if the node has not served again. */
+bool minority_is_draining(const struct check_timeline *timeline, const struct check_period *period,
+                          size_t node)
+{
+    for (period++; period < timeline->periods + timeline->count; period++) {
+        if (!period->only_nodes)
+            return false;
+        for (node_set gone = period[-1].alive & ~period->alive; gone; gone &= gone - 1)
+            if (period->exit[node_set_first(gone)] != CHECK_EXIT_SHUTDOWN)
+                return false;
+        if (period->exit[node] == CHECK_EXIT_SHUTDOWN)
+            return true;
+    }
+    return false;
+}
+
 struct minority {
     size_t splits;       /* times that a node found itself on a side without majority */
     size_t tested;       /* operations begun there later than allowed */

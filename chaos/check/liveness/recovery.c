@@ -7,6 +7,7 @@
 #include <stdio.h>
 
 #include "chaos/check/data/collections.h"
+#include "chaos/check/liveness/minority.h"
 #include "chaos/check/liveness/planned.h"
 #include "chaos/check/liveness/progress.h"
 #include "chaos/check/liveness/service.h"
@@ -31,7 +32,8 @@ static node_set find_live_nodes(const struct recovery *recovery, const struct qu
     const struct check_timeline *timeline = recovery->checker->timeline;
     node_set live = (recovery->last->alive | recovery->last->restarting) & ~timeline->clientless;
     for (size_t node = 0; node < timeline->node_count; node++)
-        if (!progress_is_member(timeline, node, quiet->healed_ns, quiet->end_ns))
+        if (!progress_is_member(timeline, node, quiet->healed_ns, quiet->end_ns) ||
+            minority_is_draining(timeline, recovery->last, node))
             live &= ~node_set_of(node);
     return live;
 }

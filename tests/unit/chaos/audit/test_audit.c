@@ -104,6 +104,8 @@ static struct scenario scenarios[] = {
     {"replica that never replicates", SERVES, .starting = N2, .unready = N2,
      .stale = "n2, a replica of n1"},
     {"replica that resynchronizes", SERVES, .starting = N2, .unready = N2, .unready_s = 15},
+    {"replica that only seems to have failed", EXPECTS("all nodes come back within 5s"),
+     .starting = N2, .unready = N2, .unready_s = 15, .has_failed = true},
     {"replica that is as slow as a start", SERVES "audit: {within: 1s}\n", .starting = N2,
      .unready = N2, .unready_s = 15, .ready_s = 30},
     {"replica of which nothing is expected", REGISTER, .starting = N2, .unready = N2},

@@ -187,6 +187,61 @@ static void an_exit_after_the_heal_counts_if_it_meets_the_deadline(void **state)
     assert_shutdown((struct shutdown){5000, .heal_ms = 4000}, CHECK_FAIL, "still running");
 }
 
+/* The node n1 is isolated from 2 s to 4 s, ends at 8 s, and serves only after its restart at 9 s. */
+static void assert_recovery(enum check_exit exit, enum check_verdict verdict, const char *summary)
+{
+    static const char nodes[][RULESET_NAME_MAX] = {"n1", "n2", "n3"};
+    struct periods_state state = {.count = 3, .alive = node_set_all(3)};
+    struct periods periods = {0};
+    struct history history = {0};
+    struct check_result found;
+    for (uint64_t at_ms = 100; at_ms < 12000; at_ms += 100) {
+        bool is_isolated = at_ms >= 2000 && at_ms < 4000, is_down = at_ms >= 8000 && at_ms < 9000;
+        for (size_t i = 0; i < 9; i++)
+            state.cut[i] = is_isolated && (i / 3 == 0) != (i % 3 == 0);
+        node_set_put(&state.alive, 0, !is_down);
+        state.exit[0] = (uint8_t)(is_down ? exit : CHECK_EXIT_NONE);
+        periods_change(&periods, at_ms * NS_PER_MS, &state);
+        for (uint32_t node = 0; node < 3; node++) {
+            bool fails = node == 0 && at_ms >= 2000 && at_ms < 9000;
+            struct history_operation request = {.client = node,
+                                                .function = HISTORY_READ,
+                                                .outcome = fails ? HISTORY_FAIL : HISTORY_OK,
+                                                .invoke_ns = (at_ms + 1) * NS_PER_MS};
+            request.return_ns = request.settled_ns = request.invoke_ns + NS_PER_MS;
+            snprintf(request.node, sizeof(request.node), "%.2s", nodes[node]);
+            history_add(&history, &request);
+        }
+    }
+    periods_end(&periods, 12 * NS_PER_S);
+    struct check_timeline timeline = {
+        .periods = periods.items, .count = periods.count, .nodes = nodes, .node_count = 3};
+    struct experiment_expectation expectation = {.kind = EXPECT_RECOVERS, .within_ns = NS_PER_S};
+    check_expectation(&expectation, &history, &timeline, &found);
+    assert_result(&found, verdict, summary);
+    history_free(&history);
+    periods_free(&periods);
+}
+
+static void a_draining_node_need_not_recover_but_a_stuck_one_must(void **state)
+{
+    (void)state;
+    assert_recovery(CHECK_EXIT_SHUTDOWN, CHECK_PASS, "all 3 live nodes");
+    assert_recovery(CHECK_EXIT_NONE, CHECK_FAIL, "n1"); /* A step has killed it. */
+}
+
+static void a_run_waits_only_briefly_for_a_node_that_a_fault_has_ended(void **state)
+{
+    (void)state;
+    struct played played;
+    play_with(RAFTKV "  restart: 3\n" REGISTER
+                     "timeline: [{at: 4s, isolate: n1, for: 1900ms}]\nexpect: [serves again]\n",
+              1, (char *[]){(char[]){"--on-minority"}, (char[]){"exit"}}, 2, &played);
+    assert_int_equal(played.result.exit_count, 1);
+    assert_compare(played.result.audit.ended_ns - played.result.start_ns, <, 9 * NS_PER_S);
+    forget(&played);
+}
+
 static void an_exited_node_does_not_count_as_a_fault_after_the_heal(void **state)
 {
     (void)state;
@@ -268,6 +323,8 @@ int main(void)
         cmocka_unit_test(the_whole_minority_and_nobody_else_must_exit),
         cmocka_unit_test(a_worker_may_serve_only_until_the_deadline),
         cmocka_unit_test(an_exit_after_the_heal_counts_if_it_meets_the_deadline),
+        cmocka_unit_test(a_draining_node_need_not_recover_but_a_stuck_one_must),
+        cmocka_unit_test(a_run_waits_only_briefly_for_a_node_that_a_fault_has_ended),
         cmocka_unit_test(an_exited_node_does_not_count_as_a_fault_after_the_heal),
         cmocka_unit_test(recovery_counts_from_a_late_restart),
         cmocka_unit_test(the_restart_policy_brings_a_minority_back),
