@@ -84,6 +84,14 @@ node_set progress_find_lost(const struct check_timeline *timeline)
     return must_survivors_serve(timeline, lost) ? lost : 0;
 }
 
+/* If nodes are lost for good, the faults are over once nothing but that loss remains. */
+static bool has_only_final_losses(const struct check_period *period,
+                                  const struct check_period *last)
+{
+    bool has_same_nodes = (period->alive | period->restarting) == (last->alive | last->restarting);
+    return has_same_nodes && period->only_nodes && period->initial_faults <= last->initial_faults;
+}
+
 uint64_t progress_last_heal_ns(const struct check_timeline *timeline)
 {
     struct progress_faults faults = progress_find_faults(timeline);
@@ -91,9 +99,9 @@ uint64_t progress_last_heal_ns(const struct check_timeline *timeline)
     for (size_t i = timeline->count; i-- > 0;) {
         const struct check_period *period = &timeline->periods[i];
         const struct check_period *last = &timeline->periods[timeline->count - 1];
-        if (lost ? !period->only_nodes || period->initial_faults > last->initial_faults ||
-                       (period->alive | period->restarting) != (last->alive | last->restarting)
-                 : !progress_is_quiet(&faults, period))
+        bool is_healed =
+            lost ? has_only_final_losses(period, last) : progress_is_quiet(&faults, period);
+        if (!is_healed)
             return period == last ? HISTORY_NEVER : period->end_ns;
     }
     return 0;
