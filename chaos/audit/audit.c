@@ -209,6 +209,8 @@ static void audit_workload(struct audit *audit)
     audit_mark_invented_values(audit);
     if (type->drains)
         audit_drain_queue(audit);
+    else if (type->data == WORKLOAD_DATA_UNIQUE_KEYS)
+        audit_keys(audit);
     else if (has_data)
         audit_replicas(audit);
     audit_find_vanished_data(audit);

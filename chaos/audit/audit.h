@@ -82,6 +82,16 @@ node_set audit_find_readable(const struct audit_setup *setup, node_set nodes);
 /* Overwrites *findings. Returns 0, or -ECANCELED if it was interrupted. */
 int audit_run(const struct audit_setup *setup, struct check_audit *findings, struct error *error);
 
+struct audit_spot_check {
+    size_t checked, missing;
+};
+/* Waits briefly until the nodes agree, and then reads back the writes of `unique-keys` that were
+ * acknowledged since from_ns, and a sample of older ones. It gives up once no missing write has
+ * reappeared for 5 s. It writes nothing and decides no verdict, so it can run during the load.
+ * Returns 0 or -ECANCELED. */
+int audit_spot_check(const struct audit_setup *setup, uint64_t from_ns,
+                     struct audit_spot_check *result);
+
 /* Returns whether a server's error says that a table, a database or the like does not exist. */
 bool audit_error_means_vanished(const char *error);
 

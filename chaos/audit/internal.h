@@ -56,6 +56,9 @@ struct audit {
     bool has_given_up; /* A review has found that no further wait can matter. */
     unsigned review_count;
     const char *awaited; /* the text of an expectation that depends on the wait, or NULL */
+    /* In `unique-keys`, each node and any node have last returned these keys, unless they are 0. */
+    unsigned readable_keys[EXPERIMENT_NODES_MAX], readable_key;
+    unsigned taken_keys;
     struct audit_writer {
         struct workload_client client; /* It is zeroed until the first write. */
         struct txn_history txns;
@@ -96,6 +99,10 @@ void audit_report_garbage(struct audit *audit, size_t node);
 void audit_mark_invented_values(struct audit *audit);
 /* Reads and compares the copies of all nodes. */
 void audit_replicas(struct audit *audit);
+/* Looks for the writes of `unique-keys` on any node. */
+void audit_keys(struct audit *audit);
+/* Returns a key of `unique-keys` that nobody has used. */
+unsigned audit_take_key(struct audit *audit);
 /* Reports a node whose last read has failed because the workload's table is gone. */
 void audit_find_vanished_data(struct audit *audit);
 

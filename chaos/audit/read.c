@@ -6,6 +6,7 @@
 
 #include "chaos/audit/internal.h"
 #include "chaos/experiment/type.h"
+#include "chaos/workload/unique_keys.h"
 #include "proxy/base/array.h"
 
 enum { KEYS_PER_TRANSACTION = 4, EMPTY_POLLS_MAX = 10 };
@@ -173,6 +174,9 @@ bool audit_try_read(struct audit *audit, size_t node, struct history_operation *
     if (type->transactions) {
         request.txns = &txns;
         plan_reads(&txns, 1, txns.balances ? workload->keys : 1);
+    } else if (type->data == WORKLOAD_DATA_UNIQUE_KEYS) {
+        unsigned key = audit->readable_keys[node] ?: audit->readable_key;
+        unique_keys_set_read(workload, key ?: 1, &request.operation);
     } else {
         struct workload_client client;
         workload_client_init(&client, 0, audit->experiment->seed, workload->keys);

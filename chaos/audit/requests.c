@@ -4,6 +4,7 @@
 
 #include "chaos/audit/internal.h"
 #include "chaos/experiment/type.h"
+#include "chaos/workload/unique_keys.h"
 
 enum { DRAWS_MAX = 10000 };
 
@@ -53,10 +54,16 @@ static void begin_writing(struct audit *audit)
 static bool try_write(struct audit *audit, size_t node, struct history_operation *outcome)
 {
     struct audit_writer *writer = &audit->writer;
-    if (!writer->client.stride)
-        begin_writing(audit);
-    struct workload_request request = {.txns = writer->client.txns};
-    choose(&writer->client, &audit->experiment->workload, writer->model, &request.operation);
+    const struct experiment_workload *workload = &audit->experiment->workload;
+    struct workload_request request = {0};
+    if (workload_type_of(workload->kind)->data == WORKLOAD_DATA_UNIQUE_KEYS) {
+        unique_keys_set_write(workload, audit_take_key(audit), 0, &request.operation);
+    } else {
+        if (!writer->client.stride)
+            begin_writing(audit);
+        request.txns = writer->client.txns;
+        choose(&writer->client, workload, writer->model, &request.operation);
+    }
     bool is_served = audit_send(audit, node, &request);
     *outcome = request.operation;
     workload_request_free(&request);

@@ -41,7 +41,15 @@ struct check_stale_replica {
     char reason[CHECK_AUDIT_TEXT_MAX];
 };
 
+/* What became of the writes of new keys in the workload `unique-keys`. */
+struct check_keys {
+    bool is_audited;
+    size_t acknowledged, checked, lost; /* A checked write was either found or is lost. */
+    char summary[CHECK_AUDIT_TEXT_MAX];
+};
+
 struct check_audit {
+    struct check_keys keys;
     struct check_baseline baseline;
     bool found_data; /* Some node returned a value that a client had written. */
     enum check_service service;

@@ -1,5 +1,5 @@
 /* A set is a table of unique rows in the login's database. Each list is a row with an array,
- * registers and accounts are lists of one element, and strings are rows too. Transactions use the
+ * registers and accounts are lists of one element, and strings and unique keys are rows too. Transactions use the
  * server's default_transaction_isolation. A transaction whose COMMIT was never sent did not happen.
  *
  * libpq is used without blocking. Every wait polls its socket and the descriptor that ends the run,
@@ -298,6 +298,19 @@ static void interpret_get(struct history_operation *operation, const PGresult *r
         operation->outcome = HISTORY_FAIL;
 }
 
+static void interpret_read(struct history_operation *operation, const PGresult *result)
+{
+    operation->value = HISTORY_NIL;
+    if (operation->outcome != HISTORY_OK)
+        operation->outcome = HISTORY_FAIL;
+    if (operation->outcome != HISTORY_OK || PQntuples(result) == 0)
+        return;
+    const char *text = PQgetvalue(result, 0, 0);
+    operation->value = workload_parse_number(text, strlen(text), 1);
+    if (operation->value == HISTORY_GARBAGE)
+        outcome_set_garbage(operation, text, strlen(text));
+}
+
 /* Performs the operation as one statement, which is its own transaction. */
 static int execute(struct postgres_client *self, struct history_operation *operation,
                    const char *statement, const char *parameter, uint64_t deadline_ns)
@@ -315,6 +328,8 @@ static int execute(struct postgres_client *self, struct history_operation *opera
     driver_interpret_insert(operation, &insert);
     if (operation->function == HISTORY_GET)
         interpret_get(operation, result);
+    if (operation->function == HISTORY_READ)
+        interpret_read(operation, result);
     if (operation->function == HISTORY_REMOVE && operation->outcome == HISTORY_OK &&
         strcmp(PQcmdTuples(result), "0") == 0)
         operation->outcome = HISTORY_MISMATCH; /* The element was not in the set. */
@@ -330,12 +345,12 @@ static int operate(void *client, struct history_operation *operation, uint64_t d
 {
     const struct postgres_client *self = client;
     char value[24], piece[HISTORY_PIECE_MAX], statement[256];
-    if (operation->function == HISTORY_GET) {
+    if (operation->function == HISTORY_GET || operation->function == HISTORY_READ) {
         snprintf(statement, sizeof(statement), "SELECT value FROM %sstrings WHERE key = $1",
                  self->tables);
         return execute(client, operation, statement, operation->key, deadline_ns);
     }
-    if (!history_has_strings(operation->function)) {
+    if (operation->function == HISTORY_ADD || operation->function == HISTORY_REMOVE) {
         snprintf(value, sizeof(value), "%lld", (long long)operation->value);
         snprintf(statement, sizeof(statement),
                  operation->function == HISTORY_REMOVE ? "DELETE FROM %sset WHERE value = $1"
@@ -343,7 +358,10 @@ static int operate(void *client, struct history_operation *operation, uint64_t d
                  self->tables);
         return execute(client, operation, statement, value, deadline_ns);
     }
-    history_piece(operation->value, piece); /* Sever generated it, so it needs no quoting. */
+    if (operation->function == HISTORY_WRITE) /* Sever generated it, so it needs no quoting. */
+        text_format_decimal(operation->value, piece);
+    else
+        history_piece(operation->value, piece);
     snprintf(statement, sizeof(statement),
              "INSERT INTO %sstrings AS t VALUES ($1, '%s') ON CONFLICT (key) DO UPDATE SET "
              "value = %s'%s'",
@@ -496,17 +514,17 @@ static int prepare(void *client, unsigned keys, const char *node, uint64_t deadl
                    struct error *error)
 {
     struct postgres_client *self = client;
-    enum experiment_workload_kind kind = self->endpoint.workload->kind;
+    enum workload_data data = workload_type_of(self->endpoint.workload->kind)->data;
     PGresult *result;
     bool sent;
-    const char *table = workload_type_of(kind)->data == WORKLOAD_DATA_SET       ? "set"
-                        : workload_type_of(kind)->data == WORKLOAD_DATA_STRINGS ? "strings"
-                                                                                : "lists";
-    const char *columns = workload_type_of(kind)->data == WORKLOAD_DATA_SET
-                              ? "value bigint PRIMARY KEY"
-                          : workload_type_of(kind)->data == WORKLOAD_DATA_STRINGS
-                              ? "key text PRIMARY KEY, value text"
-                              : "key text PRIMARY KEY, elements bigint[]";
+    const char *table = "lists", *columns = "key text PRIMARY KEY, elements bigint[]";
+    if (data == WORKLOAD_DATA_SET) {
+        table = "set";
+        columns = "value bigint PRIMARY KEY";
+    } else if (data == WORKLOAD_DATA_STRINGS || data == WORKLOAD_DATA_UNIQUE_KEYS) {
+        table = "strings";
+        columns = "key text PRIMARY KEY, value text";
+    }
     char statement[128];
     (void)keys;
     snprintf(statement, sizeof(statement), "CREATE TABLE %s%s (%s)", self->tables, table, columns);

@@ -40,6 +40,7 @@
 #include "chaos/driver/external/programs.h"
 #include "chaos/experiment/type.h"
 #include "chaos/workload/read_back.h"
+#include "chaos/workload/unique_keys.h"
 #include "chaos/workload/watchdog.h"
 #include "proxy/base/kernel.h"
 #include "proxy/base/monotonic.h"
@@ -91,7 +92,8 @@ struct threads {
     atomic_uint wakeups; /* This counts the calls of threads_wake. */
     pthread_mutex_t lock;
     struct workload_counts *counts;
-    struct read_back read_back; /* The lock protects it too. */
+    struct read_back read_back; /* The lock protects this and the next member too. */
+    struct hot_keys hot_keys;
 };
 
 static bool is_watchdog(const struct client_thread *self)
@@ -197,6 +199,7 @@ static void record(struct client_thread *self, uint32_t *process,
         *process = atomic_fetch_add(&self->workload->next_process, 1);
     history_add(&self->history, operation);
     pthread_mutex_lock(&self->workload->lock);
+    hot_keys_note_response(&self->workload->hot_keys, operation);
     read_back_note_response(&self->workload->read_back, self->node, operation, self->history.txns);
     pthread_mutex_unlock(&self->workload->lock);
     count(self->workload, self->node, operation);
@@ -214,6 +217,8 @@ static enum attempt_result operate(struct client_thread *self, uint32_t *process
                          : workload_choose)(&self->client, &workload->parameters, &operation, &key);
     pthread_mutex_lock(&workload->lock);
     operation.invoke_ns = monotonic_now_ns();
+    hot_keys_apply(&workload->hot_keys, &workload->parameters, &self->client, self->node,
+                   workload->read_back.minority, &operation);
     read_back_apply(&workload->read_back, self->node, &operation, self->history.txns);
     pthread_mutex_unlock(&workload->lock);
     if (self->client.is_resending && operation.replaces_write) /* Its own process is busy. */

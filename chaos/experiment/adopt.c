@@ -146,7 +146,8 @@ static int take_nodes(const struct reader *reader, const struct document_node *n
     struct experiment_cluster *cluster = &reader->experiment->cluster;
     const struct experiment_adoption *adoption = reader->adoption;
     cluster->nodes = memory_allocate_zeroed(adoption->node_count, sizeof(cluster->nodes[0]));
-    memcpy(cluster->prefix, adoption->prefix, sizeof(cluster->prefix));
+    if (!cluster->prefix[0])
+        memcpy(cluster->prefix, adoption->prefix, sizeof(cluster->prefix));
     cluster->groups = adoption->groups;
     for (size_t i = 0; i < adoption->node_count; i++) {
         const char *name = adoption->nodes[i];

@@ -105,7 +105,7 @@ struct experiment_cluster {
     size_t node_count;                  /* 0 while the nodes await adoption */
     size_t job_count;                   /* The jobs follow the nodes in `nodes` and `launches`. */
     struct experiment_words targets;    /* the adoption targets, in severd's syntax */
-    char prefix[EXPERIMENT_PREFIX_MAX]; /* prefixes a run's keys and tables if adopted, or is "" */
+    char prefix[EXPERIMENT_PREFIX_MAX]; /* prefixes a run's keys and tables, or is "" */
     struct experiment_launch *launches; /* one per node, or NULL for an adopted cluster */
     struct experiment_order order;
     size_t load_job;                 /* the index of the job that is the workload, or 0 */

@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "chaos/experiment/cluster_type.h"
 #include "chaos/experiment/shell.h"
 #include "proxy/base/text.h"
 
@@ -39,7 +40,7 @@ static void add_common(struct variables *variables, const struct experiment_clus
     snprintf(text, sizeof(text), "%zu", node + 1);
     add(variables, "id", text);
     add(variables, "address", address);
-    if (cluster->prefix[0])
+    if (cluster->prefix[0] && cluster_type_of(cluster->network)->adopts_nodes)
         add(variables, "prefix", cluster->prefix);
     for (size_t i = 0; i < cluster->port_count; i++) {
         char number[8];

@@ -50,7 +50,8 @@ static const struct system_type raftkv = {
     .status_proves_service = true,
     .is_replicated = true,
     .leader_line = "role:leader",
-    .workloads = {[EXPERIMENT_REGISTER] = true,
+    .workloads = {[EXPERIMENT_UNIQUE_KEYS] = true,
+                  [EXPERIMENT_REGISTER] = true,
                   [EXPERIMENT_SET] = true,
                   [EXPERIMENT_COUNTER] = true,
                   [EXPERIMENT_KV] = true,
@@ -70,7 +71,8 @@ static const struct system_type etcd = {
     .status_proves_service = true,
     .is_replicated = true,
     .leader_line = "role:leader",
-    .workloads = {[EXPERIMENT_REGISTER] = true,
+    .workloads = {[EXPERIMENT_UNIQUE_KEYS] = true,
+                  [EXPERIMENT_REGISTER] = true,
                   [EXPERIMENT_KV] = true,
                   [EXPERIMENT_LOCK] = true,
                   TRANSACTIONS},
@@ -85,7 +87,8 @@ static const struct system_type redis = {
     .is_replicated = true,
     .has_standbys = true,
     .leader_line = "role:master",
-    .workloads = {[EXPERIMENT_SET] = true,
+    .workloads = {[EXPERIMENT_UNIQUE_KEYS] = true,
+                  [EXPERIMENT_SET] = true,
                   [EXPERIMENT_COUNTER] = true,
                   [EXPERIMENT_KV] = true,
                   TRANSACTIONS},
@@ -103,7 +106,10 @@ static const struct system_type postgres = {
     .is_replicated = true,
     .has_standbys = true,
     .leader_line = "role:primary",
-    .workloads = {[EXPERIMENT_SET] = true, [EXPERIMENT_KV] = true, TRANSACTIONS},
+    .workloads = {[EXPERIMENT_UNIQUE_KEYS] = true,
+                  [EXPERIMENT_SET] = true,
+                  [EXPERIMENT_KV] = true,
+                  TRANSACTIONS},
     .reports_ready = true,
     .unordered_sets = true,
 };
@@ -112,7 +118,8 @@ static const struct system_type postgres = {
 static const struct system_type apkv = {
     .name = "apkv",
     .is_replicated = true,
-    .workloads = {[EXPERIMENT_REGISTER] = true,
+    .workloads = {[EXPERIMENT_UNIQUE_KEYS] = true,
+                  [EXPERIMENT_REGISTER] = true,
                   [EXPERIMENT_SET] = true,
                   [EXPERIMENT_COUNTER] = true,
                   [EXPERIMENT_BANK] = true},
@@ -124,7 +131,8 @@ static const struct system_type apkv = {
  * is ready when it responds to a read, if the client supports reads. */
 static const struct system_type client = {
     .name = "client",
-    .workloads = {[EXPERIMENT_REGISTER] = true,
+    .workloads = {[EXPERIMENT_UNIQUE_KEYS] = true,
+                  [EXPERIMENT_REGISTER] = true,
                   [EXPERIMENT_SET] = true,
                   [EXPERIMENT_COUNTER] = true,
                   [EXPERIMENT_QUEUE] = true,
@@ -256,6 +264,15 @@ static const struct workload_type workload_lock = {
     .keys = {"keys", "hold", "lease"},
     .mix = {{"acquire", 50}, {"release", 50}},
     .main_expectation = "mutual exclusion within leases",
+};
+
+/* The mix only describes the fixed cycle that each client follows. */
+static const struct workload_type workload_unique_keys = {
+    .name = "unique-keys",
+    .data = WORKLOAD_DATA_UNIQUE_KEYS,
+    .keys = {"sentinel"},
+    .mix = {{"read", 30}, {"write", 70}},
+    .main_expectation = "no acknowledged write lost",
 };
 
 static const struct workload_type workload_probes = {

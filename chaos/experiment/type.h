@@ -56,6 +56,7 @@ enum workload_data {
     WORKLOAD_DATA_QUEUE,
     WORKLOAD_DATA_LOGS,
     WORKLOAD_DATA_LOCKS,
+    WORKLOAD_DATA_UNIQUE_KEYS,
 };
 
 struct workload_type {

@@ -13,7 +13,7 @@
         WORKLOAD(COUNTER, counter), WORKLOAD(RW_REGISTER, rw_register), WORKLOAD(BANK, bank),      \
         WORKLOAD(QUEUE, queue), WORKLOAD(LOG, log), WORKLOAD(UNIQUE_IDS, unique_ids),              \
         WORKLOAD(ECHO, echo), WORKLOAD(KV, kv), WORKLOAD(LONG_FORK, long_fork),                    \
-        WORKLOAD(LOCK, lock)
+        WORKLOAD(LOCK, lock), WORKLOAD(UNIQUE_KEYS, unique_keys)
 #define EXPERIMENT_WORKLOAD(NAME, name) EXPERIMENT_##NAME
 enum experiment_workload_kind {
     EXPERIMENT_WORKLOAD_LIST(EXPERIMENT_WORKLOAD),
@@ -56,6 +56,7 @@ struct experiment_workload {
     unsigned keys;
     unsigned rate_per_s;
     uint64_t timeout_ns;
+    uint64_t tag_seed; /* A real run draws this, so that its values of `unique-keys` are new. */
     struct experiment_retry retry;
     enum experiment_resend resend;
     uint32_t hold_ms, lease_ms; /* These apply to locks. Without a lease, the second is 0. */

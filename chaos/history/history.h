@@ -96,6 +96,7 @@ struct history_operation {
     bool replaces_write;  /* The client read in place of a write (chaos/workload/read_back.h). */
     uint8_t asked_node;   /* After a redirect, this is the index of the first node plus 1. */
     bool could_not_start; /* The client's program is missing, or its URL is invalid. */
+    bool is_lost;         /* The audit of `unique-keys` has found that this write is lost. */
     char *string;         /* the result of a successful get, or NULL; history_add takes it over */
 };
 

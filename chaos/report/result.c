@@ -175,8 +175,16 @@ static json_t *encode_audit(const struct report *report, const struct check_audi
         if (node_set_has(audit->lacking, i))
             json_array_append_new(lacking, json_string(report->experiment->cluster.nodes[i]));
     }
-    return json_pack("{s:b, s:o, s:o}", "serves", audit->service == CHECK_SERVICE_RESUMED, "read",
-                     read, "lacking", lacking);
+    json_t *object = json_pack("{s:b, s:o, s:o}", "serves", audit->service == CHECK_SERVICE_RESUMED,
+                               "read", read, "lacking", lacking);
+    const struct check_keys *keys = &audit->keys;
+    if (keys->is_audited) {
+        json_object_set_new(object, "writes_acknowledged",
+                            json_integer((json_int_t)keys->acknowledged));
+        json_object_set_new(object, "writes_checked", json_integer((json_int_t)keys->checked));
+        json_object_set_new(object, "writes_lost", json_integer((json_int_t)keys->lost));
+    }
+    return object;
 }
 
 static struct result_violation describe_violation(const struct report *report,

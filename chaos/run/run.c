@@ -15,6 +15,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/random.h>
 #include <unistd.h>
 
 #include "chaos/cluster/cold_standby.h"
@@ -322,6 +323,21 @@ static bool replace_lab(void *context)
     return run_wrap_use_routes(run->context);
 }
 
+/* The keys and values of `unique-keys` do not depend on the seed, because a repeated run must not
+ * find its old ones. The prefix has only letters and digits, so that it fits any protocol. */
+static int draw_keys(struct experiment *experiment, struct error *error)
+{
+    uint64_t bits;
+    if (workload_type_of(experiment->workload.kind)->data != WORKLOAD_DATA_UNIQUE_KEYS)
+        return 0;
+    if (getrandom(&bits, sizeof(bits), 0) != sizeof(bits))
+        return error_set(error, -EIO, "cannot get random bytes: %s", strerror(errno));
+    experiment->workload.tag_seed = bits;
+    snprintf(experiment->cluster.prefix, sizeof(experiment->cluster.prefix), "sever%08x",
+             (unsigned)(bits >> 32));
+    return 0;
+}
+
 static int create_cluster(struct run *run, struct error *error)
 {
     const struct experiment *experiment = &run->context->experiment;
@@ -360,7 +376,8 @@ static int create_cluster(struct run *run, struct error *error)
                         experiment->cluster.node_count,
                         experiment->cluster.node_count == 1 ? "" : "s",
                         experiment->workload.clients, experiment->workload.clients == 1 ? "" : "s");
-    return cluster_create(&setup, &run->cluster, error);
+    return draw_keys(&run->context->experiment, error)
+               ?: cluster_create(&setup, &run->cluster, error);
 }
 
 /* What a step can do to a node is known only once its server has been found. */

@@ -8,6 +8,7 @@
 #include "chaos/experiment/experiment.h"
 #include "chaos/experiment/type.h"
 #include "chaos/sim/world.h"
+#include "chaos/workload/unique_keys.h"
 #include "chaos/workload/watchdog.h"
 
 struct sim_client {
@@ -31,6 +32,7 @@ struct sim_clients {
     struct sim_client *items; /* the workload's clients, followed by the watchdogs */
     size_t count, in_flight;
     uint32_t next_process;
+    struct hot_keys hot_keys;
     bool idle; /* The clients have stopped, and no operation is in flight. */
 };
 
@@ -60,6 +62,8 @@ static void begin(struct sim_client *client, uint64_t timeout_ns)
         .process = client->process, .client = client->choice.index, .invoke_ns = sim_now(world)};
     (client->attempt.number > 1 ? workload_choose_again : workload_choose)(
         &client->choice, workload, operation, &client->key);
+    hot_keys_apply(&world->clients->hot_keys, workload, &client->choice, client->session->node,
+                   world->read_back.minority, operation);
     read_back_apply(&world->read_back, client->session->node, operation, client->history.txns);
     if (client->choice.is_resending && operation->replaces_write) /* Its own process is busy. */
         operation->process = world->clients->next_process++;
@@ -80,6 +84,7 @@ static void record(struct sim_client *client)
         client->process = client->world->clients->next_process++;
     history_add(&client->history, operation);
     sim_note_request(client->world, client->session->node, operation);
+    hot_keys_note_response(&client->world->clients->hot_keys, operation);
     read_back_note_response(&client->world->read_back, client->session->node, operation,
                             client->history.txns);
 }

@@ -23,7 +23,7 @@ client:
       fi
       # The old shell can read neither variables nor requests, so they become lines of its script.
       {
-        env | sed -nE 's/["\\]/\\&/g; s/^(SERVER|SEVER_(USER|PASSWORD|DATABASE))=(.*)/var \1 = "\3"/p'
+        env | sed -nE 's/["\\]/\\&/g; s/^(SERVER|SEVER_(USER|PASSWORD|DATABASE|PREFIX))=(.*)/var \1 = "\3"/p'
         while read -r request; do printf 'serve(%s)\n' "$request"; done
       } | mongo --nodb --norc --quiet --shell --eval "$PROGRAM$MONGO" |
         while read -r line; do
@@ -74,11 +74,13 @@ client:
         return server;
       }
 
+      function collection() { return (variable("SEVER_PREFIX") || "sever_") + "set"; }
+
       // An arbiter has no data. Only the primary of a replica set offers linearizable reads.
-      function read(server) {
+      function read(server, field, query) {
         if (server.role == "arbiter" && server.state.primary) server = inspect(server.state.primary);
         var level = server.role == "leader" && server.state.setName ? "linearizable" : "local";
-        return run(server, {distinct: "sever_set", key: "_id", maxTimeMS: 9000,
+        return run(server, {distinct: collection(), key: field, query: query, maxTimeMS: 9000,
                             readConcern: {level: level}}).values;
       }
 
@@ -89,15 +91,20 @@ client:
         if (body.type == "role") return {role: server.role};
         if (server.role == "recovering") return refuse("the node is no primary or secondary");
         if (body.type == "ready") return {};
-        if (body.type == "final" || body.type == "read") return {value: read(server)};
+        if (body.type == "read" && "key" in body)
+          return {value: read(server, "value", {_id: body.key})[0] || null};
+        if (body.type == "final" || body.type == "read") return {value: read(server, "_id", {})};
         if (server.role != "leader") return refuse("the node is not the primary");
-        if (body.type != "add" && body.type != "setup") return refuse("this is not supported");
-        var concern = server.state.setName ? {w: "majority", wtimeout: 4000} : {w: 1, j: true};
         // Creating a collection is slow, so setup does it. Creating an index is safe to repeat.
-        run(server, body.type == "add"
-          ? {insert: "sever_set", documents: [{_id: body.element}], writeConcern: concern}
-          : {createIndexes: "sever_set", indexes: [{key: {_id: 1}, name: "_id_"}],
-             writeConcern: concern});
+        var command = {
+          setup: {createIndexes: collection(), indexes: [{key: {_id: 1}, name: "_id_"}]},
+          add: {insert: collection(), documents: [{_id: body.element}]},
+          write: {update: collection(),
+                  updates: [{q: {_id: body.key}, u: {value: String(body.value)}, upsert: true}]}
+        }[body.type];
+        if (!command) return refuse("this is not supported");
+        command.writeConcern = server.state.setName ? {w: "majority", wtimeout: 4000} : {w: 1, j: true};
+        run(server, command);
         return {};
       }
 

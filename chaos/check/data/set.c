@@ -8,6 +8,7 @@
 #include "chaos/check/data/collections.h"
 #include "chaos/check/data/elements.h"
 #include "chaos/check/data/lost_write.h"
+#include "chaos/check/data/unique_keys.h"
 #include "chaos/check/violation.h"
 #include "chaos/history/reads.h"
 #include "proxy/base/hash_table.h"
@@ -242,6 +243,10 @@ void checker_lost(struct checker *checker)
     const char *node = checker->history->final.node;
     struct check_set set;
     struct text losses = {0};
+    if (checker->timeline->audit && checker->timeline->audit->keys.is_audited) {
+        unique_keys_check_lost(checker);
+        return;
+    }
     check_set(checker->history, &set);
     if (blame_foreign_element(checker, &set))
         return;

@@ -60,8 +60,8 @@ static int parse_behind(struct sentence *sentence, struct experiment_expectation
 
 const struct expectation_type expectation_type_behind = {
     .beginnings = {{"reads", " at most 1s behind"}},
-    .only = "this expectation applies only to the workload register",
-    .workloads = {[EXPERIMENT_REGISTER] = true},
+    .only = "this expectation applies only to the workloads register and unique-keys",
+    .workloads = {[EXPERIMENT_REGISTER] = true, [EXPERIMENT_UNIQUE_KEYS] = true},
     .parse = parse_behind,
     .input = INPUT_VALUES,
     .demand = DEMAND_SAFETY,
@@ -91,8 +91,9 @@ static int parse_lost(struct sentence *sentence, struct experiment_expectation *
 
 const struct expectation_type expectation_type_lost = {
     .beginnings = {{"no", " acknowledged write lost"}, {"acknowledged", " writes lost at most 5"}},
-    .only = "lost writes are counted only for the workloads set and queue",
-    .workloads = {[EXPERIMENT_SET] = true, [EXPERIMENT_QUEUE] = true},
+    .only = "lost writes are counted only for the workloads set, queue and unique-keys",
+    .workloads =
+        {[EXPERIMENT_SET] = true, [EXPERIMENT_QUEUE] = true, [EXPERIMENT_UNIQUE_KEYS] = true},
     .parse = parse_lost,
     .counts_losses = true,
     .input = INPUT_VALUES,

@@ -120,7 +120,7 @@ static const struct refusal bad[] = {
     {"kind: register", "kind: stack",
      "13:9: unknown workload 'stack': write register, set, list-append, counter, rw-register, "
      "bank, "
-     "queue, log, unique-ids, echo, kv, long-fork or lock"},
+     "queue, log, unique-ids, echo, kv, long-fork, lock or unique-keys"},
     {"  kind: register\n", "", "13:3: the workload needs the key 'kind'"},
     {"clients: 6", "clients: 0",
      "14:12: '0' is not a valid number of clients: write a whole number from 1 to 4096"},

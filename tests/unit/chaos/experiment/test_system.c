@@ -93,10 +93,10 @@ static const struct refusal bad[] = {
      "5:11: unknown system 'postgress': did you mean postgres?"},
     {"system: redis", "system: etcd",
      "18:9: the workload set is not supported for etcd: write register, list-append, rw-register, "
-     "bank, kv, long-fork or lock"},
+     "bank, kv, long-fork, lock or unique-keys"},
     {"kind: set", "kind: register",
      "18:9: the workload register is not supported for redis: write set, list-append, counter, "
-     "rw-register, bank, kv or long-fork"},
+     "rw-register, bank, kv, long-fork or unique-keys"},
     {"system: redis", "system: postgres", "20:13: 'sentinel' applies only to redis: remove it"},
     {"sentinel: sentinel", "sentinel: nothing",
      "20:13: the cluster has no port 'nothing': write sentinel: with one of client, sentinel"},

@@ -1,0 +1,279 @@
+/* Decides which acknowledged writes of the workload `unique-keys` are lost.
+ *
+ * Theory of operation
+ *
+ * To many clients, an absent key looks like an error, so a failed read proves nothing by itself.
+ * The audit therefore writes and reads new keys, the canaries, to see whether the store serves.
+ *
+ * 1. It waits until the nodes agree, because a deposed leader returns writes that it will discard.
+ * 2. It reads each write until some node returns it. For a healthy store, that is all.
+ * 3. If writes are missing, twenty canaries in a row begin a quiet period. The search goes on, with
+ *    further canaries. The period starts again if a write appears or a canary fails.
+ * 4. After 30 quiet seconds, it reads the missing writes again between two more sets of twenty
+ *    canaries. Those that were missed in the quiet period are then lost.
+ * 5. If a node that took no part in the agreement has returned writes, it repeats these steps once
+ *    for the writes that it has found.
+ *
+ * Any other ending leaves the missing writes undecided. */
+#include "chaos/audit/keys.h"
+
+#include <errno.h>
+#include <stdio.h>
+
+#include "chaos/experiment/expect/type.h"
+
+#define QUIET_NS (30 * NS_PER_S)
+#define ROUND_NS (2 * NS_PER_S)        /* The search is interrupted this often for canaries. */
+#define CONFIRMATION_NS (5 * NS_PER_S) /* If this is too short for all writes, a sample is read. */
+#define UNSETTLED_NS (4 * QUIET_NS)    /* The search may exceed the audit's time limit by this. */
+#define SPOT_NS (5 * NS_PER_S)
+enum { CANARIES_PER_ROUND = 3 };
+
+enum ending { ENDING_ALL_RETURNED, ENDING_CONFIRMED, ENDING_NO_SERVICE, ENDING_UNSETTLED };
+
+struct inquiry {
+    struct keys_search search;
+    uint64_t within_ns; /* the time that the store gets to serve again */
+    uint64_t served_ns; /* All canaries have succeeded since this time, or it is HISTORY_NEVER. */
+};
+
+static uint64_t later(uint64_t a_ns, uint64_t b_ns)
+{
+    return a_ns > b_ns ? a_ns : b_ns;
+}
+
+static uint64_t quiet_since_ns(const struct inquiry *inquiry)
+{
+    return later(inquiry->served_ns, inquiry->search.found_ns);
+}
+
+/* The time in which the store serves does not count towards the audit's time limit. */
+static bool check_service(struct inquiry *inquiry, unsigned canaries)
+{
+    struct audit *audit = inquiry->search.audit;
+    bool was_serving = inquiry->served_ns != HISTORY_NEVER;
+    if (!keys_try_canaries(&inquiry->search, was_serving ? canaries : KEYS_CANARIES)) {
+        inquiry->served_ns = HISTORY_NEVER;
+        return false;
+    }
+    if (was_serving)
+        audit->deadline_ns = later(audit->deadline_ns, audit_now_ns(audit) + inquiry->within_ns);
+    else
+        inquiry->served_ns = audit_now_ns(audit);
+    return true;
+}
+
+/* A slow client gets up to another quiet period to try all missing writes. */
+static bool has_been_quiet(const struct inquiry *inquiry)
+{
+    const struct keys_search *search = &inquiry->search;
+    uint64_t since_ns = quiet_since_ns(inquiry), quiet_ns = audit_now_ns(search->audit) - since_ns;
+    size_t missed = 0;
+    for (size_t i = 0; i < search->count; i++)
+        missed += search->writes[i].missed_ns >= since_ns;
+    return missed && quiet_ns >= (missed == keys_count_pending(search) ? QUIET_NS : 2 * QUIET_NS);
+}
+
+static bool confirm_loss(struct inquiry *inquiry)
+{
+    struct keys_search *search = &inquiry->search;
+    uint64_t found_ns = search->found_ns, began_ns = audit_now_ns(search->audit);
+    if (!check_service(inquiry, KEYS_CANARIES))
+        return false;
+    search->next = 0;
+    keys_read_pending(search, CONFIRMATION_NS);
+    bool is_missed_again = false;
+    for (size_t i = 0; i < search->count; i++)
+        is_missed_again |= search->writes[i].missed_ns >= began_ns;
+    return is_missed_again && search->found_ns == found_ns && check_service(inquiry, KEYS_CANARIES);
+}
+
+static enum ending search_writes(struct inquiry *inquiry)
+{
+    struct keys_search *search = &inquiry->search;
+    struct audit *audit = search->audit;
+    search->advanced_ns = audit_now_ns(audit);
+    while (!keys_must_stop(search)) {
+        uint64_t round_ns = audit_now_ns(audit);
+        keys_read_pending(search, ROUND_NS);
+        size_t pending = keys_count_pending(search);
+        if (pending == 0)
+            return ENDING_ALL_RETURNED;
+        if (pending == keys_count(search, KEYS_UNREAD))
+            continue;
+        bool serves = check_service(inquiry, CANARIES_PER_ROUND);
+        if (serves && has_been_quiet(inquiry) && confirm_loss(inquiry))
+            return ENDING_CONFIRMED;
+        uint64_t now_ns = audit_now_ns(audit);
+        if (!serves && now_ns >= audit->deadline_ns)
+            return ENDING_NO_SERVICE;
+        if (now_ns >= search->advanced_ns + inquiry->within_ns + UNSETTLED_NS)
+            break;
+        /* A round that has taken all its time needs no pause. */
+        keys_retry(search, later(round_ns + ROUND_NS, now_ns + NS_PER_MS),
+                   "acknowledged writes are missing, and get 30 s to reappear");
+    }
+    return ENDING_UNSETTLED;
+}
+
+static enum ending search_after_agreement(struct inquiry *inquiry)
+{
+    struct keys_search *search = &inquiry->search;
+    keys_await_agreement(search, later(QUIET_NS, search->audit->experiment->audit.catch_up_ns));
+    for (size_t i = 0; i < search->count; i++)
+        if (!search->writes[i].missed_ns)
+            search->writes[i].state = KEYS_UNREAD;
+    return search_writes(inquiry);
+}
+
+/* A shard may return its old keys, and still refuse new ones. */
+static bool await_service(struct inquiry *inquiry)
+{
+    struct keys_search *search = &inquiry->search;
+    while (!check_service(inquiry, KEYS_CANARIES))
+        if (!keys_retry(search, search->audit->deadline_ns, search->outage.message))
+            return false;
+    return true;
+}
+
+/* ---- The findings ---------------------------------------------------------------------------- */
+
+static bool may_have_copy_down(const struct audit *audit)
+{
+    const struct experiment *experiment = audit->experiment;
+    return (audit->down & ~experiment->cluster.unqueried) && !experiment->audit.is_replicated;
+}
+
+static const char *explain_undecided(const struct inquiry *inquiry, enum ending ending)
+{
+    const struct keys_search *search = &inquiry->search;
+    if (ending == ENDING_NO_SERVICE)
+        return search->audit->running ? search->outage.message : "no node was running";
+    if (ending == ENDING_ALL_RETURNED)
+        return "the nodes did not agree, and only stale nodes returned them";
+    if (may_have_copy_down(search->audit))
+        return "a node that is down may have them";
+    if (keys_count(search, KEYS_UNANSWERED))
+        return "their reads got no response";
+    if (ending == ENDING_CONFIRMED)
+        return "the search ended when the loss was certain";
+    return "the store had not settled; 'audit: {within: DURATION}' sets the time limit";
+}
+
+/* Marks the lost writes, and describes the time in which they were acknowledged. */
+static void mark_lost(const struct inquiry *inquiry, struct text *description)
+{
+    const struct keys_search *search = &inquiry->search;
+    const struct audit *audit = search->audit;
+    const struct history_operation *first = NULL;
+    uint64_t start_ns = (audit->setup.startup ?: audit->setup.periods)->begin_ns, last_ns = 0;
+    for (size_t i = 0; i < search->count; i++) {
+        struct history_operation *write = search->writes[i].operation;
+        if (search->writes[i].missed_ns < quiet_since_ns(inquiry))
+            continue;
+        write->is_lost = true;
+        audit->findings->keys.lost++;
+        last_ns = later(last_ns, write->return_ns);
+        if (!first || write->return_ns < first->return_ns)
+            first = write;
+    }
+    if (!first)
+        return;
+    audit->findings->lacking = search->serving;
+    audit->findings->violation_node = search->reader;
+    audit->findings->lost_invoke_ns = first->invoke_ns;
+    audit->findings->lost_return_ns = first->return_ns;
+    text_append(description,
+                ": no node returned them for 30 s, while new keys could be written and read; they "
+                "were acknowledged from %.2f s to %.2f s",
+                (double)(int64_t)(first->return_ns - start_ns) / (double)NS_PER_S,
+                (double)(int64_t)(last_ns - start_ns) / (double)NS_PER_S);
+}
+
+static void count_writes(const struct inquiry *inquiry, enum ending ending)
+{
+    const struct keys_search *search = &inquiry->search;
+    struct check_keys *keys = &search->audit->findings->keys;
+    struct text loss = {0}, summary = {0};
+    if (ending == ENDING_CONFIRMED && !may_have_copy_down(search->audit))
+        mark_lost(inquiry, &loss);
+    keys->is_audited = true;
+    keys->acknowledged = search->count;
+    keys->checked = keys_count(search, KEYS_FOUND) + keys->lost;
+    size_t undecided = keys->acknowledged - keys->checked;
+    if (keys->lost || !undecided)
+        text_append(&summary, "%zu of %zu acknowledged writes were lost%s%s", keys->lost,
+                    keys->acknowledged, text_get(&loss), undecided ? "; " : "");
+    if (undecided)
+        text_append(&summary, "%zu of %zu acknowledged writes could not be checked, because %s",
+                    undecided, keys->acknowledged, explain_undecided(inquiry, ending));
+    snprintf(keys->summary, sizeof(keys->summary), "%s", text_get(&summary));
+    text_free(&loss);
+    text_free(&summary);
+}
+
+/* A loss fails an expectation about staleness only if no other one counts the losses. */
+static void report_other_findings(const struct keys_search *search)
+{
+    const struct audit *audit = search->audit;
+    struct check_audit *findings = audit->findings;
+    const struct check_keys *keys = &findings->keys;
+    if (search->stale)
+        snprintf(findings->warning, sizeof(findings->warning),
+                 "at the end, %s still returned values that had been overwritten",
+                 audit_node_name(audit, node_set_first(search->stale)));
+    if (experiment_expects(audit->experiment, EXPECT_LOST) || findings->found_garbage)
+        return;
+    if (keys->lost && expectation_any_examines(audit->experiment, INPUT_VALUES))
+        snprintf(findings->violation, sizeof(findings->violation), "%s", keys->summary);
+    else if (keys->lost || keys->checked < keys->acknowledged)
+        snprintf(findings->warning, sizeof(findings->warning),
+                 "%.360s; to make a loss a failure, expect 'no acknowledged write lost'",
+                 keys->summary);
+}
+
+void audit_keys(struct audit *audit)
+{
+    struct check_audit *findings = audit->findings;
+    struct inquiry inquiry = {.search = keys_begin(audit, 0),
+                              .within_ns = audit->deadline_ns - findings->began_ns,
+                              .served_ns = HISTORY_NEVER};
+    struct keys_search *search = &inquiry.search;
+    enum ending ending = search_after_agreement(&inquiry);
+    bool is_decided = ending == ENDING_ALL_RETURNED || ending == ENDING_CONFIRMED;
+    if (is_decided && (search->serving & ~search->compared) && keys_count(search, KEYS_FOUND))
+        ending = search_after_agreement(&inquiry);
+    count_writes(&inquiry, ending);
+    report_other_findings(search);
+    findings->read = search->serving;
+    findings->found_data = search->serving != 0;
+    bool serves = ending != ENDING_NO_SERVICE;
+    if (serves && ending != ENDING_CONFIRMED && findings->service_is_expected && search->count)
+        serves = await_service(&inquiry);
+    if (!serves && !keys_must_stop(search))
+        audit_report_outage(audit, search->outage.message);
+    free(search->writes);
+}
+
+/* ---- During the load ------------------------------------------------------------------------- */
+
+int audit_spot_check(const struct audit_setup *setup, uint64_t from_ns,
+                     struct audit_spot_check *result)
+{
+    const struct check_period *last = &setup->periods[setup->period_count - 1];
+    struct audit audit = {.setup = *setup, .experiment = setup->experiment};
+    audit.running = (last->alive | last->restarting) & ~setup->experiment->cluster.unqueried;
+    struct keys_search search = keys_begin(&audit, from_ns);
+    search.is_spot_check = true;
+    keys_await_agreement(&search, SPOT_NS);
+    search.found_ns = audit_now_ns(&audit);
+    do {
+        keys_read_pending(&search, NS_PER_S);
+    } while (keys_count_pending(&search) &&
+             keys_retry(&search, search.found_ns + SPOT_NS, "Sever is reading the writes back"));
+    size_t unread = keys_count(&search, KEYS_UNREAD);
+    *result = (struct audit_spot_check){.checked = search.count - unread,
+                                        .missing = keys_count_pending(&search) - unread};
+    free(search.writes);
+    return audit.is_interrupted ? -ECANCELED : 0;
+}

@@ -1,0 +1,63 @@
+/* The search for the acknowledged writes of the workload `unique-keys`. keys.c draws the
+ * conclusions, and keys_search.c sends the requests. */
+#ifndef SEVER_CHAOS_AUDIT_KEYS_H
+#define SEVER_CHAOS_AUDIT_KEYS_H
+
+#include "chaos/audit/internal.h"
+#include "chaos/workload/unique_keys.h"
+
+enum { KEYS_CANARIES = 20 };
+
+enum keys_state {
+    KEYS_UNREAD,
+    KEYS_FOUND,
+    KEYS_DISPUTED,   /* Only a stale node has returned it. */
+    KEYS_MISSING,    /* No node has returned it, and those that serve have responded. */
+    KEYS_UNANSWERED, /* No node has returned it, but a response is lacking. */
+};
+
+struct keys_write {
+    struct history_operation *operation;
+    enum keys_state state;
+    uint64_t missed_ns; /* when the latest search began that found it missing, or 0 */
+};
+
+struct keys_search {
+    struct audit *audit;
+    bool is_spot_check;        /* The clients are still running, so the search must not write. */
+    struct keys_write *writes; /* Their order is shuffled, so any stretch is a fair sample. */
+    size_t count, next;
+    struct hot_key hot[UNIQUE_KEYS_HOT];
+    size_t reader, writer; /* These nodes have succeeded last, and are asked first. */
+    node_set compared;     /* These have returned a hot key in the latest comparison. */
+    node_set stale;        /* These have returned an older version than another node. */
+    node_set serving;      /* These have returned any value. */
+    struct keys_node {
+        unsigned timeouts; /* in a row */
+        uint64_t skipped_until_ns;
+    } nodes[EXPERIMENT_NODES_MAX];
+    uint64_t found_ns;    /* when a write was last found */
+    uint64_t advanced_ns; /* when a write was last found at the first attempt */
+    struct error outage;  /* why the canaries have last failed */
+};
+
+/* Collects the writes that were acknowledged since from_ns, and a sample of the older ones. The
+ * caller frees `writes`. */
+struct keys_search keys_begin(struct audit *audit, uint64_t from_ns);
+size_t keys_count(const struct keys_search *search, enum keys_state state);
+/* Counts the writes that no node has returned yet. */
+size_t keys_count_pending(const struct keys_search *search);
+/* Returns whether the audit has to end early, or a node has returned garbage. */
+bool keys_must_stop(const struct keys_search *search);
+/* Pauses before another attempt. Returns false if the deadline has passed or the search must
+ * stop. */
+bool keys_retry(struct keys_search *search, uint64_t deadline_ns, const char *reason);
+
+/* Waits until the nodes return the same versions of the hot keys, and sets `stale`. */
+void keys_await_agreement(struct keys_search *search, uint64_t limit_ns);
+/* Looks for each pending write once, from `next` on, for at most about `limit_ns`. */
+void keys_read_pending(struct keys_search *search, uint64_t limit_ns);
+/* Returns whether this many new keys, up to KEYS_CANARIES, can all be written and read. */
+bool keys_try_canaries(struct keys_search *search, unsigned count);
+
+#endif

@@ -1,0 +1,317 @@
+/* Sends the requests with which the audit looks for the writes of `unique-keys`. It knows no roles,
+ * so it tries one node after another. */
+#include <assert.h>
+#include <errno.h>
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "chaos/audit/keys.h"
+#include "chaos/experiment/type.h"
+#include "proxy/base/sorted.h"
+
+#define SKIP_NS (10 * NS_PER_S) /* A node that hangs is left alone for this long. */
+#define CANARY_NS (5 * NS_PER_S)
+#define OVERWRITE_INTERVAL_NS (5 * NS_PER_S)
+#define SPOT_PAUSE_NS (50 * NS_PER_MS)
+enum { TIMEOUTS_MAX = 2, OLDER_SAMPLE = 20 };
+
+/* ---- The state ------------------------------------------------------------------------------- */
+
+static int compare_values(const void *left, const void *right)
+{
+    const struct keys_write *a = left, *b = right;
+    return COMPARE(a->operation->value, b->operation->value);
+}
+
+/* The newest hot keys are those that were written last. */
+static void note_overwrite(struct keys_search *search, const struct history_operation *write)
+{
+    unsigned key = history_key_number(write->key);
+    for (struct hot_key *hot = search->hot; hot < search->hot + UNIQUE_KEYS_HOT; hot++) {
+        if (!hot->key)
+            *hot = (struct hot_key){.key = key, .version = UNIQUE_KEYS_LAST_VERSION};
+        if (hot->key == key)
+            return;
+    }
+}
+
+struct keys_search keys_begin(struct audit *audit, uint64_t from_ns)
+{
+    struct history *history = audit->setup.history;
+    struct keys_write *writes = memory_allocate_zeroed(history->count + 1, sizeof(*writes));
+    struct keys_search search = {.audit = audit, .writes = writes};
+    size_t count = 0, older = 0;
+    for (size_t i = history->count; i-- > 0;) {
+        struct history_operation *operation = &history->operations[i];
+        if (!history_is_acknowledged_write(history, operation))
+            continue;
+        if (unique_keys_version(operation->value))
+            note_overwrite(&search, operation);
+        else
+            writes[count++].operation = operation;
+    }
+    qsort(writes, count, sizeof(*writes), compare_values);
+    for (size_t i = 0; i < count; i++)
+        if (writes[i].operation->return_ns >= from_ns || older++ < OLDER_SAMPLE)
+            writes[search.count++] = writes[i];
+    return search;
+}
+
+size_t keys_count(const struct keys_search *search, enum keys_state state)
+{
+    size_t count = 0;
+    for (size_t i = 0; i < search->count; i++)
+        count += search->writes[i].state == state;
+    return count;
+}
+
+size_t keys_count_pending(const struct keys_search *search)
+{
+    return search->count - keys_count(search, KEYS_FOUND) - keys_count(search, KEYS_DISPUTED);
+}
+
+bool keys_must_stop(const struct keys_search *search)
+{
+    return search->audit->is_interrupted || search->audit->has_given_up ||
+           (!search->is_spot_check && search->audit->findings->found_garbage);
+}
+
+bool keys_retry(struct keys_search *search, uint64_t deadline_ns, const char *reason)
+{
+    struct audit *audit = search->audit;
+    uint64_t now_ns = audit_now_ns(audit);
+    if (keys_must_stop(search) || now_ns >= deadline_ns)
+        return false;
+    if (!search->is_spot_check)
+        return audit_retry(audit, deadline_ns, reason);
+    audit->is_interrupted =
+        audit->setup.operations->wait(audit->setup.context, now_ns + SPOT_PAUSE_NS, reason) < 0;
+    return !audit->is_interrupted;
+}
+
+/* ---- Single requests ------------------------------------------------------------------------- */
+
+/* Takes the preferred node out of the set, or else its first one. */
+static size_t take_node(node_set *nodes, size_t preferred)
+{
+    size_t node = node_set_has(*nodes, preferred) ? preferred : node_set_first(*nodes);
+    *nodes &= ~node_set_of(node);
+    return node;
+}
+
+/* Returns whether the node has answered. A node that is skipped times out at once. */
+static bool send_request(struct keys_search *search, size_t node,
+                         struct history_operation *operation)
+{
+    struct audit *audit = search->audit;
+    struct keys_node *state = &search->nodes[node];
+    struct workload_request request = {.operation = *operation};
+    if (audit_now_ns(audit) < state->skipped_until_ns) {
+        outcome_refuse(operation, HISTORY_TIMED_OUT);
+        operation->timed_out = true;
+        return false;
+    }
+    audit->is_impatient = audit->acts_as_client = true;
+    bool is_answered = audit_send(audit, node, &request);
+    audit->is_impatient = audit->acts_as_client = false;
+    *operation = request.operation;
+    workload_request_free(&request);
+    state->timeouts = operation->timed_out ? state->timeouts + 1 : 0;
+    if (state->timeouts >= TIMEOUTS_MAX)
+        state->skipped_until_ns = audit_now_ns(audit) + SKIP_NS;
+    return is_answered;
+}
+
+/* Returns whether the node has returned a value of this key. */
+static bool read_key(struct keys_search *search, size_t node, unsigned key,
+                     struct history_operation *read)
+{
+    struct audit *audit = search->audit;
+    *read = (struct history_operation){0};
+    unique_keys_set_read(&audit->experiment->workload, key, read);
+    int64_t tag = read->expected;
+    bool has_value = send_request(search, node, read) && read->value != HISTORY_NIL;
+    bool is_hot = false;
+    for (size_t i = 0; i < UNIQUE_KEYS_HOT; i++)
+        is_hot |= search->hot[i].key == key;
+    bool is_valid = read->value / UNIQUE_KEYS_VERSIONS == tag &&
+                    (is_hot || unique_keys_version(read->value) == 0);
+    if (has_value && is_valid) {
+        search->serving |= node_set_of(node);
+        return true;
+    }
+    if (has_value)
+        snprintf(read->reason, sizeof(read->reason), "unexpected value '%" PRId64 "'", read->value);
+    memcpy(audit->copies[node].reason, read->reason, sizeof(read->reason));
+    if ((has_value || read->is_garbage) && !search->is_spot_check)
+        audit_report_garbage(audit, node);
+    return false;
+}
+
+/* Returns whether a node has acknowledged the write, and otherwise sets `outage`. */
+static bool write_key(struct keys_search *search, unsigned key, unsigned version)
+{
+    const struct audit *audit = search->audit;
+    struct error refusal = {0};
+    assert(!search->is_spot_check);
+    for (node_set left = audit->running; left;) {
+        size_t node = take_node(&left, search->writer);
+        struct history_operation write = {0};
+        unique_keys_set_write(&audit->experiment->workload, key, version, &write);
+        if (send_request(search, node, &write)) {
+            search->writer = node;
+            return true;
+        }
+        if (!refusal.code)
+            error_set(&refusal, -EAGAIN,
+                      "some new keys could not be written on any node; on %s it failed with '%s'",
+                      audit_node_name(audit, node), write.reason);
+    }
+    search->outage = refusal;
+    return false;
+}
+
+static enum keys_state find_key(struct keys_search *search, unsigned key)
+{
+    const struct audit *audit = search->audit;
+    node_set current = audit->running & ~search->stale, stale = audit->running & search->stale;
+    node_set absent = 0, timed_out = 0;
+    /* A built-in driver can distinguish an absent key from an error. */
+    bool errors_count = system_type_of(audit->experiment->cluster.system)->answers_by_program;
+    while (current | stale) {
+        size_t node = take_node(current ? &current : &stale, search->reader);
+        struct history_operation read;
+        if (read_key(search, node, key, &read)) {
+            search->reader = node;
+            return node_set_has(search->stale, node) ? KEYS_DISPUTED : KEYS_FOUND;
+        }
+        if (read.timed_out)
+            timed_out |= node_set_of(node);
+        else if (errors_count || read.outcome == HISTORY_OK)
+            absent |= node_set_of(node);
+    }
+    return absent && !(timed_out & search->serving) ? KEYS_MISSING : KEYS_UNANSWERED;
+}
+
+static bool is_returned(enum keys_state state)
+{
+    return state == KEYS_FOUND || state == KEYS_DISPUTED;
+}
+
+/* ---- Agreement ------------------------------------------------------------------------------- */
+
+/* Reads a hot key on each node, and returns the stale nodes. The clients may be overwriting it, so
+ * the nodes need not return a value at the same time. `seen` has those that have returned each. */
+static node_set compare_key(struct keys_search *search, unsigned key, struct hash_table *seen)
+{
+    struct audit *audit = search->audit;
+    int64_t values[EXPERIMENT_NODES_MAX] = {0}, newest = 0;
+    node_set answered = 0;
+    for (node_set left = audit->running; left;) {
+        size_t node = take_node(&left, 0);
+        struct history_operation read;
+        if (!read_key(search, node, key, &read))
+            continue;
+        answered |= node_set_of(node);
+        values[node] = read.value;
+        newest = read.value > newest ? read.value : newest;
+        *hash_table_at(seen, read.value, 0) |= (int64_t)node_set_of(node);
+        audit->readable_keys[node] = audit->readable_key = key;
+    }
+    search->compared |= answered;
+    for (node_set left = answered; left;)
+        if (!(answered & ~(node_set)hash_table_get(seen, values[take_node(&left, 0)], 0)))
+            return 0;
+    return answered & ~(node_set)hash_table_get(seen, newest, 0);
+}
+
+void keys_await_agreement(struct keys_search *search, uint64_t limit_ns)
+{
+    const struct audit *audit = search->audit;
+    uint64_t until_ns = audit_now_ns(audit) + limit_ns, overwrite_ns = 0;
+    struct hash_table seen = {0};
+    bool agrees[UNIQUE_KEYS_HOT] = {false};
+    search->compared = 0;
+    do {
+        bool overwrites = !search->is_spot_check && audit_now_ns(audit) >= overwrite_ns;
+        search->stale = 0;
+        for (size_t i = 0; i < UNIQUE_KEYS_HOT; i++) {
+            struct hot_key *hot = &search->hot[i];
+            if (!hot->key || (agrees[i] && search->is_spot_check))
+                continue;
+            if (overwrites && hot->version + 1 < UNIQUE_KEYS_VERSIONS)
+                write_key(search, hot->key, ++hot->version);
+            node_set stale = compare_key(search, hot->key, &seen);
+            agrees[i] = !stale;
+            search->stale |= stale;
+        }
+        if (overwrites)
+            overwrite_ns = audit_now_ns(audit) + OVERWRITE_INTERVAL_NS;
+    } while (search->stale && keys_retry(search, until_ns, "the nodes do not agree yet"));
+    hash_table_free(&seen);
+}
+
+/* ---- Many keys ------------------------------------------------------------------------------- */
+
+void keys_read_pending(struct keys_search *search, uint64_t limit_ns)
+{
+    uint64_t now_ns = audit_now_ns(search->audit), until_ns = now_ns + limit_ns;
+    for (size_t i = 0; i < search->count && now_ns < until_ns && !keys_must_stop(search); i++) {
+        struct keys_write *write = &search->writes[search->next];
+        search->next = (search->next + 1) % search->count;
+        if (is_returned(write->state))
+            continue;
+        bool is_first_attempt = write->state == KEYS_UNREAD;
+        write->state = find_key(search, history_key_number(write->operation->key));
+        if (write->state == KEYS_MISSING)
+            write->missed_ns = now_ns;
+        now_ns = audit_now_ns(search->audit);
+        if (!is_returned(write->state))
+            continue;
+        write->missed_ns = 0;
+        search->found_ns = now_ns;
+        if (is_first_attempt)
+            search->advanced_ns = now_ns;
+    }
+}
+
+unsigned audit_take_key(struct audit *audit)
+{
+    return UNIQUE_KEYS_LAST_KEY + ++audit->taken_keys;
+}
+
+static bool read_canary(struct keys_search *search, unsigned key)
+{
+    if (!is_returned(find_key(search, key)))
+        return false;
+    search->audit->readable_keys[search->reader] = search->audit->readable_key = key;
+    return true;
+}
+
+/* A canary is written again until it can be read, because a store may drop writes at random. It
+ * keeps its key, so it cannot evade a shard that is down. */
+bool keys_try_canaries(struct keys_search *search, unsigned count)
+{
+    unsigned keys[KEYS_CANARIES];
+    uint64_t until_ns = 0;
+    assert(count <= KEYS_CANARIES);
+    for (unsigned i = 0; i < count; i++)
+        keys[i] = audit_take_key(search->audit);
+    do {
+        unsigned left = 0;
+        bool is_refused = false;
+        error_set(&search->outage, -EAGAIN, "some new keys were written, but could not be read");
+        for (unsigned i = 0; i < count; i++) {
+            if (!is_refused && until_ns && read_canary(search, keys[i]))
+                continue;
+            is_refused = is_refused || !write_key(search, keys[i], 0);
+            if (is_refused || !read_canary(search, keys[i]))
+                keys[left++] = keys[i];
+        }
+        if (left < count || !until_ns)
+            until_ns = audit_now_ns(search->audit) + CANARY_NS;
+        count = left;
+    } while (count && keys_retry(search, until_ns, search->outage.message));
+    return count == 0;
+}

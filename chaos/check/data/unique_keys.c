@@ -1,0 +1,72 @@
+#include "chaos/check/data/unique_keys.h"
+
+#include <string.h>
+
+#include "chaos/check/violation.h"
+
+/* Returns when the value of the read was first acknowledged or returned. */
+static uint64_t find_known_ns(const struct history *history, const struct history_operation *read)
+{
+    uint64_t known_ns = read->return_ns;
+    for (size_t i = 0; i < history->count; i++) {
+        const struct history_operation *other = &history->operations[i];
+        if (other->value == read->value && other->outcome == HISTORY_OK &&
+            other->return_ns < known_ns)
+            known_ns = other->return_ns;
+    }
+    return known_ns;
+}
+
+/* Versions cannot decide this, because concurrent writes may take effect in either order. */
+bool unique_keys_is_stale(const struct history *history, const struct history_operation *read,
+                          uint64_t margin_ns)
+{
+    if (!history_reads(read->function) || !history_is_answered(read) || read->value == HISTORY_NIL)
+        return false;
+    uint64_t known_ns = find_known_ns(history, read);
+    for (size_t i = 0; i < history->count; i++) {
+        const struct history_operation *write = &history->operations[i];
+        if (write->invoke_ns <= known_ns || write->return_ns >= read->invoke_ns)
+            continue;
+        if (read->invoke_ns - write->return_ns >= margin_ns &&
+            history_is_acknowledged_write(history, write) && strcmp(write->key, read->key) == 0)
+            return true;
+    }
+    return false;
+}
+
+static void report_violation(struct checker *checker, const struct check_audit *audit)
+{
+    const struct history_operation *first = NULL;
+    for (size_t i = 0; i < checker->history->count; i++) {
+        if (!checker->history->operations[i].is_lost)
+            continue;
+        first = first ?: &checker->history->operations[i];
+        checker_add_example(checker, i);
+    }
+    checker_conclude(checker, CAUSE_VIOLATION, "%s", audit->keys.summary);
+    if (first)
+        violation_set_loss(checker, first->node, first->invoke_ns, first->return_ns);
+    else
+        violation_set(checker, 0, audit->began_ns);
+}
+
+void unique_keys_check_lost(struct checker *checker)
+{
+    const struct experiment_expectation *expectation = checker->expectation;
+    const struct check_audit *audit = checker->timeline->audit;
+    const struct check_keys *keys = &audit->keys;
+    size_t least = keys->lost, most = keys->lost + keys->acknowledged - keys->checked;
+    bool holds = expectation->at_most ? most <= expectation->count : least >= expectation->count;
+    bool fails = expectation->at_most ? least > expectation->count : most < expectation->count;
+    if (fails)
+        report_violation(checker, audit);
+    else if (!holds)
+        checker_conclude(checker, CAUSE_CHECKER_LIMIT, "%s", keys->summary);
+    else if (!checker->faults)
+        checker_untested(checker, CAUSE_DRAWN_FAULTS, "no fault was ever active");
+    else if (keys->acknowledged == 0)
+        checker_untested(checker, CAUSE_DRAWN_FAULTS, "nothing was acknowledged");
+    else
+        checker_conclude(checker, CAUSE_NONE, "%s", keys->summary);
+}

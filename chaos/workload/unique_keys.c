@@ -1,0 +1,108 @@
+/* Clients follow a fixed cycle of operations, and take the hot keys in turn. Random choices would
+ * sometimes leave a short partition without an overwrite and a later read of the same key. */
+#include "chaos/workload/unique_keys.h"
+
+#include "chaos/experiment/type.h"
+#include "chaos/workload/choice.h"
+#include "proxy/base/monotonic.h"
+
+/* To many clients, an absent key looks like an error. A new key gets this long to replicate. */
+#define REPLICATION_NS (500 * NS_PER_MS)
+
+/* The step is coprime to the number of tags, so no two keys have the same tag. */
+static int64_t tag_of(const struct experiment_workload *workload, unsigned key)
+{
+    enum { FIRST_TAG = 100000000, TAGS = 900000000, STEP = 556230589 };
+    return FIRST_TAG + (int64_t)((workload->tag_seed % TAGS + (uint64_t)key * STEP) % TAGS);
+}
+
+static void set_key(unsigned key, struct history_operation *operation)
+{
+    operation->key[0] = 'k';
+    text_format_decimal(key, operation->key + 1);
+}
+
+void unique_keys_set_read(const struct experiment_workload *workload, unsigned key,
+                          struct history_operation *operation)
+{
+    set_key(key, operation);
+    operation->function = HISTORY_READ;
+    operation->value = HISTORY_NIL;
+    operation->expected = tag_of(workload, key);
+}
+
+void unique_keys_set_write(const struct experiment_workload *workload, unsigned key,
+                           unsigned version, struct history_operation *operation)
+{
+    set_key(key, operation);
+    operation->function = HISTORY_WRITE;
+    operation->value = tag_of(workload, key) * UNIQUE_KEYS_VERSIONS + version;
+    operation->expected = HISTORY_NIL;
+}
+
+/* Every operation gets an unused key. hot_keys_apply replaces it, or makes it a hot key. */
+static void choose(struct workload_client *client, const struct experiment_workload *workload,
+                   struct history_operation *operation, unsigned *key_index)
+{
+    static const enum action {
+        INSERT,
+        OVERWRITE,
+        READ
+    } cycle[] = {OVERWRITE, INSERT, READ, INSERT, READ, OVERWRITE, INSERT, INSERT, READ, INSERT};
+    enum { STEPS = sizeof(cycle) / sizeof(cycle[0]) };
+    enum action action = cycle[(client->stream.sequence++ + client->index) % STEPS];
+    unsigned key = UNIQUE_KEYS_HOT + (unsigned)choice_next_value(client);
+    (void)key_index;
+    if (client->only == WORKLOAD_READS || (action == READ && client->only == WORKLOAD_MIX))
+        unique_keys_set_read(workload, key, operation);
+    else
+        unique_keys_set_write(workload, key, action == INSERT ? 0 : 1, operation);
+}
+
+const struct workload_choice workload_choice_unique_keys = {.choose = choose};
+
+/* Returns the node's next hot key that exists, or 0 if there is none. */
+static unsigned next_readable(struct hot_keys *state, size_t node, uint64_t now_ns)
+{
+    for (unsigned i = 0; i < UNIQUE_KEYS_HOT; i++) {
+        const struct hot_key *hot = &state->keys[state->reads[node]++ % UNIQUE_KEYS_HOT];
+        if (hot->created_ns && now_ns >= hot->created_ns + REPLICATION_NS)
+            return hot->key;
+    }
+    return 0;
+}
+
+void hot_keys_apply(struct hot_keys *state, const struct experiment_workload *workload,
+                    const struct workload_client *client, size_t node, node_set minority,
+                    struct history_operation *operation)
+{
+    if (workload_type_of(workload->kind)->data != WORKLOAD_DATA_UNIQUE_KEYS)
+        return;
+    if (history_reads(operation->function)) {
+        unsigned key = next_readable(state, node, operation->invoke_ns);
+        if (key || client->only == WORKLOAD_READS) {
+            unique_keys_set_read(workload, key ?: 1, operation);
+            return;
+        }
+    } else if (unique_keys_version(operation->value) == 0) {
+        return;
+    }
+    /* A node that accepts writes while it is cut off would otherwise keep all its keys fresh. */
+    size_t turn = node_set_has(minority, node) ? node : node + state->writes[node]++;
+    unsigned index = (unsigned)(turn % UNIQUE_KEYS_HOT);
+    struct hot_key *hot = &state->keys[index];
+    if (!hot->key)
+        hot->key = index + 1;
+    if (hot->version == UNIQUE_KEYS_LAST_VERSION)
+        *hot = (struct hot_key){.key = history_key_number(operation->key)};
+    unique_keys_set_write(workload, hot->key, ++hot->version, operation);
+}
+
+void hot_keys_note_response(struct hot_keys *state, const struct history_operation *operation)
+{
+    if (operation->outcome != HISTORY_OK || history_reads(operation->function))
+        return;
+    for (struct hot_key *hot = state->keys; hot < state->keys + UNIQUE_KEYS_HOT; hot++)
+        if (hot->key && !hot->created_ns && hot->key == history_key_number(operation->key))
+            hot->created_ns = operation->return_ns;
+}

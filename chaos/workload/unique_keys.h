@@ -1,0 +1,47 @@
+/* The workload `unique-keys` needs only put and get. Half of its operations write a new key each,
+ * which the audit reads back. The others overwrite and read a few hot keys, to reveal stale reads.
+ *
+ * A value is TAG * UNIQUE_KEYS_VERSIONS + VERSION. The tag has nine digits and identifies the key,
+ * so that a client can find the value in any output. A read has it in `expected`. The version is 0
+ * for a key that is written once, and rises from 1 for a hot key. */
+#ifndef SEVER_CHAOS_WORKLOAD_UNIQUE_KEYS_H
+#define SEVER_CHAOS_WORKLOAD_UNIQUE_KEYS_H
+
+#include "chaos/workload/workload.h"
+
+enum {
+    UNIQUE_KEYS_VERSIONS = 100000,
+    UNIQUE_KEYS_HOT = 3,
+    /* The audit uses the versions and the keys above these. */
+    UNIQUE_KEYS_LAST_VERSION = 90000,
+    UNIQUE_KEYS_LAST_KEY = 800000000,
+};
+
+/* These set the function, the key and the arguments of the operation. */
+void unique_keys_set_read(const struct experiment_workload *workload, unsigned key,
+                          struct history_operation *operation);
+void unique_keys_set_write(const struct experiment_workload *workload, unsigned key,
+                           unsigned version, struct history_operation *operation);
+
+static inline unsigned unique_keys_version(int64_t value)
+{
+    return (unsigned)(value % UNIQUE_KEYS_VERSIONS);
+}
+
+/* All clients share this state, which starts as all zeros. Threads must hold a lock to use it. */
+struct hot_keys {
+    struct hot_key {
+        unsigned key, version; /* the latest write that was sent */
+        uint64_t created_ns;   /* when a write was first acknowledged, or 0 */
+    } keys[UNIQUE_KEYS_HOT];
+    unsigned reads[EXPERIMENT_NODES_MAX], writes[EXPERIMENT_NODES_MAX];
+};
+
+/* Directs a read or an overwrite that a client of `node` has chosen to a hot key. The nodes in
+ * `minority` are cut off from the majority. The operations of other workloads stay as they are. */
+void hot_keys_apply(struct hot_keys *state, const struct experiment_workload *workload,
+                    const struct workload_client *client, size_t node, node_set minority,
+                    struct history_operation *operation);
+void hot_keys_note_response(struct hot_keys *state, const struct history_operation *operation);
+
+#endif
