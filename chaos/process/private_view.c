@@ -3,6 +3,8 @@
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <fts.h>
+#include <glob.h>
 #include <libgen.h>
 #include <limits.h>
 #include <linux/capability.h>
@@ -20,6 +22,7 @@
 #include "chaos/process/outside_links.h"
 #include "chaos/process/tree_copy.h"
 #include "chaos/process/write_limit.h"
+#include "proxy/base/array.h"
 #include "proxy/base/file_tree.h"
 #include "proxy/base/kernel.h"
 #include "proxy/base/subordinate.h"
@@ -28,7 +31,13 @@
 enum { PROJECT_ENTRIES = 10000, PROJECT_BYTES = 8 << 20, OTHER_ENTRIES = 2000, NAME_BYTES = 160 };
 enum { MOUNT_SET_ATTRIBUTES = 442, RECURSIVELY = 0x8000 }; /* Older headers lack these. */
 
-static struct text covered; /* the projects that are private by now, each followed by a NUL */
+/* These directories are private by now. Each comes after those that contain it. */
+static struct covered_root {
+    char *path;
+    bool is_project, is_system_data;
+    int upper; /* a descriptor of its overlay's upper layer, or -1 */
+} * covered;
+static size_t covered_count;
 
 /* ---- preparing ------------------------------------------------------------------------------- */
 
@@ -168,6 +177,32 @@ static int add_link_targets(struct private_view *view)
         add_root(view, target, false, OTHER_ENTRIES);
     }
     return 0;
+}
+
+static bool is_in_root(const struct private_view *view, const char *path)
+{
+    for (size_t i = 0; i < view->count; i++)
+        if (file_tree_is_within(path, view->roots[i].path))
+            return true;
+    return false;
+}
+
+/* Each directory gets its own overlay, because its parent often has mounts or another owner. */
+static void add_system_data(struct private_view *view)
+{
+    glob_t found = {0};
+    glob("{/var/lib,/var/db,/var/opt,/var/local,/usr/local/var}/*/", GLOB_BRACE, NULL, &found);
+    for (size_t i = 0; i < found.gl_pathc; i++) {
+        char path[PATH_MAX];
+        if (!realpath(found.gl_pathv[i], path) || access(path, W_OK) < 0)
+            continue;
+        if (is_in_root(view, path) || would_hide_mount(view, path))
+            continue;
+        add_root(view, path, false, 0);
+        for (size_t k = 0; k < view->count; k++)
+            view->roots[k].is_system_data |= strcmp(view->roots[k].path, path) == 0;
+    }
+    globfree(&found);
 }
 
 static bool may_be_unmapped(const struct stat *status)
@@ -329,6 +364,16 @@ static void make_read_only(const char *path)
         mount(NULL, path, NULL, MS_REMOUNT | MS_BIND | MS_RDONLY, NULL);
 }
 
+static void note_covered(const struct private_root *root, size_t index)
+{
+    char upper[NAME_BYTES];
+    snprintf(upper, sizeof(upper), "layers/upper%zu", index);
+    ARRAY_APPEND(covered, covered_count,
+                 (struct covered_root){memory_copy_text(root->path), root->is_project,
+                                       root->is_system_data,
+                                       open(upper, O_PATH | O_DIRECTORY | O_CLOEXEC)});
+}
+
 /* Everything is opened first, because each mount hides the paths below it. */
 static int cover(struct private_view *view)
 {
@@ -336,6 +381,8 @@ static int cover(struct private_view *view)
     int results = open(view->results, O_PATH | O_DIRECTORY | O_CLOEXEC);
     int cache = view->cache ? open(view->cache, O_PATH | O_DIRECTORY | O_CLOEXEC) : -1;
     bool has_layers = mkdir("layers", 0700) == 0 && mount("tmpfs", "layers", "tmpfs", 0, NULL) == 0;
+    if (view->guards_system_data)
+        add_system_data(view);
     size_t count = view->count;
     for (size_t i = 0; i < count; i++) {
         originals[i] = open(view->roots[i].path, O_PATH | O_DIRECTORY | O_CLOEXEC);
@@ -343,8 +390,8 @@ static int cover(struct private_view *view)
     }
     for (size_t i = 0; i < count; i++) {
         int bound = staged[i] < 0 ? staged[i] : bind_at(staged[i], view->roots[i].path, 0);
-        if (bound == 0 && view->roots[i].is_project)
-            text_append_bytes(&covered, view->roots[i].path, strlen(view->roots[i].path) + 1);
+        if (bound == 0)
+            note_covered(&view->roots[i], i);
         if (bound == 0)
             share_channels(view, &view->roots[i], originals[i]);
         else if (view->roots[i].is_project)
@@ -471,8 +518,33 @@ bool private_view_keeps_paths(struct private_view *view, const char *scratch)
 
 bool private_view_covers(const char *path)
 {
-    for (size_t at = 0; at < covered.length; at += strlen(covered.data + at) + 1)
-        if (file_tree_is_within(path, covered.data + at))
+    for (size_t i = 0; i < covered_count; i++)
+        if (covered[i].is_project && file_tree_is_within(path, covered[i].path))
             return true;
     return false;
+}
+
+const char *private_view_find_root(const char *path)
+{
+    for (size_t i = covered_count; i-- > 0;)
+        if (!covered[i].is_system_data && file_tree_is_within(path, covered[i].path))
+            return covered[i].path;
+    return NULL;
+}
+
+void private_view_each_change(void (*visit)(void *context, const char *path), void *context)
+{
+    for (size_t i = 0; i < covered_count; i++) {
+        char upper[NAME_BYTES], path[PATH_MAX], *roots[] = {upper, NULL};
+        if (covered[i].upper < 0)
+            continue;
+        int length = snprintf(upper, sizeof(upper), "/proc/self/fd/%d/.", covered[i].upper);
+        FTS *walk = memory_must(fts_open(roots, FTS_PHYSICAL | FTS_NOCHDIR, NULL));
+        for (const FTSENT *entry; (entry = fts_read(walk));) {
+            snprintf(path, sizeof(path), "%s%s", covered[i].path, entry->fts_path + length);
+            if (entry->fts_info == FTS_F)
+                visit(context, path);
+        }
+        fts_close(walk);
+    }
 }

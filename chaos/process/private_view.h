@@ -31,9 +31,11 @@ struct private_view {
     bool needs_users;    /* It sets this if an ordinary user's subordinate IDs are needed. */
 
     bool replaces_sockets; /* It sets this if servers may remove their stale Unix sockets. */
+    /* It sets this to cover the writable directories in places such as /var/lib too. */
+    bool guards_system_data;
     struct private_root {
         char *path;
-        bool is_project;
+        bool is_project, is_system_data;
         struct tree_snapshot snapshot;
         char *copy; /* This is set if the process has to use another path. */
     } roots[PRIVATE_VIEW_ROOTS];
@@ -59,5 +61,10 @@ void private_view_free(struct private_view *view);
 
 /* Returns whether this process has entered a view in which a private project has this path. */
 bool private_view_covers(const char *path);
+/* Returns the innermost private directory that has this path, be it a project or not, or NULL.
+ * The directories of `guards_system_data` do not count. */
+const char *private_view_find_root(const char *path);
+/* Calls the function with each regular file that has been written under an overlay of the view. */
+void private_view_each_change(void (*visit)(void *context, const char *path), void *context);
 
 #endif

@@ -1,0 +1,201 @@
+#include "chaos/cluster/local/data_places.h"
+
+#include <dirent.h>
+#include <fcntl.h>
+#include <fnmatch.h>
+#include <libgen.h>
+#include <limits.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "chaos/process/private_view.h"
+#include "proxy/base/memory.h"
+#include "proxy/base/text_file.h"
+
+enum { PROC_FILE_BYTES_MAX = 4 << 20 };
+
+static bool matches(const char *pattern, const char *text)
+{
+    return fnmatch(pattern, text, FNM_EXTMATCH | FNM_CASEFOLD) == 0;
+}
+
+/* These files belong to the system, a tool or a language's runtime. */
+static bool is_disposable(const char *path)
+{
+    return matches("/@(dev|proc|sys|run|var/run|var/log|var/cache)?(/*)", path) ||
+           matches("*/@(.cache|.npm|.gradle|.m2|__pycache__|go/telemetry|go/pkg)?(/*)", path) ||
+           matches("*/@(hsperfdata_|go-build|node-compile-cache|.s.PGSQL.|.erlang.cookie)*",
+                   path) ||
+           matches("*@(.pid|.sock|.socket|.lock|.so| [(]deleted[)])", path);
+}
+
+/* A write-ahead log may be called a log too, but is binary or has a telling name. */
+static bool is_diagnostic_log(const char *path)
+{
+    const char *name = strrchr(path, '/');
+    char head[512];
+    if (!matches("*@(.log|.out|.err|/log|/logs|/logfile)*([.0-9])", name) ||
+        matches("*@(wal|raft|journal|commit|data|/000)*", name))
+        return false;
+    int fd = open(path, O_RDONLY | O_NONBLOCK | O_CLOEXEC);
+    if (fd < 0)
+        return true;
+    ssize_t length = read(fd, head, sizeof(head));
+    close(fd);
+    return length <= 0 || !memchr(head, '\0', (size_t)length);
+}
+
+static bool may_be_data(const char *path)
+{
+    return path[0] == '/' && !is_disposable(path) && !is_diagnostic_log(path);
+}
+
+static void add_parent(struct experiment_words *places, const char *path)
+{
+    char *copy = memory_copy_text(path);
+    experiment_add_unique_word(places, dirname(copy));
+    free(copy);
+}
+
+static void add_written_file(void *places, const char *path)
+{
+    struct stat status;
+    if (stat(path, &status) == 0 && S_ISREG(status.st_mode) && may_be_data(path))
+        add_parent(places, path);
+}
+
+/* Root may write anywhere, so the directories of installed software do not count. */
+static bool may_hold_data(const char *directory)
+{
+    bool is_installed = matches("/?(@(usr|etc|bin|sbin|lib|lib64|nix|snap)?(/*))", directory) &&
+                        !matches("*/@(var|data)*", directory);
+    return !is_installed && may_be_data(directory) && access(directory, W_OK) == 0;
+}
+
+/* The permissions of a link in /proc/PID/fd show how the file was opened. */
+static void add_descriptors(pid_t pid, struct experiment_words *places)
+{
+    char path[PATH_MAX];
+    snprintf(path, sizeof(path), "/proc/%d/fd", (int)pid);
+    DIR *directory = opendir(path);
+    if (!directory)
+        return;
+    for (const struct dirent *entry; (entry = readdir(directory));) {
+        struct stat link;
+        ssize_t length = readlinkat(dirfd(directory), entry->d_name, path, sizeof(path) - 1);
+        if (length < 0 || strtol(entry->d_name, NULL, 10) <= STDERR_FILENO)
+            continue;
+        path[length] = '\0';
+        if (fstatat(dirfd(directory), entry->d_name, &link, AT_SYMLINK_NOFOLLOW) == 0 &&
+            link.st_mode & S_IWUSR)
+            add_written_file(places, path);
+    }
+    closedir(directory);
+}
+
+static struct text read_proc_file(pid_t pid, const char *name)
+{
+    struct text content = {0};
+    char path[64];
+    snprintf(path, sizeof(path), "/proc/%d/%s", (int)pid, name);
+    text_file_read(path, PROC_FILE_BYTES_MAX, &content, NULL);
+    return content;
+}
+
+static void add_mappings(pid_t pid, struct experiment_words *places)
+{
+    struct text maps = read_proc_file(pid, "maps");
+    for (char *rest = maps.data; rest;) {
+        const char *line = strsep(&rest, "\n"), *path = strchr(line, '/');
+        if (path && strstr(line, " rw-s "))
+            add_written_file(places, path);
+    }
+    text_free(&maps);
+}
+
+/* A path that does not exist yet stands for its nearest ancestor that does. An existing file counts
+ * only if it is named like data, because most are programs or configurations. */
+static void add_named_path(const char *work, const char *value, struct experiment_words *places)
+{
+    char path[2 * PATH_MAX], real[PATH_MAX];
+    struct stat status;
+    bool is_absolute = value[0] == '/';
+    snprintf(path, sizeof(path), "%s%s%s", is_absolute ? "" : work, is_absolute ? "" : "/", value);
+    if (!value[0] || strpbrk(value, ":\n") || !may_be_data(path))
+        return;
+    if (stat(path, &status) < 0) {
+        if (!is_absolute)
+            return;
+    } else if (!S_ISDIR(status.st_mode)) {
+        if (!matches("*.@(db|dat|data|wal|aof|rdb|sqlite|sqlite3|journal)", path))
+            return;
+        *strrchr(path, '/') = '\0';
+    }
+    while (path[0] && !realpath(path, real))
+        *strrchr(path, '/') = '\0';
+    if (path[0] && may_hold_data(real))
+        experiment_add_unique_word(places, real);
+}
+
+static void add_arguments(pid_t pid, const char *work, struct experiment_words *places)
+{
+    struct text words = read_proc_file(pid, "cmdline");
+    const char *previous = NULL;
+    for (size_t at = 0; at < words.length; at += strlen(words.data + at) + 1) {
+        const char *word = words.data + at, *equals = strchr(word, '=');
+        char option[64] = "";
+        if (equals)
+            snprintf(option, sizeof(option), "%.*s", (int)(equals - word), word);
+        else if (previous && !strchr(previous, '='))
+            snprintf(option, sizeof(option), "%s", previous);
+        bool has_other_purpose =
+            matches("-@(cp|k|pa|*@(classpath|conf|home|lib|plugin|socket|tmp|pid)*)", option);
+        if (previous && !has_other_purpose)
+            add_named_path(work, equals ? equals + 1 : word, places);
+        previous = word;
+    }
+    text_free(&words);
+}
+
+/* The user's own variables, such as XDG_DATA_HOME, say nothing about this server. */
+static void add_variables(pid_t pid, const char *work, struct experiment_words *places)
+{
+    struct text words = read_proc_file(pid, "environ");
+    for (size_t at = 0; at < words.length;) {
+        char *value = words.data + at;
+        at += strlen(value) + 1;
+        const char *name = strsep(&value, "=");
+        if (value && !getenv(name) && matches("*@(DATA|STOR|STATE|DB|WAL|RAFT)*", name))
+            add_named_path(work, value, places);
+    }
+    text_free(&words);
+}
+
+void data_places_of_process(pid_t pid, struct experiment_words places[DATA_EVIDENCE_KINDS])
+{
+    char link[64], work[PATH_MAX] = "";
+    snprintf(link, sizeof(link), "/proc/%d/cwd", (int)pid);
+    if (readlink(link, work, sizeof(work) - 1) < 0)
+        return;
+    add_descriptors(pid, &places[DATA_IS_OPEN]);
+    add_mappings(pid, &places[DATA_IS_OPEN]);
+    add_arguments(pid, work, &places[DATA_IS_NAMED]);
+    add_variables(pid, work, &places[DATA_IS_NAMED]);
+    if (may_hold_data(work))
+        experiment_add_unique_word(&places[DATA_IS_WORKING_DIRECTORY], work);
+}
+
+/* The launcher has probably built the programs and written the configurations. */
+static void add_changed_file(void *places, const char *path)
+{
+    if (access(path, X_OK) < 0 && !matches("*.@(o|class|jar|cfg|conf|ini|toml|yaml|yml)", path))
+        add_written_file(places, path);
+}
+
+void data_places_of_view(struct experiment_words *places)
+{
+    private_view_each_change(add_changed_file, places);
+}
