@@ -197,9 +197,9 @@ static void record(struct client_thread *self, uint32_t *process,
         operation->outcome == HISTORY_UNKNOWN ? HISTORY_NEVER : operation->settled_ns;
     if (operation->outcome == HISTORY_UNKNOWN)
         *process = atomic_fetch_add(&self->workload->next_process, 1);
-    history_add(&self->history, operation);
     pthread_mutex_lock(&self->workload->lock);
     hot_keys_note_response(&self->workload->hot_keys, operation);
+    history_add(&self->history, operation);
     read_back_note_response(&self->workload->read_back, self->node, operation, self->history.txns);
     pthread_mutex_unlock(&self->workload->lock);
     count(self->workload, self->node, operation);
@@ -574,6 +574,20 @@ void threads_read_counts(struct threads *workload, struct workload_counts *count
 {
     pthread_mutex_lock(&workload->lock);
     memcpy(counts, workload->counts, workload->setup.node_count * sizeof(*counts));
+    pthread_mutex_unlock(&workload->lock);
+}
+
+void threads_copy_operations(struct threads *workload, struct history *copy)
+{
+    pthread_mutex_lock(&workload->lock);
+    for (size_t i = 0; i < workload->count; i++) {
+        const struct history *own = &workload->clients[i].history;
+        for (size_t k = 0; k < own->count; k++) {
+            struct history_operation operation = own->operations[k];
+            operation.string = NULL;
+            history_add(copy, &operation);
+        }
+    }
     pthread_mutex_unlock(&workload->lock);
 }
 

@@ -65,6 +65,8 @@ int threads_start(const struct driver_setup *setup, struct threads **workload, u
                   struct error *error);
 /* Copies the counters of each node. Any thread may call it. */
 void threads_read_counts(struct threads *workload, struct workload_counts *counts);
+/* Appends the operations that have ended, without their strings, lists and transactions. */
+void threads_copy_operations(struct threads *workload, struct history *copy);
 /* Lets no further operation begin, and returns whether the last one has ended. It does not wait,
  * and can be called repeatedly. threads_stop must follow. */
 bool threads_end_schedule(struct threads *workload);

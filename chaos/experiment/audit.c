@@ -12,7 +12,8 @@
 
 int experiment_read_audit(const struct reader *reader, const struct document_node *map)
 {
-    static const char *const keys[] = {"within", "catch_up", "replicated", "read_back", "strict"};
+    static const char *const keys[] = {"within",    "catch_up", "replicated",
+                                       "read_back", "strict",   "each_fault"};
     const struct experiment *experiment = reader->experiment;
     const struct document_node empty = {.kind = DOCUMENT_MAP}, *node;
     struct experiment_audit *audit = &reader->experiment->audit;
@@ -22,7 +23,7 @@ int experiment_read_audit(const struct reader *reader, const struct document_nod
         .reads_back = format_has(experiment, FORMAT_READS_BACK),
     };
     map = map ? map : &empty;
-    int result = reader_check_map(reader, map, "the audit", keys, 5, 0);
+    int result = reader_check_map(reader, map, "the audit", keys, 6, 0);
     if (!result && (node = document_get(map, "within")))
         result =
             reader_duration(reader, node, "within", 100 * NS_PER_MS, LONGEST_NS, &audit->within_ns);
@@ -32,6 +33,8 @@ int experiment_read_audit(const struct reader *reader, const struct document_nod
         result = reader_flag(reader, node, "read_back", &audit->reads_back);
     if (!result && (node = document_get(map, "strict")))
         result = reader_flag(reader, node, "strict", &audit->is_strict);
+    if (!result && (node = document_get(map, "each_fault")))
+        result = reader_flag(reader, node, "each_fault", &audit->follows_each_fault);
     audit->states_limit = !result && document_get(map, "within");
     audit->has_default_limits =
         !result && !document_get(map, "within") && !document_get(map, "catch_up");
@@ -40,4 +43,35 @@ int experiment_read_audit(const struct reader *reader, const struct document_nod
     if (!result && (node = document_get(map, "catch_up")))
         result = reader_duration(reader, node, "catch_up", 0, LONGEST_NS, &audit->catch_up_ns);
     return result;
+}
+
+bool experiment_is_paced(const struct experiment *experiment)
+{
+    for (size_t i = 0; i < experiment->step_count; i++)
+        if (experiment->steps[i].awaits_service || experiment->audit.follows_each_fault)
+            return true;
+    return false;
+}
+
+int experiment_check_pacing(const struct reader *reader, const struct document_node *root)
+{
+    const struct experiment *experiment = reader->experiment;
+    const struct document_node *timeline = document_get(root, "timeline");
+    bool audits = experiment->audit.follows_each_fault;
+    if (audits && (experiment->nemesis.is_random || experiment->startup_ns))
+        return reader_refuse(reader, document_get(root, "audit"),
+                             "'each_fault' cannot be combined with 'nemesis' or 'startup'");
+    if (!experiment_is_paced(experiment))
+        return 0;
+    bool has_requests =
+        experiment_workload_has_clients(&experiment->workload) || experiment->probe_count;
+    if (!has_requests || workload_type_of(experiment->workload.kind)->runs_command)
+        return reader_refuse(reader, timeline,
+                             "'%s' needs clients or probes, and a workload without a command",
+                             audits ? "each_fault" : "until: others serve");
+    for (size_t i = 0; audits && i < experiment->step_count; i++)
+        if (step_lasts(&experiment->steps[i]) && !experiment->steps[i].for_ns)
+            return reader_refuse(reader, timeline->items[i],
+                                 "with 'each_fault' in the audit, each fault needs the key 'for'");
+    return 0;
 }

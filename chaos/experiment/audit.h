@@ -6,13 +6,15 @@
 #include <stdint.h>
 
 struct document_node;
+struct experiment;
 struct reader;
 
 struct experiment_audit {
-    uint64_t within_ns;   /* how long the cluster may take to serve again after the load */
-    uint64_t catch_up_ns; /* how long a replica may lack data */
-    bool is_strict;       /* A silent link is a failure instead of a warning. */
-    bool expects_silence; /* A known failure may be such a link. */
+    uint64_t within_ns;      /* how long the cluster may take to serve again after the load */
+    uint64_t catch_up_ns;    /* how long a replica may lack data */
+    bool is_strict;          /* A silent link is a failure instead of a warning. */
+    bool expects_silence;    /* A known failure may be such a link. */
+    bool follows_each_fault; /* See chaos/run/pacing.h. */
     bool has_default_limits;
     bool states_limit;  /* The file has the key `within`. */
     bool is_measured;   /* The measured start has set that limit, in place of `ready.within`. */
@@ -23,5 +25,9 @@ struct experiment_audit {
 
 /* Reads the section after the cluster. `map` is NULL if the file leaves the section out. */
 int experiment_read_audit(const struct reader *reader, const struct document_node *map);
+/* Returns whether the timeline waits for the cluster's service (chaos/run/pacing.h). */
+bool experiment_is_paced(const struct experiment *experiment);
+/* Refuses such a timeline if it cannot work. Call it after the whole file has been read. */
+int experiment_check_pacing(const struct reader *reader, const struct document_node *root);
 
 #endif

@@ -17,6 +17,11 @@ static int read_one(const struct reader *reader, const struct document_node *nod
     const char *text;
     unsigned verdict = 1;
     int result = reader_line(reader, node, "expected", READER_ARGUMENT_MAX, &text);
+    if (!result && expected->is_list) {
+        bool is_optional = strncmp(text, "may fail ", strlen("may fail ")) == 0;
+        expected->may_pass = is_optional && (expected->may_pass || !expected->fails);
+        text += is_optional ? strlen("may ") : 0;
+    }
     bool has_prefix = !result && strncmp(text, prefix, strlen(prefix)) == 0;
     if (!result && (has_prefix || expected->is_list))
         ARRAY_APPEND(expected->failures.items, expected->failures.count,

@@ -199,6 +199,7 @@ static int read_sections(const struct reader *reader, const struct document_node
             reader, node ? node : experiment_nemesis_default_expectations(experiment, &defaults));
     if (!result && !node)
         defaults_note_expectations(reader->experiment);
+    result = result ?: experiment_check_pacing(reader, root);
     if (!result)
         experiment_keep_known_failures(reader->experiment);
     if (!result && (node = document_get(root, "virtual")) && (node = document_get(node, "steps")))

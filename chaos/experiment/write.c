@@ -18,7 +18,7 @@
 #include "proxy/base/units.h"
 
 /* Leaves out the quotes only where the result is certain to be the same string. */
-static void append_string(struct text *out, const char *string)
+void experiment_write_string(struct text *out, const char *string)
 {
     static const char plain[] =
         "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_./%- ";
@@ -38,7 +38,7 @@ void experiment_write_value(const struct document_node *value, struct text *out)
         if (value->empty)
             text_append(out, "%s", *value->text ? value->text : "~");
         else
-            append_string(out, value->text);
+            experiment_write_string(out, value->text);
         return;
     }
     text_append(out, map ? "{" : "[");
@@ -74,7 +74,7 @@ static void append_words(struct text *out, const char *key, const struct experim
     if (words->count)
         text_append(out, "%s: [", key);
     for (size_t i = 0; i < words->count; i++) {
-        append_string(out, words->items[i]);
+        experiment_write_string(out, words->items[i]);
         text_append(out, i + 1 < words->count ? ", " : "]\n");
     }
 }
@@ -101,7 +101,7 @@ static void append_invocation(const struct experiment *experiment, struct text *
         if (!experiment->paths[i])
             continue;
         text_append(out, "%s%s: ", i ? ", " : "paths: {", experiment_path_keys[i]);
-        append_string(out, experiment->paths[i]);
+        experiment_write_string(out, experiment->paths[i]);
     }
     text_append(out, "}\n");
 }
@@ -118,7 +118,7 @@ static void append_replay(struct text *out, const struct experiment *experiment)
     else
         text_append(out, nodes ? "replay: {spare: [" : "replay: true\n");
     for (; nodes; nodes &= nodes - 1) {
-        append_string(out, experiment->cluster.nodes[node_set_first(nodes)]);
+        experiment_write_string(out, experiment->cluster.nodes[node_set_first(nodes)]);
         text_append(out, nodes & (nodes - 1) ? ", " : "]}\n");
     }
 }
@@ -128,7 +128,7 @@ static void append_head(struct text *out, const struct experiment *experiment)
     char duration[UNITS_TEXT_MAX];
     append_format(experiment, out);
     text_append(out, "name: ");
-    append_string(out, experiment->name);
+    experiment_write_string(out, experiment->name);
     text_append(out, "\nseed: %" PRIu64 "\nduration: %s\n", experiment->seed,
                 units_format_duration(experiment->duration_ns, duration));
     if (experiment->random_faults)
@@ -142,7 +142,7 @@ static void append_expectations(const struct experiment *experiment, struct text
 {
     for (size_t i = 0; i < experiment->expectation_count; i++) {
         text_append(out, "%s  - ", i ? "" : "expect:\n");
-        append_string(out, experiment->expectations[i].text);
+        experiment_write_string(out, experiment->expectations[i].text);
         text_append(out, "\n");
     }
 }
@@ -235,7 +235,7 @@ int experiment_write_without_load(const char *text, size_t length, const struct 
     append_variables(out, document.root, "matrix", text_get(&kept));
     text_free(&kept);
     text_append(out, "name: ");
-    append_string(out, cluster->name);
+    experiment_write_string(out, cluster->name);
     const struct experiment unloaded = {.cluster = cluster->cluster, .workload.is_absent = true};
     text_append(out,
                 "\nduration: 1s\nworkload: {}\nexpect: [%sno node crashes, '%sserves again']\n",

@@ -15,6 +15,8 @@ struct experiment_edit {
     const char *yaml; /* The value is written as it is. NULL removes the key. */
 };
 
+/* Appends a string as YAML, with quotes if it may need them. */
+void experiment_write_string(struct text *out, const char *string);
 /* Appends a value of a document as one line of YAML. */
 void experiment_write_value(const struct document_node *value, struct text *out);
 

@@ -70,6 +70,7 @@ struct nemesis_takeover {
     uint64_t
         followed_ns; /* The origin includes the present halt up to this time, unless it is 0. */
     uint64_t poll_ns;
+    bool is_halted_by_caller; /* See nemesis_halt. */
 };
 
 struct nemesis {

@@ -52,6 +52,8 @@ void nemesis_destroy(struct nemesis *nemesis);
  * step, which must come from the heap, and frees it with experiment_free_step. A generator of steps
  * can call this from on_tick, and a step that is due is then played in the same turn. */
 void nemesis_add(struct nemesis *nemesis, struct experiment_step *step);
+/* Halts the timeline, or lets it go on. The nemesis keeps watching the nodes meanwhile. */
+void nemesis_halt(struct nemesis *nemesis, bool halts);
 /* Returns the present moment as an `at`. It goes back when the timeline is postponed. */
 uint64_t nemesis_timeline_ns(const struct nemesis *nemesis);
 

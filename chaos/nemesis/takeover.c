@@ -40,6 +40,8 @@ void takeover_expect(struct nemesis *nemesis, struct nemesis_record *record, int
 
 bool takeover_halts(const struct nemesis *nemesis)
 {
+    if (nemesis->takeover.is_halted_by_caller)
+        return true;
     return nemesis->takeover.awaited && nemesis->completed == nemesis->played && !nemesis->finished;
 }
 
@@ -97,7 +99,18 @@ void takeover_follow(struct nemesis *nemesis, uint64_t *next_ns)
     uint64_t passed_ns = nemesis_now(nemesis) - takeover->followed_ns;
     nemesis->origin_ns += passed_ns;
     nemesis->periods.halted_ns += passed_ns;
-    takeover->followed_ns = takeover->awaited ? takeover->followed_ns + passed_ns : 0;
+    bool goes_on = takeover->awaited || takeover->is_halted_by_caller;
+    takeover->followed_ns = goes_on ? takeover->followed_ns + passed_ns : 0;
     if (takeover->awaited && takeover->poll_ns < *next_ns)
         *next_ns = takeover->poll_ns;
+}
+
+void nemesis_halt(struct nemesis *nemesis, bool halts)
+{
+    struct nemesis_takeover *takeover = &nemesis->takeover;
+    takeover->is_halted_by_caller = true;
+    takeover_follow(nemesis, &(uint64_t){0}); /* This accounts for the time until now. */
+    takeover->is_halted_by_caller = halts;
+    if (!takeover_halts(nemesis))
+        takeover->followed_ns = 0;
 }

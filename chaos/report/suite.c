@@ -177,7 +177,7 @@ static void append_other_failures(const struct suite_test *test, const char *ind
             has_failed |= run_result_find_failure(&test->runs[k].result, text) != NULL;
             has_any_failed |= run_result_find_failure(&test->runs[k].result, NULL) != NULL;
         }
-        if (has_any_failed && !has_failed)
+        if (has_any_failed && !has_failed && !test->expected.may_pass)
             plain_append_line(
                 out, "%sthe file expects '%s' to fail, but another expectation failed instead",
                 indent, text);

@@ -304,6 +304,21 @@ void load_note_probes(struct load *load, node_set *served, node_set *failed)
     *failed |= failing;
 }
 
+void load_copy_requests(const struct load *load, struct history *copy)
+{
+    copy->count = 0;
+    if (load->clients)
+        threads_copy_operations(load->clients, copy);
+    for (size_t i = 0; !load->clients && i < load->experiment->probe_count; i++)
+        threads_copy_operations(load->probes[i], copy);
+    history_sort(copy);
+}
+
+bool load_has_unique_keys(const struct load *load)
+{
+    return workload_type_of(load->experiment->workload.kind)->data == WORKLOAD_DATA_UNIQUE_KEYS;
+}
+
 void load_wake_probes(const struct load *load)
 {
     for (size_t i = 0; i < EXPERIMENT_PROBES_MAX && load->probes[i]; i++)

@@ -10,6 +10,7 @@
 #include "chaos/report/event_log.h"
 #include "chaos/report/report.h"
 
+struct audit_spot_check;
 struct experiment;
 
 struct load_tally { /* the outcomes of one probe so far, for each node */
@@ -59,6 +60,9 @@ void load_tick(struct load *load, struct workload_counts *counts);
 /* Corrects the nodes that have served and failed since the last call, if the published ports are
  * probed. */
 void load_note_probes(struct load *load, node_set *served, node_set *failed);
+/* Replaces *copy with the sorted requests of the clients so far, or else those of the probes. */
+void load_copy_requests(const struct load *load, struct history *copy);
+bool load_has_unique_keys(const struct load *load);
 /* Ends the rest of expensive probes. */
 void load_wake_probes(const struct load *load);
 /* Waits for the operations in flight, which can take as long as their timeout. */
@@ -71,6 +75,10 @@ void load_free(struct load *load);
 void load_measure_baseline(struct load *load, const struct driver_setup *setup);
 /* Samples the traffic between the nodes, if a sample is due. */
 void load_watch_links(struct load *load);
+/* Calls audit_spot_check while the load runs. `history` is from load_copy_requests. */
+int load_check_writes(const struct load *load, const struct driver_setup *setup,
+                      struct nemesis *nemesis, struct history *history, uint64_t from_ns,
+                      struct audit_spot_check *result, struct error *error);
 /* Runs the audit after the nemesis has finished. Returns 0 or -ECANCELED. */
 int load_audit(struct load *load, const struct driver_setup *setup, struct nemesis *nemesis,
                const struct report *report, struct error *error);

@@ -243,6 +243,38 @@ static int await_restarts(struct access *access, uint64_t deadline_ns, struct er
     }
 }
 
+/* During the timeline, the nemesis itself notices exits. */
+static node_set find_no_exits(void *context, node_set *crashed)
+{
+    (void)context;
+    *crashed = 0;
+    return 0;
+}
+
+int load_check_writes(const struct load *load, const struct driver_setup *setup,
+                      struct nemesis *nemesis, struct history *history, uint64_t from_ns,
+                      struct audit_spot_check *result, struct error *error)
+{
+    const struct periods *periods = nemesis_periods(nemesis);
+    struct audit_operations during_timeline = operations;
+    during_timeline.find_exits = find_no_exits;
+    struct access access = {.load = load,
+                            .setup = setup,
+                            .nemesis = nemesis,
+                            .began_ns = monotonic_now_ns(),
+                            .progress = {.message = "the audit is reading the recent writes"}};
+    struct audit_setup audit = {.experiment = load->experiment,
+                                .operations = &during_timeline,
+                                .context = &access,
+                                .periods = periods->items,
+                                .period_count = periods->count,
+                                .history = history,
+                                .baseline = &load->baseline};
+    if (audit_spot_check(&audit, from_ns, result) < 0)
+        return error_set(error, -ECANCELED, "interrupted");
+    return 0;
+}
+
 int load_audit(struct load *load, const struct driver_setup *setup, struct nemesis *nemesis,
                const struct report *report, struct error *error)
 {

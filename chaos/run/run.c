@@ -41,6 +41,7 @@
 #include "chaos/run/images.h"
 #include "chaos/run/localhost.h"
 #include "chaos/run/node_logs.h"
+#include "chaos/run/pacing.h"
 #include "chaos/run/pod/kubernetes.h"
 #include "chaos/run/publish.h"
 #include "chaos/run/timeline.h"
@@ -638,6 +639,13 @@ static int play_without_load(struct run *run, struct error *error)
     return code;
 }
 
+static int play_timeline(struct run *run, struct error *error)
+{
+    if (experiment_is_paced(&run->context->experiment))
+        return pacing_play(run, error);
+    return load_play(&run->load, run->nemesis, error);
+}
+
 static int play(struct run *run, struct error *error)
 {
     const struct experiment *experiment = &run->context->experiment;
@@ -663,7 +671,7 @@ static int play(struct run *run, struct error *error)
     }
     events_print_load(&run->printer, start_ns);
     run_adjust_stalls(run);
-    code = accept_steps(run, error) ?: load_play(&run->load, run->nemesis, error);
+    code = accept_steps(run, error) ?: play_timeline(run, error);
     end_timeline(run);
     end_stalls(run);
     if (code == 0)
@@ -686,6 +694,7 @@ static int play(struct run *run, struct error *error)
         report->observed.audit = &run->load.audit;
         if (run->load.audit.has_vanished && !expectation_any_examines(experiment, INPUT_VALUES))
             experiment_imply(&run->context->experiment, EXPECT_SERVES_AGAIN);
+        pacing_check_complete(run);
         warn_of_standbys(run);
         cluster_warn_of_shared_files(run->cluster, &report->verdicts.warnings);
         image_warnings_append_stray_data(run->cluster, &report->verdicts.warnings);

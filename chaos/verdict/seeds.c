@@ -41,6 +41,11 @@ bool verdict_add_seed(struct verdict_seeds *seeds, const struct run_result *resu
     return is_first;
 }
 
+static bool must_fail(const struct verdict_seeds *seeds)
+{
+    return seeds->expected && seeds->expected->fails && !seeds->expected->may_pass;
+}
+
 struct verdict_summary verdict_of_seeds(const struct verdict_seeds *seeds)
 {
     struct verdict_summary summary = {.result = SUITE_UNKNOWN};
@@ -68,7 +73,7 @@ struct verdict_summary verdict_of_seeds(const struct verdict_seeds *seeds)
             if (value->untested.count && !value->has_passed)
                 summary = (struct verdict_summary){value->grade, .deciding = value->untested};
         }
-    if (summary.result == SUITE_PASS && seeds->expected && seeds->expected->fails)
+    if (summary.result == SUITE_PASS && must_fail(seeds))
         summary.result = SUITE_UNEXPECTED_PASS;
     return summary;
 }
@@ -86,8 +91,8 @@ static uint64_t count_tested(const struct verdict_seeds *seeds)
 bool verdict_needs_another_seed(const struct verdict_seeds *seeds)
 {
     enum suite_result result = verdict_of_seeds(seeds).result;
-    bool awaits_failure = seeds->expected && seeds->expected->fails &&
-                          (result == SUITE_UNEXPECTED_PASS || result == SUITE_UNKNOWN);
+    bool awaits_failure =
+        must_fail(seeds) && (result == SUITE_UNEXPECTED_PASS || result == SUITE_UNKNOWN);
     return seeds->count && (awaits_failure || count_tested(seeds) == 0);
 }
 

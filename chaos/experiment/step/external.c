@@ -91,6 +91,8 @@ static int check_step(const struct experiment *experiment, const struct experime
         return error_set(error, -EINVAL,
                          "a step that is sent to a running cluster cannot have a command: run it "
                          "with severctl lab exec");
+    if (step->awaits_service)
+        return error_set(error, -EINVAL, "'until: others serve' works only in a timeline");
     if (needs_disks && !experiment->cluster.has_disks)
         return error_set(error, -EINVAL, STEP_DISKS_ADVICE);
     return 0;

@@ -262,10 +262,10 @@ bool step_equal(const struct experiment_step *a, const struct experiment_step *b
                 a->both_ways == b->both_ways && a->command.count == b->command.count &&
                 a->within_ns == b->within_ns && a->retry_ns == b->retry_ns &&
                 a->needs_fault == b->needs_fault && a->limit_ns == b->limit_ns &&
-                a->is_final == b->is_final && same_fault(&a->fault, &b->fault) &&
-                clock_rule_same(&a->clock, &b->clock) && a->except.count == b->except.count &&
-                same_disk(&a->disk, &b->disk) && same_trigger(&a->when, &b->when) &&
-                strcmp(a->workload, b->workload) == 0;
+                a->awaits_service == b->awaits_service && a->is_final == b->is_final &&
+                same_fault(&a->fault, &b->fault) && clock_rule_same(&a->clock, &b->clock) &&
+                a->except.count == b->except.count && same_disk(&a->disk, &b->disk) &&
+                same_trigger(&a->when, &b->when) && strcmp(a->workload, b->workload) == 0;
     for (size_t i = 0; same && i < a->group_count; i++)
         same = same_group(&a->groups[i], &b->groups[i]);
     for (size_t i = 0; same && i < a->command.count; i++)

@@ -74,6 +74,7 @@ struct experiment_step {
     /* With `until`, for_ns counts from when another node leads, and the whole fault lasts at most
      * this long. Otherwise this is 0. */
     uint64_t limit_ns;
+    bool awaits_service; /* With `until: others serve`, for_ns is the least length instead. */
     struct experiment_trigger when;
     enum experiment_action action;
     /* The partition's or fault's name, which is never empty. For heal and clear, it names what to

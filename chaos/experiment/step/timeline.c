@@ -271,7 +271,7 @@ static const char *why_no_takeover(const struct experiment *experiment,
 {
     if (!step_lasts(step))
         return "this step begins no fault that could end: remove 'until'";
-    if (!experiment->cluster.leader_line)
+    if (!experiment->cluster.leader_line && !step->awaits_service)
         return "'until' needs nodes that report their roles: add 'leader' to the cluster, or "
                "'role' to its client";
     if (step->at_ns < experiment->startup_ns)
@@ -289,9 +289,11 @@ static int read_until(const struct reader *reader, const struct document_node *n
         limit = NULL;
     if (!until)
         return limit ? reader_refuse(reader, limit, "'limit' needs 'until: new leader'") : 0;
-    if (!until->text || strcmp(until->text, "new leader") != 0)
-        return reader_refuse(reader, until,
-                             "'until' must be 'new leader': use 'for' to give a fixed length");
+    step->awaits_service = strcmp(until->text ?: "", "others serve") == 0;
+    if (!step->awaits_service && strcmp(until->text ?: "", "new leader") != 0)
+        return reader_refuse(
+            reader, until,
+            "'until' must be 'new leader' or 'others serve': use 'for' to give a fixed length");
     const char *reason = why_no_takeover(reader->experiment, step);
     if (reason)
         return reader_refuse(reader, until, "%s", reason);
@@ -431,8 +433,11 @@ static int check_quiet(const struct reader *reader, const struct document_node *
 uint64_t experiment_longest_halt_ns(const struct experiment *experiment)
 {
     uint64_t halt_ns = experiment_nemesis_forces_failover(experiment) ? STEP_UNTIL_LIMIT_NS : 0;
-    for (size_t i = 0; i < experiment->step_count; i++)
+    for (size_t i = 0; i < experiment->step_count; i++) {
         halt_ns += experiment->steps[i].limit_ns;
+        if (experiment->audit.follows_each_fault)
+            halt_ns += experiment->audit.within_ns;
+    }
     return halt_ns;
 }
 

@@ -169,7 +169,7 @@ int nemesis_act(struct nemesis *nemesis, size_t record, int leader, struct error
                          memory.meant[EXPERIMENT_NODE_WRITER]);
     if (play.step->group_count == 1 && !play.step->shape)
         play.record->nodes = play.selection.groups[0];
-    if (play.step->limit_ns)
+    if (play.step->limit_ns && !play.step->awaits_service)
         takeover_expect(nemesis, play.record, leader);
     describe(&play);
     code = dispatch(&play, error);

@@ -1,0 +1,124 @@
+#include "chaos/run/episode.h"
+
+#include "chaos/check/data/unique_keys.h"
+#include "chaos/experiment/type.h"
+#include "chaos/report/suite.h"
+#include "chaos/run/timeline.h"
+#include "proxy/base/monotonic.h"
+
+#define USUAL_LAG_NS (NS_PER_S / 2) /* A replica may be this far behind without any fault. */
+
+struct effect_scope episode_select_requests(const struct run *run, const struct history *history,
+                                            uint64_t begin_ns, uint64_t end_ns)
+{
+    const struct experiment *experiment = &run->context->experiment;
+    bool has_writes = run->load.clients && experiment_workload_has_writes(&experiment->workload);
+    return (struct effect_scope){history, &experiment->cluster, !has_writes, begin_ns, end_ns};
+}
+
+bool episode_has_crash(const struct run *run, const struct episode *episode)
+{
+    size_t count;
+    const struct nemesis_exit *exits = nemesis_exits(run->nemesis, &count);
+    for (size_t i = episode->first_exit; i < count; i++)
+        if (!exits[i].excused)
+            return true;
+    return false;
+}
+
+bool episode_ended_well(const struct run *run, const struct episode *episode)
+{
+    return episode->is_back && episode->writes.missing == 0 && !episode_has_crash(run, episode);
+}
+
+static size_t count_stale_reads(const struct effect_scope *scope, node_set nodes)
+{
+    size_t count = 0;
+    for (size_t i = 0; i < scope->history->count; i++) {
+        const struct history_operation *read = &scope->history->operations[i];
+        if (read->invoke_ns < scope->begin_ns || read->settled_ns > scope->end_ns)
+            continue;
+        if (history_reads(read->function) && history_is_answered(read) &&
+            node_set_has(nodes, nemesis_find_node(scope->cluster, read->node)))
+            count += unique_keys_is_stale(scope->history, read, USUAL_LAG_NS);
+    }
+    return count;
+}
+
+static json_t *encode_group(const struct run *run, struct effect_scope scope, node_set nodes)
+{
+    json_t *names = json_array();
+    for (node_set rest = nodes; rest; rest &= rest - 1)
+        json_array_append_new(names, json_string(scope.cluster->nodes[node_set_first(rest)]));
+    struct effect service = effect_of_group(&scope, nodes);
+    json_t *group =
+        json_pack("{s:o, s:s, s:I}", "nodes", names, "service", effect_state_name(service.state),
+                  "after_ns", (json_int_t)service.after_ns);
+    if (scope.selects_reads)
+        return group;
+    scope.selects_reads = true;
+    json_object_set_new(group, "reads",
+                        json_string(effect_state_name(effect_of_group(&scope, nodes).state)));
+    if (load_has_unique_keys(&run->load))
+        json_object_set_new(group, "stale_reads",
+                            json_integer((json_int_t)count_stale_reads(&scope, nodes)));
+    return group;
+}
+
+static json_t *encode_exits(const struct run *run, const struct episode *episode)
+{
+    size_t count;
+    const struct nemesis_exit *exits = nemesis_exits(run->nemesis, &count);
+    json_t *list = json_array();
+    for (size_t i = episode->first_exit; i < count; i++)
+        json_array_append_new(
+            list,
+            json_pack("{s:s, s:I, s:i, s:b, s:b}", "node",
+                      run->context->experiment.cluster.nodes[exits[i].node], "after_ns",
+                      (json_int_t)(exits[i].at_ns - episode->begin_ns), "status", exits[i].status,
+                      "excused", exits[i].excused, "without_quorum", exits[i].without_quorum));
+    return list;
+}
+
+/* Sets `steps`, and `no_effect` unless one of them has had an effect. */
+static void encode_steps(const struct run *run, const struct episode *episode, json_t *entry)
+{
+    size_t count;
+    const struct nemesis_record *records = nemesis_records(run->nemesis, &count);
+    json_t *steps = json_array();
+    const char *evidence = NULL;
+    bool had_effect = false;
+    for (size_t i = episode->first_record; i < count && records[i].played_ns; i++) {
+        if (!records[i].step->for_ns)
+            continue;
+        json_array_append_new(steps, suite_encode_text(records[i].description));
+        had_effect |= records[i].proof != NEMESIS_UNPROVED;
+        evidence = records[i].evidence;
+    }
+    json_object_set_new(entry, "steps", steps);
+    if (!had_effect)
+        json_object_set_new(entry, "no_effect", suite_encode_text(evidence ?: "nothing met it"));
+}
+
+json_t *episode_encode(const struct run *run, const struct episode *episode,
+                       const struct history *history)
+{
+    struct effect_scope scope =
+        episode_select_requests(run, history, episode->begin_ns, episode->end_ns);
+    node_set others = node_set_all(scope.cluster->node_count) & ~episode->affected;
+    json_t *entry = json_object();
+    encode_steps(run, episode, entry);
+    json_object_set_new(entry, "length_ns",
+                        json_integer((json_int_t)(episode->end_ns - episode->begin_ns)));
+    json_object_set_new(entry, "others", encode_group(run, scope, others));
+    json_object_set_new(entry, "affected", encode_group(run, scope, episode->affected));
+    json_object_set_new(entry, "exits", encode_exits(run, episode));
+    if (episode->is_back)
+        json_object_set_new(entry, "back_after_ns",
+                            json_integer((json_int_t)episode->back_after_ns));
+    if (episode->is_back && load_has_unique_keys(&run->load))
+        json_object_set_new(entry, "writes_checked",
+                            json_integer((json_int_t)episode->writes.checked));
+    json_object_set_new(entry, "ended_well", json_boolean(episode_ended_well(run, episode)));
+    return entry;
+}

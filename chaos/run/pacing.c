@@ -1,0 +1,276 @@
+#include "chaos/run/pacing.h"
+
+#include <errno.h>
+#include <stdlib.h>
+
+#include "chaos/nemesis/external.h"
+#include "chaos/run/episode.h"
+#include "chaos/run/timeline.h"
+#include "proxy/base/monotonic.h"
+
+#define POLL_NS (100 * NS_PER_MS)
+/* A fault goes on for this long once the others serve, so that reads can become stale. */
+#define AFTER_SERVICE_NS (1500 * NS_PER_MS)
+#define LAST_CHANCE_NS (10 * NS_PER_S) /* the final audit's wait after a whole wait here */
+
+struct pacing {
+    struct run *run;
+    struct episode episode;
+    struct history history; /* a copy of the requests so far */
+    size_t prolonged;       /* The records before this one have had their `until`. */
+    uint64_t first_fault_ns, checked_ns;
+    json_t *entries;
+};
+
+static bool gets_requests(const struct pacing *pacing, node_set nodes)
+{
+    struct effect_scope scope =
+        episode_select_requests(pacing->run, &pacing->history, 0, monotonic_now_ns());
+    return effect_of_group(&scope, nodes).state != EFFECT_NO_REQUESTS;
+}
+
+/* Lets the nemesis watch the nodes for a while, and then copies the requests again. */
+static int watch(struct pacing *pacing, struct error *error)
+{
+    struct nemesis *nemesis = pacing->run->nemesis;
+    uint64_t until_ns = monotonic_now_ns() + POLL_NS, next_ns;
+    int code = 0;
+    while (code == 0 && monotonic_now_ns() < until_ns)
+        code = nemesis_advance(nemesis, &next_ns, error)
+                   ?: nemesis_await_turn(nemesis, next_ns ?: until_ns, error);
+    load_copy_requests(&pacing->run->load, &pacing->history);
+    return code;
+}
+
+/* ---- during an episode ----------------------------------------------------------------------- */
+
+/* A partition affects its minority, or else its first group. A link fault singles out no node. */
+static node_set find_affected(const struct run *run, const struct nemesis_record *record)
+{
+    const struct experiment_cluster *cluster = &run->context->experiment.cluster;
+    if (record->nodes || !step_is_partition(record->step->action))
+        return record->nodes;
+    node_set minority = nemesis_find_minority(run->nemesis), first = 0;
+    if (minority && minority != node_set_all(cluster->node_count))
+        return minority;
+    const struct experiment_group *group = record->named->groups;
+    for (size_t i = 0; i < group->count; i++)
+        if (group->members[i].kind == EXPERIMENT_NODE_NAMED)
+            first |= node_set_of(nemesis_find_node(cluster, group->members[i].name));
+    return first;
+}
+
+static void follow_episode(struct pacing *pacing)
+{
+    struct episode *episode = &pacing->episode;
+    size_t count;
+    const struct nemesis_record *records = nemesis_records(pacing->run->nemesis, &count);
+    bool is_active = false;
+    uint64_t last_end_ns = 0;
+    for (size_t i = episode->first_record; i < count && records[i].played_ns; i++) {
+        if (records[i].is_automatic)
+            last_end_ns = records[i].played_ns;
+        if (!records[i].step->for_ns || records[i].is_skipped)
+            continue;
+        if (!episode->begin_ns)
+            episode->begin_ns = records[i].done_ns;
+        if (records[i].done_ns && external_has_ended(pacing->run->nemesis, i))
+            continue;
+        is_active = true;
+        episode->affected |= find_affected(pacing->run, &records[i]);
+    }
+    if (!pacing->first_fault_ns)
+        pacing->first_fault_ns = episode->begin_ns;
+    if (episode->begin_ns && !is_active)
+        episode->end_ns = last_end_ns ?: monotonic_now_ns();
+}
+
+static int await_others(struct pacing *pacing, uint64_t deadline_ns, struct error *error)
+{
+    struct run *run = pacing->run;
+    node_set others = node_set_all(cluster_node_count(run->cluster)) & ~pacing->episode.affected;
+    int code = 0;
+    load_copy_requests(&run->load, &pacing->history);
+    if (!gets_requests(pacing, others))
+        return 0;
+    nemesis_halt(run->nemesis, true);
+    while (code == 0 && monotonic_now_ns() < deadline_ns) {
+        struct effect_scope scope = episode_select_requests(
+            run, &pacing->history, pacing->episode.begin_ns, monotonic_now_ns());
+        if (effect_of_group(&scope, others).state == EFFECT_SERVES)
+            break;
+        code = watch(pacing, error);
+    }
+    nemesis_halt(run->nemesis, false);
+    return code;
+}
+
+/* Halts the timeline if a fault with `until: others serve` is about to end. */
+static int prolong_fault(struct pacing *pacing, struct error *error)
+{
+    size_t count;
+    const struct nemesis_record *records = nemesis_records(pacing->run->nemesis, &count);
+    for (; pacing->prolonged < count && records[pacing->prolonged].done_ns; pacing->prolonged++) {
+        const struct nemesis_record *record = &records[pacing->prolonged];
+        const struct experiment_step *step = record->step;
+        if (!step->awaits_service || external_has_ended(pacing->run->nemesis, pacing->prolonged))
+            continue;
+        uint64_t rest_ns =
+            step->for_ns / 2 < AFTER_SERVICE_NS ? step->for_ns / 2 : AFTER_SERVICE_NS;
+        if (monotonic_now_ns() + rest_ns < record->done_ns + step->for_ns)
+            return 0;
+        pacing->prolonged++;
+        return await_others(pacing, record->done_ns + step->limit_ns - rest_ns, error);
+    }
+    return 0;
+}
+
+/* ---- after an episode ------------------------------------------------------------------------ */
+
+static const struct check_period *present_period(const struct run *run)
+{
+    const struct periods *periods = nemesis_periods(run->nemesis);
+    return &periods->items[periods->count - 1];
+}
+
+/* Restarts the nodes that have exited, as an operator would. Returns false if one of them has
+ * crashed again. */
+static bool restart_exited_nodes(struct pacing *pacing)
+{
+    const struct run *run = pacing->run;
+    for (size_t node = 0; node < cluster_node_count(run->cluster); node++) {
+        enum check_exit exit = present_period(run)->exit[node];
+        if (exit != CHECK_EXIT_SHUTDOWN && exit != CHECK_EXIT_UNEXPECTED)
+            continue;
+        if (exit == CHECK_EXIT_UNEXPECTED && node_set_has(pacing->episode.restarted, node))
+            return false;
+        if (external_note_return(run->nemesis, node))
+            pacing->episode.restarted |= node_set_of(node);
+    }
+    return true;
+}
+
+/* Another node may have become the leader, so only the numbers of serving nodes are compared. */
+static bool is_back(struct pacing *pacing)
+{
+    const struct run *run = pacing->run;
+    struct effect_scope before =
+        episode_select_requests(run, &pacing->history, 0, pacing->first_fault_ns);
+    struct effect_scope after =
+        episode_select_requests(run, &pacing->history, pacing->episode.end_ns, monotonic_now_ns());
+    size_t usual = effect_count_serving(&before) ?: 1;
+    if (present_period(run)->restarting ||
+        !effect_find_return(&after, usual, &pacing->episode.back_after_ns))
+        return false;
+    before.selects_reads = after.selects_reads = true;
+    return effect_count_serving(&after) >= effect_count_serving(&before);
+}
+
+/* TCP and most clients back off, so they may pause for as long as the fault has lasted. */
+static int await_return(struct pacing *pacing, struct error *error)
+{
+    struct episode *episode = &pacing->episode;
+    struct experiment_audit *audit = &pacing->run->context->experiment.audit;
+    uint64_t backoff_ns = audit->states_limit ? 0 : episode->end_ns - episode->begin_ns;
+    uint64_t deadline_ns = episode->end_ns + audit->within_ns + backoff_ns;
+    while (!episode->is_back && monotonic_now_ns() < deadline_ns) {
+        if (!restart_exited_nodes(pacing))
+            return 0;
+        int code = watch(pacing, error);
+        if (code < 0)
+            return code;
+        episode->is_back = is_back(pacing);
+    }
+    if (!episode->is_back && audit->within_ns > LAST_CHANCE_NS)
+        audit->within_ns = LAST_CHANCE_NS;
+    return 0;
+}
+
+static int record_episode(struct pacing *pacing, struct error *error)
+{
+    struct text content = {0};
+    json_array_append_new(pacing->entries,
+                          episode_encode(pacing->run, &pacing->episode, &pacing->history));
+    char *json = memory_must(json_dumps(pacing->entries, JSON_INDENT(2)));
+    text_append(&content, "%s\n", json);
+    int code = report_write_file(&pacing->run->context->report, PACING_FILE, &content, error);
+    free(json);
+    text_free(&content);
+    return code;
+}
+
+static int audit_episode(struct pacing *pacing, struct error *error)
+{
+    struct run *run = pacing->run;
+    struct episode *episode = &pacing->episode;
+    event_log_print(&run->context->event_log, monotonic_now_ns(), EVENT_LOG_PROGRESS,
+                    "the timeline halts until the cluster serves again");
+    nemesis_halt(run->nemesis, true);
+    int code = await_return(pacing, error);
+    uint64_t from_ns = pacing->checked_ns;
+    pacing->checked_ns = monotonic_now_ns();
+    if (code == 0 && episode->is_back && load_has_unique_keys(&run->load))
+        code = load_check_writes(&run->load, &run->driver_setup, run->nemesis, &pacing->history,
+                                 from_ns, &episode->writes, error);
+    nemesis_halt(run->nemesis, false);
+    run->stops |= !episode_ended_well(run, episode);
+    return code ?: record_episode(pacing, error);
+}
+
+static void begin_next_episode(struct pacing *pacing)
+{
+    size_t count;
+    const struct nemesis_record *records = nemesis_records(pacing->run->nemesis, &count);
+    struct episode next = {0};
+    while (next.first_record < count && records[next.first_record].played_ns)
+        next.first_record++;
+    nemesis_exits(pacing->run->nemesis, &next.first_exit);
+    pacing->episode = next;
+}
+
+static int take_turn(struct pacing *pacing, uint64_t *next_ns, struct error *error)
+{
+    int code = nemesis_advance(pacing->run->nemesis, next_ns, error);
+    if (code < 0)
+        return code;
+    follow_episode(pacing);
+    if (!pacing->episode.end_ns)
+        return prolong_fault(pacing, error);
+    if (pacing->run->context->experiment.audit.follows_each_fault)
+        code = audit_episode(pacing, error);
+    begin_next_episode(pacing);
+    return code;
+}
+
+int pacing_play(struct run *run, struct error *error)
+{
+    struct pacing pacing = {.run = run, .entries = json_array()};
+    uint64_t next_ns = 0;
+    int code = take_turn(&pacing, &next_ns, error);
+    while (code == 0 && next_ns && !run->stops)
+        code =
+            nemesis_await_turn(run->nemesis, next_ns, error) ?: take_turn(&pacing, &next_ns, error);
+    history_free(&pacing.history);
+    json_decref(pacing.entries);
+    return code;
+}
+
+void pacing_check_complete(struct run *run)
+{
+    const struct check_audit *audit = &run->load.audit;
+    struct error error = {0};
+    size_t count;
+    const struct nemesis_record *records = nemesis_records(run->nemesis, &count);
+    if (!experiment_is_paced(&run->context->experiment) || !run->stops ||
+        records[count - 1].played_ns)
+        return;
+    /* These prevent a pass already, and explain the early end better. */
+    if (audit->service == CHECK_SERVICE_LOST || episode_has_crash(run, &(struct episode){0}))
+        return;
+    if (audit->keys.lost && experiment_expects(&run->context->experiment, EXPECT_LOST))
+        return;
+    error_set(&error, -ETIMEDOUT,
+              "the cluster did not recover from a fault in time, so the later faults were left "
+              "out: raise the audit's 'within', or remove its 'each_fault'");
+    report_set_run_error(&run->context->report, &error);
+}

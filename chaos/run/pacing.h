@@ -1,0 +1,27 @@
+/* Halts a timeline until the clients have seen the cluster serve.
+ *
+ * Theory of operation
+ *
+ * An episode lasts from the beginning of a fault until no fault is left. With `until: others
+ * serve`, the timeline halts shortly before the fault ends, until the nodes that it has spared
+ * serve. With `audit: {each_fault: true}`, it also halts after each episode, until as many nodes
+ * serve as before the faults and the recent writes can be read back. The episode is then added to
+ * faults.json.
+ *
+ * Nothing here decides a verdict. If the cluster does not return, the timeline just ends, so that
+ * the final audit finds the cluster as that episode has left it. */
+#ifndef SEVER_CHAOS_RUN_PACING_H
+#define SEVER_CHAOS_RUN_PACING_H
+
+#include "proxy/base/error.h"
+
+#define PACING_FILE "faults.json"
+
+struct run;
+
+/* Plays the timeline in place of load_play. */
+int pacing_play(struct run *run, struct error *error);
+/* Call this after the audit. A run that has left out faults must not pass. */
+void pacing_check_complete(struct run *run);
+
+#endif

@@ -1,0 +1,91 @@
+/* Each character of a pattern is one write, sent every 200 ms: '+' succeeds, '-' is refused, 'T'
+ * times out, and '.' is not sent. */
+#include "tests/lib/test.h"
+
+#include <string.h>
+
+#include "chaos/check/liveness/effect.h"
+#include "proxy/base/monotonic.h"
+
+#define SLOT_NS (200 * NS_PER_MS)
+
+static char names[][RULESET_NAME_MAX] = {"n1", "n2"};
+static const struct experiment_cluster cluster = {.nodes = names, .node_count = 2};
+static struct history history;
+
+static struct effect_scope scope_of(const char *first, const char *second)
+{
+    history_free(&history);
+    for (size_t node = 0; node < 2; node++) {
+        const char *pattern = node == 0 ? first : second;
+        for (size_t i = 0; pattern[i]; i++) {
+            struct history_operation write = {.function = HISTORY_WRITE,
+                                              .invoke_ns = i * SLOT_NS,
+                                              .settled_ns = i * SLOT_NS + NS_PER_MS,
+                                              .timed_out = pattern[i] == 'T'};
+            write.outcome = pattern[i] == '+' ? HISTORY_OK : HISTORY_UNKNOWN;
+            memcpy(write.node, cluster.nodes[node], sizeof("n1"));
+            if (pattern[i] != '.')
+                history_add(&history, &write);
+        }
+    }
+    history_sort(&history);
+    return (struct effect_scope){&history, &cluster, false, 0, strlen(first) * SLOT_NS};
+}
+
+static void expect(const char *first, const char *second, enum effect_state state, uint64_t slots)
+{
+    struct effect_scope scope = scope_of(first, second);
+    struct effect effect = effect_of_group(&scope, node_set_all(2));
+    assert_int_equal(effect.state, state);
+    assert_int_equal(effect.after_ns / SLOT_NS, slots);
+}
+
+static void a_group_serves_once_one_node_does(void **state)
+{
+    (void)state;
+    expect("++++++++++", "----------", EFFECT_SERVES, 0);
+    expect("------++++", "---+++++++", EFFECT_SERVES, 3);
+    expect("+T....++++", "", EFFECT_SERVES, 6);
+}
+
+static void early_successes_are_no_service(void **state)
+{
+    (void)state;
+    expect("+++-------", "", EFFECT_REFUSES, 0);
+    expect("+++T....T.", "", EFFECT_BLOCKS, 0);
+    expect("++++......", "", EFFECT_BLOCKS, 0);
+    expect("..........", "", EFFECT_NO_REQUESTS, 0);
+}
+
+static void a_lucky_series_does_not_hide_a_dead_shard(void **state)
+{
+    (void)state;
+    expect("++-+-++-+++++", "", EFFECT_SERVES_IN_PART, 0);
+    expect("++-+-++-++++++++++++++++++++", "", EFFECT_SERVES, 8);
+}
+
+static void the_slowest_node_that_is_needed_ends_a_recovery(void **state)
+{
+    (void)state;
+    uint64_t after_ns = 0;
+    struct effect_scope scope = scope_of("-----+++++", "--++++++++");
+    assert_true(effect_find_return(&scope, 1, &after_ns));
+    assert_int_equal(after_ns / SLOT_NS, 2);
+    assert_true(effect_find_return(&scope, 2, &after_ns));
+    assert_int_equal(after_ns / SLOT_NS, 5);
+    scope = scope_of("+++++-----", "-----+++++");
+    assert_int_equal(effect_count_serving(&scope), 1);
+    assert_false(effect_find_return(&scope, 2, &after_ns));
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(a_group_serves_once_one_node_does),
+        cmocka_unit_test(early_successes_are_no_service),
+        cmocka_unit_test(a_lucky_series_does_not_hide_a_dead_shard),
+        cmocka_unit_test(the_slowest_node_that_is_needed_ends_a_recovery),
+    };
+    return cmocka_run_group_tests_name("check/effect", tests, NULL, NULL);
+}
