@@ -31,6 +31,7 @@ int cli_check(int argc, char **argv);
 int cli_report(int argc, char **argv);
 int cli_diff(int argc, char **argv);
 int cli_lesson(int argc, char **argv);
+int cli_try(int argc, char **argv);
 int cli_wrap(int argc, char **argv);
 int cli_with(int argc, char **argv); /* returns the exit code of the command that it runs */
 int cli_init(int argc, char **argv);

@@ -28,8 +28,9 @@ static const struct subcommand {
     const char *what;
     const char *heading; /* begins a group of commands in the help */
 } subcommands[] = {
-    {"wrap", cli_wrap, "start any cluster in a lab, where you inject faults by hand",
+    {"try", cli_try, "see what your cluster does when its cables are cut",
      "Start with your own programs"},
+    {"wrap", cli_wrap, "start any cluster in a lab, where you inject faults by hand", NULL},
     {"with", cli_with, "run your own tests with faults between them and their services", NULL},
     {"init", cli_init, "write a first experiment for your own cluster", NULL},
     {"run", cli_run, "run an experiment: start a cluster, inject faults, check the results",

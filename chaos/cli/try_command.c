@@ -1,0 +1,203 @@
+/* Reads the command line of `sever try`, and surveys the cluster. chaos/try does the rest. */
+#include <errno.h>
+#include <stdlib.h>
+
+#include "chaos/cli/localhost_options.h"
+#include "chaos/cli/survey.h"
+#include "chaos/run/directory.h"
+#include "chaos/terminal/signals.h"
+#include "chaos/try/try.h"
+#include "proxy/base/json_text.h"
+#include "proxy/base/kernel.h"
+#include "proxy/base/monotonic.h"
+
+struct try_arguments {
+    struct wrap_options cluster;
+    struct survey_options survey;
+    struct try_options trial;
+    const char *out;
+    bool allows_real_data;
+};
+
+#define AT(member) OPTION_FIELD(struct try_arguments, member)
+#define LIST(member, counter)                                                                      \
+    option_read_list, AT(member), .count = offsetof(struct try_arguments, counter)
+static const struct option_row try_options[] = {
+    {"--write", "COMMAND", "A shell command that stores {value} under {key} on the node at {port}.",
+     option_read_nonempty, AT(survey.write)},
+    {"--read", "COMMAND", "A shell command whose output contains the value of {key}.",
+     option_read_nonempty, AT(survey.read)},
+    {"--setup", "COMMAND", "A shell command that prepares the writes, as by creating a table.",
+     option_read_nonempty, AT(survey.setup)},
+    {"--check", "COMMAND",
+     "For a service that is no store, a shell command that succeeds while it works.",
+     option_read_nonempty, AT(survey.check)},
+    {"--save", "DIR", "Keep the faults as tests in this directory.", option_read_nonempty,
+     AT(trial.save)},
+    {"--for", "TIME",
+     "The length of each partition. By default, it lasts until the other nodes serve, from 5s to "
+     "30s.",
+     option_read_duration, AT(trial.partition_ns), .minimum = NS_PER_S, .maximum = 600 * NS_PER_S},
+    {"--only", "FAULT",
+     "Play only the rows that begin with these words, such as isolate. Can be repeated.",
+     LIST(trial.only, trial.only_count)},
+    {"--minority-exit", "STATUS",
+     "A node without a quorum may exit with this status. Can be repeated.",
+     LIST(trial.minority_exits, trial.minority_exit_count)},
+    {"--once", "COMMAND", "A shell command that forms the cluster after its servers have started.",
+     option_read_nonempty, AT(cluster.once)},
+    {"--nodes", "N", "Wait for this many servers.", option_read_nonempty, AT(cluster.nodes)},
+    {"--node", "NAME=PORTS",
+     "Make one node of the servers with these ports, such as db1=5432,8008. Can be repeated.",
+     LIST(cluster.node, cluster.node_count)},
+    {"--data", "NODE=DIR", "Name a node's data directory for the power loss. Can be repeated.",
+     LIST(cluster.data, cluster.data_count)},
+    {"--terminal", NULL, "Give the launcher a terminal, which tmux needs.", option_read_flag,
+     AT(cluster.terminal)},
+    {.name = "--localhost"}, /* A launcher implies it, but users of wrap will type it. */
+    {"--allow-real-data", NULL,
+     "Go on even if the writes and faults would change data that Sever cannot keep private.",
+     option_read_flag, AT(allows_real_data)},
+    {"--out", "DIR",
+     "A new or empty directory for the reports. The default is a new directory, "
+     "./sever-results/try.",
+     option_read_nonempty, AT(out)},
+    {"--json", NULL, "Print the result as one JSON object and nothing else.", option_read_flag,
+     AT(trial.json)},
+    {0}};
+
+static const struct command_line try_line = {
+    .usage = "usage: sever try [OPTION]... -- LAUNCHER...\n"
+             "       sever try [OPTION]... FILE\n\n"
+             "Starts your cluster, cuts its cables, kills its nodes, and prints what it did.\n"
+             "LAUNCHER is the command that starts the servers. FILE is a Procfile, a Compose\n"
+             "file or an experiment. Your files stay as they were.\n\n"
+             "Examples:\n"
+             "  sever try Procfile\n"
+             "  sever try --write 'curl -d {value} localhost:{port}/kv/{key}' \\\n"
+             "            --read 'curl localhost:{port}/kv/{key}' -- ./start.sh\n"
+             "  sever try --check 'curl -f localhost:5000/orders' Procfile\n",
+    .options = {try_options},
+    .notes = "etcd, MongoDB, PostgreSQL, Redis and Valkey need no commands.\n\n"
+             "exit status: 0 pass, 1 a lost write, a crash or a lasting outage, 2 cannot run,\n"
+             "3 unknown\n",
+    .maximum = 1,
+    .has_rest = true,
+    .rest_name = "the launcher",
+};
+
+static int check_exit_statuses(const struct try_options *options, struct error *error)
+{
+    for (size_t i = 0; i < options->minority_exit_count; i++) {
+        char *end;
+        long status = strtol(options->minority_exits[i], &end, 10);
+        if (*end || status < 0 || status > UINT8_MAX)
+            return error_set_at(error, -EINVAL, "--minority-exit",
+                                "expected an exit status from 0 to 255, but found '%s'",
+                                options->minority_exits[i]);
+    }
+    return 0;
+}
+
+static int parse(int argc, char **argv, struct try_arguments *arguments, struct error *error)
+{
+    struct wrap_options *cluster = &arguments->cluster;
+    struct option_words words;
+    int code = command_parse(&try_line, argc, argv, arguments, &words, error);
+    if (code != 0)
+        return code;
+    if (!words.operand_count && !words.rest_count)
+        return COMMAND_USAGE;
+    cluster->file = words.operand_count ? words.operands[0] : NULL;
+    cluster->command = words.rest;
+    cluster->command_count = words.rest_count;
+    cluster->localhost = !cluster->file;
+    code = localhost_check_options(cluster, error) ?: check_exit_statuses(&arguments->trial, error);
+    if (code < 0 || !cluster->file)
+        return code;
+    if (!wrap_names_experiment(cluster->file))
+        return error_set(error, -EINVAL,
+                         "-- goes before the launcher: write sever try [OPTIONS] -- %.200s",
+                         cluster->file);
+    if (cluster->once || cluster->nodes)
+        return error_set(error, -EINVAL, "--once and --nodes need a launcher or a Procfile");
+    return 0;
+}
+
+static void show_progress(void *context, const char *what)
+{
+    try_show_progress(context, what);
+}
+
+static int survey(struct try_arguments *arguments, struct trial *trial, struct error *error)
+{
+    struct survey_options options = arguments->survey;
+    struct text directory = {0};
+    text_append(&directory, "%s/survey", trial->directory);
+    options.cluster = &arguments->cluster;
+    options.directory = text_get(&directory);
+    options.show_progress = show_progress;
+    options.context = trial;
+    int code = survey_run(&options, &trial->survey, error);
+    text_free(&directory);
+    const json_t *warnings = json_object_get(trial->survey, "warnings");
+    for (size_t i = 0; i < json_array_size(warnings); i++)
+        json_object_set_new(trial->warnings, json_text(json_array_get(warnings, i)), json_true());
+    const json_t *outside = json_array_get(json_object_get(trial->survey, "outside"), 0);
+    if (code == 0 && outside && !arguments->allows_real_data)
+        return error_set(error, -EPERM,
+                         "a server keeps data in %s, where Sever cannot discard the changes, so it "
+                         "has sent no write and injected no fault: move the data into the project, "
+                         "or add --allow-real-data",
+                         json_text(outside));
+    return code;
+}
+
+/* The directory for the tests comes first, so that a mistake does not cost a whole try. */
+static int make_directories(const char *out, struct trial *trial, struct error *error)
+{
+    if (trial->options.save) {
+        trial->save_fd = try_open_tests(trial->options.save, error);
+        if (trial->save_fd < 0)
+            return trial->save_fd;
+    }
+    trial->directory_fd = directory_make(out, "try", &trial->directory, &trial->absolute, error);
+    return trial->directory_fd < 0 ? trial->directory_fd : 0;
+}
+
+static int perform(struct try_arguments *arguments, struct trial *trial, struct error *error)
+{
+    int code = signals_open(error);
+    if (code < 0)
+        return code;
+    signals_catch(true);
+    code = make_directories(arguments->out, trial, error) ?: survey(arguments, trial, error);
+    code = code ?: try_plan(trial, error);
+    if (code < 0)
+        return code;
+    try_print_cluster(trial);
+    try_run(trial);
+    return trial->options.save && !trial->error.length ? try_save(trial, error) : 0;
+}
+
+int cli_try(int argc, char **argv)
+{
+    struct try_arguments arguments = {0};
+    struct error error = {0};
+    int code = parse(argc, argv, &arguments, &error);
+    if (code != 0)
+        return command_stop(&try_line, code, &error);
+    struct trial trial = {.options = arguments.trial,
+                          .directory_fd = -1,
+                          .save_fd = -1,
+                          .warnings = json_object(),
+                          .progress_ns = monotonic_now_ns()};
+    if (perform(&arguments, &trial, &error) < 0)
+        try_set_error(&trial, &error);
+    enum verdict_outcome outcome = try_conclude(&trial);
+    kernel_close(&trial.directory_fd);
+    kernel_close(&trial.save_fd);
+    try_free(&trial);
+    signals_die();
+    return (int)outcome;
+}

@@ -1,0 +1,89 @@
+/* Declares what the files of `sever try` share. */
+#ifndef SEVER_CHAOS_TRY_INTERNAL_H
+#define SEVER_CHAOS_TRY_INTERNAL_H
+
+#include "chaos/check/liveness/effect.h"
+#include "chaos/report/json_fields.h"
+#include "chaos/try/try.h"
+#include "proxy/base/monotonic.h"
+
+/* ---- plan.c ---------------------------------------------------------------------------------- */
+
+/* Returns a word for the fault that can be a file's name. */
+const char *plan_fault_name(enum try_fault fault);
+bool plan_leaves_minority(enum try_fault fault);
+bool plan_restarts_nodes(enum try_fault fault);
+bool plan_checks_writes(const struct trial *trial);
+/* Inserts a pending row, which invalidates all pointers to rows. */
+struct try_row *plan_insert_row(struct trial *trial, size_t index, enum try_fault fault,
+                                const char *target);
+
+struct try_timeline {
+    struct text steps;
+    uint64_t next_ns;      /* the time of the next step; set it to postpone the first */
+    uint64_t partition_ns; /* Unless this is 0, partitions last at least this long. */
+    bool loses_power;
+};
+void plan_add_step(const struct trial *trial, const struct try_row *row,
+                   struct try_timeline *timeline);
+/* Adds the row's fault for each node in turn, if another node could lead in another run. */
+void plan_add_steps_for_any_leader(const struct trial *trial, const struct try_row *row,
+                                   struct try_timeline *timeline);
+
+/* ---- file.c ---------------------------------------------------------------------------------- */
+
+extern const char *const try_expectations[TRY_FINDINGS];
+
+struct try_file {
+    const char *name, *comment;
+    bool is_portable; /* It runs in any checkout of the project. */
+    struct try_timeline timeline;
+    const char *nemesis;      /* If set, this replaces the timeline. */
+    struct text expectations; /* further lines of `expect` */
+    bool is_known[TRY_FINDINGS];
+};
+void try_file_format(const struct trial *trial, const struct try_file *file, struct text *out);
+/* Writes NAME.yaml into the directory, and frees the file's texts. */
+int try_file_write(const struct trial *trial, struct try_file *file, int directory_fd,
+                   const char *directory, struct error *error);
+
+/* ---- rows.c ---------------------------------------------------------------------------------- */
+
+void row_take_effect(struct try_row *row, json_t *effect);
+/* Returns whether the run has a failure or a doubt that some row has to show. */
+bool row_is_needed_for(const struct run_result *result);
+void row_take_result(const struct trial *trial, struct try_row *row,
+                     const struct run_result *result);
+/* Returns a state of "others" or "affected". The member is "service" or "reads". */
+enum effect_state row_state_of(const struct try_row *row, const char *group, const char *member);
+/* Returns the first crash, or else the first allowed exit, or NULL. */
+const json_t *row_find_exit(const struct try_row *row);
+enum verdict_outcome rows_decide(const struct trial *trial);
+
+struct try_minority { /* Each member counts the partitions in which that has happened. */
+    size_t partitions;
+    size_t writes, reads, stale_reads, shutdowns, losses;
+    size_t majority_stops;
+};
+struct try_minority rows_count_minority(const struct trial *trial);
+
+/* ---- words.c and reports.c ------------------------------------------------------------------- */
+
+enum try_column { COLUMN_FAULT, COLUMN_OTHERS, COLUMN_AFFECTED, COLUMN_BACK, COLUMN_LOST, COLUMNS };
+extern const char *const try_headings[COLUMNS];
+void words_append_cell(const struct trial *trial, const struct try_row *row, enum try_column column,
+                       struct text *out);
+/* Appends a line for each finding of the row, with advice. */
+void words_append_findings(const struct try_row *row, struct text *out);
+void words_append_conclusion(const struct trial *trial, struct text *out);
+
+void reports_append_json(const struct trial *trial, struct text *out);
+int reports_write(const struct trial *trial, struct error *error);
+
+/* ---- output.c -------------------------------------------------------------------------------- */
+
+/* Appends the lines of a row, or those of the headings for NULL. */
+void output_append_row(const struct trial *trial, const struct try_row *row, struct text *out);
+void output_print_row(struct trial *trial, const struct try_row *row);
+
+#endif

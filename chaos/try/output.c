@@ -1,0 +1,171 @@
+/* Prints the table, the progress and the findings. */
+#include <inttypes.h>
+
+#include "chaos/terminal/terminal.h"
+#include "chaos/try/internal.h"
+#include "proxy/base/json_text.h"
+#include "proxy/base/plain.h"
+
+enum { TABLE_WIDTH = 100 };
+#define LOG_INTERVAL_NS (20 * NS_PER_S)
+
+static const size_t column_starts[COLUMNS] = {0, 25, 44, 76, 87};
+
+static void print(struct text *lines)
+{
+    if (terminal_is_interactive(stderr))
+        terminal_show_status(stderr, "");
+    fputs(text_get(lines), stdout);
+    fflush(stdout);
+    text_free(lines);
+}
+
+/* Moves from the column *used to `start`, on a new line if it has been passed. */
+static void move_to(size_t start, size_t *used, struct text *out)
+{
+    if (*used > 0 && *used >= start) {
+        text_append(out, "\n");
+        *used = 0;
+    }
+    text_append(out, "%*s", (int)(start - *used), "");
+    *used = start;
+}
+
+static void append_reason(const struct try_row *row, size_t used, struct text *out)
+{
+    struct text words = {0};
+    text_append(&words, "%s: ", row->state == TRY_UNKNOWN ? "unknown" : "not tested");
+    plain_append(&words, text_get(&row->reason), row->reason.length, PLAIN_LINES);
+    move_to(column_starts[COLUMN_OTHERS], &used, out);
+    text_append_wrapped(out, text_get(&words), used, TABLE_WIDTH);
+    text_free(&words);
+}
+
+void output_append_row(const struct trial *trial, const struct try_row *row, struct text *out)
+{
+    size_t used = 0;
+    for (enum try_column column = 0; column < COLUMNS; column++) {
+        struct text cell = {0};
+        if (row)
+            words_append_cell(trial, row, column, &cell);
+        else if (column != COLUMN_LOST || plan_checks_writes(trial))
+            text_append(&cell, "%s", try_headings[column]);
+        if (cell.length) {
+            move_to(column_starts[column], &used, out);
+            text_append(out, "%.*s", (int)(TABLE_WIDTH - used), text_get(&cell));
+            used += cell.length;
+        }
+        text_free(&cell);
+    }
+    if (row && row->reason.length)
+        append_reason(row, used, out);
+    else
+        text_append(out, "\n");
+}
+
+void output_print_row(struct trial *trial, const struct try_row *row)
+{
+    struct text lines = {0};
+    if (trial->options.json)
+        return;
+    trial->progress_ns = monotonic_now_ns();
+    output_append_row(trial, row, &lines);
+    print(&lines);
+}
+
+void try_show_progress(struct trial *trial, const char *what)
+{
+    uint64_t waited_ns = monotonic_now_ns() - trial->progress_ns;
+    struct text line = {0};
+    if (terminal_is_interactive(stderr)) {
+        text_append(&line, "%s (%" PRIu64 " s)", what, waited_ns / NS_PER_S);
+        terminal_show_status(stderr, text_get(&line));
+    } else if (waited_ns >= LOG_INTERVAL_NS && !trial->options.json) {
+        terminal_print_line(stderr, "  (%s)", what);
+        trial->progress_ns = monotonic_now_ns();
+    }
+    text_free(&line);
+}
+
+void try_print_cluster(const struct trial *trial)
+{
+    const json_t *nodes = json_object_get(trial->survey, "nodes");
+    const char *store = string_of(trial->survey, "store");
+    struct text lines = {0};
+    if (trial->options.json)
+        return;
+    plain_append_line(&lines, "Found %zu node%s%s%s:", json_array_size(nodes),
+                      json_array_size(nodes) == 1 ? "" : "s", *store ? ", and recognized " : "",
+                      store);
+    for (size_t i = 0; i < json_array_size(nodes); i++)
+        plain_append_line(&lines, "  %-8s %.72s", json_text_at(json_array_get(nodes, i), "name"),
+                          json_text_at(json_array_get(nodes, i), "description"));
+    text_append(&lines, "\n");
+    print(&lines);
+}
+
+static void append_findings(const struct try_row *row, struct text *out)
+{
+    struct text findings = {0};
+    words_append_findings(row, &findings);
+    plain_append_line(out, "FAIL     %s", text_get(&row->name));
+    for (const char *line = text_get(&findings), *end; (end = strchr(line, '\n')); line = end + 1)
+        terminal_append_wrapped(out, "  ", "%.*s", (int)(end - line), line);
+    plain_append_line(out, "  again: %s", text_get(&row->again));
+    text_append(out, "\n");
+    text_free(&findings);
+}
+
+static void append_next_step(const struct trial *trial, struct text *out)
+{
+    if (trial->options.save) {
+        text_append(out, "next:    sever test ");
+        report_append_shell_word(out, trial->options.save);
+        text_append(out, "\n");
+    } else {
+        text_append(out, "next:    To keep these faults as tests for CI, add --save DIRECTORY.\n");
+    }
+}
+
+static void append_ending(const struct trial *trial, struct text *out)
+{
+    struct text conclusion = {0};
+    const char *warning;
+    const json_t *unused;
+    if (!trial->error.length)
+        text_append(out, "\n");
+    for (size_t i = 0; i < trial->row_count; i++)
+        if (trial->rows[i].state == TRY_FAIL)
+            append_findings(&trial->rows[i], out);
+    json_object_foreach(trial->warnings, warning, unused)
+    {
+        terminal_append_wrapped(out, "warning: ", "%s", warning);
+    }
+    if (trial->error.length)
+        return;
+    words_append_conclusion(trial, &conclusion);
+    terminal_append_wrapped(out, "", "%s", text_get(&conclusion));
+    text_append(out, "\nverdict: %s", verdict_outcome_name(rows_decide(trial)));
+    if (trial->writes_checked)
+        text_append(out, " (%" PRIu64 " writes checked)", trial->writes_checked);
+    text_append(out, "\n");
+    plain_append_line(out, "page:    %s/report.html", trial->directory);
+    append_next_step(trial, out);
+    text_free(&conclusion);
+}
+
+enum verdict_outcome try_conclude(struct trial *trial)
+{
+    struct error error = {0};
+    struct text lines = {0};
+    if (trial->directory_fd >= 0 && reports_write(trial, &error) < 0 && !trial->error.length)
+        try_set_error(trial, &error);
+    if (trial->options.json)
+        reports_append_json(trial, &lines);
+    else
+        append_ending(trial, &lines);
+    print(&lines);
+    if (trial->error.length)
+        terminal_print_message(text_get(&trial->error));
+    return terminal_end_output(rows_decide(trial));
+}

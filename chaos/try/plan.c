@@ -1,0 +1,313 @@
+/* Chooses the faults of a try, and writes their steps. */
+#include <errno.h>
+
+#include "chaos/try/internal.h"
+#include "proxy/base/array.h"
+#include "proxy/base/units.h"
+
+#define BASELINE_NS (2 * NS_PER_S)
+#define GAP_NS (NS_PER_S / 2)
+#define PARTITION_LIMIT_NS (30 * NS_PER_S)
+
+enum { STEPS_MAX = 2 };
+
+/* In a name or a step, @ stands for the row's target. */
+static const struct {
+    const char *word, *name, *steps[STEPS_MAX];
+    unsigned seconds;
+    bool is_partition;
+} faults[TRY_FAULTS] = {
+    [TRY_ISOLATE] = {"isolate", "isolate @", {"isolate: \"@\""}, 5, true},
+    [TRY_SPLIT] = {"split", "split @ / rest", {"split: \"@ / rest\""}, 5, true},
+    [TRY_ONE_WAY] = {"one-way-cut", "cut @->rest", {"cut: \"@->rest\""}, 5, true},
+    [TRY_SLOW_NETWORK] = {"delay-and-loss",
+                          "delay and loss",
+                          {"delay: {link: all->all, by: 30ms}", "loss: {link: all->all, by: 3%}"},
+                          3},
+    /* A server that measures timeouts on the wall clock pauses when the offset ends. */
+    [TRY_CLOCK] = {"clock", "clock @ +5s", {"clock: {node: \"@\", offset: +5s}"}, 2},
+    [TRY_PAUSE] = {"pause", "pause @", {"pause: \"@\""}, 4},
+    [TRY_KILL] = {"kill", "kill @", {"kill: \"@\""}, 4},
+    [TRY_KILL_ALL] = {"kill-all", "kill all", {"kill: all"}, 1},
+    [TRY_POWER] = {"power-off", "power-off all", {"power-off: all"}, 1},
+    [TRY_FINAL_AUDIT] = {"final-audit", "final audit"},
+};
+
+const char *plan_fault_name(enum try_fault fault)
+{
+    return faults[fault].word;
+}
+
+bool plan_leaves_minority(enum try_fault fault)
+{
+    return fault == TRY_ISOLATE || fault == TRY_SPLIT;
+}
+
+bool plan_restarts_nodes(enum try_fault fault)
+{
+    return fault == TRY_KILL || fault == TRY_KILL_ALL || fault == TRY_POWER;
+}
+
+static const json_t *section_of(const struct trial *trial, const char *key)
+{
+    return json_object_get(json_object_get(trial->survey, "experiment"), key);
+}
+
+bool plan_checks_writes(const struct trial *trial)
+{
+    return json_object_get(section_of(trial, "workload"), "kind") &&
+           !json_is_false(json_object_get(trial->survey, "checks_writes"));
+}
+
+static bool has_roles(const struct trial *trial)
+{
+    return json_object_get(section_of(trial, "cluster"), "leader") != NULL;
+}
+
+static size_t count_nodes(const struct trial *trial)
+{
+    return json_array_size(json_object_get(trial->survey, "nodes"));
+}
+
+static const json_t *node_at(const struct trial *trial, size_t index)
+{
+    return json_array_get(json_object_get(trial->survey, "nodes"), index);
+}
+
+static void append_pattern(const char *pattern, const char *target, struct text *out)
+{
+    const char *mark = strchr(pattern, '@');
+    if (mark)
+        text_append(out, "%.*s%s%s", (int)(mark - pattern), pattern, target, mark + 1);
+    else
+        text_append(out, "%s", pattern);
+}
+
+/* ---- the rows -------------------------------------------------------------------------------- */
+
+struct try_row *plan_insert_row(struct trial *trial, size_t index, enum try_fault fault,
+                                const char *target)
+{
+    struct try_row row = {.fault = fault};
+    text_append(&row.target, "%s", target);
+    append_pattern(faults[fault].name, target, &row.name);
+    ARRAY_APPEND(trial->rows, trial->row_count, row);
+    memmove(&trial->rows[index + 1], &trial->rows[index],
+            (trial->row_count - 1 - index) * sizeof(row));
+    trial->rows[index] = row;
+    return &trial->rows[index];
+}
+
+static void add_row(struct trial *trial, enum try_fault fault, const char *target,
+                    const char *obstacle)
+{
+    struct try_row *row = plan_insert_row(trial, trial->row_count, fault, target);
+    if (!*obstacle)
+        return;
+    row->state = TRY_SKIPPED;
+    text_append(&row->reason, "%s", obstacle);
+}
+
+/* Returns why the node cannot get the fault, or "". */
+static const char *find_obstacle(const json_t *node, enum try_fault fault)
+{
+    if (plan_restarts_nodes(fault))
+        return string_of(node, "cannot_restart");
+    return fault == TRY_CLOCK ? string_of(node, "cannot_shift_clock") : "";
+}
+
+static const char *find_any_obstacle(const struct trial *trial, enum try_fault fault)
+{
+    for (size_t i = 0; i < count_nodes(trial); i++)
+        if (*find_obstacle(node_at(trial, i), fault))
+            return find_obstacle(node_at(trial, i), fault);
+    return "";
+}
+
+/* The fault hits the leader. Without roles, each kind of fault begins its search at another node. */
+static void add_node_row(struct trial *trial, enum try_fault fault)
+{
+    const char *obstacle = find_any_obstacle(trial, fault);
+    if (has_roles(trial) && !*obstacle) {
+        add_row(trial, fault, "leader", "");
+        return;
+    }
+    for (size_t i = 0; i < count_nodes(trial); i++) {
+        const json_t *node = node_at(trial, (fault + i) % count_nodes(trial));
+        if (json_is_true(json_object_get(node, "votes")) && !*find_obstacle(node, fault)) {
+            add_row(trial, fault, string_of(node, "name"), "");
+            return;
+        }
+    }
+    add_row(trial, fault, string_of(node_at(trial, 0), "name"), obstacle);
+}
+
+/* Appends the largest minority of the voters that begins with the voter `first`. Returns its size,
+ * which is 0 if there is no such voter. */
+static size_t append_minority(const struct trial *trial, size_t first, struct text *out)
+{
+    const char *voters[EXPERIMENT_NODES_MAX];
+    size_t count = 0;
+    for (size_t i = 0; i < count_nodes(trial); i++)
+        if (json_is_true(json_object_get(node_at(trial, i), "votes")))
+            voters[count++] = string_of(node_at(trial, i), "name");
+    if (first >= count)
+        return 0;
+    size_t size = (count - 1) / 2;
+    for (size_t i = 0; i < size; i++)
+        text_append(out, "%s%s", i ? "," : "", voters[(first + i) % count]);
+    return size;
+}
+
+static void add_split_row(struct trial *trial)
+{
+    struct text minority = {0};
+    size_t size = append_minority(trial, 0, &minority);
+    if (size > 0 && has_roles(trial)) {
+        text_clear(&minority);
+        text_append(&minority, "leader");
+        if (size > 1)
+            text_append(&minority, ",+%zu", size - 1);
+    }
+    if (size > 0)
+        add_row(trial, TRY_SPLIT, text_get(&minority), "");
+    else
+        add_row(trial, TRY_SPLIT, "minority", "a minority needs at least three voting nodes");
+    text_free(&minority);
+}
+
+static void add_all_rows(struct trial *trial)
+{
+    const char *no_restart = find_any_obstacle(trial, TRY_KILL_ALL);
+    bool has_links = count_nodes(trial) > 1;
+    for (size_t i = 0; i < count_nodes(trial); i++)
+        add_row(trial, TRY_ISOLATE, string_of(node_at(trial, i), "name"),
+                has_links ? "" : "network faults need a second node");
+    if (has_links) {
+        add_split_row(trial);
+        add_node_row(trial, TRY_ONE_WAY);
+        add_row(trial, TRY_SLOW_NETWORK, "", "");
+    }
+    add_node_row(trial, TRY_CLOCK);
+    add_node_row(trial, TRY_PAUSE);
+    if (has_links)
+        add_node_row(trial, TRY_KILL);
+    add_row(trial, TRY_KILL_ALL, "", no_restart);
+    add_row(trial, TRY_POWER, "", *no_restart ? no_restart : string_of(trial->survey, "no_power"));
+}
+
+static bool begins_with_words(const struct try_row *row, const char *words)
+{
+    const char *name = text_get(&row->name);
+    size_t length = strlen(words);
+    return strncmp(name, words, length) == 0 && (name[length] == '\0' || name[length] == ' ');
+}
+
+static int check_selection(const struct trial *trial, const char *words, struct error *error)
+{
+    struct text names = {0};
+    for (size_t i = 0; i < trial->row_count; i++)
+        if (begins_with_words(&trial->rows[i], words))
+            return 0;
+    for (size_t i = 0; i < trial->row_count; i++)
+        text_append(&names, "%s'%s'", i ? ", " : "", text_get(&trial->rows[i].name));
+    error_set_at(error, -EINVAL, "--only", "no row begins with '%s'; the rows are %s", words,
+                 text_get(&names));
+    text_free(&names);
+    return -EINVAL;
+}
+
+static void free_row(struct try_row *row)
+{
+    text_free(&row->target);
+    text_free(&row->name);
+    text_free(&row->reason);
+    text_free(&row->again);
+    for (size_t i = 0; i < TRY_FINDINGS; i++)
+        text_free(&row->findings[i]);
+    json_decref(row->effect);
+}
+
+int try_plan(struct trial *trial, struct error *error)
+{
+    const struct try_options *options = &trial->options;
+    size_t kept = 0;
+    int code = 0;
+    add_all_rows(trial);
+    for (size_t i = 0; code == 0 && i < options->only_count; i++)
+        code = check_selection(trial, options->only[i], error);
+    for (size_t i = 0; i < trial->row_count; i++) {
+        bool is_selected = options->only_count == 0;
+        for (size_t k = 0; k < options->only_count; k++)
+            is_selected |= begins_with_words(&trial->rows[i], options->only[k]);
+        if (is_selected)
+            trial->rows[kept++] = trial->rows[i];
+        else
+            free_row(&trial->rows[i]);
+    }
+    trial->row_count = kept;
+    return code;
+}
+
+void try_free(struct trial *trial)
+{
+    for (size_t i = 0; i < trial->row_count; i++)
+        free_row(&trial->rows[i]);
+    free(trial->rows);
+    free(trial->directory);
+    free(trial->absolute);
+    json_decref(trial->survey);
+    json_decref(trial->warnings);
+    text_free(&trial->error);
+}
+
+/* ---- the steps ------------------------------------------------------------------------------- */
+
+static void add_step(const struct trial *trial, enum try_fault fault, const char *target,
+                     struct try_timeline *timeline)
+{
+    struct text *out = &timeline->steps;
+    char duration[UNITS_TEXT_MAX];
+    uint64_t at_ns = timeline->next_ns ?: BASELINE_NS, for_ns = faults[fault].seconds * NS_PER_S;
+    bool awaits_others = faults[fault].is_partition && !trial->options.partition_ns;
+    if (faults[fault].is_partition && trial->options.partition_ns)
+        for_ns = trial->options.partition_ns;
+    if (faults[fault].is_partition && timeline->partition_ns > for_ns)
+        for_ns = timeline->partition_ns;
+    for (size_t i = 0; i < STEPS_MAX && faults[fault].steps[i]; i++) {
+        text_append(out, "  - {at: %s, ", units_format_duration(at_ns, duration));
+        append_pattern(faults[fault].steps[i], target, out);
+        text_append(out, ", for: %s", units_format_duration(for_ns, duration));
+        if (awaits_others && for_ns < PARTITION_LIMIT_NS)
+            text_append(out, ", until: others serve, limit: %s",
+                        units_format_duration(PARTITION_LIMIT_NS, duration));
+        text_append(out, "}\n");
+    }
+    timeline->next_ns = at_ns + for_ns + GAP_NS;
+    timeline->loses_power |= fault == TRY_POWER;
+}
+
+void plan_add_step(const struct trial *trial, const struct try_row *row,
+                   struct try_timeline *timeline)
+{
+    add_step(trial, row->fault, text_get(&row->target), timeline);
+}
+
+void plan_add_steps_for_any_leader(const struct trial *trial, const struct try_row *row,
+                                   struct try_timeline *timeline)
+{
+    if (row->target.length == 0 || (has_roles(trial) && row->fault != TRY_ISOLATE)) {
+        plan_add_step(trial, row, timeline);
+        return;
+    }
+    for (size_t i = 0; i < count_nodes(trial); i++) {
+        struct text target = {0};
+        if (row->fault == TRY_SPLIT)
+            append_minority(trial, i, &target);
+        else if (!*find_obstacle(node_at(trial, i), row->fault))
+            text_append(&target, "%s", string_of(node_at(trial, i), "name"));
+        if (target.length)
+            add_step(trial, row->fault, text_get(&target), timeline);
+        text_free(&target);
+    }
+}

@@ -1,0 +1,141 @@
+/* Fills the rows from the results of runs, and sums them up. */
+#include "chaos/try/internal.h"
+
+void row_take_effect(struct try_row *row, json_t *effect)
+{
+    row->effect = json_incref(effect);
+    row->state = TRY_PASS;
+    row->writes_checked = number_of(effect, "writes_checked");
+    row->knows_loss = json_object_get(effect, "writes_checked") != NULL;
+    if (*string_of(effect, "no_effect")) {
+        row->state = TRY_SKIPPED;
+        text_append(&row->reason, "the fault had no effect: %s", string_of(effect, "no_effect"));
+    }
+}
+
+static const struct result_expectation *find_doubt(const struct run_result *result)
+{
+    for (size_t i = 0; i < result->expectation_count; i++)
+        if (result->expectations[i].verdict == CHECK_UNKNOWN)
+            return &result->expectations[i];
+    return NULL;
+}
+
+bool row_is_needed_for(const struct run_result *result)
+{
+    return !result->is_complete || run_result_find_failure(result, NULL) || find_doubt(result);
+}
+
+static void take_writes(struct try_row *row, const struct run_result *result)
+{
+    const struct result_expectation *loss = run_result_find(result, try_expectations[TRY_LOSS]);
+    row->knows_loss = loss && loss->is_checked && loss->verdict != CHECK_UNKNOWN &&
+                      json_object_get(result->audit, "writes_checked");
+    row->writes_checked = number_of(result->audit, "writes_checked");
+    row->writes_lost = number_of(result->audit, "writes_lost");
+}
+
+/* Returns whether there is a finding. */
+static bool take_findings(const struct trial *trial, struct try_row *row,
+                          const struct run_result *result)
+{
+    bool may_forget =
+        json_is_true(json_object_get(trial->survey, "is_cache")) && plan_restarts_nodes(row->fault);
+    bool has_finding = false;
+    for (size_t i = 0; i < TRY_FINDINGS; i++) {
+        const struct result_expectation *failure =
+            run_result_find_failure(result, try_expectations[i]);
+        if (failure && i == TRY_LOSS && may_forget) {
+            row->is_forgetful_cache = true;
+        } else if (failure) {
+            text_append(&row->findings[i], "%s", text_get(&failure->summary));
+            has_finding = true;
+        }
+    }
+    return has_finding;
+}
+
+void row_take_result(const struct trial *trial, struct try_row *row,
+                     const struct run_result *result)
+{
+    const struct result_expectation *doubt = find_doubt(result);
+    take_writes(row, result);
+    if (take_findings(trial, row, result)) {
+        row->state = TRY_FAIL;
+        text_clear(&row->reason);
+    } else if (row->state == TRY_SKIPPED) {
+        return;
+    } else if (!result->is_complete) {
+        /* Only the power loss needs another file system, on which a server may refuse to start. */
+        bool lacks_disk = row->fault == TRY_POWER && result->operations == 0;
+        row->state = lacks_disk ? TRY_SKIPPED : TRY_CANNOT_RUN;
+        text_append(&row->reason, "%s", run_result_describe_error(result));
+    } else if (doubt) {
+        row->state = doubt->cause == CAUSE_DATA_ELSEWHERE ? TRY_SKIPPED : TRY_UNKNOWN;
+        text_append(&row->reason, "%s: %s", text_get(&doubt->text), text_get(&doubt->summary));
+    } else {
+        row->state = TRY_PASS;
+    }
+}
+
+enum effect_state row_state_of(const struct try_row *row, const char *group, const char *member)
+{
+    const char *name = string_of(json_object_get(row->effect, group), member);
+    for (enum effect_state state = 0; state < EFFECT_STATES; state++)
+        if (strcmp(name, effect_state_name(state)) == 0)
+            return state;
+    return EFFECT_NO_REQUESTS;
+}
+
+const json_t *row_find_exit(const struct try_row *row)
+{
+    const json_t *exits = json_object_get(row->effect, "exits");
+    for (size_t i = 0; i < json_array_size(exits); i++)
+        if (json_is_false(json_object_get(json_array_get(exits, i), "excused")))
+            return json_array_get(exits, i);
+    return json_array_get(exits, 0);
+}
+
+enum verdict_outcome rows_decide(const struct trial *trial)
+{
+    enum try_state worst = trial->error.length ? TRY_CANNOT_RUN : TRY_PENDING;
+    for (size_t i = 0; i < trial->row_count; i++)
+        if (trial->rows[i].state > worst)
+            worst = trial->rows[i].state;
+    switch (worst) {
+    case TRY_PASS:
+        return VERDICT_PASS;
+    case TRY_UNKNOWN:
+        return VERDICT_UNKNOWN;
+    case TRY_FAIL:
+        return VERDICT_FAIL;
+    default:
+        return VERDICT_CANNOT_RUN;
+    }
+}
+
+struct try_minority rows_count_minority(const struct trial *trial)
+{
+    struct try_minority minority = {0};
+    for (size_t i = 0; i < trial->row_count; i++) {
+        const struct try_row *row = &trial->rows[i];
+        enum effect_state service = row_state_of(row, "affected", "service");
+        enum effect_state others = row_state_of(row, "others", "service");
+        if (!plan_leaves_minority(row->fault) || row->state == TRY_SKIPPED)
+            continue;
+        minority.majority_stops += others != EFFECT_NO_REQUESTS && others != EFFECT_SERVES;
+        if (service == EFFECT_NO_REQUESTS)
+            continue;
+        minority.partitions++;
+        minority.losses += row->findings[TRY_LOSS].length > 0;
+        if (row_find_exit(row)) {
+            minority.shutdowns++;
+            continue;
+        }
+        minority.writes += service >= EFFECT_SERVES_IN_PART;
+        minority.reads += row_state_of(row, "affected", "reads") >= EFFECT_SERVES_IN_PART;
+        minority.stale_reads +=
+            number_of(json_object_get(row->effect, "affected"), "stale_reads") > 0;
+    }
+    return minority;
+}

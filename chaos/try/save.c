@@ -1,0 +1,197 @@
+/* Turns the rows into tests that expect what was seen. */
+#include <errno.h>
+#include <fcntl.h>
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <sys/stat.h>
+
+#include "chaos/run/directory.h"
+#include "chaos/try/internal.h"
+
+#define SEARCH_NAME "random"
+#define DEADLINE_FACTOR 3 /* A deadline is this many times what was measured, plus a margin. */
+#define RECOVERY_MARGIN_S 15
+#define MINORITY_MARGIN_S 4
+
+/* Each test has a range of the faults. Which node leads differs between runs, so a fault can also
+ * show the findings of similar ones. Those are the second range. */
+static const struct test {
+    const char *name, *comment;
+    enum try_fault first, last, first_similar, last_similar;
+} tests[] = {
+    {"partitions", "Each node is isolated in turn, and then a minority is split off.", TRY_ISOLATE,
+     TRY_SPLIT, TRY_ISOLATE, TRY_PAUSE},
+    {"disturbances", "The network and single nodes misbehave.", TRY_ONE_WAY, TRY_KILL, TRY_ISOLATE,
+     TRY_KILL_ALL},
+    {"kill-all", "All nodes are killed at once, and start again.", TRY_KILL_ALL, TRY_KILL_ALL,
+     TRY_KILL, TRY_KILL_ALL},
+    {"power-off", "All nodes lose power, and with it the data that they have not synced.",
+     TRY_POWER, TRY_POWER, TRY_KILL, TRY_POWER},
+};
+enum { TESTS = sizeof(tests) / sizeof(tests[0]) };
+
+struct observed { /* the longest times in the rows of a test */
+    uint64_t failover_ns, exit_ns, recovery_ns, length_ns;
+    bool has_unmeasured_recovery, has_unserved_majority;
+};
+
+static bool belongs_to(const struct test *test, const struct try_row *row)
+{
+    bool has_verdict = row->state == TRY_PASS || row->state == TRY_FAIL;
+    return has_verdict && row->fault >= test->first && row->fault <= test->last;
+}
+
+static void note_known_failures(const struct trial *trial, enum try_fault first,
+                                enum try_fault last, struct try_file *file)
+{
+    for (size_t i = 0; i < trial->row_count; i++) {
+        const struct try_row *row = &trial->rows[i];
+        if (row->fault != TRY_FINAL_AUDIT && (row->fault < first || row->fault > last))
+            continue;
+        for (size_t k = 0; k < TRY_FINDINGS; k++)
+            file->is_known[k] |= row->findings[k].length > 0;
+        file->is_known[TRY_LOSS] |= row->is_forgetful_cache;
+    }
+}
+
+static void raise_to(uint64_t *longest_ns, const json_t *object, const char *key)
+{
+    if (number_of(object, key) > *longest_ns)
+        *longest_ns = number_of(object, key);
+}
+
+static struct observed observe(const struct trial *trial, const struct test *test)
+{
+    struct observed observed = {0};
+    for (size_t i = 0; i < trial->row_count; i++) {
+        const struct try_row *row = &trial->rows[i];
+        if (!belongs_to(test, row))
+            continue;
+        raise_to(&observed.failover_ns, json_object_get(row->effect, "others"), "after_ns");
+        raise_to(&observed.exit_ns, row_find_exit(row), "after_ns");
+        raise_to(&observed.recovery_ns, row->effect, "back_after_ns");
+        raise_to(&observed.length_ns, row->effect, "length_ns");
+        observed.has_unmeasured_recovery |= !json_object_get(row->effect, "back_after_ns");
+        observed.has_unserved_majority |= row_state_of(row, "others", "service") != EFFECT_SERVES;
+    }
+    return observed;
+}
+
+static uint64_t deadline_s(uint64_t measured_ns, uint64_t margin_s)
+{
+    return DEADLINE_FACTOR * measured_ns / NS_PER_S + margin_s;
+}
+
+/* The partitions have to outlast the deadlines, and to be mostly spent after the failover. */
+static void expect_sides(const struct trial *trial, const struct observed *observed,
+                         struct try_file *file)
+{
+    struct try_minority minority = rows_count_minority(trial);
+    struct text *out = &file->expectations;
+    uint64_t stop_s = deadline_s(observed->exit_ns ?: observed->failover_ns, MINORITY_MARGIN_S);
+    file->timeline.partition_ns = (stop_s + MINORITY_MARGIN_S) * NS_PER_S;
+    if (!observed->has_unserved_majority)
+        text_append(out, "  - if tested, availability of %smajority during faults at least 60%%\n",
+                    plan_checks_writes(trial) ? "writes of " : "");
+    if (minority.partitions == 0)
+        return;
+    if (minority.shutdowns == minority.partitions)
+        text_append(out, "  - if tested, minority shuts down within %" PRIu64 "s\n", stop_s);
+    else if (minority.writes == minority.partitions)
+        text_append(out, "  - if tested, availability of minority during faults at least 20%%\n");
+    else if (!minority.writes && !minority.reads && !file->is_known[TRY_LOSS])
+        text_append(out, "  - if tested, minority stops within %" PRIu64 "s\n", stop_s);
+}
+
+static int save_test(const struct trial *trial, const struct test *test, struct error *error)
+{
+    struct try_file file = {.name = test->name, .comment = test->comment, .is_portable = true};
+    struct observed observed = observe(trial, test);
+    note_known_failures(trial, test->first_similar, test->last_similar, &file);
+    bool stays_healthy = !file.is_known[TRY_CRASH] && !file.is_known[TRY_OUTAGE];
+    if (stays_healthy && plan_leaves_minority(test->first))
+        expect_sides(trial, &observed, &file);
+    /* After a partition, TCP may pause for as long as that has lasted. */
+    uint64_t backoff_s = (observed.length_ns + file.timeline.partition_ns) / NS_PER_S;
+    if (stays_healthy && !observed.has_unmeasured_recovery)
+        text_append(&file.expectations, "  - if tested, recovers within %" PRIu64 "s\n",
+                    deadline_s(observed.recovery_ns, RECOVERY_MARGIN_S + backoff_s));
+    for (size_t i = 0; i < trial->row_count; i++)
+        if (belongs_to(test, &trial->rows[i]))
+            plan_add_step(trial, &trial->rows[i], &file.timeline);
+    if (file.timeline.steps.length)
+        return try_file_write(trial, &file, trial->save_fd, trial->options.save, error);
+    text_free(&file.expectations);
+    return 0;
+}
+
+/* Random faults are limited to the kinds that have had a verdict. */
+static int save_search(const struct trial *trial, struct error *error)
+{
+    static const struct test kinds[] = {{"partition", .first = TRY_ISOLATE, .last = TRY_ONE_WAY},
+                                        {"pause", .first = TRY_PAUSE, .last = TRY_PAUSE},
+                                        {"kill", .first = TRY_KILL_ALL, .last = TRY_KILL_ALL}};
+    struct try_file file = {
+        .name = SEARCH_NAME,
+        .comment = "Each seed draws other faults. To search: sever run random.yaml --search 20",
+        .is_portable = true};
+    struct text nemesis = {0};
+    for (size_t k = 0; k < sizeof(kinds) / sizeof(kinds[0]); k++) {
+        bool was_played = false;
+        for (size_t i = 0; i < trial->row_count; i++)
+            was_played |= belongs_to(&kinds[k], &trial->rows[i]);
+        if (was_played)
+            text_append(&nemesis, "%s%s", nemesis.length ? ", " : "{faults: [", kinds[k].name);
+    }
+    if (!nemesis.length)
+        return 0;
+    text_append(&nemesis, "], interval: 1s}");
+    file.nemesis = text_get(&nemesis);
+    note_known_failures(trial, TRY_ISOLATE, TRY_KILL_ALL, &file);
+    int code = try_file_write(trial, &file, trial->save_fd, trial->options.save, error);
+    text_free(&nemesis);
+    return code;
+}
+
+int try_save(const struct trial *trial, struct error *error)
+{
+    int code = 0;
+    for (size_t i = 0; code == 0 && i < TESTS; i++)
+        code = save_test(trial, &tests[i], error);
+    return code ?: save_search(trial, error);
+}
+
+/* Returns a descriptor or a negative errno. */
+static int open_with_parents(const char *directory)
+{
+    char *path = memory_copy_text(directory);
+    for (char *slash = path; (slash = strchr(slash + 1, '/')); *slash = '/') {
+        *slash = '\0';
+        mkdir(path, 0777); /* A failure shows in the last call. */
+    }
+    free(path);
+    if (mkdir(directory, 0777) < 0 && errno != EEXIST)
+        return -errno;
+    int fd = open(directory, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    return fd < 0 ? -errno : fd;
+}
+
+int try_open_tests(const char *directory, struct error *error)
+{
+    for (size_t i = 0; i <= TESTS; i++) {
+        char name[32];
+        snprintf(name, sizeof(name), "%s.yaml", i < TESTS ? tests[i].name : SEARCH_NAME);
+        if (directory_holds(directory, name))
+            return error_set_at(
+                error, -EEXIST, "--save",
+                "%s/%s exists already: remove the old tests, or choose another directory",
+                directory, name);
+    }
+    /* Unlike results, the tests may go into a directory that a group shares. */
+    int fd = open_with_parents(directory);
+    if (fd < 0)
+        return error_set_at(error, fd, "--save", "cannot create the directory %s: %s", directory,
+                            strerror(-fd));
+    return fd;
+}

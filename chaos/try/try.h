@@ -1,0 +1,96 @@
+/* Carries out `sever try`, which plays a fixed series of faults and shows a row for each.
+ *
+ * Theory of operation
+ *
+ * This module only writes and runs ordinary experiments, and has no checker of its own. One
+ * experiment plays as many rows as possible, because only within one cluster does isolating each
+ * node in turn reach the leader. It audits the cluster after each fault, and ends at the first
+ * trouble (chaos/run/pacing.h). Its failures therefore belong to its last row. The remaining rows
+ * then get a new experiment, and with it a new cluster.
+ *
+ * plan.c chooses the rows, file.c writes experiments, and runner.c runs them. rows.c fills the rows
+ * from their results, words.c words them, output.c prints them, and save.c turns them into tests. */
+#ifndef SEVER_CHAOS_TRY_TRY_H
+#define SEVER_CHAOS_TRY_TRY_H
+
+#include <jansson.h>
+
+#include "chaos/verdict/outcome.h"
+#include "chaos/verdict/result.h"
+#include "proxy/base/error.h"
+
+enum { TRY_LIST_MAX = 16, TRY_WRITES_MIN = 300 };
+
+struct try_options {       /* The strings are borrowed. */
+    uint64_t partition_ns; /* With 0, a partition lasts until the others serve. */
+    const char *only[TRY_LIST_MAX], *minority_exits[TRY_LIST_MAX];
+    size_t only_count, minority_exit_count;
+    const char *save;
+    bool json;
+};
+
+enum try_fault {
+    TRY_ISOLATE,
+    TRY_SPLIT,
+    TRY_ONE_WAY,
+    TRY_SLOW_NETWORK,
+    TRY_CLOCK,
+    TRY_PAUSE,
+    TRY_KILL,
+    TRY_KILL_ALL,
+    TRY_POWER,
+    TRY_FINAL_AUDIT, /* This row has what a run has found after its last fault had ended well. */
+    TRY_FAULTS,
+};
+
+enum try_finding { TRY_LOSS, TRY_CRASH, TRY_OUTAGE, TRY_FINDINGS };
+
+/* The worst state of any row, which is the last in this order, decides the exit status. */
+enum try_state { TRY_PENDING, TRY_SKIPPED, TRY_PASS, TRY_UNKNOWN, TRY_CANNOT_RUN, TRY_FAIL };
+
+struct try_row {
+    enum try_fault fault;
+    struct text target; /* the nodes, as a step selects them */
+    struct text name;   /* such as "isolate n1" */
+    enum try_state state;
+    struct text reason; /* why it was skipped, is unknown or could not run */
+    json_t *effect;     /* its entry in faults.json, or NULL */
+    unsigned run;       /* the number of its experiment, from 1, or 0 */
+    bool knows_loss;
+    uint64_t writes_checked, writes_lost;
+    bool is_forgetful_cache;            /* The loss is behaviour, and no finding. */
+    struct text findings[TRY_FINDINGS]; /* the summary of each failed expectation */
+    struct text again;                  /* the command that repeats them */
+};
+
+struct trial {
+    struct try_options options;
+    json_t *survey; /* See chaos/cli/survey.h. */
+    char *directory, *absolute;
+    int directory_fd, save_fd;
+    struct try_row *rows;
+    size_t row_count;
+    uint64_t writes_checked; /* the total of all final audits */
+    json_t *warnings;        /* The keys of this object are the lines. */
+    struct text error;       /* It has ended the command early. */
+    uint64_t progress_ns;    /* when a row or the progress was last shown */
+};
+void try_free(struct trial *trial);
+void try_set_error(struct trial *trial, const struct error *error);
+
+/* Chooses the rows for the survey. It fails if --only selects none. */
+int try_plan(struct trial *trial, struct error *error);
+/* Plays the rows, and prints each when it has finished. The caller catches signals. */
+void try_run(struct trial *trial);
+/* Creates the directory for --save, and returns its descriptor. It fails if try_save would replace
+ * a file there. */
+int try_open_tests(const char *directory, struct error *error);
+int try_save(const struct trial *trial, struct error *error);
+
+void try_print_cluster(const struct trial *trial);
+/* Shows what the command is waiting for. It may be called often. */
+void try_show_progress(struct trial *trial, const char *what);
+/* Writes the reports, prints what follows the table, and returns the exit status. */
+enum verdict_outcome try_conclude(struct trial *trial);
+
+#endif

@@ -1,0 +1,181 @@
+/* Words the rows and the conclusion for every kind of report. */
+#include <inttypes.h>
+
+#include "chaos/try/internal.h"
+
+const char *const try_headings[COLUMNS] = {"fault", "the others", "the affected nodes",
+                                           "back after", "writes lost"};
+
+static double seconds_of(const json_t *object, const char *key)
+{
+    return (double)number_of(object, key) / (double)NS_PER_S;
+}
+
+static bool hits_all_nodes(const struct try_row *row)
+{
+    return row->fault == TRY_KILL_ALL || row->fault == TRY_POWER;
+}
+
+static void append_service(const struct try_row *row, const char *key, struct text *out)
+{
+    static const char *const phrases[EFFECT_STATES] = {
+        [EFFECT_NO_REQUESTS] = "",        [EFFECT_REFUSES] = "do not serve",
+        [EFFECT_BLOCKS] = "do not serve", [EFFECT_SERVES_IN_PART] = "serve in part",
+        [EFFECT_SERVES] = "serve",
+    };
+    const json_t *group = json_object_get(row->effect, key);
+    text_append(out, "%s", phrases[row_state_of(row, key, "service")]);
+    if (number_of(group, "after_ns"))
+        text_append(out, " after %.1f s", seconds_of(group, "after_ns"));
+}
+
+static void append_others(const struct try_row *row, struct text *out)
+{
+    bool accepts_writes = row_state_of(row, "others", "service") >= EFFECT_SERVES_IN_PART;
+    if (!accepts_writes && row_state_of(row, "others", "reads") == EFFECT_SERVES)
+        text_append(out, "serve only reads");
+    else
+        append_service(row, "others", out);
+}
+
+static void append_writes_and_reads(const struct try_row *row, struct text *out)
+{
+    static const char *const phrases[EFFECT_STATES] = {
+        [EFFECT_NO_REQUESTS] = "",         [EFFECT_REFUSES] = "refuse writes",
+        [EFFECT_BLOCKS] = "block writes",  [EFFECT_SERVES_IN_PART] = "accept some writes",
+        [EFFECT_SERVES] = "accept writes",
+    };
+    enum effect_state writes = row_state_of(row, "affected", "service");
+    enum effect_state reads = row_state_of(row, "affected", "reads");
+    if (writes == EFFECT_NO_REQUESTS) {
+        text_append(out, "%s", reads == EFFECT_BLOCKS ? "block requests" : "");
+        return;
+    }
+    text_append(out, "%s", phrases[writes]);
+    if (number_of(json_object_get(row->effect, "affected"), "stale_reads"))
+        text_append(out, ", stale reads");
+    else if (reads == writes)
+        text_append(out, " and reads");
+    else if (reads >= EFFECT_SERVES_IN_PART)
+        text_append(out, ", serve reads");
+    else if (reads != EFFECT_NO_REQUESTS)
+        text_append(out, ", %s reads", effect_state_name(reads));
+}
+
+static void append_affected(const struct try_row *row, struct text *out)
+{
+    const json_t *exit = row_find_exit(row);
+    bool are_stopped = plan_restarts_nodes(row->fault) || row->fault == TRY_PAUSE;
+    if (json_is_false(json_object_get(exit, "excused")))
+        text_append(out, "%s crashes after %.1f s", string_of(exit, "node"),
+                    seconds_of(exit, "after_ns"));
+    else if (exit)
+        text_append(out, "shut down after %.1f s", seconds_of(exit, "after_ns"));
+    else if (row->findings[TRY_CRASH].length)
+        text_append(out, "crash");
+    else if (row->is_forgetful_cache)
+        text_append(out, "forget writes, as a cache may");
+    else if (row->fault == TRY_SLOW_NETWORK)
+        append_others(row, out); /* It affects all nodes alike. */
+    else if (are_stopped)
+        return;
+    else if (json_object_get(json_object_get(row->effect, "affected"), "reads"))
+        append_writes_and_reads(row, out);
+    else
+        append_service(row, "affected", out);
+}
+
+static void append_return(const struct try_row *row, struct text *out)
+{
+    if (row->findings[TRY_OUTAGE].length)
+        text_append(out, "not back");
+    else if (json_object_get(row->effect, "back_after_ns"))
+        text_append(out, "%.1f s", seconds_of(row->effect, "back_after_ns"));
+    else if (row->effect)
+        text_append(out, "%s", row->state == TRY_PASS ? "late" : "unknown");
+}
+
+static void append_loss(const struct trial *trial, const struct try_row *row, struct text *out)
+{
+    if (row->knows_loss)
+        text_append(out, "%" PRIu64 " of %" PRIu64, row->writes_lost, row->writes_checked);
+    else if (row->findings[TRY_LOSS].length)
+        text_append(out, "some");
+    else if (plan_checks_writes(trial) && row->state != TRY_PASS)
+        text_append(out, "unknown");
+}
+
+void words_append_cell(const struct trial *trial, const struct try_row *row, enum try_column column,
+                       struct text *out)
+{
+    bool was_played = row->state > TRY_SKIPPED && row->state != TRY_CANNOT_RUN;
+    if (column == COLUMN_FAULT)
+        text_append(out, "%s", text_get(&row->name));
+    if (!was_played)
+        return;
+    if (column == COLUMN_FAULT && row->effect && !hits_all_nodes(row))
+        text_append(out, ", %.0fs", seconds_of(row->effect, "length_ns"));
+    else if (column == COLUMN_OTHERS && row->fault != TRY_SLOW_NETWORK)
+        append_others(row, out);
+    else if (column == COLUMN_AFFECTED)
+        append_affected(row, out);
+    else if (column == COLUMN_BACK)
+        append_return(row, out);
+    else if (column == COLUMN_LOST)
+        append_loss(trial, row, out);
+}
+
+void words_append_findings(const struct try_row *row, struct text *out)
+{
+    const json_t *exit = row_find_exit(row);
+    json_int_t status = json_integer_value(json_object_get(exit, "status"));
+    for (size_t i = 0; i < TRY_FINDINGS; i++)
+        if (row->findings[i].length)
+            text_append(out, "%s\n", text_get(&row->findings[i]));
+    if (row->findings[TRY_CRASH].length && status > 0 &&
+        json_is_true(json_object_get(exit, "without_quorum")))
+        text_append(out, "If that exit is intended, add the option --minority-exit %d.\n",
+                    (int)status);
+}
+
+static const char *describe_minority(const struct trial *trial, const struct try_minority *minority)
+{
+    if (minority->partitions == 0)
+        return "No partition was played against a node that gets requests, so this table does not "
+               "show what a minority does.";
+    if (minority->shutdowns == minority->partitions && !minority->losses)
+        return "The minority shut down. In the terms of CAP, it gave up availability (CP).";
+    if (!plan_checks_writes(trial) && minority->writes)
+        return "Nodes that were cut off kept serving. In the terms of CAP, they stayed available, "
+               "but their consistency was not checked.";
+    if (!plan_checks_writes(trial))
+        return "Nodes that were cut off stopped serving. In the terms of CAP, they gave up "
+               "availability, and their consistency was not checked.";
+    if (minority->writes && minority->losses)
+        return "The minority accepted writes, and acknowledged writes were lost. In the terms of "
+               "CAP, it chose availability over consistency (AP).";
+    if (minority->writes && !minority->stale_reads && minority->majority_stops)
+        return "A node that was cut off kept accepting writes, and no other node took over. In the "
+               "terms of CAP, the rest of the cluster gave up availability.";
+    if (minority->writes)
+        return "The minority accepted writes, and none of them was lost in a partition. In the "
+               "terms of CAP, it chose availability over consistency (AP).";
+    if (minority->losses)
+        return "The minority stopped accepting writes, and yet acknowledged writes were lost. In "
+               "the terms of CAP, the cluster was neither available nor consistent.";
+    if (minority->stale_reads || minority->reads)
+        return "The minority accepted no writes, but served reads, which can be stale. In the "
+               "terms of CAP, it chose consistency for writes (CP), and availability for reads.";
+    return "The minority stopped serving. In the terms of CAP, it chose consistency over "
+           "availability (CP).";
+}
+
+void words_append_conclusion(const struct trial *trial, struct text *out)
+{
+    struct try_minority minority = rows_count_minority(trial);
+    text_append(out, "%s", describe_minority(trial, &minority));
+    if (minority.majority_stops)
+        text_append(out, " In %zu partition%s, the other nodes did not fully serve.",
+                    minority.majority_stops, minority.majority_stops == 1 ? "" : "s");
+    text_append(out, " A clean table is no proof, because a few fixed faults rarely hit a race.");
+}

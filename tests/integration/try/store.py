@@ -1,0 +1,74 @@
+"""usage: store.py PORT [BEHAVIOUR...]
+
+A key-value store for `sever try`. Port 7001 leads, and the others forward each request to it."""
+import http.server
+import os
+import sys
+import threading
+import time
+import urllib.request
+
+PORTS = (7001, 7002, 7003)
+port = int(sys.argv[1])
+behaviours = sys.argv[2:]
+path = f'store-{port}.dat'
+is_restart = os.path.exists(path)
+data = {}
+lock = threading.Lock()
+if is_restart and 'forgets' not in behaviours:
+    data.update(line.split() for line in open(path) if line.endswith('\n'))
+journal = open(path, 'a')
+
+
+def ask(peer, key, body=None, timeout=1):
+    try:
+        return urllib.request.urlopen(f'http://127.0.0.1:{peer}{key}', body, timeout).read().decode()
+    except OSError:
+        return None
+
+
+def put(key, value):
+    if port != PORTS[0]:
+        return ask(PORTS[0], key, value.encode())
+    with lock:
+        print(key, value, file=journal, flush=True)
+        if 'syncs' in behaviours:
+            os.fsync(journal.fileno())
+        data[key] = value
+    return 'stored'
+
+
+def get(key):
+    if key == '/ping':
+        return 'pong'
+    return data.get(key) if port == PORTS[0] else ask(PORTS[0], key)
+
+
+class Handler(http.server.BaseHTTPRequestHandler):
+    def reply(self, text):
+        is_broken = is_restart and 'breaks' in behaviours
+        self.send_response(500 if text is None or is_broken else 200)
+        self.end_headers()
+        self.wfile.write(b'error' if text is None or is_broken else text.encode())
+
+    def do_GET(self):
+        self.reply(get(self.path))
+
+    def do_POST(self):
+        self.reply(put(self.path, self.rfile.read(int(self.headers['Content-Length'])).decode()))
+
+    def log_message(self, *_):
+        pass
+
+
+def exit_without_leader():
+    while not ask(PORTS[0], '/ping'):
+        time.sleep(0.1)
+    while ask(PORTS[0], '/ping', timeout=3):
+        time.sleep(0.1)
+    os._exit(70)
+
+
+if 'exits' in behaviours and port != PORTS[0]:
+    threading.Thread(target=exit_without_leader).start()
+http.server.ThreadingHTTPServer(('127.0.0.1', port), Handler).serve_forever()

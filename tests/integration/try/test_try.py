@@ -1,0 +1,145 @@
+"""Tests `sever try`, and the keys of an experiment on which it is built."""
+import json
+import shutil
+import signal
+import subprocess
+from pathlib import Path
+from xml.etree import ElementTree
+
+from harness import CANNOT_RUN, FAIL, PASS, also_as_nobody, sever, wait_until
+
+STORE = Path(__file__).with_name('store.py').read_text()
+CLIENT = ('--write', 'curl -d {value} localhost:{port}/{key}', '--read', 'curl localhost:{port}/{key}')
+LOSS = 'no acknowledged write lost'
+
+
+def write_project(behaviours='', directory='.'):
+    Path(directory).mkdir(exist_ok=True)
+    Path(directory, 'store.py').write_text(STORE)
+    Path(directory, 'start.sh').write_text(
+        f'for port in 7001 7002 7003; do python3 store.py $port {behaviours} & done; wait\n')
+
+
+def run_try(status, *options, rows=(), client=CLIENT, **keys):
+    selection = [word for row in rows for word in ('--only', row)]
+    return sever(status, 'try', *client, *selection, *options, '--', 'sh', 'start.sh', **keys)
+
+
+@also_as_nobody
+def test_a_healthy_store_gets_a_table_and_keeps_its_files():
+    write_project()
+    Path('store-7001.dat').write_text('/mine 1\n')
+    output = run_try(PASS, '--out', 'out', rows=['isolate n2', 'kill all'])
+    table = output[output.index('fault  '):].split('\n\n')[0].splitlines()
+    assert max(map(len, table)) <= 100
+    assert 'CAP' in output and 'no proof' in ' '.join(output.split())
+    isolation, kill = json.loads(Path('out/try.json').read_text())['rows']
+    assert isolation['effect']['affected']['nodes'] == ['n2']
+    assert isolation['effect']['affected']['service'] in ('refuse', 'block')
+    assert kill['writes_lost'] == 0 < kill['writes_checked']
+    assert [case.get('name') for case in ElementTree.parse('out/junit.xml').getroot()] == \
+        ['isolate n2', 'kill all']
+    assert '<td>kill all</td>' in Path('out/report.html').read_text()
+    assert {str(path): path.read_text() for path in Path().glob('*.dat')} == \
+        {'store-7001.dat': '/mine 1\n'}
+
+
+def test_a_loss_is_a_finding_that_its_command_repeats():
+    write_project('forgets')
+    pause, kill = run_try(FAIL, '--json', rows=['pause', 'kill all'])['rows']
+    assert pause['result'] == 'pass'
+    assert list(kill['findings']) == [LOSS] and kill['writes_lost'] > 0
+    assert f'FAIL     {LOSS}' in sever(FAIL, kill['again'].removeprefix('sever '))
+
+
+def test_a_power_loss_takes_only_unsynced_writes():
+    write_project('syncs')
+    run_try(PASS, rows=['power-off'])
+    write_project()
+    assert run_try(FAIL, '--json', rows=['power-off'])['rows'][0]['writes_lost'] > 0
+
+
+def test_a_dead_cluster_is_not_accused_of_a_loss():
+    write_project('breaks')
+    row, = run_try(FAIL, '--json', rows=['kill all'])['rows']
+    assert list(row['findings']) == ['serves again'] and row['writes_lost'] is None
+
+
+def test_an_undeclared_shutdown_is_a_crash_that_spoils_no_later_row():
+    write_project('exits')
+    output = run_try(FAIL, '--for', '7s', '--out', 'out', rows=['isolate n2', 'delay'])
+    assert '--minority-exit 70' in output
+    rows = json.loads(Path('out/try.json').read_text())['rows']
+    assert [row['result'] for row in rows] == ['fail', 'pass']
+
+
+def test_a_declared_shutdown_is_behaviour():
+    write_project('exits')
+    output = run_try(PASS, '--for', '7s', '--minority-exit', '70', rows=['isolate n2'])
+    assert 'shut down after' in output and 'The minority shut down' in output
+
+
+def test_saved_tests_pass_in_a_copy_until_the_store_gets_worse():
+    write_project(directory='first')
+    run_try(PASS, '--save', 'tests/chaos', rows=['kill all'], cwd='first')
+    assert 'exists already' in run_try(CANNOT_RUN, '--save', 'tests/chaos', cwd='first')
+    shutil.move('first', 'second')
+    sever(PASS, 'validate tests/chaos/random.yaml', cwd='second')
+    sever(PASS, 'test tests/chaos/kill-all.yaml', cwd='second')
+    write_project('forgets', 'second')
+    sever(FAIL, 'test tests/chaos/kill-all.yaml', cwd='second')
+
+
+def test_a_check_replaces_the_client():
+    write_project()
+    output = run_try(PASS, rows=['kill all'], client=['--check', 'curl -f localhost:7002/ping'])
+    assert 'writes lost' not in output
+
+
+def test_mistakes_name_their_cure():
+    write_project()
+    assert '--write' in run_try(CANNOT_RUN, client=[])
+    assert "'kill all'" in run_try(CANNOT_RUN, rows=['explode'])
+    assert '0 to 255' in run_try(CANNOT_RUN, '--minority-exit', 'x')
+    assert '-- goes before' in sever(CANNOT_RUN, 'try start.sh')
+
+
+def test_an_interruption_keeps_the_finished_rows():
+    write_project()
+    command = ['sever', 'try', *CLIENT, '--for', '2s', '--out', 'out', '--', 'sh', 'start.sh']
+    with subprocess.Popen(command) as process:
+        wait_until(Path('out/run-1/faults.json').exists)
+        process.send_signal(signal.SIGTERM)
+    assert process.returncode == -signal.SIGTERM
+    result = json.loads(Path('out/try.json').read_text())
+    assert result['verdict'] == 'cannot run'
+    assert [result['rows'][index]['result'] for index in (0, -2)] == ['pass', 'not reached']
+
+
+def test_a_fault_lasts_until_the_others_serve_or_its_limit():
+    write_project()
+    Path('e.yaml').write_text('''
+name: paced
+duration: 9s
+cluster:
+  network: localhost
+  launcher: sh start.sh
+  nodes: {n1: 7001, n2: 7002, n3: 7003}
+probes:
+  put: {post: "http://localhost:{port}/key", body: "1", every: 200ms, timeout: 2s}
+workload: {side: all}
+audit: {each_fault: true}
+timeline:
+  - {at: 2s, isolate: n1, for: 2s, until: others serve, limit: 5s}
+  - {at: 5s, isolate: n2, for: 2s, until: others serve, limit: 40s}
+expect: [serves again]
+expected: [may fail serves again]
+''')
+    sever(PASS, 'test e.yaml --out out')
+    leader, follower = json.loads(Path('out/1-e-1/faults.json').read_text())
+    assert leader['length_ns'] > 4.5e9 and leader['others']['service'] in ('refuse', 'block')
+    assert follower['length_ns'] < 30e9
+    assert 'until: others serve' in Path('out/1-e-1/replay.yaml').read_text()
+    Path('e.yaml').write_text(
+        Path('e.yaml').read_text().replace(', for: 2s, until: others serve, limit: 40s', ''))
+    assert "needs the key 'for'" in sever(CANNOT_RUN, 'validate e.yaml')
