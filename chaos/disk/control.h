@@ -1,6 +1,6 @@
 /* The control protocol of the FUSE server, sever-disk.
  *
- *     sever-disk ext4|posix MEMORY_BYTES [first-model] [layered|journaled]
+ *     sever-disk ext4|posix MEMORY_BYTES [first-model] [layered|journaled] [./EXCLUDED...]
  *
  * The server's working directory is the one that the mount covers, and its contents count as
  * durable. Descriptor 0 is the mounted /dev/fuse, and descriptor 1 is a SOCK_SEQPACKET socket. The
@@ -9,6 +9,8 @@
  * sends a struct disk_trace without its unused entries, and exits. At the end of its input, on
  * SIGTERM, or when the file system is unmounted, it leaves everything there and exits. It exits
  * with status 1 and a message if it fails.
+ *
+ * An excluded path appears as an empty directory or a FIFO, and its original is left alone.
  *
  * `journaled` is for a directory of the user. Such a disk keeps the changes that others make there,
  * and can be recovered after SIGKILL (chaos/disk/fuse/store.h). */

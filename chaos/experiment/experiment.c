@@ -188,6 +188,9 @@ static int read_sections(const struct reader *reader, const struct document_node
     if (!document_get(cluster, "synced_start") && experiment->nemesis.is_random &&
         format_has(experiment, FORMAT_DRAWS_SYNCED_START))
         reader->experiment->cluster.disk_start = DISK_START_DRAWN;
+    if (!document_get(cluster, "synced_start") && experiment->cluster.localhost &&
+        format_has(experiment, FORMAT_SYNCS_LAUNCH))
+        reader->experiment->cluster.disk_start = DISK_START_SYNCED;
     reader->experiment->cluster.draws_aims = format_has(experiment, FORMAT_DRAWS_AIMS);
     bool allows_stalls = format_has(experiment, FORMAT_STALLS);
     if (!result && (node = document_get(root, "stalls")))

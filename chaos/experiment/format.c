@@ -36,6 +36,7 @@ static const struct {
     [FORMAT_FINDS_WORKERS] = {10, "a Procfile's lines get longer to open a port"},
     [FORMAT_FREEZE_IS_DOWNTIME] = {10, "waiting for a frozen node is no downtime"},
     [FORMAT_IGNORES_KNOWN_FAILURES] = {10, "known failures are checked strictly"},
+    [FORMAT_SYNCS_LAUNCH] = {11, "a power loss can take the launcher's files"},
     [FORMAT_JUDGES_LIFE_CYCLE] = {11, "restarts and handovers count only without other faults"},
     [FORMAT_MEASURES_AUDIT_LIMIT] = {11, "the audit waits as long as the startup may take"},
 };
@@ -137,6 +138,8 @@ void format_describe(const struct experiment *experiment, struct text *out)
         [FORMAT_AWAITS_SERVICES] = has_services,
         [FORMAT_PACES_HEALTH] = experiment->probe_count && experiment->probes->is_health,
         [FORMAT_MEASURES_AUDIT_LIMIT] = cluster->localhost && !experiment->audit.states_limit,
+        [FORMAT_SYNCS_LAUNCH] =
+            cluster->localhost && loses_power && cluster->disk_start != DISK_START_SYNCED,
         [FORMAT_TERMINALS] = has_services,
         [FORMAT_FINDS_WORKERS] = experiment_has_procfile(cluster),
         [FORMAT_FOLLOWS_REDIRECTS] = has_services && format_has(experiment, FORMAT_PROBES_PORTS),

@@ -132,11 +132,25 @@ static int read_path(const struct reader *reader, const struct document_node *va
     return result;
 }
 
+/* The nodes that a wrap adds later get the directory too. */
+static int read_common_data(const struct reader *reader, const struct document_node *path)
+{
+    int result = 0;
+    for (size_t i = 0; !result && i < EXPERIMENT_NODES_MAX; i++)
+        result = read_path(reader, path, &reader->experiment->cluster.localhost->data[i]);
+    return result;
+}
+
 static int read_data(const struct reader *reader, const struct document_node *map)
 {
-    int result = map->kind == DOCUMENT_MAP
-                     ? 0
-                     : reader_refuse(reader, map, "data must be a map such as {n1: data/1}");
+    if (map->kind == DOCUMENT_SCALAR && !map->empty)
+        return read_common_data(reader, map);
+    int result =
+        map->kind == DOCUMENT_MAP
+            ? 0
+            : reader_refuse(
+                  reader, map,
+                  "data must be a map such as {n1: data/1}, or one directory for all nodes");
     for (size_t i = 0, node; !result && i < map->count; i += 2)
         result = experiment_read_launch_name(reader, map->items[i], &node)
                      ?: read_path(reader, map->items[i + 1],

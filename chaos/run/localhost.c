@@ -11,6 +11,7 @@
 
 #include "chaos/cluster/local/discovery.h"
 #include "chaos/experiment/policy.h"
+#include "chaos/experiment/shared_data.h"
 #include "chaos/nemesis/external.h"
 #include "chaos/process/private_view.h"
 #include "chaos/process/results_name.h"
@@ -183,6 +184,36 @@ int run_spare_unrestartable(struct run *run, struct error *error)
         return 0;
     return error_set_at(error, -EOPNOTSUPP, "nemesis.faults",
                         "no node can be restarted, so choose another fault: %s", reason);
+}
+
+static bool may_lose_power(const struct experiment *experiment, node_set nodes)
+{
+    const struct experiment_nemesis *nemesis = &experiment->nemesis;
+    nodes &= ~experiment->cluster.localhost->jobs;
+    if (nemesis->spares_majority && 2 * node_set_count(nodes) >= experiment->cluster.node_count)
+        return false;
+    return !(nodes & (nemesis->spared | nemesis->kept_running));
+}
+
+int run_spare_shared_disks(struct run *run, struct error *error)
+{
+    struct experiment *experiment = &run->context->experiment;
+    const struct experiment_cluster *cluster = &experiment->cluster;
+    struct experiment_nemesis *nemesis = &experiment->nemesis;
+    node_set targets = node_set_all(cluster->node_count) & ~nemesis->spared;
+    if (!targets || targets & ~shared_data_nodes(cluster))
+        return 0;
+    unsigned impossible =
+        experiment_nemesis_kinds_needing(NEMESIS_NEEDS_DISKS) | 1U << NEMESIS_POWER_OFF;
+    for (size_t i = 0; i < cluster->node_count; i++)
+        if (may_lose_power(experiment, shared_data_expand(cluster, node_set_of(i))))
+            impossible &= ~(1U << NEMESIS_POWER_OFF);
+    if (nemesis->kinds & impossible && nemesis->kinds_are_listed)
+        return error_set_at(error, -EOPNOTSUPP, "nemesis.faults",
+                            "the nodes share a data directory, so their only random disk fault is "
+                            "a power-off that spares none of them: give each its own directory");
+    nemesis->kinds &= ~impossible;
+    return 0;
 }
 
 int run_check_restarts(struct run *run, int code, struct error *error)

@@ -19,6 +19,8 @@ int run_enter_fresh_project(const struct run *run, struct error *error);
 void run_save_server_logs(const struct run *run, int64_t since_ns, struct error *error);
 /* Keeps random faults from stopping the nodes that cannot be restarted, and warns of that. */
 int run_spare_unrestartable(struct run *run, struct error *error);
+/* Drops the default kinds of random faults that shared disks rule out, and refuses listed ones. */
+int run_spare_shared_disks(struct run *run, struct error *error);
 /* Call this with the run's result so far, once the nodes have had their time to recover. It warns
  * of what restarts have lacked, and fails if a node has not returned for that reason. */
 int run_check_restarts(struct run *run, int code, struct error *error);

@@ -391,7 +391,7 @@ static int examine_found_nodes(struct run *run, struct error *error)
         text_free(&line);
     }
     return run_context_check(run->context, run->cluster, error)
-               ?: run_spare_unrestartable(run, error);
+               ?: run_spare_unrestartable(run, error) ?: run_spare_shared_disks(run, error);
 }
 
 static int bring_up(struct run *run, struct error *error)

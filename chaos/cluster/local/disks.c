@@ -2,6 +2,9 @@
  * outside the node and so sees the directory that the mount covers. A power loss ends the server.
  * A new server and a new mount then take over, so nothing survives in the kernel's caches.
  *
+ * Nodes on localhost that share a data directory use the disk of the first of them. All of their
+ * processes are killed before that disk loses anything.
+ *
  * The mount ends with the node's namespace, whoever is killed. The server has no reaper, because it
  * must write its files back even if sever is killed. It ends when its socket closes.
  *
@@ -24,6 +27,8 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "chaos/cluster/local/data_directories.h"
+#include "chaos/cluster/local/disk_exclusions.h"
 #include "chaos/cluster/local/disk_trace.h"
 #include "chaos/cluster/local/images.h"
 #include "chaos/cluster/local/internal.h"
@@ -32,6 +37,7 @@
 #include "chaos/cluster/nodes.h"
 #include "chaos/disk/control.h"
 #include "chaos/experiment/experiment.h"
+#include "chaos/experiment/shared_data.h"
 #include "chaos/experiment/type.h"
 #include "chaos/process/log_file.h"
 #include "chaos/process/private_view.h"
@@ -49,6 +55,19 @@ enum { TIMEOUT_MS = 30000, DATA_MARK = 1 };
 #define SHARED_ADVICE                                                                              \
     " is in a shared volume, which no power loss or disk fault reaches: remove it from the other " \
     "nodes and the workload, or make it read-only there"
+
+static struct cluster_disk *disk_of(const struct real_cluster *cluster, size_t node)
+{
+    return cluster_disk_of(&cluster->nodes[node]);
+}
+
+/* Returns the node and those that share its disk, apart from jobs. */
+static node_set sharers_of(const struct real_cluster *cluster, size_t node)
+{
+    const struct experiment_cluster *section = &cluster->experiment->cluster;
+    node_set jobs = section->localhost ? section->localhost->jobs : 0;
+    return node_set_of(node) | (shared_data_expand(section, node_set_of(node)) & ~jobs);
+}
 
 /* Returns the server's wait status. One that does not end within the time is killed. */
 static int end_server(struct cluster_disk *disk, int timeout_ms)
@@ -119,11 +138,11 @@ static int inject(struct real_cluster *cluster, size_t i, const struct disk_faul
 {
     struct disk_request request = {.command = DISK_INJECT,
                                    .fault = *fault,
-                                   .mark = damage_mark(cluster->nodes[i].local->disk.damage_count)};
-    if (!call_server(&cluster->nodes[i].local->disk, &request, response) &&
+                                   .mark = damage_mark(disk_of(cluster, i)->damage_count)};
+    if (!call_server(disk_of(cluster, i), &request, response) &&
         cluster_check_disks(cluster, error))
         return -EIO;
-    if (response->code == 0 && cluster->nodes[i].local->disk.server)
+    if (response->code == 0 && disk_of(cluster, i)->server)
         return 0;
     return error_set(error, -EIO, "%s could not be applied to the disk of %s: %s",
                      disk_fault_name(fault->kind), cluster_node_name(cluster, i),
@@ -184,10 +203,17 @@ static const char *directory_of(const struct cluster_node *node)
     return node->local->disk.directory ?: node->directory;
 }
 
+static int await_child(pid_t child)
+{
+    int status = 0;
+    if (child < 0 || TEMP_FAILURE_RETRY(waitpid(child, &status, 0)) < 0)
+        return -errno;
+    return WIFEXITED(status) ? -WEXITSTATUS(status) : -EINTR;
+}
+
 /* A child replaces the previous mount. It also tries the filter that every process will need. */
 static int mount_in_node(const struct cluster_node *node, int device, bool again)
 {
-    int status = 0;
     pid_t child = fork();
     if (child == 0) {
         int code = chdir("/") < 0 ? -errno : lab_entry_enter(node->init_pid, NULL);
@@ -197,36 +223,69 @@ static int mount_in_node(const struct cluster_node *node, int device, bool again
         code = code ? code : clock_filter_install(CLOCK_FILTER_SYNC);
         _exit(code < 0 ? -code : 0);
     }
-    if (child < 0 || TEMP_FAILURE_RETRY(waitpid(child, &status, 0)) < 0)
-        return -errno;
-    return WIFEXITED(status) ? -WEXITSTATUS(status) : -EINTR;
+    return await_child(child);
+}
+
+static int mount_exclusions(const struct cluster_node *node, struct error *error)
+{
+    const struct cluster_disk *disk = &node->local->disk;
+    if (!disk->exclusions.count)
+        return 0;
+    pid_t child = fork();
+    if (child == 0) {
+        int code = chdir("/") < 0 ? -errno : lab_entry_enter(node->init_pid, NULL);
+        _exit(-(code ?: disk_exclusions_mount(&disk->exclusions, disk->covered, disk->directory)));
+    }
+    int code = await_child(child);
+    if (code < 0)
+        error_set_at(error, code, disk->directory,
+                     "the entries that its disk leaves out cannot be mounted (%s): name a "
+                     "directory that has only the servers' data",
+                     strerror(-code));
+    return code;
+}
+
+/* The caller frees the words. */
+static char **make_server_arguments(const struct disk_options *options,
+                                    const struct local_node *node, const char *program)
+{
+    char **words = NULL, memory[24];
+    snprintf(memory, sizeof(memory), "%llu", (unsigned long long)options->memory_bytes);
+    const char *const fixed[] = {program,
+                                 options->strict_names ? "posix" : "ext4",
+                                 memory,
+                                 options->is_first_model ? "first-model" : NULL,
+                                 node->image ? "layered" : NULL,
+                                 has_users_files(&node->disk) ? "journaled" : NULL};
+    for (size_t i = 0; i < sizeof(fixed) / sizeof(fixed[0]); i++)
+        if (fixed[i])
+            placeholders_add_word(&words, memory_copy_text(fixed[i]));
+    for (size_t i = 0; i < node->disk.exclusions.count; i++)
+        placeholders_add_word(&words, memory_copy_text(node->disk.exclusions.items[i]));
+    return words;
 }
 
 static int start_server(struct real_cluster *cluster, struct cluster_node *node,
                         const char *program, int device)
 {
-    const struct disk_options *options = &cluster->experiment->cluster.disk;
-    char memory[24], own[PATH_MAX];
-    const char *kind = node->local->image ? "layered" : NULL;
+    char own[PATH_MAX];
     int ends[2];
-    if (has_users_files(&node->local->disk))
-        kind = "journaled";
     if (socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, ends) < 0)
         return -errno;
     int log = log_file_open(cluster_own_path(cluster, text_get(&node->local->disk.log_path), own));
-    snprintf(memory, sizeof(memory), "%llu", (unsigned long long)options->memory_bytes);
+    char **arguments =
+        make_server_arguments(&cluster->experiment->cluster.disk, node->local, program);
     cluster_own_path(cluster, node->directory, own);
     pid_t pid = log < 0 ? -1 : fork();
     if (pid == 0) {
         if (setsid() > 0 && chdir(node->local->disk.directory ?: own) == 0 &&
             dup2(device, 0) == 0 && dup2(ends[1], 1) == 1 && dup2(log, 2) == 2 &&
             kernel_close_from(3) == 0)
-            execl(program, program, options->strict_names ? "posix" : "ext4", memory,
-                  options->is_first_model ? "first-model" : kind,
-                  options->is_first_model ? kind : NULL, (char *)NULL);
+            execv(program, arguments);
         _exit(127);
     }
     int code = pid < 0 ? -errno : 0;
+    placeholders_free_words(arguments);
     kernel_close(&log);
     close(ends[1]);
     if (code < 0)
@@ -260,6 +319,8 @@ int cluster_mount_disk(struct real_cluster *cluster, size_t i, struct error *err
     if (!again) {
         text_append(&node->local->disk.path, "/proc/%d/root%s", (int)node->init_pid,
                     directory_of(node));
+        if (node->local->disk.exclusions.count)
+            node->local->disk.covered = open(node->local->disk.path.data, O_PATH | O_CLOEXEC);
         text_append(&node->local->disk.log_path, "%s/%s/disk.log", cluster->directory,
                     cluster_node_name(cluster, i));
         warn_if_present(
@@ -285,7 +346,7 @@ int cluster_mount_disk(struct real_cluster *cluster, size_t i, struct error *err
         call_server(&node->local->disk, NULL, &response);
     show_log(cluster, i);
     if (code == 0 && node->local->disk.server)
-        code = images_mount(cluster, i, error);
+        code = mount_exclusions(node, error) ?: images_mount(cluster, i, error);
     for (size_t k = 0; code == 0 && k < node->local->disk.data_time_count; k++)
         mark_data(&node->local->disk, node->local->disk.data_times[k], &response);
     return code < 0 ? code : inject(cluster, i, &node->local->disk.fault, &response, error);
@@ -313,6 +374,8 @@ static void settle(struct cluster_disk *disk)
 /* A node with an image has needed its disk for `init` already. */
 int cluster_begin_disk(struct real_cluster *cluster, size_t i, struct error *error)
 {
+    if (cluster->nodes[i].local->disk_owner)
+        return 0;
     if (!cluster->nodes[i].local->image)
         return cluster_mount_disk(cluster, i, error);
     settle(&cluster->nodes[i].local->disk);
@@ -328,6 +391,9 @@ void cluster_free_disks(struct real_cluster *cluster)
         warn_if_present(cluster, i, DISK_STORE,
                         DISK_STORE " has data that is not in place yet. Do not remove it, because "
                                    "the next start recovers it");
+        if (disk->path.length && disk->exclusions.count)
+            kernel_close(&disk->covered);
+        experiment_free_words(&disk->exclusions);
         text_free(&disk->path);
         text_free(&disk->log_path);
         free(disk->directory);
@@ -348,14 +414,17 @@ void cluster_hurry_disk(void *disk)
 static void end_aim(struct real_cluster *cluster, size_t i)
 {
     cluster_aim_disk(cluster, i, &(struct disk_aim){0});
-    cluster_hurry_disk(&cluster->nodes[i].local->disk);
+    cluster_hurry_disk(disk_of(cluster, i));
 }
 
 int cluster_set_disk(struct real_cluster *cluster, size_t i, const struct disk_fault *fault,
                      struct text *evidence, struct error *error)
 {
-    struct cluster_disk *disk = &cluster->nodes[i].local->disk;
+    struct cluster_disk *disk = disk_of(cluster, i);
     struct disk_response response = {0};
+    /* A shared disk changes for its last node, after all have read the old fault's counters. */
+    if (sharers_of(cluster, i) & ~node_set_all(i + 1))
+        return 0;
     /* A disk that is not mounted yet gets its lasting fault when it is. */
     int code = disk->path.length ? inject(cluster, i, fault, &response, error) : 0;
     if (code < 0)
@@ -380,15 +449,14 @@ int cluster_set_disk(struct real_cluster *cluster, size_t i, const struct disk_f
 uint64_t cluster_count_disk(struct real_cluster *cluster, size_t i)
 {
     struct disk_response response = {0};
-    call_server(&cluster->nodes[i].local->disk, &(struct disk_request){.command = DISK_COUNT},
-                &response);
-    return cluster->nodes[i].local->disk.affected_before + response.effect.counters.affected;
+    call_server(disk_of(cluster, i), &(struct disk_request){.command = DISK_COUNT}, &response);
+    return disk_of(cluster, i)->affected_before + response.effect.counters.affected;
 }
 
 bool cluster_has_read_damage(struct real_cluster *cluster, size_t i, size_t damage)
 {
     cluster_count_disk(cluster, i);
-    return cluster->nodes[i].local->disk.read_marks & damage_mark(damage);
+    return disk_of(cluster, i)->read_marks & damage_mark(damage);
 }
 
 /* A data file remains one if the node modifies it while it starts, for example to cut off a torn
@@ -406,7 +474,7 @@ static void follow_data_files(struct cluster_disk *disk)
 
 void cluster_note_serving(struct real_cluster *cluster, size_t i, bool serves)
 {
-    struct cluster_disk *disk = &cluster->nodes[i].local->disk;
+    struct cluster_disk *disk = disk_of(cluster, i);
     if (!serves)
         cluster_count_disk(cluster, i); /* This collects the syncs of the previous process. */
     follow_data_files(disk);
@@ -428,10 +496,11 @@ void cluster_note_serving(struct real_cluster *cluster, size_t i, bool serves)
 void cluster_note_workload(struct real_cluster *cluster)
 {
     for (size_t i = 0; i < cluster->node_count; i++) {
-        struct cluster_disk *disk = &cluster->nodes[i].local->disk;
+        struct cluster_disk *disk = disk_of(cluster, i);
         disk->has_lost_power = false;
-        /* An entry point does the work of `init`, and rarely syncs the configuration it writes. */
-        if (cluster->nodes[i].local->image || experiment_has_synced_start(cluster->experiment))
+        /* Entry points and launchers do the work of `init`, and rarely sync what they write. */
+        if (cluster->nodes[i].local->image || disk->is_mixed ||
+            experiment_has_synced_start(cluster->experiment))
             settle(disk);
         cluster_note_serving(cluster, i, true);
     }
@@ -443,7 +512,7 @@ void cluster_note_workload(struct real_cluster *cluster)
 static void kill_at_once(struct real_cluster *cluster, node_set nodes, bool loses_power)
 {
     for (size_t i = 0; i < cluster->node_count; i++)
-        cluster->nodes[i].local->disk.is_aimed &= !node_set_has(nodes, i);
+        disk_of(cluster, i)->is_aimed &= !node_set_has(nodes, i);
     struct proc_tree tree;
     pid_t *roots = NULL;
     size_t count = 0;
@@ -452,9 +521,10 @@ static void kill_at_once(struct real_cluster *cluster, node_set nodes, bool lose
         if (!node_set_has(nodes, i) || !node->process.running)
             continue;
         /* The search takes time, so later power losses omit it. */
-        if (loses_power && !node->local->disk.has_lost_power)
-            cluster_find_outside_file(cluster, i, node->local->disk.directory ?: cluster->directory,
-                                      node->local->disk.serving_ns, &node->local->disk.outside);
+        if (loses_power && !disk_of(cluster, i)->has_lost_power)
+            cluster_find_outside_file(
+                cluster, i, disk_of(cluster, i)->directory ?: cluster->directory,
+                disk_of(cluster, i)->serving_ns, &disk_of(cluster, i)->outside);
         if (node->process.group) {
             process_signal(&node->process, SIGSTOP);
             continue;
@@ -470,7 +540,7 @@ static void kill_at_once(struct real_cluster *cluster, node_set nodes, bool lose
         kill(tree.items[k].stat.pid, SIGSTOP);
     uint64_t now_ns = monotonic_now_ns();
     for (size_t i = 0; loses_power && i < cluster->node_count; i++) {
-        struct cluster_disk *disk = &cluster->nodes[i].local->disk;
+        struct cluster_disk *disk = disk_of(cluster, i);
         if (!node_set_has(nodes, i))
             continue;
         cluster->nodes[i].power_lost_ns = now_ns;
@@ -491,7 +561,14 @@ static void kill_at_once(struct real_cluster *cluster, node_set nodes, bool lose
 
 void cluster_begin_power_off(struct real_cluster *cluster, node_set nodes)
 {
+    pid_t *supervisors;
+    size_t count = data_directories_list_supervisors(cluster, nodes, &supervisors);
+    for (size_t i = count; i-- > 0;)
+        kill(supervisors[i], SIGSTOP);
     kill_at_once(cluster, nodes, true);
+    for (size_t i = 0; i < count; i++)
+        kill(supervisors[i], SIGKILL);
+    free(supervisors);
 }
 
 void cluster_begin_aimed_kill(struct real_cluster *cluster, node_set nodes)
@@ -499,16 +576,14 @@ void cluster_begin_aimed_kill(struct real_cluster *cluster, node_set nodes)
     kill_at_once(cluster, nodes, false);
     for (size_t i = 0; i < cluster->node_count; i++)
         if (node_set_has(nodes, i))
-            call_server(&cluster->nodes[i].local->disk,
-                        &(struct disk_request){.command = DISK_ABANDON},
+            call_server(disk_of(cluster, i), &(struct disk_request){.command = DISK_ABANDON},
                         &(struct disk_response){0});
 }
 
 void cluster_aim_disk(struct real_cluster *cluster, size_t i, const struct disk_aim *aim)
 {
-    cluster->nodes[i].local->disk.is_aimed = aim->during != DISK_NO_OPERATION;
-    call_server(&cluster->nodes[i].local->disk,
-                &(struct disk_request){.command = DISK_AIM, .fault.aim = *aim},
+    disk_of(cluster, i)->is_aimed = aim->during != DISK_NO_OPERATION;
+    call_server(disk_of(cluster, i), &(struct disk_request){.command = DISK_AIM, .fault.aim = *aim},
                 &(struct disk_response){0});
 }
 
@@ -521,12 +596,12 @@ static struct disk_usage read_usage(struct cluster_disk *disk)
 
 struct disk_progress cluster_poll_aim(struct real_cluster *cluster, size_t i)
 {
-    return read_usage(&cluster->nodes[i].local->disk).progress;
+    return read_usage(disk_of(cluster, i)).progress;
 }
 
 uint64_t cluster_disk_idle_ns(struct real_cluster *cluster, size_t i, enum disk_fault_kind kind)
 {
-    struct cluster_disk *disk = &cluster->nodes[i].local->disk;
+    struct cluster_disk *disk = disk_of(cluster, i);
     int64_t exposed_ns = read_usage(disk).exposed_ns[kind];
     return exposed_ns > disk->serving_ns ? (uint64_t)(wall_now_ns() - exposed_ns) : UINT64_MAX;
 }
@@ -541,11 +616,11 @@ static bool needs_data(const struct experiment *experiment)
 
 /* One node that has written nothing may have been idle. If none has, the disks are not in use.
  * A node with an image has no other place for its files. */
-static void note_power_off(struct real_cluster *cluster, struct local_node *node,
+static void note_power_off(struct real_cluster *cluster, const struct cluster_node *node,
                            const struct disk_effect *effect, struct cluster_outcome *outcome)
 {
-    struct cluster_disk *disk = &node->disk;
-    bool unused = !node->image && !disk->was_written && needs_data(cluster->experiment);
+    struct cluster_disk *disk = cluster_disk_of(node);
+    bool unused = !node->local->image && !disk->was_written && needs_data(cluster->experiment);
     bool all_are_off = true;
     disk->is_off = disk->has_lost_power = true;
     disk->read_marks |=
@@ -554,9 +629,9 @@ static void note_power_off(struct real_cluster *cluster, struct local_node *node
     for (size_t i = 0; i < cluster->node_count; i++) {
         if (unused)
             cluster_count_disk(cluster, i);
-        unused &= !cluster->nodes[i].local->disk.was_written;
-        all_are_off &= cluster->nodes[i].local->disk.is_off ||
-                       node_set_has(cluster->experiment->cluster.unqueried, i);
+        unused &= !disk_of(cluster, i)->was_written;
+        all_are_off &=
+            disk_of(cluster, i)->is_off || node_set_has(cluster->experiment->cluster.unqueried, i);
     }
     cluster->local->blackout_ns = all_are_off ? outcome->effect_ns : cluster->local->blackout_ns;
     outcome->failed = unused || effect->missed || disk->shared.length;
@@ -576,7 +651,7 @@ static void note_power_off(struct real_cluster *cluster, struct local_node *node
 static bool doubt_shared_volumes(const struct real_cluster *cluster, struct text *doubt)
 {
     for (size_t i = 0; i < cluster->node_count && !doubt->length; i++) {
-        struct cluster_disk *disk = &cluster->nodes[i].local->disk;
+        struct cluster_disk *disk = disk_of(cluster, i);
         if (disk->had_fault)
             images_find_shared_write(&cluster->nodes[i], disk->settled_ns, &disk->shared);
         if (disk->had_fault || cluster->nodes[i].power_lost_ns)
@@ -600,7 +675,7 @@ bool cluster_doubt_power_losses(struct real_cluster *cluster, uint64_t written_n
     if (doubt_shared_volumes(cluster, doubt))
         return true;
     for (size_t i = 0; i < cluster->node_count; i++) {
-        const struct cluster_disk *disk = &cluster->nodes[i].local->disk;
+        const struct cluster_disk *disk = disk_of(cluster, i);
         if (node_set_has(cluster->experiment->cluster.unqueried, i))
             continue; /* The files of a witness say nothing about the workload's data. */
         cluster_count_disk(cluster, i);
@@ -637,26 +712,42 @@ static void await_trace(struct cluster_disk *disk, struct disk_trace *trace)
     await_server(disk);
 }
 
+/* The exits of the other nodes are examined when their own power loss is completed. */
+static int await_sharers(struct real_cluster *cluster, size_t node, struct error *error)
+{
+    node_set others = sharers_of(cluster, node) & ~node_set_of(node);
+    for (size_t i = 0; i < cluster->node_count; i++)
+        if (node_set_has(others, i))
+            process_kill(&cluster->nodes[i].process);
+    return nodes_local.complete(cluster, node, EXPERIMENT_KILL, error);
+}
+
 /* An exiting process hands over the pages that it changed through a mapping, so that they count as
  * lost. The disk therefore loses power last, unless the wait would complete a held operation. */
 int cluster_complete_power_off(struct real_cluster *cluster, size_t i,
                                const struct disk_fault *fault, struct cluster_outcome *outcome,
                                struct error *error)
 {
-    struct cluster_disk *disk = &cluster->nodes[i].local->disk;
+    struct cluster_disk *disk = disk_of(cluster, i);
     struct disk_response response = {0};
     struct disk_fault own = *fault;
     struct disk_trace trace;
-    if (disk->applied_loss_ns ==
-        cluster->nodes[i].power_lost_ns) /* Only the kill is left after -ECHILD. */
+    const struct cluster_node *sharer = cluster->nodes[i].local->disk_owner;
+    size_t owner = sharer ? (size_t)(sharer - cluster->nodes) : i;
+    outcome->effect_ns = cluster->nodes[i].power_lost_ns;
+    /* Only the kill is left after -ECHILD, and for the later nodes of a shared disk. */
+    if (disk->applied_loss_ns == cluster->nodes[i].power_lost_ns) {
+        if (sharer)
+            text_append(&outcome->evidence, "%s shares the disk of %s",
+                        cluster_node_name(cluster, i), cluster_node_name(cluster, owner));
         return nodes_local.complete(cluster, i, EXPERIMENT_KILL, error);
+    }
     bool disk_first = disk->fault.kind == DISK_SLOW_FSYNC ||
                       (fault->aim.during && cluster_poll_aim(cluster, i).has_stopped);
     if (fault->aim.during && !disk_first)
         end_aim(cluster, i); /* The disk must not stop while the processes exit. */
     own.seed += i;
-    int code = disk_first ? 0 : nodes_local.complete(cluster, i, EXPERIMENT_KILL, error);
-    outcome->effect_ns = cluster->nodes[i].power_lost_ns;
+    int code = disk_first ? 0 : await_sharers(cluster, i, error);
     follow_data_files(disk);
     struct traced_loss loss = {.node = cluster_node_name(cluster, i),
                                .time_ns = cluster->nodes[i].power_lost_ns,
@@ -673,12 +764,12 @@ int cluster_complete_power_off(struct real_cluster *cluster, size_t i,
     disk->affected_before += response.effect.counters.affected;
     text_append(&outcome->evidence, "%s ", cluster_node_name(cluster, i));
     images_find_shared_write(&cluster->nodes[i], disk->settled_ns, &disk->shared);
-    note_power_off(cluster, cluster->nodes[i].local, &response.effect, outcome);
+    note_power_off(cluster, &cluster->nodes[i], &response.effect, outcome);
     /* A node that has just exited by itself needs its disk back too. */
-    int kill_code = disk_first ? nodes_local.complete(cluster, i, EXPERIMENT_KILL, error) : 0;
+    int kill_code = disk_first ? await_sharers(cluster, i, error) : 0;
     code = power_reset(cluster, i, error);
     code = code < 0 ? code : cluster_check_disks(cluster, error);
-    code = code < 0 ? code : cluster_mount_disk(cluster, i, error);
+    code = code < 0 ? code : cluster_mount_disk(cluster, owner, error);
     loss.after_ns = monotonic_now_ns();
     code = code < 0 ? code : traced_loss_append(&loss, cluster->directory_fd, error);
     call_server(disk,

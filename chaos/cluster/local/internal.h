@@ -10,6 +10,9 @@
 struct cluster_disk {
     char *directory;  /* If this is set, the disk covers it instead of the node's own directory. */
     struct text path; /* This leads to the mount from outside the node. It is empty without one. */
+    bool is_mixed;    /* The directory has more than the data of one node. */
+    struct experiment_words exclusions; /* See disk_exclusions.h. */
+    int covered; /* With exclusions, this descriptor leads to the directory below the mount. */
     struct text log_path;
     uint64_t shown_bytes; /* The user has seen this much of the log. */
     pid_t server;         /* This is 0 while there is none, and `socket` is not open then. */
@@ -46,6 +49,8 @@ struct cluster_disk {
 
 struct local_node {
     struct cluster_disk disk;
+    /* If this is set, the node shares the disk of that earlier node, and its own stays unused. */
+    struct cluster_node *disk_owner;
     struct node_image *image; /* This is NULL for a node without an image. */
     struct power *power;      /* the state to which a power loss resets it, or NULL */
     bool dying; /* It was running when it was sent SIGKILL, and has not been awaited yet. */
@@ -63,6 +68,11 @@ struct local_node {
     uint64_t launched_ns;
     char **retired_words; /* These had an earlier address. Other threads may still read them. */
 };
+
+static inline struct cluster_disk *cluster_disk_of(const struct cluster_node *node)
+{
+    return &(node->local->disk_owner ?: node)->local->disk;
+}
 
 struct local_cluster {
     uint64_t blackout_ns; /* when all nodes were last without power at once, or 0 */

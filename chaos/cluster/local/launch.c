@@ -122,7 +122,7 @@ struct process_setup cluster_setup_in_node(const struct real_cluster *cluster,
         .has_open_input = image && image->has_open_input,
         .joins_container = node->runs_as_pid_1,
         .clock = node->local->clock,
-        .disk = {node->local->disk.path.data, cluster_hurry_disk, &node->local->disk},
+        .disk = {cluster_disk_of(node)->path.data, cluster_hurry_disk, cluster_disk_of(node)},
         .privileged = cluster->experiment->cluster.privileged};
 }
 

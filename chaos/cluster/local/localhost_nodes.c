@@ -12,8 +12,9 @@
 #include <unistd.h>
 
 #include "chaos/cluster/environment.h"
+#include "chaos/cluster/local/data_directories.h"
 #include "chaos/cluster/local/localhost_internal.h"
-#include "proxy/base/file_tree.h"
+#include "chaos/experiment/shared_data.h"
 #include "proxy/base/json_text.h"
 #include "proxy/base/kernel.h"
 #include "proxy/clock/clock_filter.h"
@@ -88,28 +89,6 @@ static void use_procfile(const struct localhost *self, const char *name, struct 
     }
 }
 
-static int make_data_directory(struct real_cluster *cluster, size_t i, struct error *error)
-{
-    char *path = locate(cluster, cluster->experiment->cluster.localhost->data[i]);
-    for (char *slash = path; (slash = strchr(slash + 1, '/')); *slash = '/') {
-        *slash = '\0';
-        mkdir(path, 0777);
-    }
-    mkdir(path, 0700);
-    char *real = cluster->nodes[i].local->disk.directory = realpath(path, NULL);
-    int code =
-        real ? 0 : error_set_at(error, -errno, path, "can't be created: %s", strerror(errno));
-    for (size_t k = 0; real && k <= i; k++) {
-        const char *other = k < i ? cluster->nodes[k].local->disk.directory : cluster->directory;
-        if (other && (file_tree_is_within(other, real) || file_tree_is_within(real, other)))
-            code = error_set_at(error, -EINVAL, path,
-                                "this overlaps %s: name a directory that has only the data of %s",
-                                other, cluster_node_name(cluster, i));
-    }
-    free(path);
-    return code;
-}
-
 int localhost_prepare_node(struct real_cluster *cluster, size_t i, struct error *error)
 {
     const struct experiment_cluster *section = &cluster->experiment->cluster;
@@ -123,9 +102,7 @@ int localhost_prepare_node(struct real_cluster *cluster, size_t i, struct error 
                    ?: find_program(cluster, &node->arguments, "cluster.command", error);
     use_procfile(localhost_of(cluster), section->nodes[i], node);
     localhost_complete_environment(cluster, node->local->clock.page, &node->environment);
-    return code == 0 && section->has_disks && section->localhost->data[i]
-               ? make_data_directory(cluster, i, error)
-               : code;
+    return code ?: data_directories_assign(cluster, i, error);
 }
 
 static int read_procfile(struct real_cluster *cluster, struct error *error)
@@ -156,6 +133,7 @@ static int prepare(struct real_cluster *cluster, struct error *error)
     struct localhost *self = localhost_of(cluster);
     snprintf(self->directory, PATH_MAX, "%s", cluster->file_directory);
     int code = self->section->localhost->procfile ? read_procfile(cluster, error) : 0;
+    code = code ?: data_directories_resolve(cluster, error);
     for (size_t i = 0; i < EXPERIMENT_NODES_MAX; i++)
         localhost_set_place(cluster, i);
     for (size_t i = 0; code == 0 && i < cluster->node_count; i++)
@@ -182,8 +160,11 @@ const char *localhost_refuse_step(const struct real_cluster *cluster,
     bool restarts = step_starts_nodes(step->action) || (ends && step->for_ns && !step->process[0]);
     if ((family == STEP_DISK || step->disk.kind) && !section->localhost->data[node] &&
         !section->mentions_directory)
-        return "Sever does not know its data directory: name it in the cluster's key 'data', or "
-               "with sever wrap --data NODE=DIRECTORY";
+        return "Sever does not know its data directory: name it in the cluster's key 'data', as in "
+               "'data: .' for the whole project, or with sever wrap --data NODE=DIRECTORY";
+    const char *sharing = shared_data_refuse(section, step, node);
+    if (sharing)
+        return sharing;
     if (localhost_is_vacated(cluster, node))
         return "its server has moved to another node: select that by its port";
     if (family == STEP_CLOCK && census_is_forked(census, node))

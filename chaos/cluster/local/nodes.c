@@ -386,7 +386,7 @@ static int complete(struct real_cluster *cluster, size_t i, enum experiment_acti
 static void follow_return(struct real_cluster *cluster, size_t i)
 {
     struct cluster_node *node = &cluster->nodes[i];
-    if (!node->local->is_returning || node->local->disk.serves || cluster->plays_startup)
+    if (!node->local->is_returning || cluster_disk_of(node)->serves || cluster->plays_startup)
         return;
     if (atomic_load(&node->answered_ns) > atomic_load(&node->since_ns))
         cluster_note_serving(cluster, i, true);

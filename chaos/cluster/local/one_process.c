@@ -73,8 +73,8 @@ static int scan_again(struct target *target, uint64_t began_ns, struct error *er
 {
     if (monotonic_now_ns() >= began_ns + SIGNAL_TIMEOUT_NS)
         return error_set(error, -ETIMEDOUT, "%s did not react to the signal", target->name);
-    if (target->node->local->disk.path.length)
-        cluster_hurry_disk(&target->node->local->disk);
+    if (cluster_disk_of(target->node)->path.length)
+        cluster_hurry_disk(cluster_disk_of(target->node));
     poll(NULL, 0, SCAN_PAUSE_MS);
     scan(target);
     return 0;

@@ -37,6 +37,21 @@ static int failure;               /* A real I/O error must not be mistaken for a
 static struct hash_table numbers; /* It maps the host's inode numbers to the disk's. */
 static struct hash_table names;   /* It counts the imported names of each file of the disk. */
 
+static char *const *excluded;
+
+void host_exclude(char *const *paths)
+{
+    excluded = paths;
+}
+
+static bool is_excluded(const char *path)
+{
+    for (char *const *at = excluded; *at; at++)
+        if (strcmp(*at, path) == 0)
+            return true;
+    return false;
+}
+
 /* The result is valid until the next call. */
 static const char *stored_path(uint64_t number)
 {
@@ -252,6 +267,23 @@ static bool export_redirect(const struct disk_file *directory, const char *paren
 static int import_file(struct disk *disk, struct disk_file *file, const char *path,
                        struct stat status);
 
+/* The journal takes a placeholder for an original that never changes, so the merge ignores it. */
+static int import_placeholder(struct disk *disk, struct disk_file *directory, const char *name,
+                              struct stat status)
+{
+    struct disk_file *file;
+    status.st_mode = S_ISDIR(status.st_mode) ? status.st_mode : S_IFIFO;
+    int code = disk_make(disk, directory, name, status.st_mode, &file);
+    if (code)
+        return code;
+    file->uid = status.st_uid = geteuid();
+    file->gid = status.st_gid = getegid();
+    file->modified_ns = server_nanoseconds(status.st_mtim);
+    file->changed_ns = server_nanoseconds(status.st_ctim);
+    disk_adopt(file, 0);
+    return has_journal(disk) ? store_original(directory->number, name, file, status) : 0;
+}
+
 static int import_name(struct disk *disk, struct disk_file *directory, const char *parent,
                        const char *name)
 {
@@ -263,6 +295,8 @@ static int import_name(struct disk *disk, struct disk_file *directory, const cha
     /* The parent has been checked, and `link` itself refuses a file that is a mount. */
     if (lstat(path.data, &status))
         return host_report("import", path.data);
+    if (is_excluded(path.data))
+        return import_placeholder(disk, directory, name, status);
     bool will_link = S_ISREG(status.st_mode) && status.st_nlink == 1 && !has_journal(disk);
     if (!will_link && !is_inside(path.data, 0))
         return host_report("import", path.data);
@@ -406,6 +440,8 @@ static void export_attributes(const struct disk_file *file, const char *path)
 
 static bool export_file(const struct disk_file *file, const char *path)
 {
+    if (is_excluded(path))
+        return true;
     if (S_ISDIR(file->mode)
             ? (mkdir(path, 0700) && errno != EEXIST) || !is_inside(path, O_DIRECTORY)
             : !export_leaf(file, path))
@@ -428,8 +464,9 @@ int host_export(struct disk *disk)
     /* Files that others have added to the directory in the meantime stay. */
     while (imported_count) {
         imported_count--;
-        if (!has_journal(disk) && is_inside(imported[imported_count], 0))
-            remove(imported[imported_count]);
+        const char *path = imported[imported_count];
+        if (!has_journal(disk) && !is_excluded(path) && is_inside(path, 0))
+            remove(path);
         free(imported[imported_count]);
     }
     free(imported);

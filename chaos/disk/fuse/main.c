@@ -277,6 +277,9 @@ static bool serve(struct disk_response *response)
 
 int main(int argc, char **argv)
 {
+    while (argc > 3 && strncmp(argv[argc - 1], "./", 2) == 0)
+        argc--;
+    host_exclude(argv + argc);
     struct disk_options options = {.strict_names = argc >= 3 && !strcmp(argv[1], "posix"),
                                    .is_first_model = argc >= 4 && !strcmp(argv[3], "first-model"),
                                    .is_layered = argc >= 4 && !strcmp(argv[argc - 1], "layered")};

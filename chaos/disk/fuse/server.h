@@ -32,6 +32,8 @@ bool aim_holds(const struct fuse_in_header *header, const char *sync_class);
 /* Notes a file in server_usage if it is data outside the volumes. Set synced_ns first. */
 void stray_note_sync(const struct disk *disk, const struct disk_file *file);
 
+/* Sets the excluded paths before the import. The list ends with NULL, and is not copied. */
+void host_exclude(char *const *paths);
 /* Creates a disk from the working directory. Prints the reason and returns NULL if it cannot. */
 struct disk *host_import(const struct disk_options *options, bool is_journaled);
 /* Replaces the imported files with the disk's, whose contents must be durable, and frees the disk.

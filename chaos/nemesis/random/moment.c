@@ -14,6 +14,7 @@
  * In the simulator, and for files before format 5, this file draws no random number. */
 #include "chaos/experiment/experiment.h"
 #include "chaos/experiment/format.h"
+#include "chaos/experiment/shared_data.h"
 #include "chaos/nemesis/random/generator.h"
 #include "proxy/base/monotonic.h"
 
@@ -62,6 +63,9 @@ void moment_aim(struct generator *generator, struct experiment_step *step, node_
     if (!patience_ns || !(victims & generator->healthy) || !(kind & (CRASH_KINDS | ERROR_KINDS)) ||
         step->disk.kind == DISK_READ_ERROR)
         return;
+    if (kind == 1U << NEMESIS_KILL &&
+        victims & shared_data_nodes(&generator->nemesis->setup.experiment->cluster))
+        return; /* The disk would stop for the other nodes too. */
     patience_ns = patience_ns < PATIENCE_MAX_NS ? patience_ns : PATIENCE_MAX_NS;
     step->disk.aim = (struct disk_aim){.during = DISK_SYNC,
                                        .within_ns = (patience_ns / NS_PER_MS ?: 1) * NS_PER_MS,

@@ -17,6 +17,8 @@
  * chaos/experiment/nemesis.h, a row in nemesis.c beside it, and its word in
  * chaos/doc/RANDOM-FAULTS.md and the schema. */
 #include "chaos/experiment/experiment.h"
+#include "chaos/experiment/localhost.h"
+#include "chaos/experiment/shared_data.h"
 #include "chaos/nemesis/random/generator.h"
 #include "proxy/base/monotonic.h"
 
@@ -330,6 +332,25 @@ static node_set find_available(const struct generator *generator)
     return nodes;
 }
 
+static node_set find_own_disks(const struct generator *generator)
+{
+    return generator->all & ~shared_data_nodes(&generator->nemesis->setup.experiment->cluster);
+}
+
+/* Adds the nodes that share a disk with a victim. Returns no nodes if one must keep its power. */
+static node_set add_disk_sharers(const struct generator *generator, node_set victims)
+{
+    const struct experiment_cluster *cluster = &generator->nemesis->setup.experiment->cluster;
+    node_set added = shared_data_expand(cluster, victims) & ~victims;
+    if (!added)
+        return victims;
+    added &= ~cluster->localhost->jobs;
+    size_t harmed = node_set_count(generator_find_faulty(generator) | victims | added);
+    if (generator->options->spares_majority && 2 * harmed >= node_set_count(generator->voters))
+        return 0;
+    return added & (generator->options->spared | ~find_available(generator)) ? 0 : victims | added;
+}
+
 static const struct experiment_step *cut_power(struct generator *generator, node_set victims,
                                                uint64_t length_ns)
 {
@@ -337,6 +358,7 @@ static const struct experiment_step *cut_power(struct generator *generator, node
         .action = EXPERIMENT_POWER_OFF,
         .for_ns = length_ns,
         .disk = {DISK_POWER_OFF, .torn = generator_chance(generator, 50)}};
+    victims = add_disk_sharers(generator, victims);
     return generator_add(generator, step, victims, victims, 0);
 }
 
@@ -404,7 +426,7 @@ static const struct experiment_step *add_disk_fault(struct generator *generator,
 {
     struct experiment_step step = {
         .action = EXPERIMENT_DISK, .for_ns = draw_length_ns(generator), .disk = fault};
-    node_set candidates = generator->healthy;
+    node_set candidates = generator->healthy & find_own_disks(generator);
     for (size_t i = 0; i < generator->node_count; i++)
         candidates &= generator->nemesis->nodes[i].disk ? ~node_set_of(i) : generator->all;
     candidates = moment_find_busy_disks(generator, &step, candidates);
@@ -463,8 +485,9 @@ static void damage_file(struct generator *generator, size_t node)
     for (size_t i = 0; i < generator->node_count; i++)
         damaged |= generator->nemesis->nodes[i].is_damaged ? node_set_of(i) : 0;
     bool may_spread = !damaged || node_set_count(damaged) < count_minority(generator);
-    node_set victim = generator_victims(
-        generator, node, 1, generator->healthy & (may_spread ? generator->all : damaged));
+    node_set candidates = generator->healthy & find_own_disks(generator);
+    node_set victim =
+        generator_victims(generator, node, 1, candidates & (may_spread ? generator->all : damaged));
     struct experiment_step kill = {.action = EXPERIMENT_KILL, .for_ns = draw_length_ns(generator)};
     struct experiment_step damage = {.action = EXPERIMENT_DISK};
     damage.disk.kind = generator_chance(generator, 50) ? DISK_CORRUPT : DISK_TRUNCATE;
