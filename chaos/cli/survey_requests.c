@@ -352,6 +352,9 @@ static bool use_own_client(struct cluster_survey *survey)
     bool has_driver = !system_type_of(survey->section->system)->answers_by_program;
     if (!survey->section->has_system || (!system && !own && survey->section->localhost))
         return false;
+    if (!system)
+        json_object_set_new(survey->cluster, "system",
+                            json_string(system_type_of(survey->section->system)->name));
     if (has_driver || has_keys(name) || client_has_keys(experiment)) {
         json_t *workload = use_unique_keys(survey, has_driver);
         copy_key(workload, own, "port");

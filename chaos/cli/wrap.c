@@ -138,7 +138,7 @@ static bool on_tick(void *context, struct real_cluster *cluster, const struct ne
         wrap->partitioned_ns = monotonic_now_ns();
     if (wrap->run.experiment.cluster.localhost)
         ends |= wrap_localhost_follow(wrap, nemesis, is_partitioned(nemesis));
-    wrap_survey(wrap);
+    wrap_inspect(wrap);
     if (monotonic_now_ns() >= wrap->reaped_ns + NS_PER_S) {
         wrap->reaped_ns = monotonic_now_ns();
         proc_reap_helpers();
@@ -394,7 +394,7 @@ int cli_wrap(int argc, char **argv)
     run_context_free(&wrap.run);
     json_decref(wrap.stack);
     text_free(&wrap.text);
-    text_free(&wrap.survey.warnings);
+    text_free(&wrap.inspection.warnings);
     if (wrap.options.until_exit && outcome == VERDICT_PASS)
         return wrap.localhost.exit_status;
     return (int)terminal_end_output(outcome);

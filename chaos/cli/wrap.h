@@ -11,7 +11,7 @@
 #include "proxy/wire/wrap_record.h"
 
 /* The search for files that nodes share, and for their sockets. */
-struct wrap_survey {
+struct wrap_inspection {
     struct text warnings;
     uint64_t last_ns, pause_ns;
     node_set with_sockets;
@@ -38,7 +38,7 @@ struct wrap {
     json_t *stack;    /* This is NULL without a Compose file. See chaos/experiment/stack.h. */
     int output_fd;    /* With --json or --until-exit, this is the original standard output. */
     struct wrap_record record;
-    struct wrap_survey survey;
+    struct wrap_inspection inspection;
     struct wrap_localhost localhost;
     uint64_t partitioned_ns;  /* when the first partition began, or 0 */
     uint64_t reaped_ns;       /* when exited helpers were last reaped */
@@ -53,7 +53,7 @@ int wrap_publish_ports(struct wrap *wrap, struct error *error);
 /* Prints the nodes and how to use them, and the line of JSON. */
 int wrap_print_lab(struct wrap *wrap, struct error *error);
 /* Prints a warning about nodes that share a file or seem to run outside the lab, when it is due. */
-void wrap_survey(struct wrap *wrap);
+void wrap_inspect(struct wrap *wrap);
 /* Asks the nodes and the launcher to exit, and waits for them for a limited time. */
 void wrap_stop(struct wrap *wrap);
 void wrap_print_warnings(const char *lines);

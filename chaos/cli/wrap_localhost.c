@@ -115,7 +115,7 @@ bool wrap_localhost_follow(struct wrap *wrap, const struct nemesis *nemesis, boo
     if (cluster->localhost->is_shell)
         note_first_fault(wrap, nemesis);
     if (own->node_count < cluster->node_count) {
-        wrap->survey.pause_ns = 0;
+        wrap->inspection.pause_ns = 0;
         if (is_partitioned)
             text_append(&warnings, "the active partitions do not include a new node: heal them, "
                                    "and make them again\n");

@@ -25,9 +25,9 @@ uint16_t cluster_workload_port(const struct experiment *experiment, size_t node)
     return find_port(&experiment->cluster, node, experiment->workload.port);
 }
 
-uint16_t cluster_sentinel_port(const struct real_cluster *cluster)
+uint16_t cluster_sentinel_port(const struct real_cluster *cluster, size_t node)
 {
-    return find_port(&cluster->experiment->cluster, 0, cluster->experiment->workload.sentinel);
+    return find_port(&cluster->experiment->cluster, node, cluster->experiment->workload.sentinel);
 }
 
 struct programs *cluster_programs(const struct real_cluster *cluster)

@@ -129,7 +129,7 @@ enum cluster_node_state cluster_node_state(const struct real_cluster *cluster, s
 /* Returns the address at which clients reach each node, with the workload's port. */
 const struct address *cluster_public_addresses(const struct real_cluster *cluster);
 /* Returns 0 if there is none. */
-uint16_t cluster_sentinel_port(const struct real_cluster *cluster);
+uint16_t cluster_sentinel_port(const struct real_cluster *cluster, size_t node);
 /* Returns the nodes that run a Redis Sentinel, which are known once the cluster is ready. */
 node_set cluster_sentinels(const struct real_cluster *cluster);
 /* Returns the client programs of `system: client`, and otherwise NULL. */

@@ -135,10 +135,15 @@ static bool is_open(const struct real_cluster *cluster, size_t node, uint16_t po
     return open;
 }
 
+static bool has_sentinels(const struct real_cluster *cluster)
+{
+    return cluster->experiment->workload.sentinel[0] != '\0';
+}
+
 static node_set find_sentinel_nodes(const struct real_cluster *cluster)
 {
     const struct experiment_cluster *section = &cluster->experiment->cluster;
-    return cluster_sentinel_port(cluster) ? section->unqueried & ~section->non_voters : 0;
+    return has_sentinels(cluster) ? section->unqueried & ~section->non_voters : 0;
 }
 
 bool cluster_is_sentinel(const struct real_cluster *cluster, size_t node)
@@ -146,12 +151,20 @@ bool cluster_is_sentinel(const struct real_cluster *cluster, size_t node)
     return node_set_has(find_sentinel_nodes(cluster), node);
 }
 
+/* On localhost, one name stands for the port of a Sentinel and for that of a node with data. */
+static bool has_own_sentinel(const struct real_cluster *cluster, size_t node, uint64_t timeout_ns)
+{
+    uint16_t port = cluster_sentinel_port(cluster, node);
+    return port != cluster_workload_port(cluster->experiment, node) &&
+           is_open(cluster, node, port, monotonic_now_ns() + timeout_ns);
+}
+
 void cluster_find_sentinels(struct real_cluster *cluster, uint64_t timeout_ns)
 {
     node_set without = 0;
     for (size_t i = 0; find_sentinel_nodes(cluster) && i < cluster->node_count; i++)
         if (cluster_is_queried(cluster, i) && cluster_go_to_node(cluster, i, NULL) == 0 &&
-            !is_open(cluster, i, cluster_sentinel_port(cluster), monotonic_now_ns() + timeout_ns))
+            !has_own_sentinel(cluster, i, timeout_ns))
             without |= node_set_of(i);
     cluster->without_sentinel = (uint64_t)without;
 }
@@ -159,7 +172,7 @@ void cluster_find_sentinels(struct real_cluster *cluster, uint64_t timeout_ns)
 node_set cluster_sentinels(const struct real_cluster *cluster)
 {
     node_set voters = node_set_all(cluster->node_count) & ~cluster->experiment->cluster.non_voters;
-    return cluster_sentinel_port(cluster) ? voters & ~cluster->without_sentinel : 0;
+    return has_sentinels(cluster) ? voters & ~cluster->without_sentinel : 0;
 }
 
 /* Returns whether all of the node's ports are open or, if `any` is set, at least one. */

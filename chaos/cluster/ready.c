@@ -464,6 +464,9 @@ static void append_advice(const struct inquiry *self, enum obstacle obstacle, st
         cluster->experiment->cluster.is_stack && !cluster->programs &&
         !cluster_is_watched_by_listener(cluster, self->node))
         text_append(why, "; if it runs another kind of server, list it in 'without_clients'");
+    if (obstacle == OBSTACLE_PING && cluster->experiment->cluster.has_default_system &&
+        cluster->experiment->cluster.localhost)
+        text_append(why, "; unless it runs raftkv, add a 'system', 'probes' or 'workload: {}'");
     if (cluster->type->adopts_nodes)
         text_append(why,
                     "; sever contacts it at %s (if it is not a server of the cluster, leave it out "

@@ -17,7 +17,7 @@ static void *open_client(const struct real_cluster *cluster, size_t i)
         .node_count = cluster->node_count - node_set_count(section->unqueried),
         .sentinels = cluster_sentinels(cluster),
         .holds_no_data = !cluster_is_queried(cluster, i),
-        .sentinel_port = cluster_sentinel_port(cluster),
+        .sentinel_port = cluster_sentinel_port(cluster, i),
         .programs = cluster->programs,
         .node = i,
     };

@@ -45,7 +45,7 @@ static int visit_node(struct visit *visit, size_t node, uint64_t timeout_ns, uin
         .target = direct_address(setup, node),
         .abort_fd = visit->abort_fd,
         .node_count = setup->node_count - node_set_count(setup->unqueried),
-        .sentinel_port = setup->sentinel_port,
+        .sentinel_port = setup->sentinel_ports[node],
         .sentinels = setup->sentinels,
         .holds_no_data = node_set_has(setup->unqueried, node),
         .context = setup->context,
@@ -183,6 +183,10 @@ static bool refers_to_node(const struct driver_setup *setup, const char *status,
     struct address address;
     char host[ADDRESS_TEXT_MAX];
     snprintf(host, sizeof(host), "%.*s", (int)strcspn(status, ":"), status);
+    if (setup->cluster->localhost) { /* All nodes have the same host. */
+        const char *colon = strrchr(status, ':');
+        return colon && strtoul(colon + 1, NULL, 10) == address_port(direct_address(setup, node));
+    }
     if (experiment_node_is_called(setup->cluster, node, host))
         return true;
     return address_parse(status, &address, NULL) == 0 &&

@@ -23,10 +23,10 @@ struct driver_setup {
     enum experiment_system system;
     const struct driver *driver; /* If set, the threads use it instead of the system's. */
     const struct experiment_workload *workload;
-    const char *leader_line;   /* the status line that marks a leader, or NULL */
-    const char *prefix;        /* the cluster's key prefix, or NULL */
-    uint16_t sentinel_port;    /* This is 0 without Redis Sentinels. */
-    struct programs *programs; /* the external client programs, or NULL */
+    const char *leader_line; /* the status line that marks a leader, or NULL */
+    const char *prefix;      /* the cluster's key prefix, or NULL */
+    uint16_t sentinel_ports[EXPERIMENT_NODES_MAX]; /* These are 0 without Redis Sentinels. */
+    struct programs *programs;                     /* the external client programs, or NULL */
     uint64_t seed;
     const char (*nodes)[RULESET_NAME_MAX];
     size_t node_count;

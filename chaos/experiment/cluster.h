@@ -99,7 +99,8 @@ struct experiment_named_groups {
 
 struct experiment_cluster {
     enum experiment_system system;
-    bool has_system; /* Without a system, only open ports show that a node is up. */
+    bool has_system;         /* Without a system, only open ports show that a node is up. */
+    bool has_default_system; /* The file needs a system but names none, which means raftkv. */
     enum experiment_network network;
     char (*nodes)[RULESET_NAME_MAX];
     size_t node_count;                  /* 0 while the nodes await adoption */

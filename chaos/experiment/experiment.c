@@ -100,6 +100,8 @@ static void set_defaults(const struct document_node *root, struct experiment *ex
     experiment->cluster.has_system =
         !experiment_lacks_clients(root) || document_get(cluster, "system") ||
         document_get(cluster, "leader") || document_get(cluster, "client");
+    experiment->cluster.has_default_system =
+        experiment->cluster.has_system && !document_get(cluster, "system");
     if (!experiment->cluster.has_system)
         experiment->cluster.system = EXPERIMENT_CLIENT;
     if (experiment_runs_command(workload))

@@ -37,6 +37,7 @@ static const struct {
     [FORMAT_FREEZE_IS_DOWNTIME] = {10, "waiting for a frozen node is no downtime"},
     [FORMAT_IGNORES_KNOWN_FAILURES] = {10, "known failures are checked strictly"},
     [FORMAT_SYNCS_LAUNCH] = {11, "a power loss can take the launcher's files"},
+    [FORMAT_CONFIRMS_RAFTKV] = {11, "any server with its protocol counts as raftkv"},
     [FORMAT_JUDGES_LIFE_CYCLE] = {11, "restarts and handovers count only without other faults"},
     [FORMAT_MEASURES_AUDIT_LIMIT] = {11, "the audit waits as long as the startup may take"},
 };

@@ -46,6 +46,7 @@ enum format_rule {
     FORMAT_JUDGES_LIFE_CYCLE,      /* See expectation_judges_life_cycle. */
     FORMAT_MEASURES_AUDIT_LIMIT,   /* On localhost, that limit follows from the first start. */
     FORMAT_SYNCS_LAUNCH,           /* On localhost, what the launcher has written is durable. */
+    FORMAT_CONFIRMS_RAFTKV,        /* Without a `system`, the nodes must identify as raftkv. */
     FORMAT_RULES,
 };
 

@@ -10,8 +10,10 @@
 #include <unistd.h>
 
 #include "chaos/cluster/local/discovery.h"
+#include "chaos/experiment/image.h"
 #include "chaos/experiment/policy.h"
 #include "chaos/experiment/shared_data.h"
+#include "chaos/image/cache.h"
 #include "chaos/nemesis/external.h"
 #include "chaos/process/private_view.h"
 #include "chaos/process/results_name.h"
@@ -46,29 +48,44 @@ static int enter_view(const struct run *run, struct error *error)
     struct text scratch = {0};
     char *project = project_find_top(&context->experiment, context->options.file);
     text_append(&scratch, "%s/" RUN_VIEW_DIRECTORY, context->absolute);
+    view.needs_users = experiment_has_images(&context->experiment.cluster);
+    view.cache = view.needs_users ? image_cache_directory() : NULL;
     private_view_prepare(&view, project, run->file_directory);
     int code = private_view_enter(&view, scratch.data, "", error);
     if (code == 0 && !private_view_covers(run->file_directory))
         code = error_set(error, -EPERM,
-                         "a cluster on localhost needs namespaces, which this machine does not "
-                         "allow: sever doctor explains how to enable them");
+                         "%s needs namespaces, which this machine does not "
+                         "allow: sever doctor explains how to enable them",
+                         context->experiment.cluster.localhost ? "a cluster on localhost"
+                                                               : "the protection of your files");
     private_view_free(&view);
     text_free(&scratch);
     free(project);
     return code;
 }
 
+/* A node with an image writes only to copies of the user's files. */
+static bool has_host_programs(const struct experiment_cluster *cluster)
+{
+    for (size_t i = 0; i < experiment_launch_count(cluster); i++)
+        if (!experiment_image_of(cluster, i))
+            return true;
+    return false;
+}
+
 /* A guest keeps all changes in memory, and a control run has a private view already. */
 int run_enter_fresh_project(const struct run *run, struct error *error)
 {
     const struct experiment_localhost *own = run->context->experiment.cluster.localhost;
-    if (!own || run->context->options.wrap)
+    bool is_wanted = own || (run->context->options.protects_files &&
+                             has_host_programs(&run->context->experiment.cluster));
+    if (!is_wanted || run->context->options.wrap)
         return 0;
     bool is_private = cluster_mode_of(run->context->options.mode)->runs_in_guest ||
                       private_view_covers(run->file_directory);
     int code = is_private ? 0 : enter_view(run, error);
     int root = open(run->file_directory, O_PATH | O_DIRECTORY | O_CLOEXEC);
-    for (size_t i = 0; code == 0 && i < own->fresh.count; i++)
+    for (size_t i = 0; code == 0 && own && i < own->fresh.count; i++)
         if ((code = remove_entry(root, own->fresh.items[i])) < 0)
             error_set_at(error, code, "cluster.fresh", "%s cannot be left out: %s",
                          own->fresh.items[i], file_tree_describe_error(code));

@@ -12,7 +12,7 @@
 struct run;
 
 /* Moves the process, which has one thread, into a private view of the project that lacks the paths
- * of `fresh`. A wrap stays in the real project. */
+ * of `fresh`. A wrap stays in the real project. With `protects_files`, this applies to a lab too. */
 int run_enter_fresh_project(const struct run *run, struct error *error);
 /* Call this after a failed start. It copies the log files that the project has got since this
  * time of the wall clock, which would vanish with the view, and names the copy in the error. */

@@ -35,6 +35,7 @@
 #include "chaos/experiment/type.h"
 #include "chaos/nemesis/handovers.h"
 #include "chaos/nemesis/startup.h"
+#include "chaos/run/default_system.h"
 #include "chaos/run/directory.h"
 #include "chaos/run/guest/virtual.h"
 #include "chaos/run/hold.h"
@@ -83,12 +84,17 @@ static void print_waiting(void *argument, const struct error *error)
 static int wait_until_ready(struct run *run, bool needs_leader, uint64_t deadline_ns,
                             struct error *error)
 {
+    uint64_t began_ns = monotonic_now_ns();
     for (unsigned round = 1;; round++) {
         uint64_t until_ns = monotonic_now_ns() + READY_INTERVAL_NS;
         bool last = until_ns >= deadline_ns;
         int code =
             cluster_wait_ready(run->cluster, needs_leader, last ? deadline_ns : until_ns, error);
         run->driver_setup.sentinels = cluster_sentinels(run->cluster);
+        if (code == 0 || code == -ETIMEDOUT)
+            code = default_system_check(&run->context->experiment, run->cluster, code == 0,
+                                        monotonic_now_ns() - began_ns, error)
+                       ?: code;
         if (code != -ETIMEDOUT || last)
             return code;
         print_waiting(run, error);
@@ -147,7 +153,6 @@ static void fill_workload_setup(struct run *run)
         .system = experiment->cluster.system,
         .workload = &experiment->workload,
         .leader_line = experiment->cluster.leader_line,
-        .sentinel_port = cluster_sentinel_port(run->cluster),
         .seed = experiment->seed,
         .nodes = (const char(*)[RULESET_NAME_MAX])experiment->cluster.nodes,
         .node_count = experiment->cluster.node_count,
@@ -168,8 +173,10 @@ static void fill_workload_setup(struct run *run)
         .abort_fd = run->context->abort_fd,
         .start_within_ns = experiment->cluster.ready_within_ns,
     };
-    for (size_t i = 0; i < experiment->cluster.node_count; i++)
+    for (size_t i = 0; i < experiment->cluster.node_count; i++) {
         run->direct[i] = *cluster_private_address(run->cluster, i);
+        run->driver_setup.sentinel_ports[i] = cluster_sentinel_port(run->cluster, i);
+    }
 }
 
 static int prepare_data(struct run *run, uint64_t deadline_ns, struct error *error)
