@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "chaos/cli/survey_internal.h"
+#include "chaos/cluster/local/data_survey.h"
 #include "chaos/cluster/local/discovery.h"
 #include "chaos/run/localhost.h"
 #include "chaos/run/timeline.h"
@@ -41,6 +42,7 @@ static int examine(struct cluster_survey *survey, struct real_cluster *cluster, 
     for (size_t i = 0; i < cluster_node_count(cluster); i++)
         if (!node_set_has(survey->section->localhost->jobs, i))
             survey->nodes[i] = describe_node(cluster, i);
+    data_survey(cluster, survey->result);
     discovery_take_notices(cluster, &survey->warnings);
     return 0;
 }
