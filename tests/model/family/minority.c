@@ -98,7 +98,7 @@ static bool outlives_heal(struct model_case *drawn)
 {
     drawn->system.exit_status = 3;
     drawn->duration_s += 6;
-    return drawn->system.topology == ALL_SERVE;
+    return drawn->system.topology == ALL_SERVE && drawn->fault_count == 1;
 }
 
 static bool exits_after_serving(const struct moment *at)
