@@ -235,7 +235,7 @@ static void print_test_command(const struct text *file)
     terminal_print_line(stdout, "%s%s", command, text_get(file));
 }
 
-/* Returns the first crash if every crash may have been a minority's shutdown, and otherwise NULL. */
+/* Returns the first crash if every crash may have been a minority's shutdown, or else NULL. */
 static const struct nemesis_exit *find_undeclared_shutdown(const struct observations *observed)
 {
     const struct nemesis_exit *first = NULL;

@@ -18,7 +18,7 @@ bool minority_next_stay(const struct checker *checker, size_t node, struct minor
 /* Does the same, but also ends a stay when a step stops the node. A node cannot act while it is
  * stopped, so it gets a new deadline for that afterwards. */
 bool minority_next_deadline(const struct checker *checker, size_t node, struct minority_stay *stay);
-/* Returns whether the node runs in this period only because its shutdown outlasts an earlier fault. */
+/* Returns whether the node runs in this period only because its shutdown outlasts a fault. */
 bool minority_is_draining(const struct check_timeline *timeline, const struct check_period *period,
                           size_t node);
 

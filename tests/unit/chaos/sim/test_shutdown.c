@@ -187,7 +187,7 @@ static void an_exit_after_the_heal_counts_if_it_meets_the_deadline(void **state)
     assert_shutdown((struct shutdown){5000, .heal_ms = 4000}, CHECK_FAIL, "still running");
 }
 
-/* The node n1 is isolated from 2 s to 4 s, ends at 8 s, and serves only after its restart at 9 s. */
+/* The node n1 is isolated from 2 s to 4 s, ends at 8 s, and serves again only from 9 s. */
 static void assert_recovery(enum check_exit exit, enum check_verdict verdict, const char *summary)
 {
     static const char nodes[][RULESET_NAME_MAX] = {"n1", "n2", "n3"};
