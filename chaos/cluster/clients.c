@@ -9,6 +9,7 @@
 #include <assert.h>
 #include <errno.h>
 #include <limits.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
@@ -18,6 +19,7 @@
 #include "chaos/cluster/load.h"
 #include "chaos/cluster/node_settings.h"
 #include "chaos/cluster/secrets.h"
+#include "chaos/driver/calibration/output.h"
 #include "chaos/driver/driver.h"
 #include "chaos/driver/external/answer.h"
 #include "chaos/experiment/experiment.h"
@@ -162,6 +164,24 @@ static int check_visible(const struct real_cluster *cluster, const struct experi
     return code;
 }
 
+/* Gives curl a configuration file beside the log, with which it prints the HTTP status. */
+static int configure_curl(const struct real_cluster *cluster, const char *log_path,
+                          char ***environment, struct error *error)
+{
+    char own[PATH_MAX];
+    char *directory = memory_must(strndup(log_path, (size_t)(strrchr(log_path, '/') - log_path)));
+    char *path = join(directory, "/", ".curlrc");
+    FILE *file = fopen(cluster_own_path(cluster, path, own), "wxe");
+    bool exists = file ? fputs(OUTPUT_CURL_CONFIGURATION, file) >= 0 : errno == EEXIST;
+    if (file && fclose(file) != 0)
+        exists = false;
+    int code = exists ? 0 : error_set(error, -errno, "cannot write %s: %s", path, strerror(errno));
+    environment_add_value(environment, "CURL_HOME", directory);
+    free(directory);
+    free(path);
+    return code;
+}
+
 /* `places` has the addresses of the nodes as this program must use them. */
 static int prepare_place(const struct real_cluster *cluster, const struct experiment_client *client,
                          const struct template_place *places, size_t node, const char *log_path,
@@ -173,6 +193,8 @@ static int prepare_place(const struct real_cluster *cluster, const struct experi
                                          client->environment, client->environment_count,
                                          "cluster.client.environment", &environment, error);
     const struct lab_image *image = image_of(cluster, client, node);
+    if (code == 0 && client->calibrates)
+        code = configure_curl(cluster, log_path, &environment, error);
     if (image)
         add_image_environment(*image, !client->command.count, &environment);
     if (code == 0)

@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "chaos/cluster/backend.h"
+#include "chaos/cluster/client_ports.h"
 #include "chaos/cluster/condition.h"
 #include "chaos/cluster/internal.h"
 #include "chaos/driver/resp.h"
@@ -304,6 +305,38 @@ uint16_t cluster_find_lowest_port(struct real_cluster *cluster, size_t node)
     struct stray_ports stray = find_stray_ports(cluster, node);
     text_free(&stray.list);
     return stray.lowest;
+}
+
+static bool add_reachable_port(void *context, const struct sock_diag_socket *listener)
+{
+    if (!address_is_loopback(&listener->local))
+        port_search_add(context, address_port(&listener->local), false);
+    return true;
+}
+
+static bool mark_connected_port(void *context, const struct sock_diag_socket *connection)
+{
+    struct port_search *search = context;
+    for (size_t i = 0; i < search->count; i++) {
+        struct port_candidate *port = &search->ports[i];
+        if (port->number == address_port(&connection->local) && port->evidence == PORT_UNTRIED)
+            port->has_connections = true;
+    }
+    return true;
+}
+
+void cluster_find_client_ports(struct real_cluster *cluster, size_t node,
+                               struct port_search *search)
+{
+    const struct experiment_cluster *section = &cluster->experiment->cluster;
+    for (size_t i = 0; i < section->port_count; i++)
+        if (experiment_node_has_port(section, node, i) && experiment_port_of(section, node, i))
+            port_search_add(search, experiment_port_of(section, node, i), false);
+    if (cluster_go_to_node(cluster, node, NULL) < 0)
+        return;
+    if (cluster->nodes[node].init_pid && !section->localhost)
+        sock_diag_list(1u << TCP_LISTEN, add_reachable_port, search);
+    sock_diag_list(1u << TCP_ESTABLISHED, mark_connected_port, search);
 }
 
 void cluster_explain_closed_ports(struct real_cluster *cluster, size_t node, struct text *why)

@@ -110,12 +110,15 @@ static bool is_closed_on_localhost(struct real_cluster *cluster, size_t node, ui
            !cluster_any_udp_port_is_open(cluster, node);
 }
 
-/* A client without `ready`, `read` or `final` cannot tell whether the server has started. */
+/* A client without `ready`, `read` or `final` cannot tell whether the server has started. Neither
+ * can a calibrated read, for which an absent key looks like an error. */
 static bool is_client_blind(const struct real_cluster *cluster)
 {
     const bool *answers = cluster->programs ? programs_client(cluster->programs)->answers : NULL;
-    return answers && !lacks_system(cluster) && !answers[EXPERIMENT_REQUEST_READY] &&
-           !answers[EXPERIMENT_REQUEST_READ] && !answers[EXPERIMENT_REQUEST_FINAL];
+    if (!answers || lacks_system(cluster) || answers[EXPERIMENT_REQUEST_READY])
+        return false;
+    return programs_client(cluster->programs)->calibrates ||
+           (!answers[EXPERIMENT_REQUEST_READ] && !answers[EXPERIMENT_REQUEST_FINAL]);
 }
 
 /* A run must notice a former leader that hangs at its start, so a possibility is not enough. */

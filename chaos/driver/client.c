@@ -10,6 +10,7 @@
 
 #include "chaos/driver/driver.h"
 #include "chaos/driver/external/answer.h"
+#include "chaos/driver/external/calibrated.h"
 #include "chaos/driver/external/programs.h"
 #include "chaos/driver/protocol.h"
 #include "chaos/driver/responses.h"
@@ -106,6 +107,13 @@ static void offer_garbage(const json_t *response, bool is_garbage)
 
 static int operate(void *client, struct history_operation *operation, uint64_t deadline_ns)
 {
+    const struct client *self = client;
+    const struct driver_endpoint *endpoint = &self->endpoint;
+    if (programs_calibrated(endpoint->programs) && !self->error.code) {
+        const struct calibrated_connection connection = {endpoint->programs, self->program,
+                                                         &self->caller, endpoint->node};
+        return calibrated_operate(&connection, driver_prefix(endpoint), operation, deadline_ns);
+    }
     struct error error;
     json_t *response = NULL;
     bool sent = false;

@@ -337,14 +337,39 @@ static int check_variables(const struct reader *reader, const struct document_no
     return 0;
 }
 
+static int check_calibrated(const struct reader *reader, const struct document_node *node)
+{
+    static const char *const keys[] = {"write", "read", "calibrate",   "setup",
+                                       "ready", "role", "environment", "on_node"};
+    const struct experiment_client *client = &reader->experiment->cluster.client;
+    int result = reader_check_map(reader, node, "a calibrated client", keys,
+                                  sizeof(keys) / sizeof(keys[0]), 2);
+    if (result)
+        return result;
+    if (!request_uses(reader, EXPERIMENT_REQUEST_WRITE, "key"))
+        return reader_refuse(
+            reader, document_get(node, "write"),
+            "'write' does not use {key}, so each write would replace the last: add {key}");
+    const struct experiment_request *ready = &client->requests[EXPERIMENT_REQUEST_READY];
+    if (client->answers[EXPERIMENT_REQUEST_READY] &&
+        find_variable(ready->command ?: ready->url, "{port}"))
+        return reader_refuse(reader, document_get(node, "ready"),
+                             "'ready' runs before the calibration has found {port}: remove "
+                             "'ready', or name the port, as in {port.client}");
+    return 0;
+}
+
 static int read_requests(const struct reader *reader, const struct document_node *node)
 {
-    enum { KEYS = (int)EXPERIMENT_REQUESTS + (int)EXPERIMENT_PATTERNS + 2 };
+    enum { KEYS = (int)EXPERIMENT_REQUESTS + (int)EXPERIMENT_PATTERNS + 3 };
     struct experiment_client *client = &reader->experiment->cluster.client;
-    const char *keys[KEYS] = {[KEYS - 2] = "environment", "on_node"};
+    const char *keys[KEYS] = {[KEYS - 3] = "environment", "on_node", "calibrate"};
     memcpy(keys, request_names, sizeof(request_names));
     memcpy(keys + EXPERIMENT_REQUESTS, patterns, sizeof(patterns));
     int result = reader_check_map(reader, node, "a client without a command", keys, KEYS, 0);
+    if (!result)
+        result =
+            reader_flag(reader, document_get(node, "calibrate"), "calibrate", &client->calibrates);
     for (unsigned i = 0; i < EXPERIMENT_REQUESTS && !result; i++) {
         const struct document_node *part = document_get(node, request_names[i]);
         struct experiment_request *request = &client->requests[i];
@@ -368,7 +393,7 @@ static int read_requests(const struct reader *reader, const struct document_node
         const struct document_node *part = document_get(node, patterns[i]);
         result = part ? read_pattern(reader, part, (enum experiment_pattern)i) : 0;
     }
-    return result;
+    return !result && client->calibrates ? check_calibrated(reader, node) : result;
 }
 
 /* ---- the section ----------------------------------------------------------------------------- */
@@ -509,6 +534,13 @@ int experiment_check_client(const struct reader *reader, const struct document_n
     const bool *answers = reader->experiment->cluster.client.answers;
     if (!system_type_of(reader->experiment->cluster.system)->answers_by_program)
         return 0;
+    if (reader->experiment->cluster.client.calibrates) {
+        if (reader->experiment->workload.kind == EXPERIMENT_UNIQUE_KEYS)
+            return 0;
+        return reader_refuse(reader, workload,
+                             "a calibrated client cannot tell an absent key from an error, so it "
+                             "needs kind: unique-keys");
+    }
     int result = check_mix(reader, workload);
     if (!result && workload_type_of(reader->experiment->workload.kind)->data == WORKLOAD_DATA_LOCKS)
         return check_lock_client(reader, workload);

@@ -70,6 +70,7 @@ struct experiment_client {
     char *patterns[EXPERIMENT_PATTERNS]; /* NULL if not given */
     bool answers[EXPERIMENT_REQUESTS];   /* the requests that the client supports */
     bool shared;                         /* one program serves all clients of a node */
+    bool calibrates;                     /* It finds its port and learns its responses. */
     bool on_node;                        /* It runs in the namespaces of its node. */
     struct experiment_pair *environment; /* values are templates */
     size_t environment_count;

@@ -234,12 +234,12 @@ static int try_expand(const struct reader *reader, const char *template, bool sc
     static const char *const fixed[] = {"name", "id", "address", "dir", TEMPLATE_DIRECTORY,
                                         "peers"};
     enum { FIXED = sizeof(fixed) / sizeof(fixed[0]) };
-    struct experiment_pair variables[FIXED + 1 + EXPERIMENT_PORTS_MAX + EXPERIMENT_NODES_MAX +
+    struct experiment_pair variables[FIXED + 2 + EXPERIMENT_PORTS_MAX + EXPERIMENT_NODES_MAX +
                                      EXPERIMENT_VARIABLES_MAX];
     size_t count = 0;
     if (reader_adopts(reader))
         variables[count++] = stand_in("prefix");
-    else if (cluster->localhost)
+    if (cluster->localhost || (more && cluster->client.calibrates))
         variables[count++] = stand_in("port");
     for (size_t i = 0; i < (peers ? FIXED : FIXED - 1); i++)
         variables[count++] = stand_in(fixed[i]);

@@ -35,6 +35,7 @@
 #include "chaos/experiment/type.h"
 #include "chaos/nemesis/handovers.h"
 #include "chaos/nemesis/startup.h"
+#include "chaos/run/calibration.h"
 #include "chaos/run/default_system.h"
 #include "chaos/run/directory.h"
 #include "chaos/run/guest/virtual.h"
@@ -181,6 +182,8 @@ static void fill_workload_setup(struct run *run)
 
 static int prepare_data(struct run *run, uint64_t deadline_ns, struct error *error)
 {
+    if (run->context->experiment.cluster.client.calibrates)
+        return run_calibrate_client(run, error);
     struct exit_watch watch;
     exit_watch_open(run->cluster, &watch);
     int code = direct_prepare(&run->driver_setup, deadline_ns,
@@ -202,12 +205,13 @@ static int add_ports_probe(struct run *run, struct error *error)
 }
 
 /* The client's `setup` may create the stream or queue that has a leader. In that case the wait for
- * a leader must follow it. */
+ * a leader must follow it. A calibrated client needs its port before it can ask for a role. */
 static int prepare_load(struct run *run, uint64_t deadline_ns, struct error *error)
 {
     const struct experiment_cluster *cluster = &run->context->experiment.cluster;
     bool has_setup = cluster->client.answers[EXPERIMENT_REQUEST_SETUP];
-    int code = wait_until_ready(run, !has_setup, deadline_ns, error);
+    bool defers_leader = has_setup || cluster->client.calibrates;
+    int code = wait_until_ready(run, !defers_leader, deadline_ns, error);
     if (code == -ETIMEDOUT && has_setup)
         event_log_print(
             &run->context->event_log, monotonic_now_ns(), EVENT_LOG_PLAIN,
@@ -216,7 +220,7 @@ static int prepare_load(struct run *run, uint64_t deadline_ns, struct error *err
     code = code ?: services_await_jobs(run->cluster, error);
     if (code == 0 && (has_setup || experiment_workload_has_clients(run->driver_setup.workload)))
         code = prepare_data(run, monotonic_now_ns() + cluster->ready_within_ns, error);
-    if (code == 0 && has_setup)
+    if (code == 0 && defers_leader)
         code = wait_until_ready(run, true, deadline_ns, error);
     return code ?: add_ports_probe(run, error);
 }

@@ -1,0 +1,14 @@
+/* Lists the ports on which a calibrated client may find its server. ports.c implements this. */
+#ifndef SEVER_CHAOS_CLUSTER_CLIENT_PORTS_H
+#define SEVER_CHAOS_CLUSTER_CLIENT_PORTS_H
+
+#include "chaos/driver/calibration/port_search.h"
+
+struct real_cluster;
+
+/* Adds the node's known ports, and in a lab also those on which it listens. This moves the calling
+ * thread into the node's network. */
+void cluster_find_client_ports(struct real_cluster *cluster, size_t node,
+                               struct port_search *search);
+
+#endif

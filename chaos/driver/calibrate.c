@@ -1,0 +1,252 @@
+/* A calibration has three phases:
+ *
+ *  1. It tries the nodes' ports until one write can be read back. The cluster may still be electing
+ *     a leader, so these responses teach nothing.
+ *  2. It settles the port of every other node, which may refuse all requests while it follows.
+ *  3. It writes and overwrites a few keys through each node, and learns from the responses.
+ *
+ * The requests take the route of the workload's clients, so that they fail if those would. */
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/eventfd.h>
+
+#include "chaos/driver/calibrate_internal.h"
+#include "chaos/driver/calibration/target.h"
+#include "proxy/base/array.h"
+#include "proxy/base/kernel.h"
+#include "proxy/base/monotonic.h"
+
+#define SHOW_AFTER_NS (3 * NS_PER_S)
+#define MISTAKE_AFTER_NS (5 * NS_PER_S)
+#define GIVE_UP_AFTER_NS (20 * NS_PER_S) /* This applies unless the file has `ready.within`. */
+#define REPLICATION_NS (4 * NS_PER_S)    /* the longest wait for a write to become readable */
+#define FIRST_TIMEOUT_NS (2 * NS_PER_S)
+#define LONGEST_TIMEOUT_NS (15 * NS_PER_S)
+enum { PAUSE_MS = 200 };
+
+static int open_node(struct calibration *self, size_t index, struct error *error)
+{
+    const struct driver_setup *driver = self->setup->driver;
+    struct calibrate_node *node = &self->nodes[index];
+    unsigned client = (unsigned)node_set_rank(~driver->workload->clientless, index);
+    if (client >= driver->workload->clients)
+        client = 0;
+    int code = driver->go_to_client ? driver->go_to_client(driver->context, client, error) : 0;
+    if (code < 0)
+        return code;
+    struct program *program = programs_acquire(driver->programs, client, index, error);
+    if (!program)
+        return error->code;
+    node->connection =
+        (struct calibrated_connection){driver->programs, program, &node->caller, index};
+    node->caller = (struct program_caller){.name = "calibration",
+                                           .wake_fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK),
+                                           .abort_fd = driver->abort_fd};
+    if (node->caller.wake_fd < 0)
+        return error_set(error, -errno, "cannot calibrate the client: %s", strerror(errno));
+    return program_await(program, &node->caller, monotonic_now_ns() + driver->start_within_ns,
+                         error);
+}
+
+static void close_node(struct calibrate_node *node)
+{
+    if (!node->connection.program)
+        return;
+    programs_release(node->connection.programs, node->connection.node, node->connection.program);
+    kernel_close(&node->caller.wake_fd);
+}
+
+/* Servers on localhost may share a port number if each has its own loopback address. */
+static bool has_addresses(const struct experiment_cluster *cluster)
+{
+    if (!cluster->localhost)
+        return !cluster->client.on_node;
+    const struct experiment_server *servers = cluster->localhost->servers;
+    for (size_t i = 1; i < cluster->node_count; i++)
+        if (servers[0].port_count && experiment_server_has_port(&servers[i], servers[0].ports[0]))
+            return true;
+    return false;
+}
+
+static void adapt_commands(struct calibration *self)
+{
+    static const enum experiment_request_kind kinds[] = {
+        EXPERIMENT_REQUEST_WRITE, EXPERIMENT_REQUEST_READ, EXPERIMENT_REQUEST_SETUP};
+    const struct experiment_client *client = &self->setup->driver->cluster->client;
+    uint16_t *ports = NULL;
+    size_t count = 0;
+    for (size_t i = 0; i < self->node_count; i++) {
+        struct port_search search = {0};
+        if (node_set_has(self->members, i))
+            self->setup->find_ports(self->setup->context, i, &search);
+        for (size_t k = 0; k < search.count; k++)
+            ARRAY_APPEND(ports, count, search.ports[k].number);
+    }
+    const struct target_cluster cluster = {self->has_addresses, ports, count};
+    for (size_t i = 0; i < sizeof(kinds) / sizeof(kinds[0]); i++) {
+        const struct experiment_request *request = &client->requests[kinds[i]];
+        if (!client->answers[kinds[i]])
+            continue;
+        char *target = target_adapt(request->command ?: request->url, &cluster);
+        self->uses_port |= strstr(target, "{port}") != NULL;
+        self->learned->targets[kinds[i]] = target;
+    }
+    free(ports);
+}
+
+/* Selects the next port of each node, and returns the nodes that have one. */
+static node_set advance_ports(struct calibration *self, uint64_t elapsed_ns)
+{
+    node_set nodes = 0;
+    for (size_t i = 0; i < self->node_count; i++) {
+        struct port_search *search = &self->nodes[i].search;
+        if (!node_set_has(self->members, i))
+            continue;
+        if (self->uses_port)
+            self->setup->find_ports(self->setup->context, i, search);
+        else
+            port_search_add(search, 0, false);
+        port_search_advance(search, elapsed_ns);
+        node_set_put(&nodes, i, search->count > 0);
+    }
+    return nodes;
+}
+
+static const struct calibrate_write *find_fastest_stored(const struct calibration *self)
+{
+    const struct calibrate_write *fastest = NULL;
+    for (size_t i = 0; i < self->write_count; i++) {
+        const struct calibrate_write *write = &self->writes[i];
+        if (write->is_stored && (!fastest || write->latency_ns < fastest->latency_ns))
+            fastest = write;
+    }
+    return fastest;
+}
+
+static uint64_t clamp(uint64_t value, uint64_t lowest, uint64_t highest)
+{
+    if (value < lowest)
+        return lowest;
+    return value < highest ? value : highest;
+}
+
+/* Each attempt allows more time than the last, for slow clients and for slow replication. */
+static const struct calibrate_write *try_next_ports(struct calibration *self)
+{
+    uint64_t elapsed_ns = monotonic_now_ns() - self->began_ns;
+    node_set nodes = advance_ports(self, elapsed_ns);
+    self->write_count = 0;
+    self->timeout_ns = clamp(elapsed_ns, FIRST_TIMEOUT_NS, LONGEST_TIMEOUT_NS);
+    if (self->learned->targets[EXPERIMENT_REQUEST_SETUP])
+        calibrate_set_up(self, nodes);
+    calibrate_write_new_keys(self, nodes);
+    calibrate_read_back(self, clamp(elapsed_ns / 3, NS_PER_S / 4, REPLICATION_NS));
+    return find_fastest_stored(self);
+}
+
+static void settle_ports(struct calibration *self, const struct calibrate_write *proof)
+{
+    const struct port_search known = self->nodes[proof->node].search;
+    for (node_set open = self->members; open;) {
+        for (size_t i = 0; i < self->node_count; i++)
+            if (node_set_has(open, i) && port_search_settle(&self->nodes[i].search, &known))
+                open &= ~node_set_of(i);
+        calibrate_write_new_keys(self, open & ~calibrate_find_readers(self, open, &proof->request));
+    }
+    self->learned->clientless = 0;
+    for (size_t i = 0; i < self->node_count; i++)
+        if (node_set_has(self->members, i) &&
+            port_search_has_failed(&self->nodes[i].search, &known))
+            self->learned->clientless |= node_set_of(i);
+}
+
+/* A store may respond differently to the first write of a key and to later ones. */
+static void learn_responses(struct calibration *self, const struct calibrate_write *proof)
+{
+    node_set nodes = self->members & ~self->learned->clientless;
+    self->write_count = 0;
+    for (unsigned round = 0; round < SUCCESS_VALUES; round++) {
+        calibrate_write_new_keys(self, nodes);
+        for (size_t i = 0; i < self->node_count; i++)
+            if (self->nodes[i].response.timed_out)
+                nodes &= ~node_set_of(i);
+    }
+    calibrate_read_back(self, REPLICATION_NS);
+    bool is_ambiguous = self->learned->model.ambiguous_count > 0;
+    calibrate_overwrite(self);
+    calibrate_read_back(self, is_ambiguous ? REPLICATION_NS / 4 : REPLICATION_NS);
+    self->learned->readers = calibrate_find_readers(self, nodes, &proof->request);
+}
+
+/* Returns whether the client is calibrated. */
+static bool attempt(struct calibration *self)
+{
+    const struct calibrate_write *stored = try_next_ports(self);
+    if (!stored)
+        return false;
+    const struct calibrate_write proof = *stored;
+    self->timeout_ns = clamp(3 * proof.latency_ns, FIRST_TIMEOUT_NS, LONGEST_TIMEOUT_NS);
+    settle_ports(self, &proof);
+    learn_responses(self, &proof);
+    self->has_forgotten = !self->learned->readers;
+    return self->learned->model.count > 0 && !self->has_forgotten;
+}
+
+static int repeat_attempts(struct calibration *self, struct error *error)
+{
+    const struct driver_setup *driver = self->setup->driver;
+    bool has_limit = driver->cluster->states_ready_limit, has_printed = false;
+    self->began_ns = monotonic_now_ns();
+    for (;;) {
+        bool is_done = attempt(self);
+        if (!calibrate_pause(self, is_done ? 0 : PAUSE_MS))
+            return error_set(error, -ECANCELED, "interrupted");
+        int code = driver->check_nodes(driver->waiting_context, error);
+        if (code < 0) {
+            calibrate_print_responses(self);
+            error_append_details(error, "; this happened during the calibration of the client");
+        }
+        if (code < 0 || is_done)
+            return code;
+        uint64_t elapsed_ns = monotonic_now_ns() - self->began_ns;
+        uint64_t limit_ns = calibrate_has_mistake(self) ? MISTAKE_AFTER_NS : GIVE_UP_AFTER_NS;
+        if (elapsed_ns >= (has_limit ? driver->start_within_ns : limit_ns))
+            return calibrate_report_failure(self, error);
+        if (elapsed_ns >= SHOW_AFTER_NS && !has_printed) {
+            calibrate_print_responses(self);
+            has_printed = true;
+        }
+    }
+}
+
+int calibrate_client(const struct calibrate_setup *setup, struct calibrate_result *result,
+                     struct error *error)
+{
+    const struct driver_setup *driver = setup->driver;
+    struct calibration self = {
+        .setup = setup,
+        .learned = programs_calibrated(driver->programs),
+        .nodes = memory_allocate_zeroed(driver->node_count, sizeof(struct calibrate_node)),
+        .node_count = driver->node_count,
+        .members = node_set_all(driver->node_count) & ~driver->unqueried,
+        .has_addresses = has_addresses(driver->cluster),
+        .random = {.key = random_key_fold_text(driver->seed, driver->prefix)},
+    };
+    int code = 0;
+    adapt_commands(&self);
+    for (size_t i = 0; code == 0 && i < self.node_count; i++)
+        if (node_set_has(self.members, i))
+            code = open_node(&self, i, error);
+    code = code ?: repeat_attempts(&self, error);
+    const struct calibrate_write *fastest = find_fastest_stored(&self);
+    if (code == 0 && fastest) {
+        calibrate_report_success(&self);
+        *result = (struct calibrate_result){self.learned->clientless, fastest->latency_ns};
+    }
+    for (size_t i = 0; i < self.node_count; i++)
+        close_node(&self.nodes[i]);
+    free(self.nodes);
+    free(self.writes);
+    return code;
+}

@@ -1,0 +1,26 @@
+/* Calibrates a client on the healthy cluster: it finds each node's client port, and learns the
+ * responses to writes that can be read back. chaos/doc/CLIENTS.md describes the rules. */
+#ifndef SEVER_CHAOS_DRIVER_CALIBRATE_H
+#define SEVER_CHAOS_DRIVER_CALIBRATE_H
+
+#include "chaos/driver/calibration/port_search.h"
+#include "chaos/driver/threads.h"
+
+struct calibrate_setup {
+    const struct driver_setup *driver;
+    void (*find_ports)(void *context, size_t node, struct port_search *ports);
+    void (*print)(void *context, const char *line);
+    void *context;
+    struct text *warnings;
+};
+
+struct calibrate_result {
+    node_set clientless; /* These nodes have no client port. */
+    uint64_t latency_ns; /* the duration of the fastest successful write */
+};
+
+/* Returns 0, or a negative errno with the nodes' responses and advice. */
+int calibrate_client(const struct calibrate_setup *setup, struct calibrate_result *result,
+                     struct error *error);
+
+#endif

@@ -1,0 +1,68 @@
+/* The state of a calibration. calibrate.c has its phases, calibrate_requests.c sends its requests,
+ * and calibrate_report.c writes its messages. */
+#ifndef SEVER_CHAOS_DRIVER_CALIBRATE_INTERNAL_H
+#define SEVER_CHAOS_DRIVER_CALIBRATE_INTERNAL_H
+
+#include "chaos/driver/calibrate.h"
+#include "chaos/driver/external/calibrated.h"
+#include "proxy/base/random.h"
+
+struct calibrate_write {
+    size_t node;
+    struct calibrated_request request;
+    struct calibrated_response response;
+    uint64_t latency_ns;
+    bool is_stored;
+    node_set asked; /* These nodes were asked for it in the current pass. */
+};
+
+struct calibrate_port { /* A response with an empty quote has not been received. */
+    struct calibrated_response setup, write, read;
+};
+
+struct calibrate_node {
+    struct program_caller caller;
+    struct calibrated_connection connection;
+    struct port_search search;
+    struct calibrate_port latest[PORT_SEARCH_MAX];
+    /* The node's current request has these members. */
+    struct calibrated_request request;
+    struct calibrated_response response;
+    uint64_t timeout_ns, latency_ns;
+};
+
+struct calibration {
+    const struct calibrate_setup *setup;
+    struct calibrated *learned;
+    struct calibrate_node *nodes;
+    size_t node_count;
+    node_set members; /* These nodes may serve clients. */
+    bool uses_port, has_addresses;
+    bool has_forgotten; /* A write was read back, and was missing later. */
+    struct random_stream random;
+    unsigned key_count;
+    uint64_t began_ns, timeout_ns;
+    struct calibrate_write *writes; /* the writes of the current phase */
+    size_t write_count;
+};
+
+/* Each of these sends its requests to the current ports of `nodes`. */
+void calibrate_set_up(struct calibration *self, node_set nodes);
+void calibrate_write_new_keys(struct calibration *self, node_set nodes);
+/* Returns the nodes that return the write. */
+node_set calibrate_find_readers(struct calibration *self, node_set nodes,
+                                const struct calibrated_request *write);
+/* Overwrites each stored key through the same node. */
+void calibrate_overwrite(struct calibration *self);
+/* Reads the writes back, and updates the model. It waits this long for apparent successes. */
+void calibrate_read_back(struct calibration *self, uint64_t wait_ns);
+/* Returns false if the run is interrupted. */
+bool calibrate_pause(const struct calibration *self, int pause_ms);
+
+/* Returns whether the responses show a mistake in the commands, which waiting cannot cure. */
+bool calibrate_has_mistake(const struct calibration *self);
+void calibrate_print_responses(const struct calibration *self);
+int calibrate_report_failure(const struct calibration *self, struct error *error);
+void calibrate_report_success(const struct calibration *self);
+
+#endif

@@ -1,0 +1,248 @@
+/* Explains the result of a calibration. */
+#include <errno.h>
+#include <string.h>
+
+#include "chaos/driver/calibrate_internal.h"
+#include "chaos/driver/calibration/target.h"
+
+enum { QUOTES_BYTES = 200 }; /* All quotes in an error share this much room. */
+
+/* Later entries take precedence in the advice. */
+enum problem {
+    PROBLEM_NO_PORT,
+    PROBLEM_FAILS,
+    PROBLEM_TIMEOUT,
+    PROBLEM_URL,
+    PROBLEM_REFUSAL,
+    PROBLEM_REDIRECT,
+    PROBLEM_LOGIN,
+    PROBLEM_READ,
+    PROBLEM_PROGRAM,
+};
+
+static const char *const advice[] = {
+    [PROBLEM_NO_PORT] = "no node has a TCP port for {port}",
+    [PROBLEM_FAILS] = "check the write command, or raise 'ready.within' for a slow start",
+    [PROBLEM_TIMEOUT] = "check that the command exits, or raise 'ready.within' for a slow start",
+    [PROBLEM_URL] = "check the URL and the method of the write",
+    [PROBLEM_REFUSAL] = "check the write command, or raise 'ready.within' for a slow election",
+    [PROBLEM_REDIRECT] = "add -L to make curl follow redirects",
+    [PROBLEM_LOGIN] = "add credentials to the commands",
+    [PROBLEM_READ] = "check that the write stores {value}, and that the read prints it",
+    [PROBLEM_PROGRAM] = "install the client, or correct its name",
+};
+
+static enum problem problem_of(const struct calibrate_port *port)
+{
+    const struct calibrated_response *write = &port->write;
+    if (!write->quote[0])
+        return PROBLEM_NO_PORT;
+    if (write->could_not_start || port->read.could_not_start)
+        return PROBLEM_PROGRAM;
+    if (write->timed_out)
+        return PROBLEM_TIMEOUT;
+    switch (write->http_status) {
+    case 401:
+        return PROBLEM_LOGIN;
+    case 404:
+    case 405:
+    case 501:
+        return PROBLEM_URL;
+    default:
+        break;
+    }
+    if (write->http_status / 100 == 3)
+        return PROBLEM_REDIRECT;
+    if (!write->http_status && (write->exit_status || !write->is_complete))
+        return PROBLEM_FAILS;
+    return write->shape.error_signs ? PROBLEM_REFUSAL : PROBLEM_READ;
+}
+
+/* Returns the index of the port whose responses say the most. */
+static size_t find_best_port(const struct calibrate_node *node)
+{
+    size_t best = 0;
+    for (size_t i = 1; i < node->search.count; i++)
+        if (problem_of(&node->latest[i]) > problem_of(&node->latest[best]))
+            best = i;
+    return best;
+}
+
+static enum problem find_problem(const struct calibration *self)
+{
+    enum problem highest = PROBLEM_NO_PORT;
+    for (size_t i = 0; i < self->node_count; i++) {
+        enum problem problem = problem_of(&self->nodes[i].latest[find_best_port(&self->nodes[i])]);
+        if (problem > highest)
+            highest = problem;
+    }
+    return highest;
+}
+
+/* A port for peers may not know the URL, while the client port still hangs or is closed. */
+static bool has_unexplained_port(const struct calibration *self)
+{
+    for (size_t i = 0; i < self->node_count; i++) {
+        const struct port_search *search = &self->nodes[i].search;
+        for (size_t k = 0; k < search->count; k++) {
+            enum port_evidence evidence = search->ports[k].evidence;
+            if (!search->ports[k].has_connections &&
+                (evidence == PORT_UNTRIED || evidence == PORT_FAILS))
+                return true;
+        }
+    }
+    return false;
+}
+
+bool calibrate_has_mistake(const struct calibration *self)
+{
+    enum problem problem = find_problem(self);
+    if (problem == PROBLEM_URL || problem == PROBLEM_LOGIN)
+        return !has_unexplained_port(self);
+    return problem == PROBLEM_PROGRAM;
+}
+
+static void append_place(const struct calibration *self, size_t node, size_t port, struct text *out)
+{
+    text_append(out, "%s", self->setup->driver->nodes[node]);
+    if (self->uses_port)
+        text_append(out, ":%u", self->nodes[node].search.ports[port].number);
+}
+
+static void append_responses(const struct calibrate_port *port, int width, struct text *out)
+{
+    if (port->setup.quote[0])
+        text_append(out, " setup '%.*s',", width, port->setup.quote);
+    text_append(out, " write '%.*s'", width, port->write.quote);
+    if (port->read.quote[0])
+        text_append(out, ", read '%.*s'", width, port->read.quote);
+}
+
+void calibrate_print_responses(const struct calibration *self)
+{
+    self->setup->print(self->setup->context,
+                       "the client is not calibrated yet; the responses are:");
+    for (size_t i = 0; i < self->node_count; i++) {
+        for (size_t k = 0; k < self->nodes[i].search.count; k++) {
+            if (!self->nodes[i].latest[k].write.quote[0])
+                continue;
+            struct text line = {0};
+            text_append(&line, "  ");
+            append_place(self, i, k, &line);
+            append_responses(&self->nodes[i].latest[k], CALIBRATED_QUOTE_MAX, &line);
+            self->setup->print(self->setup->context, text_get(&line));
+            text_free(&line);
+        }
+    }
+}
+
+static const struct calibrate_port *best_responses(const struct calibration *self, size_t node)
+{
+    return &self->nodes[node].latest[find_best_port(&self->nodes[node])];
+}
+
+/* Groups the nodes whose writes had the same response, and returns the number of groups. */
+static size_t group_nodes(const struct calibration *self, node_set groups[EXPERIMENT_NODES_MAX])
+{
+    size_t count = 0;
+    for (size_t i = 0; i < self->node_count; i++) {
+        const struct calibrated_response *write = &best_responses(self, i)->write;
+        if (!write->quote[0])
+            continue;
+        size_t k = 0;
+        while (k < count && best_responses(self, node_set_first(groups[k]))->write.shape.skeleton !=
+                                write->shape.skeleton)
+            k++;
+        groups[k] |= node_set_of(i);
+        count += k == count;
+    }
+    return count;
+}
+
+static const char *choose_advice(const struct calibration *self)
+{
+    enum problem problem = find_problem(self);
+    if (self->has_forgotten)
+        return "a value vanished after writes to other keys, so check how the commands use {key}";
+    if (problem == PROBLEM_FAILS && self->has_addresses &&
+        !strstr(self->learned->targets[EXPERIMENT_REQUEST_WRITE], "{address"))
+        return "give the commands {address} as their host";
+    return advice[problem];
+}
+
+int calibrate_report_failure(const struct calibration *self, struct error *error)
+{
+    node_set groups[EXPERIMENT_NODES_MAX] = {0};
+    size_t count = group_nodes(self, groups);
+    struct text list = {0};
+    for (size_t k = 0; k < count; k++) {
+        size_t first = node_set_first(groups[k]);
+        for (size_t i = first; i < self->node_count; i++) {
+            if (!node_set_has(groups[k], i))
+                continue;
+            text_append(&list, i == first ? "; " : ", ");
+            append_place(self, i, find_best_port(&self->nodes[i]), &list);
+        }
+        append_responses(best_responses(self, first), QUOTES_BYTES / (int)(count + 1), &list);
+    }
+    calibrate_print_responses(self);
+    error_set(error, -ETIMEDOUT,
+              "cannot calibrate the client, because its writes cannot be read back: %s",
+              choose_advice(self));
+    error_append_details(error, "%s", text_get(&list));
+    text_free(&list);
+    return -ETIMEDOUT;
+}
+
+/* Returns the response of a write that looked like a success, and was stored or not. */
+static const char *quote_success(const struct calibration *self, bool is_stored)
+{
+    for (size_t i = 0; i < self->write_count; i++) {
+        const struct calibrate_write *write = &self->writes[i];
+        if (write->is_stored == is_stored &&
+            success_classify(&self->learned->model, &write->response.shape) == SUCCESS_FAMILIAR)
+            return write->response.quote;
+    }
+    return "no output";
+}
+
+static void add_warnings(const struct calibration *self, struct text *warnings)
+{
+    const struct success_model *model = &self->learned->model;
+    if (model->ambiguous_count)
+        text_append(warnings,
+                    "success is ambiguous: without any fault, %zu of %zu writes got the response "
+                    "of a stored write ('%s'), but no node returned them; %s\n",
+                    model->ambiguous_count, self->write_count, quote_success(self, false),
+                    model->distrusts_blank
+                        ? "only writes that are read back count as acknowledged, so make the write "
+                          "command print its errors"
+                        : "the store loses writes, or the write command hides its errors");
+    for (size_t i = 0; i < self->node_count; i++)
+        if (node_set_has(self->learned->clientless, i))
+            text_append(warnings, "%s has no port that serves the client, so it gets no requests\n",
+                        self->setup->driver->nodes[i]);
+    bool selects_node = target_selects_node(self->learned->targets[EXPERIMENT_REQUEST_WRITE]) &&
+                        target_selects_node(self->learned->targets[EXPERIMENT_REQUEST_READ]);
+    if (!selects_node && !self->setup->driver->cluster->client.on_node &&
+        node_set_count(self->members) > 1)
+        text_append(warnings,
+                    "a command of the client has neither {port} nor {address}, so a response may "
+                    "come from another node than the one that is reported\n");
+}
+
+void calibrate_report_success(const struct calibration *self)
+{
+    struct text line = {0};
+    text_append(&line, "calibrated the client on");
+    for (size_t i = 0; i < self->node_count; i++) {
+        if (!node_set_has(self->members & ~self->learned->clientless, i))
+            continue;
+        text_append(&line, " ");
+        append_place(self, i, self->nodes[i].search.current, &line);
+    }
+    text_append(&line, "; a successful write returns '%s'", quote_success(self, true));
+    self->setup->print(self->setup->context, text_get(&line));
+    text_free(&line);
+    add_warnings(self, self->setup->warnings);
+}

@@ -1,0 +1,227 @@
+#include "chaos/driver/calibration/success.h"
+
+#include <ctype.h>
+#include <stdlib.h>
+#include <string.h>
+#include <strings.h>
+
+#include "chaos/driver/calibration/output.h"
+#include "proxy/base/random.h"
+#include "proxy/base/text.h"
+
+enum {
+    SIGN_HTTP_ERROR = 1,
+    SIGN_REDIRECT = 2,
+    SIGN_EXIT = 4,
+    SIGN_FALSE = 8,
+    SIGN_FIRST_WORD = 16
+};
+enum { MARK_FIELD = 256, MARK_ECHO }; /* These stand for words in a skeleton. */
+enum { DIGIT_MAX = 9, HTTP_REDIRECT = 300, HTTP_ERROR = 400 };
+
+/* This list only keeps a response from counting as a success. Each entry is a word's beginning. */
+static const char *const error_words[] = {
+    "err",         "fail",        "timeout",     "timed",  "refus", "reject",
+    "unavailable", "unable",      "cannot",      "denied", "abort", "invalid",
+    "unknown",     "exception",   "uncommitted", "retry",  "moved", "readonly",
+    "noquorum",    "clusterdown", "tryagain",    NULL};
+
+/* Returns the index of the entry with which the word begins, or -1. */
+static int find_beginning(const char *const *list, const char *word)
+{
+    for (int i = 0; list[i]; i++)
+        if (strncasecmp(word, list[i], strlen(list[i])) == 0)
+            return i;
+    return -1;
+}
+
+/* Punctuation before a digit continues a word that has one, as in a time, a UUID or an address. */
+static size_t word_length(const char *text)
+{
+    size_t length = 0;
+    for (bool has_digit = false; text[length]; length++) {
+        const unsigned char *at = (const unsigned char *)text + length;
+        bool joins = has_digit && strchr(".:-", at[0]) && isxdigit(at[1]);
+        if (!isalnum(at[0]) && at[0] != '_' && !joins)
+            break;
+        has_digit |= isdigit(at[0]) != 0;
+    }
+    return length;
+}
+
+static bool is_echo(const struct success_response *response, const char *word)
+{
+    return strcmp(word, response->key) == 0 ||
+           output_find_value(word, response->value / OUTPUT_VERSIONS) != 0;
+}
+
+/* Zero often means "none" or "no error", so it is no field. Neither is the code of a result. */
+static bool is_field(const char *word, bool is_result)
+{
+    if (is_result || strcmp(word, "0") == 0)
+        return false;
+    return strpbrk(word, "0123456789") != NULL;
+}
+
+static void add_word(struct success_shape *shape, const char *word, bool is_result)
+{
+    if (is_field(word, is_result) && shape->field_count < SUCCESS_FIELDS_MAX) {
+        shape->fields[shape->field_count++] =
+            word[1] ? random_key_fold_text(0, word) : (uint64_t)(word[0] - '0');
+        shape->skeleton = random_key_fold(shape->skeleton, MARK_FIELD);
+        return;
+    }
+    shape->skeleton = random_key_fold_text(shape->skeleton, word);
+    int error = find_beginning(error_words, word);
+    if (error >= 0)
+        shape->error_signs |= (uint32_t)SIGN_FIRST_WORD << error;
+    if (strcasecmp(word, "not") == 0 || (is_result && strcasecmp(word, "false") == 0))
+        shape->error_signs |= SIGN_FALSE;
+}
+
+static bool labels_result(const char *word)
+{
+    static const char *const labels[] = {"ok",        "committed",   "success",    "status",
+                                         "code",      "error",       "errno",      "acks",
+                                         "result",    "replicas",    "replicated", "error_code",
+                                         "errorcode", "status_code", "statuscode"};
+    for (size_t i = 0; i < sizeof(labels) / sizeof(labels[0]); i++)
+        if (strcasecmp(word, labels[i]) == 0)
+            return true;
+    return false;
+}
+
+struct success_shape success_shape_of(const struct success_response *response)
+{
+    struct success_shape shape = {
+        .skeleton =
+            random_key_fold((uint64_t)response->exit_status, (uint64_t)response->http_status),
+        .error_signs = response->exit_status ? SIGN_EXIT : 0,
+        .is_blank = response->http_status == 0,
+    };
+    if (response->http_status >= HTTP_REDIRECT)
+        shape.error_signs |= response->http_status >= HTTP_ERROR ? SIGN_HTTP_ERROR : SIGN_REDIRECT;
+    bool is_result = false;
+    for (const char *at = response->text; *(at += strspn(at, " \t\r\n"));) {
+        size_t length = word_length(at);
+        shape.is_blank = false;
+        if (length == 0) {
+            shape.skeleton = random_key_fold(shape.skeleton, (unsigned char)*at++);
+            continue;
+        }
+        char *word = memory_must(strndup(at, length));
+        if (is_echo(response, word))
+            shape.skeleton = random_key_fold(shape.skeleton, MARK_ECHO);
+        else
+            add_word(&shape, word, is_result);
+        at += length;
+        is_result = labels_result(word) && *at && strchr("\"':=", *at);
+        free(word);
+    }
+    return shape;
+}
+
+bool success_has_good_status(const struct success_shape *shape)
+{
+    return !(shape->error_signs & (SIGN_HTTP_ERROR | SIGN_REDIRECT | SIGN_EXIT));
+}
+
+/* Returns the model's count if it has no pattern with this skeleton. */
+static size_t find_pattern(const struct success_model *model, const struct success_shape *shape)
+{
+    size_t i = 0;
+    while (i < model->count && model->patterns[i].skeleton != shape->skeleton)
+        i++;
+    return i;
+}
+
+/* A digit below all known values may count too few replicas, so it does not fit. */
+static bool fits(const struct success_field *field, uint64_t value)
+{
+    bool is_too_low = value <= DIGIT_MAX;
+    for (size_t i = 0; i < field->count; i++) {
+        if (field->values[i] == value)
+            return true;
+        is_too_low &= value < field->values[i];
+    }
+    return field->count == SUCCESS_VALUES && !is_too_low;
+}
+
+static void add_success(struct success_model *model, const struct success_shape *shape)
+{
+    size_t index = find_pattern(model, shape);
+    if (index == SUCCESS_PATTERNS_MAX)
+        return;
+    if (index == model->count)
+        model->patterns[model->count++].skeleton = shape->skeleton;
+    for (size_t i = 0; i < shape->field_count; i++) {
+        struct success_field *field = &model->patterns[index].fields[i];
+        if (fits(field, shape->fields[i]))
+            continue;
+        if (field->count < SUCCESS_VALUES)
+            field->count++;
+        field->values[field->count - 1] = shape->fields[i];
+    }
+}
+
+static bool is_error(const struct success_model *model, const struct success_shape *shape)
+{
+    return (shape->error_signs & ~model->harmless_signs) != 0;
+}
+
+/* Returns a hash of the fields that do not fit the pattern, or 0 if all do. */
+static uint64_t hash_unfamiliar(const struct success_pattern *pattern,
+                                const struct success_shape *shape)
+{
+    uint64_t hash = 0;
+    for (size_t i = 0; i < shape->field_count; i++)
+        if (!fits(&pattern->fields[i], shape->fields[i]))
+            hash = random_key_fold(hash + i, shape->fields[i]) | 1;
+    return hash;
+}
+
+enum success_match success_classify(const struct success_model *model,
+                                    const struct success_shape *shape)
+{
+    if (is_error(model, shape))
+        return SUCCESS_ERROR;
+    size_t index = find_pattern(model, shape);
+    if (index == model->count || (shape->is_blank && model->distrusts_blank))
+        return SUCCESS_UNFAMILIAR;
+    return hash_unfamiliar(&model->patterns[index], shape) ? SUCCESS_UNFAMILIAR : SUCCESS_FAMILIAR;
+}
+
+/* A write may be stored although the server reports an error, such as a timeout. */
+void success_learn(struct success_model *model, const struct success_sample *samples, size_t count)
+{
+    memset(model, 0, sizeof(*model));
+    model->harmless_signs = ~(uint32_t)SIGN_HTTP_ERROR;
+    for (size_t i = 0; i < count; i++)
+        if (samples[i].is_stored && !(samples[i].shape.error_signs & SIGN_HTTP_ERROR))
+            model->harmless_signs &= samples[i].shape.error_signs;
+    for (size_t i = 0; i < count; i++)
+        if (samples[i].is_stored && !is_error(model, &samples[i].shape))
+            add_success(model, &samples[i].shape);
+    bool has_lost_blank = false;
+    for (size_t i = 0; i < count; i++) {
+        if (samples[i].is_stored || success_classify(model, &samples[i].shape) != SUCCESS_FAMILIAR)
+            continue;
+        model->ambiguous_count++;
+        has_lost_blank |= samples[i].shape.is_blank;
+    }
+    model->distrusts_blank = has_lost_blank;
+}
+
+void success_confirm(struct success_model *model, const struct success_sample *sample)
+{
+    size_t index = find_pattern(model, &sample->shape);
+    if (index == model->count)
+        return;
+    struct success_pattern *pattern = &model->patterns[index];
+    uint64_t hash = hash_unfamiliar(pattern, &sample->shape);
+    if (!sample->is_stored || hash != pattern->confirmed)
+        pattern->confirmations = 0;
+    pattern->confirmed = hash;
+    if (sample->is_stored && ++pattern->confirmations >= SUCCESS_CONFIRMATIONS)
+        add_success(model, &sample->shape);
+}

@@ -1,0 +1,22 @@
+/* A command from a README addresses one server on this machine. This pure module turns it into a
+ * template that can address each node. */
+#ifndef SEVER_CHAOS_DRIVER_CALIBRATION_TARGET_H
+#define SEVER_CHAOS_DRIVER_CALIBRATION_TARGET_H
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+struct target_cluster {
+    bool has_addresses;    /* A client does not reach the nodes at localhost. */
+    const uint16_t *ports; /* the ports of all nodes */
+    size_t port_count;
+};
+
+/* Replaces a fixed port with {port}, and localhost with {address} if the nodes have addresses. A
+ * command that lists several servers keeps its ports. The caller frees the result. */
+char *target_adapt(const char *template, const struct target_cluster *cluster);
+/* Returns whether the template has a variable that differs between nodes. */
+bool target_selects_node(const char *template);
+
+#endif

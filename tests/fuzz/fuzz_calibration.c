@@ -1,0 +1,60 @@
+/* Fuzzes what a calibrated client does with its commands and their output. Each line is a response.
+ * A value must be found after any text, and a learned response must be familiar. */
+#include "tests/fuzz/fuzz.h"
+
+#include "chaos/driver/calibration/output.h"
+#include "chaos/driver/calibration/success.h"
+#include "chaos/driver/calibration/target.h"
+#include "proxy/base/text.h"
+
+enum { TAG = 123456789 };
+#define VALUE INT64_C(12345678999999)
+
+static void try_output(const char *input)
+{
+    struct text text = {0};
+    int status = 0;
+    text_append(&text, "%sMTIzNDU2Nzg5OTk5OTk=", input);
+    require(output_find_value(text.data, TAG) == VALUE);
+    output_remove_trace(text.data);
+    require(output_take_http_status(text.data) >= 0);
+    require(strlen(output_skip_headers(text.data, &status)) <= text.length);
+    text_free(&text);
+}
+
+static void try_target(const char *input)
+{
+    static const uint16_t port = 7001;
+    char *same = target_adapt(input, &(struct target_cluster){0});
+    require(strcmp(same, input) == 0);
+    free(same);
+    free(target_adapt(input, &(struct target_cluster){true, &port, 1}));
+}
+
+static void try_learning(char *lines)
+{
+    static struct success_model model;
+    struct success_sample samples[SUCCESS_PATTERNS_MAX] = {0};
+    size_t count = 0;
+    for (; lines && count < SUCCESS_PATTERNS_MAX; count++) {
+        const struct success_response response = {
+            .http_status = 200, .text = strsep(&lines, "\n"), .key = "k1", .value = VALUE};
+        samples[count] = (struct success_sample){success_shape_of(&response), count % 3 != 2};
+    }
+    success_learn(&model, samples, count);
+    for (size_t i = 0; i < count; i++) {
+        enum success_match match = success_classify(&model, &samples[i].shape);
+        require(!samples[i].is_stored || match != SUCCESS_UNFAMILIAR);
+        success_confirm(&model, &samples[i]);
+    }
+}
+
+int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t size)
+{
+    char *input = memory_must(strndup(size ? (const char *)bytes : "", size));
+    try_output(input);
+    try_target(input);
+    try_learning(input);
+    free(input);
+    return 0;
+}

@@ -1,0 +1,92 @@
+"""A client's commands come from a README, and have no patterns."""
+import json
+from pathlib import Path
+
+from harness import sever
+
+REQUIRES = ['namespaces']
+
+# The servers share a directory, and only the first accepts writes. An absent key is an error. Each
+# server also has a lower port for peers, which closes its connections.
+STORE = '''
+import http.server, os, socket, sys, threading
+from pathlib import Path
+number, mode = int(sys.argv[1]), sys.argv[2]
+peers = socket.create_server(('', 6000 + number))
+def close_peers():
+    while True:
+        peers.accept()[0].close()
+threading.Thread(target=close_peers).start()
+os.makedirs('data', exist_ok=True)
+class Handler(http.server.BaseHTTPRequestHandler):
+    def reply(self, status, text):
+        self.send_response(status)
+        self.end_headers()
+        self.wfile.write(text.encode())
+    def do_POST(self):
+        value = self.rfile.read(int(self.headers['Content-Length'])).decode()
+        if number == 1:
+            Path(value).write_text(value)
+            Path(value).rename('data' + self.path)
+        if mode == 'term':
+            self.reply(200, f'code={number - 1} term={os.getpid()} value={value}')
+        else:
+            self.reply(200 if number == 1 else 500, 'no leader' * (mode == 'text' and number > 1))
+    def do_GET(self):
+        file = Path('data' + self.path)
+        value = file.read_text() if file.exists() else ''
+        if mode == 'json':
+            self.reply(200, '{"result": "%s"}' % value)
+        else:
+            self.reply(200 if value or mode == 'text' else 500, value)
+http.server.HTTPServer(('', 7000 + number), Handler).serve_forever()
+'''
+WRITE = 'curl -d {value} localhost:{port}/{key}'
+READ = 'curl localhost:{port}/{key}'
+LOCALHOST = {'network': 'localhost', 'launcher': 'sh start.sh',
+             'nodes': {'a': [6001, 7001], 'b': [6002, 7002]}}
+
+
+def run(status, mode, client, cluster=None, **keys):
+    Path('store.py').write_text(STORE)
+    Path('start.sh').write_text(f'for n in 1 2; do python3 store.py $n {mode} & done; wait')
+    Path('chaos.yaml').write_text(json.dumps({
+        'format': 11, 'name': 'store', 'duration': '3s',
+        'cluster': {**(cluster or LOCALHOST), 'system': 'client', 'client': client},
+        'workload': {'kind': 'unique-keys', 'clients': 2, 'rate': 20, 'timeout': '5s'},
+        'timeline': [{'at': '2s', 'pause': 'a', 'for': '300ms'}],
+        'expect': ['no acknowledged write lost'], **keys}))
+    return ' '.join(sever(status, 'run chaos.yaml --out out').split())
+
+
+def calibrated(write=WRITE, read=READ):
+    return {'calibrate': True, 'write': write, 'read': read}
+
+
+def nodes_that_acknowledged():
+    lines = map(json.loads, Path('out/history.jsonl').read_text().splitlines())
+    return {line['node'] for line in lines if line['type'] == 'ok' and line['f'] == 'write'}
+
+
+def test_the_port_and_the_http_status_are_found_behind_a_fixed_port_and_a_pipeline():
+    output = run(0, 'status', calibrated('curl -viL -d {value} localhost:7001/{key} | cat',
+                                         READ + ' | base64'))
+    assert "a:7001 b:7002; a successful write returns 'HTTP 200'" in output
+    assert nodes_that_acknowledged() == {'a'}
+
+
+def test_a_new_term_is_a_success_and_another_code_is_not():
+    run(0, 'term', calibrated(), duration='5s', timeline=[{'at': '2s', 'kill': 'a', 'for': '100ms'}],
+        expect=['no acknowledged write lost', 'serves again'])
+    assert nodes_that_acknowledged() == {'a'}
+
+
+def test_localhost_means_the_node_in_a_lab():
+    lab = {'network': 'lab', 'nodes': ['a'], 'ports': {'peer': 6001},
+           'command': ['python3', '{experiment_dir}/store.py', '1', 'status']}
+    assert 'calibrated the client on a:7001' in run(0, 'status', calibrated(), lab)
+
+
+def test_a_failed_calibration_shows_the_responses():
+    output = run(2, 'status', calibrated(WRITE + ' -X PUT'))
+    assert 'check the URL and the method' in output and "b:7002 write 'HTTP 501" in output
