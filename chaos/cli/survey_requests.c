@@ -12,7 +12,7 @@
 #include "chaos/process/process.h"
 #include "proxy/base/json_text.h"
 
-enum { COMMAND_RATE_PER_S = 10, DRIVER_RATE_PER_S = 30 }; /* These apply to each node. */
+enum { COMMAND_RATE_PER_S = 10, DRIVER_RATE_PER_S = 14 }; /* These apply to each node. */
 
 /* ---- stores ---------------------------------------------------------------------------------- */
 
