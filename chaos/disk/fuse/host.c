@@ -44,10 +44,12 @@ void host_exclude(char *const *paths)
     excluded = paths;
 }
 
-static bool is_excluded(const char *path)
+bool host_excludes(const char *path)
 {
+    if (strncmp(path, "./", 2) == 0)
+        path += 2;
     for (char *const *at = excluded; *at; at++)
-        if (strcmp(*at, path) == 0)
+        if (strcmp(*at + 2, path) == 0)
             return true;
     return false;
 }
@@ -295,7 +297,7 @@ static int import_name(struct disk *disk, struct disk_file *directory, const cha
     /* The parent has been checked, and `link` itself refuses a file that is a mount. */
     if (lstat(path.data, &status))
         return host_report("import", path.data);
-    if (is_excluded(path.data))
+    if (host_excludes(path.data))
         return import_placeholder(disk, directory, name, status);
     bool will_link = S_ISREG(status.st_mode) && status.st_nlink == 1 && !has_journal(disk);
     if (!will_link && !is_inside(path.data, 0))
@@ -440,7 +442,7 @@ static void export_attributes(const struct disk_file *file, const char *path)
 
 static bool export_file(const struct disk_file *file, const char *path)
 {
-    if (is_excluded(path))
+    if (host_excludes(path))
         return true;
     if (S_ISDIR(file->mode)
             ? (mkdir(path, 0700) && errno != EEXIST) || !is_inside(path, O_DIRECTORY)
@@ -465,7 +467,7 @@ int host_export(struct disk *disk)
     while (imported_count) {
         imported_count--;
         const char *path = imported[imported_count];
-        if (!has_journal(disk) && !is_excluded(path) && is_inside(path, 0))
+        if (!has_journal(disk) && !host_excludes(path) && is_inside(path, 0))
             remove(path);
         free(imported[imported_count]);
     }

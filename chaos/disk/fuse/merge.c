@@ -274,7 +274,7 @@ static void merge_child(struct merge *merge, const struct place *directory, int 
         child.wanted = NULL;
     if (!link && !child.original)
         report_change(merge, &child, "added");
-    else if (!merge->failure)
+    else if (!merge->failure && !host_excludes(child.path))
         merge_name(merge, &child);
     text_free(&path);
 }

@@ -34,6 +34,7 @@ void stray_note_sync(const struct disk *disk, const struct disk_file *file);
 
 /* Sets the excluded paths before the import. The list ends with NULL, and is not copied. */
 void host_exclude(char *const *paths);
+bool host_excludes(const char *path); /* The path is relative, with or without "./". */
 /* Creates a disk from the working directory. Prints the reason and returns NULL if it cannot. */
 struct disk *host_import(const struct disk_options *options, bool is_journaled);
 /* Replaces the imported files with the disk's, whose contents must be durable, and frees the disk.

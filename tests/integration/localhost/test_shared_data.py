@@ -49,8 +49,8 @@ def test_only_the_unsynced_writes_of_the_load_are_lost(data, directory):
     write = ['curl', '-fsS', *(f'localhost:{port}/write()' for port in (7001, 7002, 7003))]
     run(0, data, script, timeline=[{'at': '500ms', 'run': {'node': 'a', 'command': write}},
                                    {'at': '1s', 'power-off': 'all', 'for': '100ms'}])
-    logs = ''.join(path.read_text() for path in Path('out').rglob('*.log'))
-    assert logs.count('found [100000, 0]') >= 3
+    logs = ''.join(path.read_text() for path in Path('out').glob('?/log'))
+    assert logs.count('found [100000, 0]') == 3
     assert not os.path.exists('data') and not os.path.exists('../home/new')
 
 
@@ -74,7 +74,7 @@ def test_a_step_must_select_all_nodes_of_a_disk():
             assert 'shares its data directory' in ctl(step, 1)
         ctl('disk n1,n2 read-only')
         assert not ask(7002, 'store("data/kept", True)')
-        ctl('disk n1,n2 healthy')
+        ctl('disk n1,n2 none')
         assert ask(7002, 'store("data/kept", True)')
         ctl('power-off n1,n2 --for 100ms --wait')
         wait_until(lambda: ask(7001))
