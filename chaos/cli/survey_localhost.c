@@ -90,7 +90,8 @@ int survey_localhost(struct cluster_survey *survey, struct error *error)
     survey->section->has_disks = false;
     run_wrap_adapt(context, 1);
     context->options.wrap = NULL; /* A wrap would stay in the real project. */
-    int code = run_enter_fresh_project(&run, error) ?: cluster_create(&setup, &run.cluster, error);
+    int code =
+        run_enter_guarded_project(&run, error) ?: cluster_create(&setup, &run.cluster, error);
     if (code == 0) {
         code = start(survey, &run, error) ?: examine(survey, run.cluster, error);
         cluster_end_nodes(run.cluster);

@@ -14,6 +14,9 @@ struct run;
 /* Moves the process, which has one thread, into a private view of the project that lacks the paths
  * of `fresh`. A wrap stays in the real project. With `protects_files`, this applies to a lab too. */
 int run_enter_fresh_project(const struct run *run, struct error *error);
+/* Does the same for a survey, whose cluster must be on localhost. Its view also covers directories
+ * such as those in /var/lib, because nobody knows yet where the servers write. */
+int run_enter_guarded_project(const struct run *run, struct error *error);
 /* Call this after a failed start. It copies the log files that the project has got since this
  * time of the wall clock, which would vanish with the view, and names the copy in the error. */
 void run_save_server_logs(const struct run *run, int64_t since_ns, struct error *error);
