@@ -56,6 +56,9 @@ static struct rules find_rules(const struct audit *audit)
         rules.expects_data = true;
         rules.tolerated = tolerated > rules.tolerated ? tolerated : rules.tolerated;
         rules.visible_ns += expectation->within_ns;
+        /* Stale reads are allowed, so all nodes may serve an empty map while they recover. */
+        if (!rules.is_set && expectation_type_of(expectation->kind)->counts_losses)
+            rules.visible_ns += experiment->audit.catch_up_ns;
     }
     for (size_t node = 0; node < experiment->cluster.node_count; node++)
         if (strcmp(audit_node_name(audit, node), experiment->workload.final) == 0)

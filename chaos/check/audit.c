@@ -1,5 +1,6 @@
 /* Applies the audit's findings, and any garbage in the history, to the results of expectations. */
 #include "chaos/check/checker.h"
+#include "chaos/check/data/register_loss.h"
 #include "chaos/check/violation.h"
 #include "chaos/experiment/expect/type.h"
 
@@ -108,6 +109,20 @@ static void report_violation(struct checker *checker)
         check_result_add_evidence(result, index);
 }
 
+/* A checker reports only its first or worst stale read, which must not hide a loss. */
+static void mention_loss(const struct checker *checker)
+{
+    const struct check_audit *audit = checker->timeline->audit;
+    if (!register_loss_applies(checker) ||
+        expectation_type_of(checker->expectation->kind)->counts_losses)
+        return;
+    if (!audit || !audit->lost_return_ns)
+        register_loss_note_empty_keys(checker);
+    else if (checker->result->verdict == CHECK_FAIL && !audit->found_garbage &&
+             !audit->has_vanished)
+        check_result_append(checker->result, "; %s", audit->violation);
+}
+
 /* Returns the members that owe service. Those without clients serve by running, and so do all nodes
  * if no request has shown which of them serve. */
 static node_set find_servers(const struct check_timeline *timeline)
@@ -143,8 +158,10 @@ void checker_apply_audit(const struct checker *checker, struct check_result *res
     const struct expectation_type *type = expectation_type_of(checker->expectation->kind);
     struct checker own = *checker;
     own.result = result;
-    if (type->input == INPUT_VALUES)
+    if (type->input == INPUT_VALUES) {
+        mention_loss(&own);
         report_violation(&own);
+    }
     if (audit && (type->demand == DEMAND_RECOVERY || type->demand == DEMAND_EVENTUAL_SERVICE)) {
         report_dead_server(&own);
         if (type->demand == DEMAND_EVENTUAL_SERVICE || !audit->service_is_expected)

@@ -598,6 +598,13 @@ void threads_set_minority(struct threads *workload, node_set nodes)
     pthread_mutex_unlock(&workload->lock);
 }
 
+void threads_hold_keys(struct threads *workload, const struct experiment *experiment)
+{
+    pthread_mutex_lock(&workload->lock);
+    workload->read_back.hold = read_back_choose_hold(experiment);
+    pthread_mutex_unlock(&workload->lock);
+}
+
 void threads_read_back(struct threads *workload, node_set nodes, bool is_restart)
 {
     pthread_mutex_lock(&workload->lock);

@@ -76,6 +76,9 @@ void threads_stop(struct threads *workload, bool abandon, struct history *histor
 
 /* Tells the clients that these nodes may have lost data (chaos/workload/read_back.h). */
 void threads_read_back(struct threads *workload, node_set nodes, bool is_restart);
+struct experiment;
+/* Keeps the clients from overwriting the evidence of a loss, if the experiment needs that. */
+void threads_hold_keys(struct threads *workload, const struct experiment *experiment);
 
 /* Tells the clients which nodes are cut off from the majority now. */
 void threads_set_minority(struct threads *workload, node_set nodes);

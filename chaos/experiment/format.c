@@ -36,6 +36,7 @@ static const struct {
     [FORMAT_FINDS_WORKERS] = {10, "a Procfile's lines get longer to open a port"},
     [FORMAT_FREEZE_IS_DOWNTIME] = {10, "waiting for a frozen node is no downtime"},
     [FORMAT_IGNORES_KNOWN_FAILURES] = {10, "known failures are checked strictly"},
+    [FORMAT_KEEPS_EMPTY_KEYS] = {11, "clients overwrite keys that have lost their value"},
     [FORMAT_SYNCS_LAUNCH] = {11, "a power loss can take the launcher's files"},
     [FORMAT_CONFIRMS_RAFTKV] = {11, "any server with its protocol counts as raftkv"},
     [FORMAT_JUDGES_LIFE_CYCLE] = {11, "restarts and handovers count only without other faults"},
@@ -141,6 +142,7 @@ void format_describe(const struct experiment *experiment, struct text *out)
         [FORMAT_MEASURES_AUDIT_LIMIT] = cluster->localhost && !experiment->audit.states_limit,
         [FORMAT_SYNCS_LAUNCH] =
             cluster->localhost && loses_power && cluster->disk_start != DISK_START_SYNCED,
+        [FORMAT_KEEPS_EMPTY_KEYS] = loses_data && experiment_expects(experiment, EXPECT_BEHIND),
         [FORMAT_TERMINALS] = has_services,
         [FORMAT_FINDS_WORKERS] = experiment_has_procfile(cluster),
         [FORMAT_FOLLOWS_REDIRECTS] = has_services && format_has(experiment, FORMAT_PROBES_PORTS),

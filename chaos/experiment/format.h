@@ -47,6 +47,7 @@ enum format_rule {
     FORMAT_MEASURES_AUDIT_LIMIT,   /* On localhost, that limit follows from the first start. */
     FORMAT_SYNCS_LAUNCH,           /* On localhost, what the launcher has written is durable. */
     FORMAT_CONFIRMS_RAFTKV,        /* Without a `system`, the nodes must identify as raftkv. */
+    FORMAT_KEEPS_EMPTY_KEYS,       /* With a bound on staleness, no write hides an emptied key. */
     FORMAT_RULES,
 };
 

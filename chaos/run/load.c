@@ -247,6 +247,8 @@ int load_start(struct load *load, const struct driver_setup *setup, uint64_t *st
     }
     if (code == 0 && experiment_workload_has_clients(setup->workload))
         code = threads_start(setup, &load->clients, &now_ns, error);
+    if (code == 0 && load->clients)
+        threads_hold_keys(load->clients, load->experiment);
     if (code == 0)
         *start_ns = load->start_ns = now_ns;
     else

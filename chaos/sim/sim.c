@@ -273,6 +273,7 @@ void sim_world_free(struct sim_world *world)
 int sim_run(const struct sim_setup *setup, struct sim_result *result, struct error *error)
 {
     struct sim_world world = {.setup = setup, .experiment = setup->experiment, .result = result};
+    world.read_back.hold = read_back_choose_hold(setup->experiment);
     *result = (struct sim_result){0};
     int code = sim_check(setup, error);
     if (code < 0)

@@ -1,5 +1,6 @@
 #include "chaos/workload/read_back.h"
 
+#include "chaos/experiment/format.h"
 #include "chaos/experiment/step/step.h"
 #include "chaos/experiment/type.h"
 #include "proxy/base/monotonic.h"
@@ -11,6 +12,21 @@ void read_back_free(struct read_back *state)
 {
     hash_table_free(&state->written_ns);
     hash_table_free(&state->read_ns);
+    hash_table_free(&state->acknowledged_ns);
+    hash_table_free(&state->replaced_ns);
+    hash_table_free(&state->is_held);
+}
+
+enum read_back_hold read_back_choose_hold(const struct experiment *experiment)
+{
+    if (experiment->workload.kind != EXPERIMENT_REGISTER || !experiment->audit.reads_back)
+        return READ_BACK_HOLDS_NONE;
+    if (experiment_expects(experiment, EXPECT_LOST))
+        return READ_BACK_HOLDS_STALE;
+    if (experiment_expects(experiment, EXPECT_BEHIND) &&
+        format_has(experiment, FORMAT_KEEPS_EMPTY_KEYS))
+        return READ_BACK_HOLDS_EMPTY;
+    return READ_BACK_HOLDS_NONE;
 }
 
 bool read_back_follows(const struct experiment *experiment, const struct experiment_step *step)
@@ -45,6 +61,8 @@ static bool is_unread(const struct read_back *state, const char *name, size_t no
     unsigned key = history_key_number(name);
     if (node_set_has(state->minority, node))
         return false;
+    if (hash_table_get(&state->is_held, place_of(key, node), false))
+        return true;
     node_set replicas = key % 2 ? state->restarted & state->served & ~state->minority : 0;
     for (; replicas; replicas &= replicas - 1) {
         size_t replica = node_set_first(replicas);
@@ -86,6 +104,24 @@ static void note_access(struct read_back *state, size_t node, const char *name, 
     }
 }
 
+static void update_hold(struct read_back *state, size_t node,
+                        const struct history_operation *operation)
+{
+    unsigned key = history_key_number(operation->key);
+    int64_t *replaced_ns = hash_table_at(&state->replaced_ns, key, 0);
+    if (!history_reads(operation->function)) {
+        hash_table_at(&state->acknowledged_ns, operation->value, (int64_t)operation->return_ns);
+        if ((int64_t)operation->invoke_ns > *replaced_ns)
+            *replaced_ns = (int64_t)operation->invoke_ns;
+        return;
+    }
+    bool is_emptied = operation->value == HISTORY_NIL && *replaced_ns > 0;
+    bool is_stale =
+        hash_table_get(&state->acknowledged_ns, operation->value, INT64_MAX) < *replaced_ns;
+    *hash_table_at(&state->is_held, place_of(key, node), false) =
+        is_emptied || (is_stale && state->hold == READ_BACK_HOLDS_STALE);
+}
+
 void read_back_note_response(struct read_back *state, size_t node,
                              const struct history_operation *operation,
                              const struct txn_history *txns)
@@ -94,6 +130,8 @@ void read_back_note_response(struct read_back *state, size_t node,
     if (operation->outcome != HISTORY_OK)
         return;
     state->served |= node_set_of(node);
+    if (state->hold != READ_BACK_HOLDS_NONE)
+        update_hold(state, node, operation);
     if (!txns)
         note_access(state, node, operation->key, history_reads(operation->function), at_ns);
     for (uint32_t i = 0; txns && i < txns->txns[operation->value].count; i++) {

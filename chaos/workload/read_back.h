@@ -9,6 +9,10 @@
  * clients therefore leave the odd keys alone until that replica has returned them, or for at most
  * two seconds. The even keys keep the cluster under load while it recovers.
  *
+ * If an experiment allows stale reads of a register, one read cannot show a loss. A node's clients
+ * then leave a key alone for as long as that node's reads lack an acknowledged write. A node that
+ * only lags catches up, whereas a loss remains until the audit finds it.
+ *
  * All clients of a workload share one struct read_back. Threads must hold a lock to use it. */
 #ifndef SEVER_CHAOS_WORKLOAD_READ_BACK_H
 #define SEVER_CHAOS_WORKLOAD_READ_BACK_H
@@ -16,6 +20,9 @@
 #include "chaos/experiment/experiment.h"
 #include "chaos/experiment/node_set.h"
 #include "chaos/history/txn.h"
+
+/* Which reads keep a key from being overwritten. */
+enum read_back_hold { READ_BACK_HOLDS_NONE, READ_BACK_HOLDS_EMPTY, READ_BACK_HOLDS_STALE };
 
 /* A zeroed struct is ready for use. */
 struct read_back {
@@ -27,7 +34,12 @@ struct read_back {
     uint64_t fault_ns[EXPERIMENT_NODES_MAX + 1]; /* the last fault of each node, and then of any */
     struct hash_table written_ns;                /* when each key was first written */
     struct hash_table read_ns; /* when the latest successful read of a key on a node began */
+    enum read_back_hold hold;  /* The caller may set this. The next members exist only for it. */
+    struct hash_table acknowledged_ns; /* when the write of each value returned */
+    struct hash_table replaced_ns;     /* when the latest acknowledged write of each key began */
+    struct hash_table is_held;         /* whether a node's latest read of a key holds it */
 };
+enum read_back_hold read_back_choose_hold(const struct experiment *experiment);
 void read_back_free(struct read_back *state);
 
 /* Returns whether the clients of this experiment read their keys back after this step. */

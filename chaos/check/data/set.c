@@ -8,6 +8,7 @@
 #include "chaos/check/data/collections.h"
 #include "chaos/check/data/elements.h"
 #include "chaos/check/data/lost_write.h"
+#include "chaos/check/data/register_loss.h"
 #include "chaos/check/data/unique_keys.h"
 #include "chaos/check/violation.h"
 #include "chaos/history/reads.h"
@@ -245,6 +246,10 @@ void checker_lost(struct checker *checker)
     struct text losses = {0};
     if (checker->timeline->audit && checker->timeline->audit->keys.is_audited) {
         unique_keys_check_lost(checker);
+        return;
+    }
+    if (register_loss_applies(checker)) {
+        register_loss_check(checker);
         return;
     }
     check_set(checker->history, &set);

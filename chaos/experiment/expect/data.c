@@ -85,15 +85,22 @@ static int parse_lost(struct sentence *sentence, struct experiment_expectation *
     }
     if (!(sentence_take(sentence, "writes") && sentence_take(sentence, "lost")))
         return sentence_refuse(sentence, "'acknowledged writes lost at least|most' and a number");
-    int result = sentence_take_bound(sentence, expectation);
-    return result ? result : sentence_take_count(sentence, expectation);
+    int result =
+        sentence_take_bound(sentence, expectation) ?: sentence_take_count(sentence, expectation);
+    if (!result && sentence->reader->experiment->workload.kind == EXPERIMENT_REGISTER)
+        return reader_refuse(sentence->reader, sentence->node,
+                             "overwritten writes cannot be counted: write 'no acknowledged write "
+                             "lost', or use the workload unique-keys");
+    return result;
 }
 
 const struct expectation_type expectation_type_lost = {
     .beginnings = {{"no", " acknowledged write lost"}, {"acknowledged", " writes lost at most 5"}},
-    .only = "lost writes are counted only for the workloads set, queue and unique-keys",
-    .workloads =
-        {[EXPERIMENT_SET] = true, [EXPERIMENT_QUEUE] = true, [EXPERIMENT_UNIQUE_KEYS] = true},
+    .only = "lost writes are counted only for the workloads register, set, queue and unique-keys",
+    .workloads = {[EXPERIMENT_REGISTER] = true,
+                  [EXPERIMENT_SET] = true,
+                  [EXPERIMENT_QUEUE] = true,
+                  [EXPERIMENT_UNIQUE_KEYS] = true},
     .parse = parse_lost,
     .counts_losses = true,
     .input = INPUT_VALUES,

@@ -37,6 +37,38 @@ static void after_a_fault_a_key_is_overwritten_only_once_it_has_been_read(void *
     read_back_free(&keys);
 }
 
+static void exchange(struct read_back *keys, size_t node, enum history_function function,
+                     int64_t value, uint64_t invoke_ns)
+{
+    struct history_operation operation = {.function = function,
+                                          .outcome = HISTORY_OK,
+                                          .key = "k1",
+                                          .value = value,
+                                          .invoke_ns = invoke_ns,
+                                          .return_ns = invoke_ns + 1};
+    read_back_note_response(keys, node, &operation, NULL);
+}
+
+static void a_key_that_lacks_a_write_is_held_until_its_node_catches_up(void **state)
+{
+    (void)state;
+    for (enum read_back_hold hold = 0; hold <= READ_BACK_HOLDS_STALE; hold++) {
+        struct read_back keys = {.hold = hold};
+        exchange(&keys, 1, HISTORY_READ, HISTORY_NIL, 5);
+        assert_true(may_write(&keys, 1));
+        exchange(&keys, 0, HISTORY_WRITE, 1, 10);
+        exchange(&keys, 0, HISTORY_WRITE, 2, 20);
+        exchange(&keys, 1, HISTORY_READ, HISTORY_NIL, 30);
+        assert_int_equal(may_write(&keys, 1), hold == READ_BACK_HOLDS_NONE);
+        exchange(&keys, 1, HISTORY_READ, 1, 40);
+        assert_int_equal(may_write(&keys, 1), hold != READ_BACK_HOLDS_STALE);
+        assert_true(may_write(&keys, 0));
+        exchange(&keys, 1, HISTORY_READ, 2, 50);
+        assert_true(may_write(&keys, 1));
+        read_back_free(&keys);
+    }
+}
+
 static void a_transaction_writes_new_keys_without_reading_them_back(void **state)
 {
     (void)state;
@@ -79,6 +111,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_key_waits_two_seconds_for_a_restarted_replica),
         cmocka_unit_test(after_a_fault_a_key_is_overwritten_only_once_it_has_been_read),
+        cmocka_unit_test(a_key_that_lacks_a_write_is_held_until_its_node_catches_up),
         cmocka_unit_test(a_transaction_writes_new_keys_without_reading_them_back),
     };
     return cmocka_run_group_tests_name("read back", tests, NULL, NULL);
