@@ -10,11 +10,13 @@
  * 3. If writes are missing, twenty canaries in a row begin a quiet period. The search goes on, with
  *    further canaries. The period starts again if a write appears or a canary fails.
  * 4. After 30 quiet seconds, it reads the missing writes again between two more sets of twenty
- *    canaries. Those that were missed in the quiet period are then lost.
+ *    canaries. It also writes and reads one missing key, because the canaries may all have avoided
+ *    a shard that is down. The writes that were missed in the quiet period are then lost.
  * 5. If a node that took no part in the agreement has returned writes, it repeats these steps once
  *    for the writes that it has found.
  *
- * Any other ending leaves the missing writes undecided. */
+ * Any other ending leaves the missing writes undecided. The time in which the store serves does not
+ * count towards the audit's time limit, so that a loss does not look like an outage too. */
 #include "chaos/audit/keys.h"
 
 #include <errno.h>
@@ -26,6 +28,7 @@
 #define ROUND_NS (2 * NS_PER_S)        /* The search is interrupted this often for canaries. */
 #define CONFIRMATION_NS (5 * NS_PER_S) /* If this is too short for all writes, a sample is read. */
 #define UNSETTLED_NS (4 * QUIET_NS)    /* The search may exceed the audit's time limit by this. */
+#define CANARY_NS (5 * NS_PER_S)
 #define SPOT_NS (5 * NS_PER_S)
 enum { CANARIES_PER_ROUND = 3 };
 
@@ -35,6 +38,7 @@ struct inquiry {
     struct keys_search search;
     uint64_t within_ns; /* the time that the store gets to serve again */
     uint64_t served_ns; /* All canaries have succeeded since this time, or it is HISTORY_NEVER. */
+    bool has_dead_key;  /* A missing key could not be written and read in time. */
 };
 
 static uint64_t later(uint64_t a_ns, uint64_t b_ns)
@@ -47,12 +51,11 @@ static uint64_t quiet_since_ns(const struct inquiry *inquiry)
     return later(inquiry->served_ns, inquiry->search.found_ns);
 }
 
-/* The time in which the store serves does not count towards the audit's time limit. */
 static bool check_service(struct inquiry *inquiry, unsigned canaries)
 {
     struct audit *audit = inquiry->search.audit;
     bool was_serving = inquiry->served_ns != HISTORY_NEVER;
-    if (!keys_try_canaries(&inquiry->search, was_serving ? canaries : KEYS_CANARIES)) {
+    if (!keys_try_canaries(&inquiry->search, was_serving ? canaries : KEYS_CANARIES, CANARY_NS)) {
         inquiry->served_ns = HISTORY_NEVER;
         return false;
     }
@@ -74,6 +77,25 @@ static bool has_been_quiet(const struct inquiry *inquiry)
     return missed && quiet_ns >= (missed == keys_count_pending(search) ? QUIET_NS : 2 * QUIET_NS);
 }
 
+/* The new value destroys the evidence about this write, in case its shard has just returned. */
+static bool check_missing_key(struct inquiry *inquiry, struct keys_write *write)
+{
+    struct keys_search *search = &inquiry->search;
+    uint64_t found_ns = search->found_ns, began_ns = audit_now_ns(search->audit);
+    if (search->has_read_rewrite)
+        return true;
+    inquiry->has_dead_key = !keys_rewrite(search, write);
+    if (!search->has_read_rewrite)
+        return false;
+    bool was_prompt = audit_now_ns(search->audit) < began_ns + CANARY_NS;
+    keys_read_pending(search, ROUND_NS);
+    if (was_prompt && search->found_ns == found_ns)
+        return true;
+    *write = (struct keys_write){.operation = write->operation, .state = KEYS_REWRITTEN};
+    search->has_read_rewrite = false;
+    return false;
+}
+
 static bool confirm_loss(struct inquiry *inquiry)
 {
     struct keys_search *search = &inquiry->search;
@@ -82,10 +104,12 @@ static bool confirm_loss(struct inquiry *inquiry)
         return false;
     search->next = 0;
     keys_read_pending(search, CONFIRMATION_NS);
-    bool is_missed_again = false;
+    if (search->found_ns != found_ns || !check_service(inquiry, KEYS_CANARIES))
+        return false;
     for (size_t i = 0; i < search->count; i++)
-        is_missed_again |= search->writes[i].missed_ns >= began_ns;
-    return is_missed_again && search->found_ns == found_ns && check_service(inquiry, KEYS_CANARIES);
+        if (search->writes[i].missed_ns >= began_ns)
+            return check_missing_key(inquiry, &search->writes[i]);
+    return false;
 }
 
 static enum ending search_writes(struct inquiry *inquiry)
@@ -97,15 +121,18 @@ static enum ending search_writes(struct inquiry *inquiry)
         uint64_t round_ns = audit_now_ns(audit);
         keys_read_pending(search, ROUND_NS);
         size_t pending = keys_count_pending(search);
+        bool has_missed = pending > keys_count(search, KEYS_UNREAD);
+        if (!has_missed)
+            audit->deadline_ns += audit_now_ns(audit) - round_ns;
         if (pending == 0)
             return ENDING_ALL_RETURNED;
-        if (pending == keys_count(search, KEYS_UNREAD))
+        if (!has_missed)
             continue;
         bool serves = check_service(inquiry, CANARIES_PER_ROUND);
         if (serves && has_been_quiet(inquiry) && confirm_loss(inquiry))
             return ENDING_CONFIRMED;
         uint64_t now_ns = audit_now_ns(audit);
-        if (!serves && now_ns >= audit->deadline_ns)
+        if (inquiry->has_dead_key || (!serves && now_ns >= audit->deadline_ns))
             return ENDING_NO_SERVICE;
         if (now_ns >= search->advanced_ns + inquiry->within_ns + UNSETTLED_NS)
             break;
@@ -119,21 +146,23 @@ static enum ending search_writes(struct inquiry *inquiry)
 static enum ending search_after_agreement(struct inquiry *inquiry)
 {
     struct keys_search *search = &inquiry->search;
-    keys_await_agreement(search, later(QUIET_NS, search->audit->experiment->audit.catch_up_ns));
+    struct audit *audit = search->audit;
+    uint64_t began_ns = audit_now_ns(audit);
+    keys_await_agreement(search, later(QUIET_NS, audit->experiment->audit.catch_up_ns));
+    if (search->compared)
+        audit->deadline_ns += audit_now_ns(audit) - began_ns;
     for (size_t i = 0; i < search->count; i++)
-        if (!search->writes[i].missed_ns)
+        if (search->writes[i].state == KEYS_FOUND || search->writes[i].state == KEYS_DISPUTED)
             search->writes[i].state = KEYS_UNREAD;
     return search_writes(inquiry);
 }
 
 /* A shard may return its old keys, and still refuse new ones. */
-static bool await_service(struct inquiry *inquiry)
+static bool await_service(struct keys_search *search)
 {
-    struct keys_search *search = &inquiry->search;
-    while (!check_service(inquiry, KEYS_CANARIES))
-        if (!keys_retry(search, search->audit->deadline_ns, search->outage.message))
-            return false;
-    return true;
+    uint64_t now_ns = audit_now_ns(search->audit);
+    uint64_t until_ns = later(search->audit->deadline_ns, now_ns + CANARY_NS);
+    return keys_try_canaries(search, KEYS_CANARIES, until_ns - now_ns);
 }
 
 /* ---- The findings ---------------------------------------------------------------------------- */
@@ -149,6 +178,8 @@ static const char *explain_undecided(const struct inquiry *inquiry, enum ending 
     const struct keys_search *search = &inquiry->search;
     if (ending == ENDING_NO_SERVICE)
         return search->audit->running ? search->outage.message : "no node was running";
+    if (keys_count(search, KEYS_REWRITTEN))
+        return "a shard returned while Sever was overwriting one of its keys";
     if (ending == ENDING_ALL_RETURNED)
         return "the nodes did not agree, and only stale nodes returned them";
     if (may_have_copy_down(search->audit))
@@ -249,7 +280,7 @@ void audit_keys(struct audit *audit)
     findings->found_data = search->serving != 0;
     bool serves = ending != ENDING_NO_SERVICE;
     if (serves && ending != ENDING_CONFIRMED && findings->service_is_expected && search->count)
-        serves = await_service(&inquiry);
+        serves = await_service(search);
     if (!serves && !keys_must_stop(search))
         audit_report_outage(audit, search->outage.message);
     free(search->writes);

@@ -12,6 +12,7 @@ enum keys_state {
     KEYS_UNREAD,
     KEYS_FOUND,
     KEYS_DISPUTED,   /* Only a stale node has returned it. */
+    KEYS_REWRITTEN,  /* The audit has replaced it, although it might have reappeared. */
     KEYS_MISSING,    /* No node has returned it, and those that serve have responded. */
     KEYS_UNANSWERED, /* No node has returned it, but a response is lacking. */
 };
@@ -36,6 +37,10 @@ struct keys_search {
         unsigned timeouts; /* in a row */
         uint64_t skipped_until_ns;
     } nodes[EXPERIMENT_NODES_MAX];
+    unsigned canaries[KEYS_CANARIES], canary_count; /* These have not succeeded yet. */
+    unsigned
+        rewritten_key; /* The audit has sent a new value for this missing key, unless it is 0. */
+    bool has_read_rewrite;
     uint64_t found_ns;    /* when a write was last found */
     uint64_t advanced_ns; /* when a write was last found at the first attempt */
     struct error outage;  /* why the canaries have last failed */
@@ -45,7 +50,7 @@ struct keys_search {
  * caller frees `writes`. */
 struct keys_search keys_begin(struct audit *audit, uint64_t from_ns);
 size_t keys_count(const struct keys_search *search, enum keys_state state);
-/* Counts the writes that no node has returned yet. */
+/* Counts the writes that the search is still looking for. */
 size_t keys_count_pending(const struct keys_search *search);
 /* Returns whether the audit has to end early, or a node has returned garbage. */
 bool keys_must_stop(const struct keys_search *search);
@@ -57,7 +62,10 @@ bool keys_retry(struct keys_search *search, uint64_t deadline_ns, const char *re
 void keys_await_agreement(struct keys_search *search, uint64_t limit_ns);
 /* Looks for each pending write once, from `next` on, for at most about `limit_ns`. */
 void keys_read_pending(struct keys_search *search, uint64_t limit_ns);
-/* Returns whether this many new keys, up to KEYS_CANARIES, can all be written and read. */
-bool keys_try_canaries(struct keys_search *search, unsigned count);
+/* Returns whether this many new keys, up to KEYS_CANARIES, can all be written and read. It gives up once none has succeeded for `limit_ns`. */
+bool keys_try_canaries(struct keys_search *search, unsigned count, uint64_t limit_ns);
+/* Writes a new value to the key of a missing write until a node returns it or the old one. Returns
+ * false if the audit's time is over first. */
+bool keys_rewrite(struct keys_search *search, struct keys_write *write);
 
 #endif

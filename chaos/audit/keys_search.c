@@ -11,8 +11,8 @@
 #include "proxy/base/sorted.h"
 
 #define SKIP_NS (10 * NS_PER_S) /* A node that hangs is left alone for this long. */
-#define CANARY_NS (5 * NS_PER_S)
 #define OVERWRITE_INTERVAL_NS (5 * NS_PER_S)
+#define RETRY_NS (200 * NS_PER_MS)
 #define SPOT_PAUSE_NS (50 * NS_PER_MS)
 enum { TIMEOUTS_MAX = 2, OLDER_SAMPLE = 20 };
 
@@ -68,7 +68,8 @@ size_t keys_count(const struct keys_search *search, enum keys_state state)
 
 size_t keys_count_pending(const struct keys_search *search)
 {
-    return search->count - keys_count(search, KEYS_FOUND) - keys_count(search, KEYS_DISPUTED);
+    return keys_count(search, KEYS_UNREAD) + keys_count(search, KEYS_MISSING) +
+           keys_count(search, KEYS_UNANSWERED);
 }
 
 bool keys_must_stop(const struct keys_search *search)
@@ -132,11 +133,11 @@ static bool read_key(struct keys_search *search, size_t node, unsigned key,
     unique_keys_set_read(&audit->experiment->workload, key, read);
     int64_t tag = read->expected;
     bool has_value = send_request(search, node, read) && read->value != HISTORY_NIL;
-    bool is_hot = false;
+    bool is_overwritten = key == search->rewritten_key;
     for (size_t i = 0; i < UNIQUE_KEYS_HOT; i++)
-        is_hot |= search->hot[i].key == key;
+        is_overwritten |= search->hot[i].key == key;
     bool is_valid = read->value / UNIQUE_KEYS_VERSIONS == tag &&
-                    (is_hot || unique_keys_version(read->value) == 0);
+                    (is_overwritten || unique_keys_version(read->value) == 0);
     if (has_value && is_valid) {
         search->serving |= node_set_of(node);
         return true;
@@ -184,6 +185,10 @@ static enum keys_state find_key(struct keys_search *search, unsigned key)
         struct history_operation read;
         if (read_key(search, node, key, &read)) {
             search->reader = node;
+            if (unique_keys_version(read.value)) {
+                search->has_read_rewrite = true;
+                return KEYS_MISSING;
+            }
             return node_set_has(search->stale, node) ? KEYS_DISPUTED : KEYS_FOUND;
         }
         if (read.timed_out)
@@ -191,7 +196,10 @@ static enum keys_state find_key(struct keys_search *search, unsigned key)
         else if (errors_count || read.outcome == HISTORY_OK)
             absent |= node_set_of(node);
     }
-    return absent && !(timed_out & search->serving) ? KEYS_MISSING : KEYS_UNANSWERED;
+    /* Unless every node has all data, one that hangs may have the only copy. */
+    node_set holders =
+        search->serving | (audit->experiment->audit.is_replicated ? 0 : audit->served);
+    return absent && !(timed_out & holders) ? KEYS_MISSING : KEYS_UNANSWERED;
 }
 
 static bool is_returned(enum keys_state state)
@@ -254,26 +262,59 @@ void keys_await_agreement(struct keys_search *search, uint64_t limit_ns)
 
 /* ---- Many keys ------------------------------------------------------------------------------- */
 
+static void read_back(struct keys_search *search, struct keys_write *write)
+{
+    uint64_t began_ns = audit_now_ns(search->audit);
+    bool is_first_attempt = write->state == KEYS_UNREAD;
+    write->state = find_key(search, history_key_number(write->operation->key));
+    if (write->state == KEYS_MISSING)
+        write->missed_ns = began_ns;
+    if (!is_returned(write->state))
+        return;
+    write->missed_ns = 0;
+    search->found_ns = audit_now_ns(search->audit);
+    if (is_first_attempt)
+        search->advanced_ns = search->found_ns;
+}
+
 void keys_read_pending(struct keys_search *search, uint64_t limit_ns)
 {
-    uint64_t now_ns = audit_now_ns(search->audit), until_ns = now_ns + limit_ns;
-    for (size_t i = 0; i < search->count && now_ns < until_ns && !keys_must_stop(search); i++) {
+    uint64_t until_ns = audit_now_ns(search->audit) + limit_ns;
+    for (size_t i = 0; i < search->count && !keys_must_stop(search); i++) {
         struct keys_write *write = &search->writes[search->next];
         search->next = (search->next + 1) % search->count;
-        if (is_returned(write->state))
+        if (is_returned(write->state) || write->state == KEYS_REWRITTEN)
             continue;
-        bool is_first_attempt = write->state == KEYS_UNREAD;
-        write->state = find_key(search, history_key_number(write->operation->key));
-        if (write->state == KEYS_MISSING)
-            write->missed_ns = now_ns;
-        now_ns = audit_now_ns(search->audit);
-        if (!is_returned(write->state))
-            continue;
-        write->missed_ns = 0;
-        search->found_ns = now_ns;
-        if (is_first_attempt)
-            search->advanced_ns = now_ns;
+        read_back(search, write);
+        if (audit_now_ns(search->audit) >= until_ns)
+            return;
     }
+}
+
+/* ---- Tests of the service -------------------------------------------------------------------- */
+
+static bool retry_soon(struct keys_search *search, uint64_t deadline_ns)
+{
+    uint64_t now_ns = audit_now_ns(search->audit);
+    if (now_ns >= deadline_ns)
+        return false;
+    keys_retry(search, now_ns + RETRY_NS, search->outage.message);
+    return !keys_must_stop(search);
+}
+
+bool keys_rewrite(struct keys_search *search, struct keys_write *write)
+{
+    search->rewritten_key = history_key_number(write->operation->key);
+    search->has_read_rewrite = false;
+    do {
+        read_back(search, write);
+        if (is_returned(write->state) || search->has_read_rewrite)
+            return true;
+        write_key(search, search->rewritten_key, 1);
+        error_set(&search->outage, -EAGAIN, "the key %s could not be written and read on any node",
+                  write->operation->key);
+    } while (retry_soon(search, search->audit->deadline_ns));
+    return false;
 }
 
 unsigned audit_take_key(struct audit *audit)
@@ -290,13 +331,13 @@ static bool read_canary(struct keys_search *search, unsigned key)
 }
 
 /* A canary is written again until it can be read, because a store may drop writes at random. It
- * keeps its key, so it cannot evade a shard that is down. */
-bool keys_try_canaries(struct keys_search *search, unsigned count)
+ * keeps its key, even for the next call, so it cannot evade a shard that is down. */
+bool keys_try_canaries(struct keys_search *search, unsigned count, uint64_t limit_ns)
 {
-    unsigned keys[KEYS_CANARIES];
+    unsigned *keys = search->canaries;
     uint64_t until_ns = 0;
-    assert(count <= KEYS_CANARIES);
-    for (unsigned i = 0; i < count; i++)
+    assert(search->canary_count <= count && count <= KEYS_CANARIES);
+    for (unsigned i = search->canary_count; i < count; i++)
         keys[i] = audit_take_key(search->audit);
     do {
         unsigned left = 0;
@@ -310,8 +351,9 @@ bool keys_try_canaries(struct keys_search *search, unsigned count)
                 keys[left++] = keys[i];
         }
         if (left < count || !until_ns)
-            until_ns = audit_now_ns(search->audit) + CANARY_NS;
+            until_ns = audit_now_ns(search->audit) + limit_ns;
         count = left;
-    } while (count && keys_retry(search, until_ns, search->outage.message));
+    } while (count && retry_soon(search, until_ns));
+    search->canary_count = count;
     return count == 0;
 }

@@ -45,6 +45,7 @@ Workload = namedtuple('Workload', 'requests default options', defaults=[{}])
 WORKLOADS = {
     'register': Workload('read/{key} write/{key}/{value} cas/{key}/{from}/{to}', 'linearizable',
                          {'mix': {'read': 30, 'write': 60, 'cas': 10}}),
+    'unique-keys': Workload('read/{key} write/{key}/{value}', 'lost'),
     'kv': Workload('read/{key} append/{key}/{value}', 'linearizable',
                    {'mix': {'read': 50, 'append': 50}}),
     'set': Workload('add/{value} read final', 'lost', {'mix': {'add': 60, 'read': 40}}),
@@ -74,7 +75,7 @@ EXPECTATIONS = {
     'transactions': Expectation('transactions fit strict-serializable', 'data', TRANSACTIONAL),
     'serializable': Expectation('transactions fit serializable', 'data', TRANSACTIONAL),
     'behind': Expectation('reads at most 400ms behind', 'data', ['register']),
-    'lost': Expectation('no acknowledged write lost', 'data', ['set', 'queue']),
+    'lost': Expectation('no acknowledged write lost', 'data', ['set', 'queue', 'unique-keys']),
     'seen': Expectation('elements seen within 400ms', 'data', ['set']),
     'order': Expectation('additions stand in order', 'data', ['set']),
     'adds-up': Expectation('counter adds up', 'data', ['counter']),
@@ -202,6 +203,11 @@ NEEDS = [
                              'fault': ['none', 'pause', 'kill', 'stop-one', *ON_ONE_PROCESS]}),
     ('fault', ['partition'], {'cluster': THREE_NODES}),
     ('workload', [*TRANSACTIONAL, 'command'], {'client': ['program']}),
+    # Each loss takes 30 s to confirm, and each outage several seconds.
+    ('workload', ['unique-keys'],
+     {'behaviour': ['healthy', 'slow-restart', 'lags', 'loses-all', 'errors', 'garbage'],
+      'expectation': ['lost', 'serves-again'], 'fault': ['pause', 'partition', 'kill', 'power-off'],
+      'way': ['run', 'test'], 'cluster': ['single', 'replicas', 'leader']}),
     ('workload', ['probes'], {'client': ['http', 'shell', 'on-node']}),
     ('workload', ['probes', 'command'], {'cluster': ['single', 'replicas', 'witness']}),
     ('cluster', ['undeclared'], {'workload': ['set'],
@@ -379,6 +385,7 @@ SAMPLE = '''
     errors-mostly.echo.serves-again.kill.run.replicas.http
     leader-only.echo.recovers.pause.run.leader.http
     leader-only-errors.probes.recovers.kill.run.replicas.http
+    healthy.unique-keys.lost.kill.run.replicas.http
     healthy.set.write-availability.freeze.run.single.http
 '''.split()
 
