@@ -397,6 +397,9 @@ static int prepare(void *client, unsigned keys, const char *node, uint64_t deadl
         return check_set(self, node, deadline_ns, error);
     if (type->data == WORKLOAD_DATA_COUNTER)
         return check_key(self, HISTORY_COUNTER_KEY, node, deadline_ns, error);
+    /* Numeric keys may have old values. An error may only mean that the key is absent. */
+    if (type->data == WORKLOAD_DATA_UNIQUE_KEYS && !can->calibrates)
+        return check_key(self, "k1", node, deadline_ns, error) ?: 1;
     if (type->data == WORKLOAD_DATA_LOGS)
         return check_logs(self, node, deadline_ns, error);
     if (!can->answers[EXPERIMENT_REQUEST_READ])

@@ -350,6 +350,13 @@ static int draw_keys(struct experiment *experiment, struct error *error)
     return 0;
 }
 
+/* Other clients get numeric keys, and may ignore the prefix. */
+static bool uses_prefix(const struct experiment_cluster *cluster)
+{
+    return !system_type_of(cluster->system)->answers_by_program || cluster->client.calibrates ||
+           cluster_type_of(cluster->network)->adopts_nodes;
+}
+
 static int create_cluster(struct run *run, struct error *error)
 {
     const struct experiment *experiment = &run->context->experiment;
@@ -445,15 +452,16 @@ static int bring_up(struct run *run, struct error *error)
     cluster_warn_of_shared_files(run->cluster, &run->context->report.verdicts.warnings);
     image_warnings_append_setup(run->cluster, &run->context->report.verdicts.warnings);
     cluster_warn_of_startup(run->cluster, &run->context->report.verdicts.warnings);
+    const char *prefix = uses_prefix(&experiment->cluster) ? experiment->cluster.prefix : "";
     if (code == 0)
         event_log_print(&run->context->event_log, monotonic_now_ns(), EVENT_LOG_PROGRESS,
                         "ready after %.2f s: every node responds%s%s",
                         (double)(monotonic_now_ns() - began_ns) / (double)NS_PER_S,
-                        experiment->cluster.prefix[0] ? ", and this run's keys begin with "
+                        *prefix ? ", and this run's keys begin with "
                         : experiment_workload_has_clients(&experiment->workload)
                             ? ", and the cluster is empty"
                             : "",
-                        experiment->cluster.prefix);
+                        prefix);
     else if (code != -ECANCELED)
         directory_print_if_closed(run->context->absolute, experiment->cluster.user);
     return code;

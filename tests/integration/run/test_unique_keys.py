@@ -6,10 +6,9 @@ from pathlib import Path
 
 import pytest
 import yaml
-from conftest import require
 from harness import CANNOT_RUN, FAIL, PASS, sever
 
-REQUIRES = ['namespaces']
+REQUIRES = ['namespaces', 'etcd', 'redis-server']
 EXAMPLES = Path(os.environ['SEVER_SOURCE_DIR'], 'examples')
 LOST, STALE, SERVES = 'no acknowledged write lost', 'reads at most 0s behind', 'serves again'
 
@@ -32,18 +31,15 @@ def verdicts_of(result):
     return [each['verdict'] for each in result['expectations']]
 
 
-@pytest.mark.parametrize('example, need', [('etcd/lock.yaml', 'etcd'),
-                                           ('postgres/sync-standby.yaml', 'root')],
+@pytest.mark.parametrize('example', ['etcd/lock.yaml', 'postgres/sync-standby.yaml'],
                          ids=['etcd', 'postgres'])
-def test_a_healthy_store_returns_every_write(example, need):
-    require(need)
+def test_a_healthy_store_returns_every_write(example):
     write_experiment(cluster_of(example), {'pause': 'n3'}, [LOST, SERVES])
     audit = sever(PASS, 'run e.yaml --json')['audit']
     assert audit['writes_checked'] == audit['writes_acknowledged'] > audit['writes_lost'] == 0
 
 
 def test_a_store_that_forgets_still_serves():
-    require('redis-server')
     cluster = {'network': 'lab', 'system': 'redis', 'nodes': 1, 'ports': {'client': 6379},
                'command': ['redis-server', '--protected-mode', 'no', '--dir', '{dir}']}
     write_experiment(cluster, {'kill': 'all'}, [LOST, SERVES])
