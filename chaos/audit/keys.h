@@ -62,7 +62,8 @@ bool keys_retry(struct keys_search *search, uint64_t deadline_ns, const char *re
 void keys_await_agreement(struct keys_search *search, uint64_t limit_ns);
 /* Looks for each pending write once, from `next` on, for at most about `limit_ns`. */
 void keys_read_pending(struct keys_search *search, uint64_t limit_ns);
-/* Returns whether this many new keys, up to KEYS_CANARIES, can all be written and read. It gives up once none has succeeded for `limit_ns`. */
+/* Returns whether this many new keys, up to KEYS_CANARIES, can all be written and read.
+ * It gives up once none has succeeded for `limit_ns`. */
 bool keys_try_canaries(struct keys_search *search, unsigned count, uint64_t limit_ns);
 /* Writes a new value to the key of a missing write until a node returns it or the old one. Returns
  * false if the audit's time is over first. */

@@ -1,6 +1,7 @@
 /* A set is a table of unique rows in the login's database. Each list is a row with an array,
- * registers and accounts are lists of one element, and strings and unique keys are rows too. Transactions use the
- * server's default_transaction_isolation. A transaction whose COMMIT was never sent did not happen.
+ * registers and accounts are lists of one element, and strings and unique keys are rows too.
+ * Transactions use the server's default_transaction_isolation. A transaction whose COMMIT was never
+ * sent did not happen.
  *
  * libpq is used without blocking. Every wait polls its socket and the descriptor that ends the run,
  * so deadlines are exact. Each INSERT is its own transaction (autocommit), and was rolled back if

@@ -15,7 +15,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/random.h>
 #include <unistd.h>
 
 #include "chaos/cluster/cold_standby.h"
@@ -41,6 +40,7 @@
 #include "chaos/run/guest/virtual.h"
 #include "chaos/run/hold.h"
 #include "chaos/run/images.h"
+#include "chaos/run/key_prefix.h"
 #include "chaos/run/localhost.h"
 #include "chaos/run/node_logs.h"
 #include "chaos/run/pacing.h"
@@ -335,28 +335,6 @@ static bool replace_lab(void *context)
     return run_wrap_use_routes(run->context);
 }
 
-/* The keys and values of `unique-keys` do not depend on the seed, because a repeated run must not
- * find its old ones. The prefix has only letters and digits, so that it fits any protocol. */
-static int draw_keys(struct experiment *experiment, struct error *error)
-{
-    uint64_t bits;
-    if (workload_type_of(experiment->workload.kind)->data != WORKLOAD_DATA_UNIQUE_KEYS)
-        return 0;
-    if (getrandom(&bits, sizeof(bits), 0) != sizeof(bits))
-        return error_set(error, -EIO, "cannot get random bytes: %s", strerror(errno));
-    experiment->workload.tag_seed = bits;
-    snprintf(experiment->cluster.prefix, sizeof(experiment->cluster.prefix), "sever%08x",
-             (unsigned)(bits >> 32));
-    return 0;
-}
-
-/* Other clients get numeric keys, and may ignore the prefix. */
-static bool uses_prefix(const struct experiment_cluster *cluster)
-{
-    return !system_type_of(cluster->system)->answers_by_program || cluster->client.calibrates ||
-           cluster_type_of(cluster->network)->adopts_nodes;
-}
-
 static int create_cluster(struct run *run, struct error *error)
 {
     const struct experiment *experiment = &run->context->experiment;
@@ -395,7 +373,7 @@ static int create_cluster(struct run *run, struct error *error)
                         experiment->cluster.node_count,
                         experiment->cluster.node_count == 1 ? "" : "s",
                         experiment->workload.clients, experiment->workload.clients == 1 ? "" : "s");
-    return draw_keys(&run->context->experiment, error)
+    return key_prefix_draw(&run->context->experiment, error)
                ?: cluster_create(&setup, &run->cluster, error);
 }
 
@@ -452,7 +430,7 @@ static int bring_up(struct run *run, struct error *error)
     cluster_warn_of_shared_files(run->cluster, &run->context->report.verdicts.warnings);
     image_warnings_append_setup(run->cluster, &run->context->report.verdicts.warnings);
     cluster_warn_of_startup(run->cluster, &run->context->report.verdicts.warnings);
-    const char *prefix = uses_prefix(&experiment->cluster) ? experiment->cluster.prefix : "";
+    const char *prefix = key_prefix_in_use(&experiment->cluster);
     if (code == 0)
         event_log_print(&run->context->event_log, monotonic_now_ns(), EVENT_LOG_PROGRESS,
                         "ready after %.2f s: every node responds%s%s",

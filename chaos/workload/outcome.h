@@ -37,9 +37,9 @@ void outcome_set_reason(struct history_operation *operation, const char *text, s
 void outcome_set_string(struct history_operation *operation, const char *text, size_t length);
 
 /* Sets the outcome, value and reason of a register operation. `code` is the result of resp_call or
- * resp_connect. `reply` is valid if that is 0, and `message` otherwise. -NOQUORUM, -READONLY and the like mean
- * that the operation did not happen. Any other error leaves a write or cas unknown if it was sent.
- * A read has no effect, so it is never unknown. */
+ * resp_connect. `reply` is valid if that is 0, and `message` otherwise. -NOQUORUM, -READONLY and
+ * the like mean that the operation did not happen. Any other error leaves a write or cas unknown if
+ * it was sent. A read has no effect, so it is never unknown. */
 void outcome_interpret_register(struct history_operation *operation, int code, bool sent,
                                 const struct resp_reply *reply, const char *message);
 

@@ -1,0 +1,12 @@
+/* The prefix that keeps the keys of a real run apart from older data. */
+#ifndef SEVER_CHAOS_RUN_KEY_PREFIX_H
+#define SEVER_CHAOS_RUN_KEY_PREFIX_H
+
+#include "chaos/experiment/experiment.h"
+
+/* Draws the prefix and the values of `unique-keys`. It does nothing for other workloads. */
+int key_prefix_draw(struct experiment *experiment, struct error *error);
+/* Returns the prefix, or "" if the client gets numeric keys and may ignore it. */
+const char *key_prefix_in_use(const struct experiment_cluster *cluster);
+
+#endif
