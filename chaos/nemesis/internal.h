@@ -22,6 +22,7 @@ struct nemesis_node {
     bool unconfirmed;              /* That step is not complete yet. */
     size_t previous_record;        /* the process_record before the latest signal */
     bool was_starting;             /* It had not responded yet when a step last stopped it. */
+    bool is_paused;                /* A step has paused it. */
     uint64_t signalled_ns;
     uint64_t child_killed_ns;  /* when a step last killed one of its child processes, or 0 */
     size_t replacement_record; /* the last step that replaced its pod */
@@ -40,7 +41,6 @@ struct nemesis_node {
     uint64_t restart_ns;  /* when the restart policy last started it, or will start it */
     uint64_t loop_ns;     /* the first of its consecutive restarts without a fault, or 0 */
     uint64_t stable_ns;   /* If it runs until then, it is not in a restart loop. */
-    bool is_paused;
     struct quorum_loss quorum;
 };
 
