@@ -76,7 +76,7 @@ static size_t measure_own_host(const char *text)
     return 0;
 }
 
-/* Each of these two functions adapts the start of the text, and returns how much it has used. */
+/* Each of these three functions adapts the start of the text, and returns how much it has used. */
 static size_t adapt_port(const struct cluster_survey *survey, const char *text, node_set *named,
                          struct text *out)
 {
@@ -109,6 +109,22 @@ static size_t adapt_host(const struct cluster_survey *survey, const char *text, 
     return length;
 }
 
+/* These clients connect to localhost unless they get a host. */
+static size_t adapt_client(const struct cluster_survey *survey, const char *text, struct text *out)
+{
+    static const char *const clients[] = {"redis-cli ", "valkey-cli ", "psql "};
+    bool has_host = strstr(text, " -h") || strstr(text, "host") || strstr(text, "://");
+    if (has_host || survey->section->localhost)
+        return 0;
+    for (size_t i = 0; i < sizeof(clients) / sizeof(clients[0]); i++) {
+        if (!begins_with(text, clients[i]))
+            continue;
+        text_append(out, "%s-h {address} ", clients[i]);
+        return strlen(clients[i]);
+    }
+    return 0;
+}
+
 node_set survey_adapt_command(const struct cluster_survey *survey, const char *command,
                               struct text *out)
 {
@@ -118,6 +134,8 @@ node_set survey_adapt_command(const struct cluster_survey *survey, const char *c
         size_t length = begins_word ? adapt_host(survey, at, &named, out) : 0;
         if (!length && begins_word && isdigit((unsigned char)*at))
             length = adapt_port(survey, at, &named, out);
+        if (!length && begins_word)
+            length = adapt_client(survey, at, out);
         if (!length)
             text_append_bytes(out, at, ++length);
         at += length;

@@ -6,6 +6,7 @@
 
 #include "chaos/cli/init_stores.h"
 #include "chaos/cli/survey_internal.h"
+#include "chaos/cluster/node_settings.h"
 #include "chaos/experiment/document.h"
 #include "chaos/experiment/format.h"
 #include "chaos/experiment/type.h"
@@ -59,6 +60,33 @@ static void find_store_by_command(struct cluster_survey *survey)
     survey->recognition.store_count = store->system != NULL;
     if (store->system)
         store->is_cache = is_configured_as_cache(survey, store);
+}
+
+/* The system files do not cover Redis's cluster mode. Returns whether it has found that. */
+static bool find_sharded_store(struct cluster_survey *survey)
+{
+    struct recognition *found = &survey->recognition;
+    struct recognized_store store = {.system = "redis", .is_sharded = true};
+    for (size_t i = 0; i < survey->section->node_count; i++) {
+        const struct node_settings settings = {survey->section, i, .directory = survey->directory};
+        char *value = node_settings_find(&settings, "--cluster-enabled");
+        node_set_put(&store.nodes, i, value && strcmp(value, "yes") == 0);
+        free(value);
+    }
+    if (!store.nodes || found->store_count == EXPERIMENT_NODES_MAX)
+        return false;
+    store.is_cache = is_configured_as_cache(survey, &store);
+    found->stores[found->store_count++] = store;
+    text_clear(&found->problems);
+    return true;
+}
+
+static void find_stores_in_lab(struct cluster_survey *survey)
+{
+    if (survey->section->is_stack)
+        find_stores_by_image(survey);
+    if (!find_sharded_store(survey) && !survey->section->is_stack)
+        find_store_by_command(survey);
 }
 
 /* The store with the most nodes ranks highest. etcd often only coordinates another store, and a
@@ -241,16 +269,22 @@ static void use_commands(struct cluster_survey *survey, const char *write, const
     use_unique_keys(survey, false);
 }
 
+static bool is_installed(const char *program)
+{
+    char *path = process_find_program(program, NULL);
+    bool found = path != NULL;
+    free(path);
+    return found;
+}
+
 static int use_redis_cluster(struct cluster_survey *survey, struct error *error)
 {
     struct text write = {0}, read = {0};
-    char *path = process_find_program("redis-cli", NULL);
-    const char *program = path ? "redis-cli" : "valkey-cli";
+    const char *program = is_installed("redis-cli") ? "redis-cli" : "valkey-cli";
     int code = 0;
-    path = path ?: process_find_program(program, NULL);
     text_append(&write, "%s -c -h {address} -p {port} set {key} {value}", program);
     text_append(&read, "%s -c -h {address} -p {port} get {key}", program);
-    if (path)
+    if (is_installed(program))
         use_commands(survey, text_get(&write), text_get(&read));
     else
         code = error_set(error, -ENOENT,
@@ -259,7 +293,6 @@ static int use_redis_cluster(struct cluster_survey *survey, struct error *error)
                          "-p {port} get {key}'");
     text_free(&write);
     text_free(&read);
-    free(path);
     return code;
 }
 
@@ -308,6 +341,11 @@ static int use_store(struct cluster_survey *survey, const struct recognized_stor
                         "nothing checks the data of %s, which runs a separate store (%s)\n",
                         survey->section->nodes[node_set_first(found->stores[i].nodes)],
                         found->stores[i].system);
+    bool needs_shell = !survey->section->is_stack && strcmp(store->system, "mongodb") == 0;
+    if (needs_shell && !is_installed("mongosh") && !is_installed("mongo"))
+        return error_set(error, -ENOENT,
+                         "the client for MongoDB needs mongosh, which is not in PATH: install it, "
+                         "or add --write and --read");
     place_clients(survey, store->nodes, store->witnesses);
     if (store->is_sharded)
         return use_redis_cluster(survey, error);
@@ -428,10 +466,8 @@ static int choose_workload(struct cluster_survey *survey, struct error *error)
 int survey_choose_requests(struct cluster_survey *survey, struct error *error)
 {
     const struct survey_options *options = survey->options;
-    if (survey->section->is_stack)
-        find_stores_by_image(survey);
-    else if (!survey->section->localhost)
-        find_store_by_command(survey);
+    if (!survey->section->localhost)
+        find_stores_in_lab(survey);
     int code = choose_workload(survey, error);
     if (code < 0)
         return code;

@@ -1,6 +1,7 @@
 #!/bin/bash
 # Runs the examples of the system files that have a client, each with a safe and an unsafe setting.
-# It also runs the examples of a new address, a slow node and read errors.
+# It also runs the examples of a new address, a slow node and read errors. A launcher in this
+# directory tests that `sever try` recognizes its store.
 #   usage: tests/systems/run.sh BUILD [EXAMPLE...]
 #
 # The servers that Debian lacks are installed into BUILD/systems. Without micromamba, their examples
@@ -13,10 +14,15 @@ cd "$(dirname "$0")/../../examples"
 export PATH=$build/bin:$PATH
 status=0
 shift
-[ $# != 0 ] || set -- clickhouse galera mariadb rabbitmq minio mongodb mysql \
+[ $# != 0 ] || set -- clickhouse galera mariadb rabbitmq minio mongodb mysql valkey \
     nginx etcd/slow-node.yaml sqlite/read-error.yaml
 
 run_example() {
+    local launcher=../tests/systems/$1.sh
+    if [ -f "$launcher" ]; then
+        sever try --only 'isolate n3' --out "$results/try-$1" -- sh "$launcher" || status=1
+        [ -e "$1" ] || return 0
+    fi
     sever test --no-skips --out "$results/${1%/*}" "$1" || status=1
 }
 
@@ -49,6 +55,7 @@ for example; do
     minio) run_with_packages minio minio-server ;;
     mongodb) run_with_packages mongodb mongodb=8.0 ;;
     mysql) run_with_packages mysql mysql-server=8.4 mysql-client=8.4 ;;
+    valkey) run_with_packages valkey valkey-server ;;
     *) run_example $example ;;
     esac
 done
