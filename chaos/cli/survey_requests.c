@@ -13,7 +13,8 @@
 #include "chaos/process/process.h"
 #include "proxy/base/json_text.h"
 
-enum { COMMAND_RATE_PER_S = 10, DRIVER_RATE_PER_S = 14 }; /* These apply to each node. */
+/* These apply to each node. */
+enum { COMMAND_CLIENTS = 3, COMMAND_RATE_PER_S = 9, DRIVER_RATE_PER_S = 14 };
 
 /* ---- stores ---------------------------------------------------------------------------------- */
 
@@ -266,7 +267,11 @@ static void use_commands(struct cluster_survey *survey, const char *write, const
     json_object_set_new(survey->cluster, "system", json_string("client"));
     json_object_set_new(survey->cluster, "client", client);
     place_clients(survey, named ?: find_addressees(survey, write), ~survey->section->non_voters);
-    use_unique_keys(survey, false);
+    /* A node may let the requests for some keys hang, and still acknowledge others. */
+    json_t *workload = use_unique_keys(survey, false);
+    json_object_set_new(
+        workload, "clients",
+        json_integer(COMMAND_CLIENTS * (json_int_t)node_set_count(survey->requested)));
 }
 
 static bool is_installed(const char *program)

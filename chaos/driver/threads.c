@@ -591,6 +591,13 @@ void threads_copy_operations(struct threads *workload, struct history *copy)
     pthread_mutex_unlock(&workload->lock);
 }
 
+void threads_allow_new_keys(struct threads *workload, bool allows)
+{
+    pthread_mutex_lock(&workload->lock);
+    workload->hot_keys.takes_all_writes = !allows;
+    pthread_mutex_unlock(&workload->lock);
+}
+
 void threads_set_minority(struct threads *workload, node_set nodes)
 {
     pthread_mutex_lock(&workload->lock);

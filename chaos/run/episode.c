@@ -72,11 +72,11 @@ static json_t *encode_exits(const struct run *run, const struct episode *episode
     json_t *list = json_array();
     for (size_t i = episode->first_exit; i < count; i++)
         json_array_append_new(
-            list,
-            json_pack("{s:s, s:I, s:i, s:b, s:b}", "node",
-                      run->context->experiment.cluster.nodes[exits[i].node], "after_ns",
-                      (json_int_t)(exits[i].at_ns - episode->begin_ns), "status", exits[i].status,
-                      "excused", exits[i].excused, "without_quorum", exits[i].without_quorum));
+            list, json_pack("{s:s, s:I, s:i, s:b, s:b}", "node",
+                            run->context->experiment.cluster.nodes[exits[i].node], "after_ns",
+                            (json_int_t)(exits[i].at_ns - episode->begin_ns), "status",
+                            exits[i].shell_status, "excused", exits[i].excused, "without_quorum",
+                            exits[i].without_quorum));
     return list;
 }
 

@@ -270,9 +270,11 @@ int load_check_writes(const struct load *load, const struct driver_setup *setup,
                                 .period_count = periods->count,
                                 .history = history,
                                 .baseline = &load->baseline};
-    if (audit_spot_check(&audit, from_ns, result) < 0)
-        return error_set(error, -ECANCELED, "interrupted");
-    return 0;
+    /* Many clients write faster than one reads, so each check would take longer than the last. */
+    threads_allow_new_keys(load->clients, false);
+    int code = audit_spot_check(&audit, from_ns, result);
+    threads_allow_new_keys(load->clients, true);
+    return code < 0 ? error_set(error, code, "interrupted") : 0;
 }
 
 int load_audit(struct load *load, const struct driver_setup *setup, struct nemesis *nemesis,

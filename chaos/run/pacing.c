@@ -9,8 +9,9 @@
 #include "proxy/base/monotonic.h"
 
 #define POLL_NS (100 * NS_PER_MS)
-/* A fault goes on for this long once the others serve, so that reads can become stale. */
-#define AFTER_SERVICE_NS (1500 * NS_PER_MS)
+/* The others must serve for this long, so that hanging requests show and reads become stale. */
+#define SERVICE_NS (2500 * NS_PER_MS)
+#define LEAD_NS (500 * NS_PER_MS) /* The timeline halts this long before the fault would end. */
 #define LAST_CHANCE_NS (10 * NS_PER_S) /* the final audit's wait after a whole wait here */
 
 struct pacing {
@@ -97,7 +98,9 @@ static int await_others(struct pacing *pacing, uint64_t deadline_ns, struct erro
     while (code == 0 && monotonic_now_ns() < deadline_ns) {
         struct effect_scope scope = episode_select_requests(
             run, &pacing->history, pacing->episode.begin_ns, monotonic_now_ns());
-        if (effect_of_group(&scope, others).state == EFFECT_SERVES)
+        struct effect effect = effect_of_group(&scope, others);
+        if (effect.state == EFFECT_SERVES &&
+            scope.begin_ns + effect.after_ns + SERVICE_NS <= scope.end_ns)
             break;
         code = watch(pacing, error);
     }
@@ -115,8 +118,7 @@ static int prolong_fault(struct pacing *pacing, struct error *error)
         const struct experiment_step *step = record->step;
         if (!step->awaits_service || external_has_ended(pacing->run->nemesis, pacing->prolonged))
             continue;
-        uint64_t rest_ns =
-            step->for_ns / 2 < AFTER_SERVICE_NS ? step->for_ns / 2 : AFTER_SERVICE_NS;
+        uint64_t rest_ns = step->for_ns / 2 < LEAD_NS ? step->for_ns / 2 : LEAD_NS;
         if (monotonic_now_ns() + rest_ns < record->done_ns + step->for_ns)
             return 0;
         pacing->prolonged++;

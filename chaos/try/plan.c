@@ -6,7 +6,7 @@
 #include "proxy/base/units.h"
 
 #define BASELINE_NS (2 * NS_PER_S)
-#define GAP_NS (NS_PER_S / 2)
+#define GAP_NS (200 * NS_PER_MS)
 #define PARTITION_LIMIT_NS (30 * NS_PER_S)
 
 enum { STEPS_MAX = 2 };

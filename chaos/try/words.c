@@ -38,6 +38,20 @@ static void append_others(const struct try_row *row, struct text *out)
         append_service(row, "others", out);
 }
 
+static bool has_sides(const struct try_row *row)
+{
+    return row->fault != TRY_SLOW_NETWORK && row->fault != TRY_CLOCK;
+}
+
+/* If only a leader serves, it does not matter to which group that belongs. */
+static void append_whole_cluster(const struct try_row *row, struct text *out)
+{
+    if (row_state_of(row, "affected", "service") > row_state_of(row, "others", "service"))
+        append_service(row, "affected", out);
+    else
+        append_others(row, out);
+}
+
 static void append_writes_and_reads(const struct try_row *row, struct text *out)
 {
     static const char *const phrases[EFFECT_STATES] = {
@@ -75,8 +89,8 @@ static void append_affected(const struct try_row *row, struct text *out)
         text_append(out, "crash");
     else if (row->is_forgetful_cache)
         text_append(out, "forget writes, as a cache may");
-    else if (row->fault == TRY_SLOW_NETWORK)
-        append_others(row, out); /* It affects all nodes alike. */
+    else if (!has_sides(row))
+        append_whole_cluster(row, out);
     else if (are_stopped)
         return;
     else if (json_object_get(json_object_get(row->effect, "affected"), "reads"))
@@ -115,7 +129,7 @@ void words_append_cell(const struct trial *trial, const struct try_row *row, enu
         return;
     if (column == COLUMN_FAULT && row->effect && !hits_all_nodes(row))
         text_append(out, ", %.0fs", seconds_of(row->effect, "length_ns"));
-    else if (column == COLUMN_OTHERS && row->fault != TRY_SLOW_NETWORK)
+    else if (column == COLUMN_OTHERS && has_sides(row))
         append_others(row, out);
     else if (column == COLUMN_AFFECTED)
         append_affected(row, out);

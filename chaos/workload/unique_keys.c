@@ -84,7 +84,7 @@ void hot_keys_apply(struct hot_keys *state, const struct experiment_workload *wo
             unique_keys_set_read(workload, key ?: 1, operation);
             return;
         }
-    } else if (unique_keys_version(operation->value) == 0) {
+    } else if (unique_keys_version(operation->value) == 0 && !state->takes_all_writes) {
         return;
     }
     /* A node that accepts writes while it is cut off would otherwise keep all its keys fresh. */

@@ -30,6 +30,7 @@ static inline unsigned unique_keys_version(int64_t value)
 
 /* All clients share this state, which starts as all zeros. Threads must hold a lock to use it. */
 struct hot_keys {
+    bool takes_all_writes; /* No new key is written. */
     struct hot_key {
         unsigned key, version; /* the latest write that was sent */
         uint64_t created_ns;   /* when a write was first acknowledged, or 0 */
