@@ -23,6 +23,7 @@
 #include <stdio.h>
 
 #include "chaos/experiment/expect/type.h"
+#include "chaos/experiment/type.h"
 
 #define QUIET_NS (30 * NS_PER_S)
 #define ROUND_NS (2 * NS_PER_S)        /* The search is interrupted this often for canaries. */
@@ -288,6 +289,23 @@ void audit_keys(struct audit *audit)
 
 /* ---- During the load ------------------------------------------------------------------------- */
 
+/* A deposed primary keeps its doomed writes until it has been demoted, and has copied the data of
+ * its successor. That takes Redis about 15 s. Returns whether there were several primaries. */
+static bool await_demotion(struct keys_search *search)
+{
+    struct audit *audit = search->audit;
+    uint64_t until_ns = audit_now_ns(audit) + QUIET_NS;
+    struct error reason = {0};
+    bool had_several = false;
+    node_set leaders;
+    if (!system_type_of(audit->experiment->cluster.system)->has_standbys)
+        return false;
+    while (!audit_find_leaders(audit, &leaders, &reason) && node_set_count(leaders) > 1 &&
+           keys_retry(search, until_ns, reason.message))
+        had_several = true;
+    return had_several;
+}
+
 int audit_spot_check(const struct audit_setup *setup, uint64_t from_ns,
                      struct audit_spot_check *result)
 {
@@ -296,7 +314,7 @@ int audit_spot_check(const struct audit_setup *setup, uint64_t from_ns,
     audit.running = (last->alive | last->restarting) & ~setup->experiment->cluster.unqueried;
     struct keys_search search = keys_begin(&audit, from_ns);
     search.is_spot_check = true;
-    keys_await_agreement(&search, SPOT_NS);
+    keys_await_agreement(&search, await_demotion(&search) ? QUIET_NS : SPOT_NS);
     search.found_ns = audit_now_ns(&audit);
     do {
         keys_read_pending(&search, NS_PER_S);

@@ -21,7 +21,12 @@ run_example() {
     local launcher=../tests/systems/$1.sh
     if [ -f "$launcher" ]; then
         sever try --only 'isolate n3' --out "$results/try-$1" -- sh "$launcher" || status=1
-        [ -e "$1" ] || return 0
+    fi
+    if [ "$1" = valkey ]; then # The loss shows only once Sentinel has demoted the old primary.
+        sever try --only 'isolate n1' --only 'kill all' --out "$results/failover" -- sh "$launcher" |
+            tee "$results/failover.txt" || true
+        grep -Eq '^isolate n1.* [1-9][0-9]* of [0-9]+$' "$results/failover.txt" || status=1
+        return
     fi
     sever test --no-skips --out "$results/${1%/*}" "$1" || status=1
 }
