@@ -7,8 +7,9 @@
  * The audit reads every written key from every running member, and compares the values with the
  * acknowledged writes. It repeats that until all nodes are complete or their time is over. It then
  * makes sure that writes and probes succeed again. Writing comes last, as it could hide a loss.
- * Finally it sends requests until no outage remains (service.c), and until the links that
- * the experiment asks about are busy again (traffic.c). Replicas must also be ready again (replication.c).
+ * Finally it sends requests until no outage remains (service.c), and until the links that the
+ * experiment asks about are busy again (traffic.c). Replicas must also be ready again
+ * (replication.c).
  *
  * Its requests are not part of the history, except for the final read of a set or a queue. The
  * module is pure, so real and simulated runs share it. */
@@ -46,7 +47,8 @@ struct audit_operations {
                  uint64_t deadline_ns);
     /* Returns whether the node responds as it must after a start. This function may be NULL. */
     bool (*responds)(void *context, size_t node, struct history_operation *outcome);
-    /* Repeats the test of readiness that these nodes passed at the start, and fills in their entries. This function may be NULL. */
+    /* Repeats the test of readiness that these nodes passed at the start, and fills in their
+     * entries. This function may be NULL. */
     void (*read_statuses)(void *context, node_set nodes, struct audit_status *statuses);
     /* These are used only with `traffic`. The first adds a sample to it, and returns the nodes
  * that have finished their work. The second finds the peers for silence_has_moved. */

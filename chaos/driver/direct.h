@@ -17,7 +17,8 @@ int direct_find_leaders(const struct driver_setup *setup, node_set nodes, uint64
                         node_set *leaders, struct error *error);
 /* Appends the node's status, or nothing if it does not respond. */
 void direct_read_status(const struct driver_setup *setup, size_t node, struct text *status);
-/* Returns whether a replica's status shows where its master is. It then sets *master to that node, or to the empty set if the address belongs to none. */
+/* Returns whether a replica's status shows where its master is. It then sets *master to that node,
+ * or to the empty set if the address belongs to none. */
 bool direct_find_master(const struct driver_setup *setup, const struct text *status,
                         node_set *master);
 /* Performs the request, and fills in its outcome. A read of all elements is the final read, which

@@ -111,7 +111,8 @@ struct sim_system {
      * the client's request `ready` would then succeed. */
     bool (*listens)(const void *node, uint64_t now_ns);
     bool (*is_ready)(const void *node, uint64_t now_ns);
-    /* Performs the command of a `run` step at once. Without this function, such steps are refused. */
+    /* Performs the command of a `run` step at once. Without this function, such steps are
+     * refused. */
     void (*run_command)(void *node, const char *program);
 };
 

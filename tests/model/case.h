@@ -58,7 +58,8 @@ struct model_load {
     double every_s, timeout_s;
 };
 
-/* An upgrade is a restart with a new command. A promotion is a `run` step that makes its node lead. */
+/* An upgrade is a restart with a new command. A promotion is a `run` step that makes its node
+ * lead. */
 enum fault_kind {
     KILL,
     STOP,

@@ -149,7 +149,8 @@ static bool may_be_chance(const struct inquiry *inquiry, const struct gap *gap, 
     return !keeps_failing && find_evidence(inquiry, gap->tally) < PROOF;
 }
 
-/* Returns whether the gap is too long, and has signs of an outage that its requests cannot prove. */
+/* Returns whether the gap is too long, and has signs of an outage that its requests cannot
+ * prove. */
 static bool may_hide_outage(const struct inquiry *inquiry, const struct gap *gap)
 {
     const struct quiet_time *quiet = inquiry->quiet;

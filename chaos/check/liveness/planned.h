@@ -1,5 +1,6 @@
-/* A node is ready, is disturbed, and must become ready again. Two planned steps disturb it without a
- * fault: the restart of a running node, and a handover, which is a command that changes the leader.
+/* A node is ready, is disturbed, and must become ready again. Two planned steps disturb it without
+ * a fault: the restart of a running node, and a handover, which is a command that changes the
+ * leader.
  *
  * A copy of the periods marks each of them as a fault that ends at once, so the usual rules for a
  * heal apply. Only the audit and the expectations about recovery read that copy. The phases of the

@@ -1,9 +1,9 @@
 /* The expectation "recovers within DURATION".
  *
  * After every heal that leaves no fault active, the cluster must provide each service as it did
- * before the faults, without an outage that is longer than DURATION (service.h). The last
- * heal decides whether the expectation was tested. An earlier one can only fail, and only if no
- * later fault can have done harm before the deadline. A planned step counts as a heal (planned.h). */
+ * before the faults, without an outage that is longer than DURATION (service.h). The last heal
+ * decides whether the expectation was tested. An earlier one can only fail, and only if no later
+ * fault can have done harm before the deadline. A planned step counts as a heal (planned.h). */
 #include <stdio.h>
 
 #include "chaos/check/data/collections.h"

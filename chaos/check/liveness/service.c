@@ -264,7 +264,8 @@ static bool examine(const struct service *service, const struct quiet_time *quie
     if (strict.kind != OUTAGE_NONE && !may_owe_nothing)
         lenient = outage_find(checker, quiet, server, find_usual(duty, node, is_pace, false));
     note_progress(service, &strict, node, finding);
-    /* A node that may owe nothing is no reason to doubt the recovery, if a control run clears it. */
+    /* A node that may owe nothing is no reason to doubt the recovery, if a control run clears
+     * it. */
     bool has_outage =
         outage_is_violation(&strict) || (may_owe_nothing && strict.kind > OUTAGE_SUSPECTED);
     bool is_unconfirmed = has_outage && !outage_is_violation(&lenient);

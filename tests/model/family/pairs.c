@@ -1,4 +1,5 @@
-/* This family tests `recovers` and `serves again` on a master and its replica, one of which dies. */
+/* This family tests `recovers` and `serves again` on a master and its replica, one of which
+ * dies. */
 #include "tests/model/draw.h"
 
 /* Without a deadline, nothing says that a pair has to fail over. */

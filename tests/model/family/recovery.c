@@ -1,5 +1,6 @@
-/* These families test `recovers` and `serves again`: after one fault, after several, after a
- * kill that nothing ends, and after planned restarts and handovers. The load continues for four deadlines and 4 s after the last fault. */
+/* These families test `recovers` and `serves again`: after one fault, after several, after a kill
+ * that nothing ends, and after planned restarts and handovers. The load continues for four
+ * deadlines and 4 s after the last fault. */
 #include <math.h>
 
 #include "tests/model/draw.h"

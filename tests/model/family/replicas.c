@@ -1,5 +1,6 @@
-/* In this family, each replica has its own data, and answers reads even while it does not replicate.
- * Only its test of readiness shows the difference, which must not matter for `recovers`. */
+/* In this family, each replica has its own data, and answers reads even while it does not
+ * replicate. Only its test of readiness shows the difference, which must not matter for
+ * `recovers`. */
 #include "tests/model/draw.h"
 
 static bool for_good(const struct moment *at)
