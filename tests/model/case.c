@@ -14,7 +14,7 @@ const struct family *case_family_of(uint64_t seed)
         &family_recovers,  &family_serves_again, &family_several_faults, &family_dead_nodes,
         &family_come_back, &family_supervisors,  &family_availability,   &family_latency,
         &family_minority,  &family_leaders,      &family_random,         &family_reports,
-        &family_planned,   &family_pairs,        &family_replicas};
+        &family_planned,   &family_pairs,        &family_replicas,       &family_held_out};
     return families[seed % MODEL_FAMILIES_MAX];
 }
 

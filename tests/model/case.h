@@ -4,8 +4,8 @@
  * follows from these alone, and is far from every deadline and bound. Nothing that decides it may
  * use the checkers. All times are in seconds, and count from the start of the load.
  *
- * To add a behaviour, add a row to a table in family/. To add a family, append it in case.c. Then
- * run `make model-known`. */
+ * To add a behaviour, add a row to a table in family/. To add a family, append it in case.c, and
+ * make room in MODEL_FAMILIES_MAX. Then run `make model-known`. */
 #ifndef SEVER_TESTS_MODEL_CASE_H
 #define SEVER_TESTS_MODEL_CASE_H
 
@@ -164,7 +164,7 @@ struct model_case {
 extern const struct family family_recovers, family_serves_again, family_several_faults,
     family_dead_nodes, family_come_back, family_supervisors, family_availability, family_latency,
     family_minority, family_leaders, family_random, family_reports, family_planned, family_pairs,
-    family_replicas;
+    family_replicas, family_held_out;
 
 /* Returns NULL if the seed is reserved for a future family. */
 const struct family *case_family_of(uint64_t seed);

@@ -84,3 +84,18 @@ def test_a_replica_that_never_replicates_again_has_not_come_back():
                        [{'at': '1s', 'restart': {'node': 'n2', 'command': command}}])
     assert [result['verdict'] for result in results] == ['fail', 'fail', 'pass']
     assert 'n2, a replica of n1' in results[0]['summary']
+
+
+def test_the_audit_repeats_a_clients_own_test_of_a_replica():
+    here = Path.cwd()
+    client = {'ready': f'test ! -e {here}/detached-{{name}}',
+              'role': 'if [ {name} = n1 ]; then echo leader; else echo replica; fi'}
+    Path('e.yaml').write_text(json.dumps({
+        'name': 'e', 'duration': '2s', 'audit': {'within': '5s'}, 'expect': ['serves again'],
+        'cluster': {'network': 'lab', 'nodes': 2, 'ports': {'http': 8080}, 'system': 'client',
+                    'command': ['sh', '-c', 'echo ok >index.html; exec busybox httpd -f -p 8080'],
+                    'client': client},
+        'probes': {'home': {'get': 'http://{address}:8080/'}},
+        'timeline': [{'at': '500ms', 'pause': 'n1', 'for': '500ms'},
+                     {'at': '1s', 'run': {'node': 'n2', 'command': f'touch {here}/detached-n2'}}]}))
+    assert 'n2, a replica of n1' in sever(FAIL, 'run e.yaml --json')['expectations'][0]['summary']
