@@ -12,6 +12,7 @@
 #include "chaos/check/liveness/progress.h"
 #include "chaos/check/liveness/service.h"
 #include "chaos/check/violation.h"
+#include "chaos/experiment/expect/type.h"
 #include "chaos/experiment/workload.h"
 
 #define LAST_REPORT_NS NS_PER_S /* A role that was reported this recently still holds. */
@@ -388,6 +389,46 @@ static size_t check_earlier_heals(struct recovery *recovery, struct check_result
     return recoveries;
 }
 
+static bool has_only_lost(const struct check_timeline *timeline, const struct check_period *period,
+                          node_set lost)
+{
+    node_set down = 0;
+    for (size_t node = 0; node < timeline->node_count; node++)
+        node_set_put(&down, node, period->membership[node] != CHECK_NO_MEMBER);
+    down &= ~(period->alive | period->restarting);
+    unsigned lasting = timeline->periods[timeline->count - 1].initial_faults;
+    return down == lost && period->only_nodes && period->initial_faults <= lasting;
+}
+
+/* After a node has gone for good, no heal leaves the cluster without a fault. Each time in which
+ * only such nodes are down is therefore a quiet time too. Sets *worst if an earlier one fails. */
+static void check_earlier_losses(struct recovery *recovery, struct check_result *worst)
+{
+    struct checker *checker = recovery->checker;
+    const struct check_timeline *timeline = checker->timeline;
+    node_set lost = progress_find_lost(timeline);
+    for (size_t i = timeline->count; lost && i-- > 0;) {
+        const struct check_period *last = &timeline->periods[i];
+        bool is_final = i + 1 == timeline->count;
+        lost &= ~(last->alive | last->restarting);
+        if (!lost || !has_only_lost(timeline, last, lost))
+            continue;
+        while (i > 0 && has_only_lost(timeline, &timeline->periods[i - 1], lost))
+            i--;
+        struct quiet_time quiet = {timeline->periods[i].begin_ns, last->end_ns - PROGRESS_MARGIN_NS,
+                                   .allowed_ns = checker->expectation->within_ns};
+        bool is_brief = quiet.end_ns <= quiet.healed_ns + quiet.allowed_ns;
+        if (is_final || is_brief || quiet.healed_ns <= first_service_ns(recovery))
+            continue;
+        recovery->last = last;
+        snprintf(quiet.name, sizeof(quiet.name), "the fault at %.2f s",
+                 checker_time(checker, quiet.healed_ns));
+        check_quiet_time(recovery, &quiet);
+        if (checker->result->verdict == CHECK_FAIL)
+            *worst = *checker->result;
+    }
+}
+
 /* Only live nodes are checked, so the summary names the others. */
 static void name_absent_nodes(struct checker *checker)
 {
@@ -465,6 +506,8 @@ void checker_recovers(struct checker *checker)
     if (audit && !(audit->service_is_expected && audit->service == CHECK_SERVICE_LOST))
         account_add_audit(&recovery.account, audit, recovery.probe);
     size_t recoveries = check_earlier_heals(&recovery, &earlier);
+    if (earlier.verdict != CHECK_FAIL && expectation_judges_life_cycle(checker->expectation, true))
+        check_earlier_losses(&recovery, &earlier);
     if (earlier.verdict != CHECK_FAIL)
         check_last_heal(&recovery);
     if (earlier.verdict == CHECK_FAIL || earlier.cause > result->cause ||
