@@ -1,4 +1,4 @@
-"""Tests the verdicts on restarts, handovers, pairs and replicas. tests/model has many more cases."""
+"""Tests the verdicts on restarts, handovers, pairs and replicas. tests/model has more cases."""
 import json
 import shutil
 from pathlib import Path
