@@ -14,8 +14,8 @@ struct survey_options {
     void *context;
 };
 
-/* Works in a child process, and prints only the problems of a Compose file. The caller catches signals, and has no other
- * threads. *survey gets a new object with these members:
+/* Works in a child process, and prints only the problems of a Compose file. The caller catches
+ * signals, and has no other threads. *survey gets a new object with these members:
  *
  *   experiment       the keys `cluster` and `workload`, and perhaps `probes` and `arguments`
  *   paths            the key `paths` for a file in any checkout of the project

@@ -12,7 +12,8 @@
 struct run;
 
 /* Moves the process, which has one thread, into a private view of the project that lacks the paths
- * of `fresh`. A wrap stays in the real project. With `protects_files`, this applies to a lab too. */
+ * of `fresh`. A wrap stays in the real project.
+ * With `protects_files`, this applies to a lab too. */
 int run_enter_fresh_project(const struct run *run, struct error *error);
 /* Does the same for a survey, whose cluster must be on localhost. Its view also covers directories
  * such as those in /var/lib, because nobody knows yet where the servers write. */

@@ -35,8 +35,8 @@ enum { PROTOCOLS = sizeof(protocols) / sizeof(protocols[0]) };
 
 struct candidate {
     const struct protocol *protocol; /* This is NULL if the node is no candidate. */
-    struct handshake handshake;
     const char *user;
+    struct handshake handshake;
     uint16_t port; /* This is 0 until the node is confirmed. */
 };
 
@@ -277,7 +277,7 @@ int recognition_run(struct real_cluster *cluster, uint64_t deadline_ns, struct r
             add_node(result, candidates, i);
     }
     for (size_t i = 0; i < cluster->node_count; i++)
-        if (candidates[i].port && candidates[i].handshake.is_witness)
+        if (candidates[i].protocol && candidates[i].port && candidates[i].handshake.is_witness)
             add_witness(result, candidates[i].protocol->system, i);
     return code;
 }

@@ -12,7 +12,8 @@ REQUIRES = ["namespaces", "skopeo", "umoci", "busybox", "redis-server", "curl"]
 
 
 def play(*options):
-    return sever(PASS, "try", "--json", "--out", "out", "--only", "kill all", *options, "compose.yaml")
+    return sever(PASS, "try", "--json", "--out", "out", "--only", "kill all", *options,
+                 "compose.yaml")
 
 
 def test_a_check_reaches_a_published_port():
@@ -26,8 +27,8 @@ def write_redis(*options, **keys):
     layers = [*oci.small(), oci.Layer().programs("redis-server").directory("/data")]
     image = oci.write(Path("redis").resolve(), "7", layers, Entrypoint=["redis-server"],
                       WorkingDir="/data")
-    Path("compose.yaml").write_text(json.dumps({"services": {"db": {"image": image, **keys, "command": [
-        "--port", "7000", "--appendonly", "yes", *options]}}}))
+    db = {"image": image, "command": ["--port", "7000", "--appendonly", "yes", *options], **keys}
+    Path("compose.yaml").write_text(json.dumps({"services": {"db": db}}))
 
 
 def test_commands_reach_a_published_port():

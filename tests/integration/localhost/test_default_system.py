@@ -32,7 +32,8 @@ def test_a_server_of_another_protocol_gets_advice():
 
 def test_raftkv_may_have_another_name():
     shutil.copy(shutil.which('raftkv'), 'mine')
-    run(PASS, './mine --id n1 -p 7001 --peer-port 8001 --peers n1=127.0.0.1:8001 --data d', 11, QUIET)
+    run(PASS, './mine --id n1 -p 7001 --peer-port 8001 --peers n1=127.0.0.1:8001 --data d',
+        11, QUIET)
 
 
 def test_only_older_formats_take_redis_for_raftkv():
