@@ -10,5 +10,7 @@ struct real_cluster;
  * thread into the node's network. */
 void cluster_find_client_ports(struct real_cluster *cluster, size_t node,
                                struct port_search *search);
+/* Returns whether any node with clients has opened a port. */
+bool cluster_has_client_port(struct real_cluster *cluster);
 
 #endif

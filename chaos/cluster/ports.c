@@ -339,6 +339,18 @@ void cluster_find_client_ports(struct real_cluster *cluster, size_t node,
     sock_diag_list(1u << TCP_ESTABLISHED, mark_connected_port, search);
 }
 
+bool cluster_has_client_port(struct real_cluster *cluster)
+{
+    for (size_t i = 0; i < cluster->node_count; i++) {
+        if (!cluster_is_queried(cluster, i))
+            continue;
+        if (cluster_find_open_port(cluster, i) || cluster_listens(cluster, i, NS_PER_S) ||
+            cluster_any_udp_port_is_open(cluster, i))
+            return true;
+    }
+    return false;
+}
+
 void cluster_explain_closed_ports(struct real_cluster *cluster, size_t node, struct text *why)
 {
     struct stray_ports stray = find_stray_ports(cluster, node);

@@ -21,6 +21,7 @@
 #define MISTAKE_AFTER_NS (5 * NS_PER_S)
 #define GIVE_UP_AFTER_NS (20 * NS_PER_S) /* This applies unless the file has `ready.within`. */
 #define REPLICATION_NS (4 * NS_PER_S)    /* the longest wait for a write to become readable */
+#define PROMPT_NS (500 * NS_PER_MS)
 #define FIRST_TIMEOUT_NS (2 * NS_PER_S)
 #define LONGEST_TIMEOUT_NS (15 * NS_PER_S)
 enum { PAUSE_MS = 200 };
@@ -71,8 +72,6 @@ static bool has_addresses(const struct experiment_cluster *cluster)
 
 static void adapt_commands(struct calibration *self)
 {
-    static const enum experiment_request_kind kinds[] = {
-        EXPERIMENT_REQUEST_WRITE, EXPERIMENT_REQUEST_READ, EXPERIMENT_REQUEST_SETUP};
     const struct experiment_client *client = &self->setup->driver->cluster->client;
     uint16_t *ports = NULL;
     size_t count = 0;
@@ -84,13 +83,14 @@ static void adapt_commands(struct calibration *self)
             ARRAY_APPEND(ports, count, search.ports[k].number);
     }
     const struct target_cluster cluster = {self->has_addresses, ports, count};
-    for (size_t i = 0; i < sizeof(kinds) / sizeof(kinds[0]); i++) {
-        const struct experiment_request *request = &client->requests[kinds[i]];
-        if (!client->answers[kinds[i]])
+    for (enum calibrated_kind kind = 0; kind < CALIBRATED_KINDS; kind++) {
+        const struct experiment_request *request =
+            &client->requests[request_find(calibrated_name(kind))];
+        if (!request->command && !request->url)
             continue;
         char *target = target_adapt(request->command ?: request->url, &cluster);
         self->uses_port |= strstr(target, "{port}") != NULL;
-        self->learned->targets[kinds[i]] = target;
+        self->learned->targets[kind] = target;
     }
     free(ports);
 }
@@ -138,7 +138,7 @@ static const struct calibrate_write *try_next_ports(struct calibration *self)
     node_set nodes = advance_ports(self, elapsed_ns);
     self->write_count = 0;
     self->timeout_ns = clamp(elapsed_ns, FIRST_TIMEOUT_NS, LONGEST_TIMEOUT_NS);
-    if (self->learned->targets[EXPERIMENT_REQUEST_SETUP])
+    if (self->learned->targets[CALIBRATED_SETUP])
         calibrate_set_up(self, nodes);
     calibrate_write_new_keys(self, nodes);
     calibrate_read_back(self, clamp(elapsed_ns / 3, NS_PER_S / 4, REPLICATION_NS));
@@ -162,7 +162,7 @@ static void settle_ports(struct calibration *self, const struct calibrate_write 
 }
 
 /* A store may respond differently to the first write of a key and to later ones. */
-static void learn_responses(struct calibration *self, const struct calibrate_write *proof)
+static void learn_responses(struct calibration *self)
 {
     node_set nodes = self->members & ~self->learned->clientless;
     self->write_count = 0;
@@ -176,7 +176,20 @@ static void learn_responses(struct calibration *self, const struct calibrate_wri
     bool is_ambiguous = self->learned->model.ambiguous_count > 0;
     calibrate_overwrite(self);
     calibrate_read_back(self, is_ambiguous ? REPLICATION_NS / 4 : REPLICATION_NS);
-    self->learned->readers = calibrate_find_readers(self, nodes, &proof->request);
+}
+
+/* Replicas that lag cannot confirm a write in time, so they must not count for a majority. */
+static node_set find_prompt_readers(struct calibration *self, node_set readers, size_t writer)
+{
+    size_t count = self->write_count;
+    calibrate_write_new_keys(self, node_set_of(writer));
+    self->write_count = count; /* This write is no sample. */
+    const struct calibrated_request write = self->nodes[writer].request;
+    uint64_t until_ns = monotonic_now_ns() + PROMPT_NS;
+    node_set found = calibrate_find_readers(self, readers, &write);
+    while (found != readers && monotonic_now_ns() < until_ns && calibrate_pause(self, PAUSE_MS / 2))
+        found |= calibrate_find_readers(self, readers & ~found, &write);
+    return found ? found : readers;
 }
 
 /* Returns whether the client is calibrated. */
@@ -188,9 +201,32 @@ static bool attempt(struct calibration *self)
     const struct calibrate_write proof = *stored;
     self->timeout_ns = clamp(3 * proof.latency_ns, FIRST_TIMEOUT_NS, LONGEST_TIMEOUT_NS);
     settle_ports(self, &proof);
-    learn_responses(self, &proof);
-    self->has_forgotten = !self->learned->readers;
+    learn_responses(self);
+    node_set readers =
+        calibrate_find_readers(self, self->members & ~self->learned->clientless, &proof.request);
+    self->has_forgotten = !readers;
+    self->learned->readers = find_prompt_readers(self, readers, proof.node);
     return self->learned->model.count > 0 && !self->has_forgotten;
+}
+
+/* The short limits apply only to a cluster that has opened a port. */
+static int await_first_port(struct calibration *self, struct error *error)
+{
+    const struct driver_setup *driver = self->setup->driver;
+    uint64_t until_ns = monotonic_now_ns() + driver->start_within_ns;
+    struct error waiting = {0};
+    error_set(&waiting, -ETIMEDOUT, "no node has opened a port for the client's {port}");
+    while (self->uses_port && !self->setup->has_open_port(self->setup->context)) {
+        if (monotonic_now_ns() >= until_ns)
+            return error_set(error, waiting.code, "%s", waiting.message);
+        driver->on_waiting(driver->waiting_context, &waiting);
+        if (!calibrate_pause(self, PAUSE_MS))
+            return error_set(error, -ECANCELED, "interrupted");
+        int code = driver->check_nodes(driver->waiting_context, error);
+        if (code < 0)
+            return code;
+    }
+    return 0;
 }
 
 static int repeat_attempts(struct calibration *self, struct error *error)
@@ -233,8 +269,8 @@ int calibrate_client(const struct calibrate_setup *setup, struct calibrate_resul
         .has_addresses = has_addresses(driver->cluster),
         .random = {.key = random_key_fold_text(driver->seed, driver->prefix)},
     };
-    int code = 0;
     adapt_commands(&self);
+    int code = await_first_port(&self, error);
     for (size_t i = 0; code == 0 && i < self.node_count; i++)
         if (node_set_has(self.members, i))
             code = open_node(&self, i, error);

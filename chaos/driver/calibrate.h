@@ -9,6 +9,7 @@
 struct calibrate_setup {
     const struct driver_setup *driver;
     void (*find_ports)(void *context, size_t node, struct port_search *ports);
+    bool (*has_open_port)(void *context); /* Returns whether any node listens. */
     void (*print)(void *context, const char *line);
     void *context;
     struct text *warnings;

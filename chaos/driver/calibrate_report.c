@@ -165,7 +165,7 @@ static const char *choose_advice(const struct calibration *self)
     if (self->has_forgotten)
         return "a value vanished after writes to other keys, so check how the commands use {key}";
     if (problem == PROBLEM_FAILS && self->has_addresses &&
-        !strstr(self->learned->targets[EXPERIMENT_REQUEST_WRITE], "{address"))
+        !strstr(self->learned->targets[CALIBRATED_WRITE], "{address"))
         return "give the commands {address} as their host";
     return advice[problem];
 }
@@ -222,8 +222,8 @@ static void add_warnings(const struct calibration *self, struct text *warnings)
         if (node_set_has(self->learned->clientless, i))
             text_append(warnings, "%s has no port that serves the client, so it gets no requests\n",
                         self->setup->driver->nodes[i]);
-    bool selects_node = target_selects_node(self->learned->targets[EXPERIMENT_REQUEST_WRITE]) &&
-                        target_selects_node(self->learned->targets[EXPERIMENT_REQUEST_READ]);
+    bool selects_node = target_selects_node(self->learned->targets[CALIBRATED_WRITE]) &&
+                        target_selects_node(self->learned->targets[CALIBRATED_READ]);
     if (!selects_node && !self->setup->driver->cluster->client.on_node &&
         node_set_count(self->members) > 1)
         text_append(warnings,

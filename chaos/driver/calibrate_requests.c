@@ -50,9 +50,9 @@ static void add_evidence(struct calibrate_node *node, enum port_evidence evidenc
 static void record_response(struct calibration *self, struct calibrate_node *node)
 {
     struct calibrate_port *latest = &node->latest[node->search.current];
-    if (node->request.kind == EXPERIMENT_REQUEST_SETUP) {
+    if (node->request.kind == CALIBRATED_SETUP) {
         latest->setup = node->response;
-    } else if (node->request.kind == EXPERIMENT_REQUEST_READ) {
+    } else if (node->request.kind == CALIBRATED_READ) {
         latest->read = node->response;
         if (node->response.value)
             add_evidence(node, PORT_SERVES);
@@ -95,7 +95,7 @@ static void send_requests(struct calibration *self, node_set nodes)
 void calibrate_set_up(struct calibration *self, node_set nodes)
 {
     for (size_t i = 0; i < self->node_count; i++) {
-        self->nodes[i].request = (struct calibrated_request){.kind = EXPERIMENT_REQUEST_SETUP};
+        self->nodes[i].request = (struct calibrated_request){.kind = CALIBRATED_SETUP};
         send_requests(self, nodes & node_set_of(i));
     }
 }
@@ -105,7 +105,7 @@ void calibrate_write_new_keys(struct calibration *self, node_set nodes)
     for (size_t i = 0; i < self->node_count; i++) {
         struct calibrated_request *request = &self->nodes[i].request;
         uint64_t offset = random_below(random_next(&self->random), UINT64_C(9) * OUTPUT_TAG_MIN);
-        request->kind = EXPERIMENT_REQUEST_WRITE;
+        request->kind = CALIBRATED_WRITE;
         request->value = (OUTPUT_TAG_MIN + (int64_t)offset) * OUTPUT_VERSIONS + 1;
         snprintf(request->key, sizeof(request->key), "%sc%u", self->setup->driver->prefix,
                  ++self->key_count);
@@ -134,7 +134,7 @@ void calibrate_overwrite(struct calibration *self)
 static void prepare_read(struct calibrate_node *node, const struct calibrated_request *write)
 {
     node->request = *write;
-    node->request.kind = EXPERIMENT_REQUEST_READ;
+    node->request.kind = CALIBRATED_READ;
 }
 
 node_set calibrate_find_readers(struct calibration *self, node_set nodes,

@@ -12,6 +12,7 @@
 #include "chaos/driver/external/answer.h"
 #include "chaos/driver/external/calibrated.h"
 #include "chaos/driver/external/programs.h"
+#include "chaos/driver/external/write_first.h"
 #include "chaos/driver/protocol.h"
 #include "chaos/driver/responses.h"
 #include "chaos/experiment/type.h"
@@ -105,6 +106,17 @@ static void offer_garbage(const json_t *response, bool is_garbage)
     free(dump);
 }
 
+static void quote_success(const struct client *self, const json_t *response,
+                          struct history_operation *operation)
+{
+    const char *quote = json_string_value(json_object_get(response, ANSWER_QUOTE));
+    if (!quote || operation->outcome != HISTORY_OK ||
+        programs_client(self->endpoint.programs)->command.count)
+        return;
+    outcome_set_reason(operation, quote, strlen(quote));
+    operation->quotes_success = true;
+}
+
 static int operate(void *client, struct history_operation *operation, uint64_t deadline_ns)
 {
     const struct client *self = client;
@@ -119,7 +131,9 @@ static int operate(void *client, struct history_operation *operation, uint64_t d
     bool sent = false;
     int code = call_program(client, protocol_build_request(operation), deadline_ns, &response,
                             &sent, &error);
+    write_first_translate(endpoint->programs, response);
     protocol_interpret_response(operation, sent, response, error.message);
+    quote_success(self, response, operation);
     credit_node(client, response, operation);
     offer_garbage(response, operation->is_garbage);
     json_decref(response);
@@ -193,6 +207,26 @@ static int send_query(struct client *self, const char *request, uint64_t deadlin
                                      node, (long long)number);
 }
 
+/* Handles an initial read that has failed, and has the results of a driver's `prepare`. */
+static int initialize_key(struct client *self, const struct history_operation *read,
+                          const json_t *response, uint64_t deadline_ns, struct error *error)
+{
+    const struct write_first_node node = {self->endpoint.programs, self->endpoint.node,
+                                          &self->caller, deadline_ns};
+    unsigned key = history_key_number(read->key);
+    enum write_first_finding finding = write_first_examine(&node, key, response, error);
+    if (finding == WRITE_FIRST_LACKS_PATTERN)
+        return -EBADMSG;
+    if (finding == WRITE_FIRST_NEEDED && write_first_initialize(&node, key))
+        return 1;
+    bool has_patterns = programs_client(node.programs)->command.count == 0;
+    return error_set(
+        error, 0, "the initial read on %s failed with '%s'%s",
+        programs_node_name(node.programs, node.node), read->reason,
+        has_patterns ? "; if that means an absent key, match it with the client's pattern 'missing'"
+                     : "");
+}
+
 /* Returns 1 if the key is empty. All of these checks have the results of a driver's `prepare`. */
 static int check_key(struct client *self, const char *key, const char *node, uint64_t deadline_ns,
                      struct error *error)
@@ -203,16 +237,20 @@ static int check_key(struct client *self, const char *key, const char *node, uin
     snprintf(read.key, sizeof(read.key), "%s", key);
     int code = programs_call_node(self->endpoint.programs, self->endpoint.node, &self->caller,
                                   protocol_build_request(&read), deadline_ns, &response, error);
+    write_first_translate(self->endpoint.programs, response);
     protocol_interpret_response(&read, code == 0, response, error->message);
+    bool has_failed = code == 0 && (read.outcome != HISTORY_OK || read.value == HISTORY_GARBAGE);
+    if (has_failed)
+        code = initialize_key(self, &read, response, deadline_ns, error);
     json_decref(response);
     bool empty = strings ? read.string && !*read.string
                          /* A counter starts at 0. */
                          : read.value == HISTORY_NIL || read.value == 0;
     free(read.string);
+    if (has_failed)
+        return code;
     if (code < 0)
         return code == -ECANCELED ? code : 0;
-    if (read.outcome != HISTORY_OK || read.value == HISTORY_GARBAGE)
-        return error_set(error, 0, "the initial read on %s failed with '%s'", node, read.reason);
     if (empty)
         return 1;
     return error_set(
@@ -281,8 +319,11 @@ static int check_set(struct client *self, const char *node, uint64_t deadline_ns
     if (code == -EBADMSG) {
         struct error cause = *error;
         error_set(error, code,
-                  "the response of %s to the initial read is not a list of numbers: %s", node,
-                  cause.message);
+                  "the response of %s to the initial read is not a list of numbers: %s%s", node,
+                  cause.message,
+                  programs_client(self->endpoint.programs)->command.count
+                      ? ""
+                      : "; extract them with the client's pattern 'value'");
     }
     if (code < 0)
         return code == -ECANCELED ? code : 0;

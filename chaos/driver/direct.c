@@ -119,7 +119,7 @@ int direct_prepare(const struct driver_setup *setup, uint64_t deadline_ns, int a
             int code = visit_node(&visit, i, prepare_timeout_ns, deadline_ns, prepare_node);
             if (code == -ECANCELED)
                 return error_set(error, code, "interrupted");
-            if (code == -EEXIST)
+            if (code == -EEXIST || (code == -EBADMSG && setup->programs))
                 return error_set(error, code, "%s", visit.error.message);
             if (code == 1)
                 return 0;

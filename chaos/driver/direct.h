@@ -6,7 +6,8 @@
 #include "chaos/driver/threads.h"
 
 /* Tries one node after another until one has created what the workload needs and has found it
- * empty. Returns -EEXIST if there is data, and -ETIMEDOUT at the deadline. */
+ * empty. Returns -EEXIST if there is data, -EBADMSG if the client lacks a pattern, and -ETIMEDOUT
+ * at the deadline. */
 int direct_prepare(const struct driver_setup *setup, uint64_t deadline_ns, int abort_fd,
                    struct error *error);
 /* Ends the requests that clients have abandoned, so that none of them takes effect later. */

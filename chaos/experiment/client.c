@@ -535,7 +535,7 @@ int experiment_check_client(const struct reader *reader, const struct document_n
     if (!system_type_of(reader->experiment->cluster.system)->answers_by_program)
         return 0;
     if (reader->experiment->cluster.client.calibrates) {
-        if (reader->experiment->workload.kind == EXPERIMENT_UNIQUE_KEYS)
+        if (workload_type_of(reader->experiment->workload.kind)->data == WORKLOAD_DATA_UNIQUE_KEYS)
             return 0;
         return reader_refuse(reader, workload,
                              "a calibrated client cannot tell an absent key from an error, so it "

@@ -358,7 +358,8 @@ static void append_line(const struct history *history, const struct history_oper
     if (invoke && operation->client != operation->process)
         text_append(out, ",\"client\":%" PRIu32, operation->client);
     bool mismatch = operation->outcome == HISTORY_MISMATCH; /* A mismatch has no "error". */
-    if (!invoke && !mismatch && (operation->reason[0] || operation->outcome == HISTORY_FAIL)) {
+    bool has_error = operation->reason[0] && !operation->quotes_success;
+    if (!invoke && !mismatch && (has_error || operation->outcome == HISTORY_FAIL)) {
         text_append(out, ",\"error\":");
         append_string(out, operation->reason);
     }

@@ -2,6 +2,8 @@
 
 #include "chaos/cluster/client_ports.h"
 #include "chaos/driver/calibrate.h"
+#include "chaos/driver/external/write_first.h"
+#include "chaos/experiment/type.h"
 #include "chaos/run/timeline.h"
 #include "proxy/base/monotonic.h"
 
@@ -11,19 +13,26 @@ static void find_ports(void *context, size_t node, struct port_search *ports)
     cluster_find_client_ports(run->cluster, node, ports);
 }
 
+static bool has_open_port(void *context)
+{
+    const struct run *run = context;
+    return cluster_has_client_port(run->cluster);
+}
+
 static void print_line(void *context, const char *line)
 {
     const struct run *run = context;
     event_log_print(&run->context->event_log, monotonic_now_ns(), EVENT_LOG_PLAIN, "%s", line);
 }
 
-/* The timeouts of a slow client would look like a cluster that does not serve. */
+/* The timeouts of a slow client would look like a cluster that does not serve. A write with
+ * an unfamiliar response also needs time to be read back. */
 static void allow_latency(struct experiment_workload *workload, uint64_t latency_ns,
                           struct text *warnings)
 {
-    if (2 * latency_ns <= workload->timeout_ns)
+    if (4 * latency_ns <= workload->timeout_ns)
         return;
-    uint64_t seconds = 3 * latency_ns / NS_PER_S + 1;
+    uint64_t seconds = 5 * latency_ns / NS_PER_S + 1;
     workload->timeout_ns = seconds * NS_PER_S;
     text_append(
         warnings,
@@ -37,6 +46,7 @@ int run_calibrate_client(struct run *run, struct error *error)
     struct calibrate_result result = {0};
     const struct calibrate_setup setup = {.driver = &run->driver_setup,
                                           .find_ports = find_ports,
+                                          .has_open_port = has_open_port,
                                           .print = print_line,
                                           .context = run,
                                           .warnings = &run->context->report.verdicts.warnings};
@@ -45,4 +55,25 @@ int run_calibrate_client(struct run *run, struct error *error)
         experiment->cluster.clientless |= result.clientless;
     allow_latency(&experiment->workload, result.latency_ns, setup.warnings);
     return code;
+}
+
+void run_begin_first_writes(struct run *run)
+{
+    const struct experiment_workload *workload = run->driver_setup.workload;
+    enum workload_data data = workload_type_of(workload->kind)->data;
+    bool has_keys = data == WORKLOAD_DATA_REGISTERS || data == WORKLOAD_DATA_UNIQUE_KEYS;
+    if (run->driver_setup.programs && has_keys && experiment_workload_has_clients(workload))
+        write_first_allow(run->driver_setup.programs);
+}
+
+void run_end_first_writes(struct run *run)
+{
+    if (!run->driver_setup.programs)
+        return;
+    struct write_first *state = programs_write_first(run->driver_setup.programs);
+    state->is_allowed = false;
+    if (state->is_needed)
+        text_append(&run->context->report.verdicts.warnings,
+                    "the client cannot read an absent key, so a lost key looks like a failed read: "
+                    "add the pattern 'missing', or use a calibrated client\n");
 }

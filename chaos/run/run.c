@@ -211,6 +211,7 @@ static int prepare_load(struct run *run, uint64_t deadline_ns, struct error *err
     const struct experiment_cluster *cluster = &run->context->experiment.cluster;
     bool has_setup = cluster->client.answers[EXPERIMENT_REQUEST_SETUP];
     bool defers_leader = has_setup || cluster->client.calibrates;
+    run_begin_first_writes(run);
     int code = wait_until_ready(run, !defers_leader, deadline_ns, error);
     if (code == -ETIMEDOUT && has_setup)
         event_log_print(
@@ -220,6 +221,7 @@ static int prepare_load(struct run *run, uint64_t deadline_ns, struct error *err
     code = code ?: services_await_jobs(run->cluster, error);
     if (code == 0 && (has_setup || experiment_workload_has_clients(run->driver_setup.workload)))
         code = prepare_data(run, monotonic_now_ns() + cluster->ready_within_ns, error);
+    run_end_first_writes(run);
     if (code == 0 && defers_leader)
         code = wait_until_ready(run, true, deadline_ns, error);
     return code ?: add_ports_probe(run, error);

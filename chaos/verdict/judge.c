@@ -13,6 +13,7 @@
 #include "chaos/experiment/expect/optional.h"
 #include "chaos/experiment/expect/type.h"
 #include "chaos/experiment/type.h"
+#include "chaos/verdict/client_advice.h"
 #include "chaos/verdict/input.h"
 #include "chaos/verdict/open_ports.h"
 #include "chaos/verdict/probes.h"
@@ -165,6 +166,19 @@ static void explain(const struct judge *judge, bool linearizable,
                 strings ? "  Line numbers refer to history.jsonl.\n" : "");
     if (linearizable && system_type_of(judge->experiment->cluster.system)->answers_by_program)
         blame_client(judge, finding);
+}
+
+static void quote_responses(const struct judge *judge,
+                            const struct experiment_expectation *expectation,
+                            struct check_result *result)
+{
+    const struct experiment_cluster *cluster = &judge->experiment->cluster;
+    bool has_patterns =
+        system_type_of(cluster->system)->answers_by_program && !cluster->client.command.count;
+    bool is_about_values = expectation_type_of(expectation->kind)->input == INPUT_VALUES;
+    if (has_patterns && is_about_values && result->verdict == CHECK_FAIL)
+        client_advice_append(judge->observed->history, result,
+                             result->explanation.length ? &result->explanation : &result->log);
 }
 
 /* Other faults might have made a node log the line, so a search can excuse this seed. */
@@ -393,6 +407,7 @@ static void evaluate(const struct judge *judge, size_t index, struct check_timel
                        result);
     if (search.matches)
         text_append(&result->log, "%s", text_get(&search.excerpt));
+    quote_responses(judge, expectation, result);
     if (result->explanation.length && judge->findings->explanation.length == 0)
         explain(judge, !expectation->model[0], result);
     judge_qualify(judge, expectation, result);

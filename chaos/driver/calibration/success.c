@@ -180,11 +180,28 @@ static uint64_t hash_unfamiliar(const struct success_pattern *pattern,
     return hash;
 }
 
+static bool is_refusal(const struct success_model *model, const struct success_shape *shape)
+{
+    for (size_t i = 0; i < model->refusal_count; i++)
+        if (model->refusals[i] == shape->skeleton)
+            return true;
+    return false;
+}
+
+static void add_refusal(struct success_model *model, const struct success_shape *shape)
+{
+    bool is_new = find_pattern(model, shape) == model->count && !is_refusal(model, shape);
+    if (is_new && model->refusal_count < SUCCESS_PATTERNS_MAX)
+        model->refusals[model->refusal_count++] = shape->skeleton;
+}
+
 enum success_match success_classify(const struct success_model *model,
                                     const struct success_shape *shape)
 {
     if (is_error(model, shape))
         return SUCCESS_ERROR;
+    if (is_refusal(model, shape))
+        return SUCCESS_UNLIKELY;
     size_t index = find_pattern(model, shape);
     if (index == model->count || (shape->is_blank && model->distrusts_blank))
         return SUCCESS_UNFAMILIAR;
@@ -204,7 +221,10 @@ void success_learn(struct success_model *model, const struct success_sample *sam
             add_success(model, &samples[i].shape);
     bool has_lost_blank = false;
     for (size_t i = 0; i < count; i++) {
-        if (samples[i].is_stored || success_classify(model, &samples[i].shape) != SUCCESS_FAMILIAR)
+        if (samples[i].is_stored)
+            continue;
+        add_refusal(model, &samples[i].shape);
+        if (success_classify(model, &samples[i].shape) != SUCCESS_FAMILIAR)
             continue;
         model->ambiguous_count++;
         has_lost_blank |= samples[i].shape.is_blank;
@@ -217,11 +237,11 @@ void success_confirm(struct success_model *model, const struct success_sample *s
     size_t index = find_pattern(model, &sample->shape);
     if (index == model->count)
         return;
-    struct success_pattern *pattern = &model->patterns[index];
-    uint64_t hash = hash_unfamiliar(pattern, &sample->shape);
-    if (!sample->is_stored || hash != pattern->confirmed)
-        pattern->confirmations = 0;
-    pattern->confirmed = hash;
-    if (sample->is_stored && ++pattern->confirmations >= SUCCESS_CONFIRMATIONS)
+    uint64_t hash =
+        sample->shape.skeleton ^ hash_unfamiliar(&model->patterns[index], &sample->shape);
+    struct success_candidate *candidate = &model->candidates[hash % SUCCESS_CANDIDATES];
+    if (!sample->is_stored || hash != candidate->hash)
+        *candidate = (struct success_candidate){.hash = hash};
+    if (sample->is_stored && ++candidate->confirmations >= SUCCESS_CONFIRMATIONS)
         add_success(model, &sample->shape);
 }

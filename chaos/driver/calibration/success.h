@@ -14,6 +14,7 @@
 enum {
     SUCCESS_FIELDS_MAX = 48,   /* Further fields belong to the skeleton. */
     SUCCESS_PATTERNS_MAX = 32, /* Responses with further skeletons remain unfamiliar. */
+    SUCCESS_CANDIDATES = 251,
     SUCCESS_VALUES = 4,
     SUCCESS_CONFIRMATIONS = 5,
 };
@@ -46,13 +47,20 @@ struct success_field {
 struct success_pattern {
     uint64_t skeleton;
     struct success_field fields[SUCCESS_FIELDS_MAX];
-    unsigned confirmations; /* This many unfamiliar responses in a row were read back. */
-    uint64_t confirmed;     /* a hash of their unfamiliar fields */
+};
+
+/* Each shard may have its own new term, so several responses await confirmation at once. */
+struct success_candidate {
+    uint64_t hash;          /* a hash of the skeleton and the unfamiliar fields */
+    unsigned confirmations; /* This many such writes in a row were read back. */
 };
 
 struct success_model {
+    struct success_candidate candidates[SUCCESS_CANDIDATES]; /* The hash selects the entry. */
     struct success_pattern patterns[SUCCESS_PATTERNS_MAX];
     size_t count;
+    uint64_t refusals[SUCCESS_PATTERNS_MAX]; /* No write with these skeletons was stored. */
+    size_t refusal_count;
     uint32_t harmless_signs; /* Every success has these, as in "error": null. */
     size_t ambiguous_count;  /* This many samples looked like a success, but were not stored. */
     bool distrusts_blank;    /* One of them was blank, so the client hides its errors. */
@@ -61,7 +69,8 @@ struct success_model {
 enum success_match {
     SUCCESS_FAMILIAR,   /* The write is acknowledged. */
     SUCCESS_UNFAMILIAR, /* The write counts only if it can be read back. */
-    SUCCESS_ERROR,      /* The outcome is unknown, even if the write can be read back. */
+    SUCCESS_UNLIKELY, /* The same applies, but it is probably a refusal, so nothing waits for it. */
+    SUCCESS_ERROR,    /* The outcome is unknown, even if the write can be read back. */
 };
 
 struct success_shape success_shape_of(const struct success_response *response);

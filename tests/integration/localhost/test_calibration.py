@@ -76,7 +76,8 @@ def test_the_port_and_the_http_status_are_found_behind_a_fixed_port_and_a_pipeli
 
 
 def test_a_new_term_is_a_success_and_another_code_is_not():
-    run(0, 'term', calibrated(), duration='5s', timeline=[{'at': '2s', 'kill': 'a', 'for': '100ms'}],
+    run(0, 'term', calibrated(), duration='5s',
+        timeline=[{'at': '2s', 'kill': 'a', 'for': '100ms'}],
         expect=['no acknowledged write lost', 'serves again'])
     assert nodes_that_acknowledged() == {'a'}
 
@@ -90,3 +91,32 @@ def test_localhost_means_the_node_in_a_lab():
 def test_a_failed_calibration_shows_the_responses():
     output = run(2, 'status', calibrated(WRITE + ' -X PUT'))
     assert 'check the URL and the method' in output and "b:7002 write 'HTTP 501" in output
+
+
+def run_register(status, mode, write, read):
+    workload = {'kind': 'register', 'clients': 2, 'keys': 2, 'rate': 20, 'timeout': '5s'}
+    cluster = LOCALHOST | {'nodes': {'a': 7001, 'b': 7002}}
+    return run(status, mode, {'write': write, 'read': read}, cluster, workload=workload,
+               expect=['linearizable'])
+
+
+def test_registers_are_written_first_if_an_absent_key_is_an_error():
+    assert 'cannot read an absent key' in run_register(0, 'status', WRITE + ' -sf', READ + ' -sf')
+
+
+def test_a_value_inside_json_names_the_pattern_that_extracts_it():
+    output = run_register(2, 'json', WRITE, READ)
+    assert '''printed '{"result": "987654321"}': give the client the pattern 'value\'''' in output
+
+
+def test_a_counterexample_quotes_a_refusal_that_counted_as_stored():
+    output = run_register(1, 'text', WRITE, READ)
+    assert "was 'no leader'" in output and "pattern 'refused'" in output
+    assert 'no leader' not in Path('out/history.jsonl').read_text()
+
+
+def test_a_server_that_prints_a_constant_error_while_it_starts_gets_its_time():
+    # The error lasts until Sever has tried to read its spare key three times.
+    read = f'''[ {{key}} != 0 ] || printf x >>tries
+        if grep -qs xxx tries; then {READ}; else echo loading; fi'''
+    assert 'cannot read an absent key' not in run_register(0, 'text', WRITE + ' -f', read)

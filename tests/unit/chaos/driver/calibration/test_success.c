@@ -58,6 +58,7 @@ static void a_new_term_becomes_familiar_after_enough_confirmations_in_a_row(void
     confirm("term 2 n3 #51", false, 1);
     confirm("term 2 n3 #52", true, SUCCESS_CONFIRMATIONS - 1);
     assert_int_equal(classify(200, "term 2 n3 #60"), SUCCESS_UNFAMILIAR);
+    confirm("term 3 n2 #20", true, 1); /* This is another shard. */
     confirm("term 2 n3 #53", true, 1);
     assert_int_equal(classify(200, "term 2 n3 #60"), SUCCESS_FAMILIAR);
 }
@@ -86,6 +87,7 @@ static void an_echo_is_no_success(void **state)
     const struct success_sample echo = sample(200, "k1=12345678900001", false);
     success_learn(&model, &echo, 1);
     assert_int_equal(model.count, 0);
+    assert_int_equal(classify(200, "k1=12345678900002"), SUCCESS_UNLIKELY);
 }
 
 static void a_loss_without_faults_is_ambiguous_but_no_refusal(void **state)
