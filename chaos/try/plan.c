@@ -124,7 +124,7 @@ static const char *find_any_obstacle(const struct trial *trial, enum try_fault f
     return "";
 }
 
-/* The fault hits the leader. Without roles, each kind of fault begins its search at another node. */
+/* The fault hits the leader. Without roles, each kind of fault prefers another node. */
 static void add_node_row(struct trial *trial, enum try_fault fault)
 {
     const char *obstacle = find_any_obstacle(trial, fault);

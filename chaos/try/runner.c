@@ -7,6 +7,7 @@
 #include "chaos/search/single.h"
 #include "chaos/terminal/signals.h"
 #include "chaos/try/internal.h"
+#include "chaos/verdict/failover.h"
 #include "proxy/base/text_file.h"
 
 #define LONGEST_LOAD_S 600 /* A slow client gets this long to make up for missing writes. */
@@ -102,8 +103,7 @@ static struct run_result do_run(void *context, uint64_t number)
     single_run_as_child(&(struct run_options){.file = text_get(&file),
                                               .out = text_get(&out),
                                               .results = runner->trial->absolute,
-                                              .protects_files = true,
-                                              .mode = CLUSTER_MODE_REAL},
+                                              .protects_files = true},
                         NULL);
 }
 
@@ -166,6 +166,8 @@ static bool take_run(void *context, struct child_result *child)
     runner->took_ns += child->took_ns;
     trial->writes_checked += number_of(result->audit, "writes_checked");
     collect_warnings(trial, text_get(&result->warnings));
+    /* The table shows whether the others took over. */
+    json_object_del(trial->warnings, failover_warning(FAILOVER_UNTESTED));
     if (child->cancelled) {
         row->state = TRY_PENDING;
     } else if (!has_started && runner->number == 1) {

@@ -9,7 +9,7 @@
  * then get a new experiment, and with it a new cluster.
  *
  * plan.c chooses the rows, file.c writes experiments, and runner.c runs them. rows.c fills the rows
- * from their results, words.c words them, output.c prints them, and save.c turns them into tests. */
+ * from their results, words.c words them, output.c prints them, and save.c writes the tests. */
 #ifndef SEVER_CHAOS_TRY_TRY_H
 #define SEVER_CHAOS_TRY_TRY_H
 
