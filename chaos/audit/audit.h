@@ -86,10 +86,11 @@ int audit_run(const struct audit_setup *setup, struct check_audit *findings, str
 
 struct audit_spot_check {
     size_t checked, missing;
+    node_set lagging; /* These nodes have kept returning old values. */
 };
-/* Waits briefly until the nodes agree, and then reads back the writes of `unique-keys` that were
- * acknowledged since from_ns, and a sample of older ones. It gives up once no missing write has
- * reappeared for 5 s. It writes nothing and decides no verdict, so it can run during the load.
+/* Waits up to 30 s until the nodes agree, and then reads back the writes of `unique-keys` that
+ * were acknowledged since from_ns, and a sample of older ones. It gives up once no missing write
+ * has reappeared for 5 s. It writes nothing and decides no verdict, so it can run during the load.
  * Returns 0 or -ECANCELED. */
 int audit_spot_check(const struct audit_setup *setup, uint64_t from_ns,
                      struct audit_spot_check *result);

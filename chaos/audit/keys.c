@@ -314,7 +314,7 @@ int audit_spot_check(const struct audit_setup *setup, uint64_t from_ns,
     audit.running = (last->alive | last->restarting) & ~setup->experiment->cluster.unqueried;
     struct keys_search search = keys_begin(&audit, from_ns);
     search.is_spot_check = true;
-    keys_await_agreement(&search, await_demotion(&search) ? QUIET_NS : SPOT_NS);
+    keys_await_agreement(&search, await_demotion(&search) ? QUIET_NS : QUIET_NS / 2);
     search.found_ns = audit_now_ns(&audit);
     do {
         keys_read_pending(&search, NS_PER_S);
@@ -322,7 +322,8 @@ int audit_spot_check(const struct audit_setup *setup, uint64_t from_ns,
              keys_retry(&search, search.found_ns + SPOT_NS, "Sever is reading the writes back"));
     size_t unread = keys_count(&search, KEYS_UNREAD);
     *result = (struct audit_spot_check){.checked = search.count - unread,
-                                        .missing = keys_count_pending(&search) - unread};
+                                        .missing = keys_count_pending(&search) - unread,
+                                        .lagging = search.stale};
     free(search.writes);
     return audit.is_interrupted ? -ECANCELED : 0;
 }

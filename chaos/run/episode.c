@@ -28,6 +28,8 @@ bool episode_has_crash(const struct run *run, const struct episode *episode)
 
 bool episode_ended_well(const struct run *run, const struct episode *episode)
 {
+    if (episode->writes.lagging && run->context->options.ends_at_lag)
+        return false;
     return episode->is_back && episode->writes.missing == 0 && !episode_has_crash(run, episode);
 }
 
@@ -45,15 +47,20 @@ static size_t count_stale_reads(const struct effect_scope *scope, node_set nodes
     return count;
 }
 
-static json_t *encode_group(const struct run *run, struct effect_scope scope, node_set nodes)
+static json_t *encode_names(const struct experiment_cluster *cluster, node_set nodes)
 {
     json_t *names = json_array();
-    for (node_set rest = nodes; rest; rest &= rest - 1)
-        json_array_append_new(names, json_string(scope.cluster->nodes[node_set_first(rest)]));
+    for (; nodes; nodes &= nodes - 1)
+        json_array_append_new(names, json_string(cluster->nodes[node_set_first(nodes)]));
+    return names;
+}
+
+static json_t *encode_group(const struct run *run, struct effect_scope scope, node_set nodes)
+{
     struct effect service = effect_of_group(&scope, nodes);
     json_t *group =
-        json_pack("{s:o, s:s, s:I}", "nodes", names, "service", effect_state_name(service.state),
-                  "after_ns", (json_int_t)service.after_ns);
+        json_pack("{s:o, s:s, s:I}", "nodes", encode_names(scope.cluster, nodes), "service",
+                  effect_state_name(service.state), "after_ns", (json_int_t)service.after_ns);
     if (scope.selects_reads)
         return group;
     scope.selects_reads = true;
@@ -119,6 +126,7 @@ json_t *episode_encode(const struct run *run, const struct episode *episode,
     if (episode->is_back && load_has_unique_keys(&run->load))
         json_object_set_new(entry, "writes_checked",
                             json_integer((json_int_t)episode->writes.checked));
+    json_object_set_new(entry, "lagging", encode_names(scope.cluster, episode->writes.lagging));
     json_object_set_new(entry, "ended_well", json_boolean(episode_ended_well(run, episode)));
     return entry;
 }

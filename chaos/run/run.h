@@ -45,6 +45,7 @@ struct run_options { /* The strings are borrowed. */
     bool keep_going;     /* A failure does not end the search. */
     bool shrinks;        /* A simulated search shrinks the run that it finds. */
     bool is_child;       /* Another run, a search or a suite has started this one. */
+    bool ends_at_lag;    /* With `each_fault`, a node that stays behind ends the timeline too. */
     bool protects_files; /* A lab gets a private view too, as a cluster on localhost does. */
     bool hold;           /* The cluster of a failed run stays up until the user ends it. */
     unsigned page_port;  /* the web UI's port, or 0 */

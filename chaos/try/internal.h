@@ -73,6 +73,8 @@ enum try_column { COLUMN_FAULT, COLUMN_OTHERS, COLUMN_AFFECTED, COLUMN_BACK, COL
 extern const char *const try_headings[COLUMNS];
 void words_append_cell(const struct trial *trial, const struct try_row *row, enum try_column column,
                        struct text *out);
+/* Appends what the cells cannot say, if there is anything. */
+void words_append_remark(const struct try_row *row, struct text *out);
 /* Appends a line for each finding of the row, with advice. */
 void words_append_findings(const struct try_row *row, struct text *out);
 void words_append_conclusion(const struct trial *trial, struct text *out);

@@ -31,14 +31,20 @@ static void move_to(size_t start, size_t *used, struct text *out)
     *used = start;
 }
 
-static void append_reason(const struct try_row *row, size_t used, struct text *out)
+/* Ends the row's last line. */
+static void append_remark(const struct try_row *row, size_t used, struct text *out)
 {
-    struct text words = {0};
-    text_append(&words, "%s: ", row->state == TRY_UNKNOWN ? "unknown" : "not tested");
-    plain_append(&words, text_get(&row->reason), row->reason.length, PLAIN_LINES);
-    move_to(column_starts[COLUMN_OTHERS], &used, out);
-    text_append_wrapped(out, text_get(&words), used, TABLE_WIDTH);
-    text_free(&words);
+    struct text remark = {0};
+    words_append_remark(row, &remark);
+    char *plain = plain_copy(text_get(&remark), PLAIN_LINES);
+    if (remark.length) {
+        move_to(column_starts[COLUMN_OTHERS], &used, out);
+        text_append_wrapped(out, plain, used, TABLE_WIDTH);
+    } else {
+        text_append(out, "\n");
+    }
+    free(plain);
+    text_free(&remark);
 }
 
 void output_append_row(const struct trial *trial, const struct try_row *row, struct text *out)
@@ -57,8 +63,8 @@ void output_append_row(const struct trial *trial, const struct try_row *row, str
         }
         text_free(&cell);
     }
-    if (row && row->reason.length)
-        append_reason(row, used, out);
+    if (row)
+        append_remark(row, used, out);
     else
         text_append(out, "\n");
 }

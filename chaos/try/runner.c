@@ -103,6 +103,7 @@ static struct run_result do_run(void *context, uint64_t number)
     single_run_as_child(&(struct run_options){.file = text_get(&file),
                                               .out = text_get(&out),
                                               .results = runner->trial->absolute,
+                                              .ends_at_lag = true,
                                               .protects_files = true},
                         NULL);
 }

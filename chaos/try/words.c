@@ -139,6 +139,20 @@ void words_append_cell(const struct trial *trial, const struct try_row *row, enu
         append_loss(trial, row, out);
 }
 
+void words_append_remark(const struct try_row *row, struct text *out)
+{
+    const json_t *lagging = json_object_get(row->effect, "lagging");
+    if (row->reason.length) {
+        text_append(out, "%s: %s", row->state == TRY_UNKNOWN ? "unknown" : "not tested",
+                    text_get(&row->reason));
+        return;
+    }
+    for (size_t i = 0; i < json_array_size(lagging); i++)
+        text_append(out, "%s%s", i ? "," : "", json_string_value(json_array_get(lagging, i)));
+    if (json_array_size(lagging))
+        text_append(out, " had not caught up after 15 s, and still served stale reads");
+}
+
 void words_append_findings(const struct try_row *row, struct text *out)
 {
     const json_t *exit = row_find_exit(row);

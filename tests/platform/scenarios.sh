@@ -208,6 +208,13 @@ END
     grep -q 'failures="0"' out/junit.xml
 }
 
+test_try_pauses_a_node() {
+    require_namespaces
+    exits_with 0 sever try --only pause --check 'curl -f localhost:{port}' -- \
+        "$top/examples/gossip/start.sh"
+    says 'back after'
+}
+
 test_the_readme_wraps_a_program() {
     require_namespaces
     sever wrap --port 8000 --peers '{address}' --out out --json -- \

@@ -15,6 +15,7 @@ path = f'store-{port}.dat'
 is_restart = os.path.exists(path)
 data = {}
 lock = threading.Lock()
+is_stuck = threading.Event()
 if is_restart and 'forgets' not in behaviours:
     data.update(line.split() for line in open(path) if line.endswith('\n'))
 journal = open(path, 'a')
@@ -41,7 +42,12 @@ def put(key, value):
 def get(key):
     if key == '/ping':
         return 'pong'
-    return data.get(key) if port == PORTS[0] else ask(PORTS[0], key)
+    if port == PORTS[0] or is_stuck.is_set():
+        return data.get(key)
+    value = ask(PORTS[0], key)
+    if value:
+        data[key] = value
+    return value
 
 
 class Handler(http.server.BaseHTTPRequestHandler):
@@ -61,14 +67,16 @@ class Handler(http.server.BaseHTTPRequestHandler):
         pass
 
 
-def exit_without_leader():
+def watch_leader():
     while not ask(PORTS[0], '/ping'):
         time.sleep(0.1)
     while ask(PORTS[0], '/ping', timeout=3):
         time.sleep(0.1)
-    os._exit(70)
+    if 'exits' in behaviours:
+        os._exit(70)
+    is_stuck.set()
 
 
-if 'exits' in behaviours and port != PORTS[0]:
-    threading.Thread(target=exit_without_leader).start()
+if {'exits', 'lags'} & set(behaviours) and port != PORTS[0]:
+    threading.Thread(target=watch_leader).start()
 http.server.ThreadingHTTPServer(('127.0.0.1', port), Handler).serve_forever()

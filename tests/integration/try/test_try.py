@@ -73,6 +73,12 @@ def test_an_undeclared_shutdown_is_a_crash_that_spoils_no_later_row():
     assert [row['result'] for row in rows] == ['fail', 'pass']
 
 
+def test_a_node_that_stays_behind_is_named_and_replaced():
+    write_project('lags')
+    rows = run_try(PASS, '--for', '7s', '--json', rows=['isolate n2', 'clock'])['rows']
+    assert [row['effect']['lagging'] for row in rows] == [['n2'], []]
+
+
 def test_a_declared_shutdown_is_behaviour():
     write_project('exits')
     output = run_try(PASS, '--for', '7s', '--minority-exit', '70', rows=['isolate n2'])
