@@ -113,14 +113,16 @@ static void report_violation(struct checker *checker)
 static void mention_loss(const struct checker *checker)
 {
     const struct check_audit *audit = checker->timeline->audit;
-    if (!register_loss_applies(checker) ||
-        expectation_type_of(checker->expectation->kind)->counts_losses)
+    struct text remark = {0};
+    if (!register_loss_applies(checker) || checker->result->verdict != CHECK_FAIL)
         return;
     if (!audit || !audit->lost_return_ns)
-        register_loss_note_empty_keys(checker);
-    else if (checker->result->verdict == CHECK_FAIL && !audit->found_garbage &&
-             !audit->has_vanished)
-        check_result_append(checker->result, "; %s", audit->violation);
+        register_loss_describe_empty_keys(checker->history, checker->timeline, &remark);
+    else if (!audit->found_garbage && !audit->has_vanished) /* report_violation adds those. */
+        text_append(&remark, "%s", audit->violation);
+    if (remark.length)
+        check_result_append(checker->result, "; %s", remark.data);
+    text_free(&remark);
 }
 
 /* Returns the members that owe service. Those without clients serve by running, and so do all nodes

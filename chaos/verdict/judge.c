@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "chaos/check/data/collections.h"
+#include "chaos/check/data/register_loss.h"
 #include "chaos/check/log_search.h"
 #include "chaos/check/violation.h"
 #include "chaos/experiment/expect/optional.h"
@@ -452,6 +453,24 @@ static void warn_of_data(const struct judge *judge)
                     garbage->node, garbage->reason);
 }
 
+/* A bound on staleness holds even for a lost key, if the key is overwritten in time. */
+static void warn_of_empty_keys(const struct judge *judge, const struct check_timeline *timeline)
+{
+    const struct experiment *experiment = judge->experiment;
+    struct text *warnings = &judge->findings->warnings;
+    bool has_passed = false;
+    if (experiment->workload.kind != EXPERIMENT_REGISTER ||
+        experiment_expects(experiment, EXPECT_LOST))
+        return;
+    for (size_t i = 0; i < judge->findings->result_count; i++)
+        has_passed |=
+            judge->findings->results[i].verdict == CHECK_PASS &&
+            expectation_type_of(experiment->expectations[i].kind)->subject == SUBJECT_FRESHNESS;
+    if (has_passed &&
+        register_loss_describe_empty_keys(judge->observed->history, timeline, warnings))
+        text_append(warnings, "\n");
+}
+
 static void warn_of_freezes(const struct judge *judge)
 {
     for (size_t i = 0; i < judge->findings->result_count; i++) {
@@ -518,6 +537,7 @@ void judge_run(const struct judge *judge, const struct check_settings *settings)
         evaluate(judge, i, input.timeline, settings);
     warn_of_power_losses(judge);
     warn_of_data(judge);
+    warn_of_empty_keys(judge, &input.timeline);
     warn_of_freezes(judge);
     warn_of_silence(judge);
     warn_of_restarts(judge);

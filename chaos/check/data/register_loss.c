@@ -94,22 +94,23 @@ static uint64_t find_last_empty_read(const struct history *history)
     return 0;
 }
 
-void register_loss_note_empty_keys(const struct checker *checker)
+bool register_loss_describe_empty_keys(const struct history *history,
+                                       const struct check_timeline *timeline, struct text *out)
 {
-    const struct check_period *periods = checker->timeline->periods;
-    uint64_t last_ns = find_last_empty_read(checker->history);
-    for (size_t i = 1; i < checker->timeline->count && periods[i].begin_ns <= last_ns; i++) {
+    const struct check_period *periods = timeline->periods;
+    uint64_t last_ns = find_last_empty_read(history);
+    for (size_t i = 1; i < timeline->count && periods[i].begin_ns <= last_ns; i++) {
         if (!(periods[i].restarting & ~periods[i - 1].restarting))
             continue;
         size_t written;
-        size_t emptied = count_emptied_keys(checker->history, periods[i].begin_ns, &written);
+        size_t emptied = count_emptied_keys(history, periods[i].begin_ns, &written);
         if (emptied == 0)
             continue;
-        check_result_append(checker->result,
-                            "; after the restart at %.2f s, %zu of %zu keys were empty, and no "
-                            "read returned their data again: expect 'no acknowledged write lost' "
-                            "to test whether it is lost",
-                            checker_time(checker, periods[i].begin_ns), emptied, written);
-        return;
+        text_append(out,
+                    "after the restart at %.2f s, %zu of %zu keys were empty, and no read returned "
+                    "their data again: expect 'no acknowledged write lost' to test for a loss",
+                    checker_seconds(periods[i].begin_ns - timeline->start_ns), emptied, written);
+        return true;
     }
+    return false;
 }

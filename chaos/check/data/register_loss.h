@@ -9,7 +9,8 @@
 bool register_loss_applies(const struct checker *checker);
 /* Checks `no acknowledged write lost`. checker_apply_audit then turns a loss into a failure. */
 void register_loss_check(struct checker *checker);
-/* Adds a remark to the result if keys were empty from a restart until they were overwritten. */
-void register_loss_note_empty_keys(const struct checker *checker);
+/* Appends a sentence and returns true if keys were empty from a restart until their next write. */
+bool register_loss_describe_empty_keys(const struct history *history,
+                                       const struct check_timeline *timeline, struct text *out);
 
 #endif

@@ -33,8 +33,9 @@ def setup_function():
     ('keeps', 9, 'no acknowledged write lost', 0, 'kept the latest acknowledged write'),
     ('forgets', 9, 'no acknowledged write lost', 1, 'still lacked acknowledged data'),
     ('forgets', 11, 'reads at most 60s behind', 1, 'still lacked acknowledged data'),
+    ('forgets', 9, 'reads at most 4s behind', None, 'keys were empty'),
     ('forgets', 9, 'linearizable', 1, 'keys were empty')],
-    ids=['stale', 'lost', 'behind', 'linearizable'])
+    ids=['stale', 'lost', 'behind', 'warning', 'linearizable'])
 def test_a_restart(behaviour, version, expectation, status, text):
     Path('store.py').write_text(STORE)
     Path('chaos.yaml').write_text(json.dumps({
@@ -47,4 +48,5 @@ def test_a_restart(behaviour, version, expectation, status, text):
         'audit': {'catch_up': '2s'},
         'timeline': [{'at': '1500ms', 'kill': 'all', 'for': '100ms'}], 'expect': [expectation]}))
     output = ' '.join(sever(status, 'run', 'chaos.yaml').split())
-    assert text in output or status == 1 and 'still lacked acknowledged data' in output
+    # On a slow machine, the load may end before it has overwritten the empty keys.
+    assert text in output or (behaviour == 'forgets' and 'still lacked acknowledged data' in output)
