@@ -1,0 +1,58 @@
+"""`sever try` finds the servers' data for its power loss, and leaves real data alone."""
+import os
+import re
+from pathlib import Path
+
+import pytest
+from harness import sever, skip
+from localhost import prepare
+
+REQUIRES = ['namespaces', 'fuse']
+# The store creates its directory at the first write, and never keeps a file open.
+STORE = '''import os, sys, member
+directory = sys.argv[1]
+def put(key, value):
+    os.makedirs(directory, exist_ok=True)
+    with open(f'{directory}/{key}', 'w') as file:
+        file.write(str(value))
+        file.flush()
+        os.fsync(file.fileno())
+member.put, member.get = put, lambda key: open(f'{directory}/{key}').read()
+member.serve(7001)
+'''
+
+
+def setup_function():
+    prepare()
+    os.mkdir('../home')
+    os.environ['HOME'] = os.path.abspath('../home')
+    Path('store.py').write_text(STORE)
+
+
+def try_power(status, script, **options):
+    Path('start.sh').write_text(script)
+    return sever(status, 'try', '--only', 'power-off', '--out', 'out',
+                 '--write', 'curl "localhost:{port}/put(%27{key}%27,{value})"',
+                 '--read', 'curl "localhost:{port}/get(%27{key}%27)"', '--', 'sh', 'start.sh',
+                 **options)
+
+
+@pytest.mark.parametrize('script, data', [
+    ('python3 store.py data', '.'),
+    ('set -e; rm -rf ~/db; mkdir ~/db; python3 store.py ~/db', '~/')], ids=['project', 'home'])
+def test_the_chosen_directory_is_portable(script, data):
+    assert re.search(r'power-off all .* 0 of \d+', try_power(0, script))
+    files = ''.join(path.read_text() for path in Path('out').rglob('*.yaml'))
+    assert re.search(rf'data:\s+{{?n1: "?{re.escape(data)}["}}\n]', files)
+    assert not os.path.exists('data') and not os.path.exists('../home/db')
+
+
+def test_data_outside_the_view_is_reported_and_stays_unchanged():
+    if os.geteuid() != 0:
+        skip('this needs root')
+    os.makedirs('../lib/store')
+    private = ['unshare', '--mount', 'sh', '-ec', 'mount --bind ../lib /var/lib; exec "$@"', 'sh']
+    output = try_power(2, 'echo 1 >/var/lib/store/id; python3 store.py /var/lib/store',
+                       before=private)
+    assert '/var/lib/store' in output and '--allow-real-data' in output
+    assert os.listdir('../lib/store') == []
