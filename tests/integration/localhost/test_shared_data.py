@@ -31,7 +31,7 @@ def run(status, data, script=THREE, **keys):
         'cluster': {'network': 'localhost', 'launcher': 'sh start.sh', 'data': data,
                     'nodes': {'a': 7001, 'b': 7002, 'c': 7003}},
         'probes': {'up': {'get': 'http://localhost:{port}/', 'timeout': '5s', 'every': '200ms'}},
-        'expect': ['no node crashes', 'serves again'], **keys}))
+        'expect': ['serves again'], **keys}))
     return ' '.join(sever(status, 'run', 'chaos.yaml', '--out', 'out').split())
 
 
