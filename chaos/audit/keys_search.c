@@ -13,7 +13,7 @@
 #define SKIP_NS (10 * NS_PER_S) /* A node that hangs is left alone for this long. */
 #define OVERWRITE_INTERVAL_NS (5 * NS_PER_S)
 #define RETRY_NS (200 * NS_PER_MS)
-#define SPOT_PAUSE_NS (50 * NS_PER_MS)
+#define SPOT_PAUSE_NS (200 * NS_PER_MS)
 enum { TIMEOUTS_MAX = 2, OLDER_SAMPLE = 20 };
 
 /* ---- The state ------------------------------------------------------------------------------- */
@@ -209,9 +209,8 @@ static bool is_returned(enum keys_state state)
 
 /* ---- Agreement ------------------------------------------------------------------------------- */
 
-/* Reads a hot key on each node, and returns the stale nodes. The clients may be overwriting it, so
- * the nodes need not return a value at the same time. `seen` has those that have returned each. */
-static node_set compare_key(struct keys_search *search, unsigned key, struct hash_table *seen)
+/* Reads a hot key on each node, and returns the stale nodes. */
+static node_set compare_key(struct keys_search *search, unsigned key)
 {
     struct audit *audit = search->audit;
     int64_t values[EXPERIMENT_NODES_MAX] = {0}, newest = 0;
@@ -224,40 +223,36 @@ static node_set compare_key(struct keys_search *search, unsigned key, struct has
         answered |= node_set_of(node);
         values[node] = read.value;
         newest = read.value > newest ? read.value : newest;
-        *hash_table_at(seen, read.value, 0) |= (int64_t)node_set_of(node);
         audit->readable_keys[node] = audit->readable_key = key;
     }
     search->compared |= answered;
-    for (node_set left = answered; left;)
-        if (!(answered & ~(node_set)hash_table_get(seen, values[take_node(&left, 0)], 0)))
-            return 0;
-    return answered & ~(node_set)hash_table_get(seen, newest, 0);
+    node_set stale = 0;
+    for (node_set left = answered; left;) {
+        size_t node = take_node(&left, 0);
+        node_set_put(&stale, node, values[node] != newest);
+    }
+    return stale;
 }
 
 void keys_await_agreement(struct keys_search *search, uint64_t limit_ns)
 {
     const struct audit *audit = search->audit;
     uint64_t until_ns = audit_now_ns(audit) + limit_ns, overwrite_ns = 0;
-    struct hash_table seen = {0};
-    bool agrees[UNIQUE_KEYS_HOT] = {false};
     search->compared = 0;
     do {
         bool overwrites = !search->is_spot_check && audit_now_ns(audit) >= overwrite_ns;
         search->stale = 0;
         for (size_t i = 0; i < UNIQUE_KEYS_HOT; i++) {
             struct hot_key *hot = &search->hot[i];
-            if (!hot->key || (agrees[i] && search->is_spot_check))
+            if (!hot->key || (search->is_spot_check && hot->key == UNIQUE_KEYS_BUSY_KEY))
                 continue;
             if (overwrites && hot->version + 1 < UNIQUE_KEYS_VERSIONS)
                 write_key(search, hot->key, ++hot->version);
-            node_set stale = compare_key(search, hot->key, &seen);
-            agrees[i] = !stale;
-            search->stale |= stale;
+            search->stale |= compare_key(search, hot->key);
         }
         if (overwrites)
             overwrite_ns = audit_now_ns(audit) + OVERWRITE_INTERVAL_NS;
     } while (search->stale && keys_retry(search, until_ns, "the nodes do not agree yet"));
-    hash_table_free(&seen);
 }
 
 /* ---- Many keys ------------------------------------------------------------------------------- */

@@ -14,7 +14,7 @@
 #include "proxy/base/json_text.h"
 
 /* These apply to each node. */
-enum { COMMAND_CLIENTS = 3, COMMAND_RATE_PER_S = 9, DRIVER_RATE_PER_S = 14 };
+enum { COMMAND_CLIENTS = 4, COMMAND_RATE_PER_S = 8, DRIVER_RATE_PER_S = 14 };
 
 /* ---- stores ---------------------------------------------------------------------------------- */
 

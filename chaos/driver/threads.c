@@ -46,6 +46,7 @@
 #include "proxy/base/monotonic.h"
 
 enum { STACK_BYTES = 512 * 1024 };
+enum { QUIET_SLOTS = 4 }; /* A quiet client uses one of this many slots. */
 
 struct client_thread {
     struct threads *workload;
@@ -81,7 +82,7 @@ struct threads {
     bool barrier_is_open; /* The lock protects this and the next two members. */
     pthread_cond_t barrier;
     struct error start_error; /* the error of the first client that failed to start */
-    atomic_bool stopping;
+    atomic_bool stopping, is_quiet;
     atomic_size_t finished; /* This many threads have completed their last operation. */
 
     _Atomic uint64_t stopped_ns; /* This is UINT64_MAX while the load runs. */
@@ -370,7 +371,8 @@ static void send_load(struct client_thread *self)
             record_missed_slot(self, due);
             break;
         }
-        if (is_resting(self))
+        bool is_spare_slot = (slot + self->client.index) % QUIET_SLOTS != 0;
+        if (is_resting(self) || (is_spare_slot && atomic_load(&workload->is_quiet)))
             continue;
         self->wakeups = atomic_load(&workload->wakeups);
         if (!workload_extend_hold(&self->client, parameters, &self->history,
@@ -591,10 +593,11 @@ void threads_copy_operations(struct threads *workload, struct history *copy)
     pthread_mutex_unlock(&workload->lock);
 }
 
-void threads_allow_new_keys(struct threads *workload, bool allows)
+void threads_set_quiet(struct threads *workload, bool is_quiet)
 {
+    atomic_store(&workload->is_quiet, is_quiet);
     pthread_mutex_lock(&workload->lock);
-    workload->hot_keys.takes_all_writes = !allows;
+    workload->hot_keys.is_quiet = is_quiet;
     pthread_mutex_unlock(&workload->lock);
 }
 

@@ -80,8 +80,8 @@ struct experiment;
 /* Keeps the clients from overwriting the evidence of a loss, if the experiment needs that. */
 void threads_hold_keys(struct threads *workload, const struct experiment *experiment);
 
-/* Without new keys, the clients of `unique-keys` only overwrite their hot keys. */
-void threads_allow_new_keys(struct threads *workload, bool allows);
+/* Quiet clients send fewer operations, and those of `unique-keys` write only one key. */
+void threads_set_quiet(struct threads *workload, bool is_quiet);
 
 /* Tells the clients which nodes are cut off from the majority now. */
 void threads_set_minority(struct threads *workload, node_set nodes);

@@ -271,9 +271,9 @@ int load_check_writes(const struct load *load, const struct driver_setup *setup,
                                 .history = history,
                                 .baseline = &load->baseline};
     /* Many clients write faster than one reads, so each check would take longer than the last. */
-    threads_allow_new_keys(load->clients, false);
+    threads_set_quiet(load->clients, true);
     int code = audit_spot_check(&audit, from_ns, result);
-    threads_allow_new_keys(load->clients, true);
+    threads_set_quiet(load->clients, false);
     return code < 0 ? error_set(error, code, "interrupted") : 0;
 }
 

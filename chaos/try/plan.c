@@ -6,6 +6,8 @@
 #include "proxy/base/units.h"
 
 #define BASELINE_NS (2 * NS_PER_S)
+/* Without a driver, Sever cannot ask whether the replicas have caught up with the start. */
+#define SETTLING_NS (6 * NS_PER_S)
 #define GAP_NS (200 * NS_PER_MS)
 #define PARTITION_LIMIT_NS (30 * NS_PER_S)
 
@@ -263,12 +265,18 @@ void try_free(struct trial *trial)
 
 /* ---- the steps ------------------------------------------------------------------------------- */
 
+static uint64_t choose_first_step_ns(const struct trial *trial)
+{
+    return json_object_get(section_of(trial, "cluster"), "client") ? SETTLING_NS : BASELINE_NS;
+}
+
 static void add_step(const struct trial *trial, enum try_fault fault, const char *target,
                      struct try_timeline *timeline)
 {
     struct text *out = &timeline->steps;
     char duration[UNITS_TEXT_MAX];
-    uint64_t at_ns = timeline->next_ns ?: BASELINE_NS, for_ns = faults[fault].seconds * NS_PER_S;
+    uint64_t at_ns = timeline->next_ns ?: choose_first_step_ns(trial);
+    uint64_t for_ns = faults[fault].seconds * NS_PER_S;
     bool awaits_others = faults[fault].is_partition && !trial->options.partition_ns;
     if (faults[fault].is_partition && trial->options.partition_ns)
         for_ns = trial->options.partition_ns;

@@ -20,6 +20,7 @@ struct runner {
     size_t latest;    /* the row of the last of them */
     size_t printed;   /* The rows before this one have been printed. */
     bool is_held;     /* That row waits for the run's verdict. */
+    bool has_started; /* The previous run has started its cluster. */
     uint64_t took_ns; /* the length of all runs */
 };
 
@@ -171,7 +172,7 @@ static bool take_run(void *context, struct child_result *child)
     json_object_del(trial->warnings, failover_warning(FAILOVER_UNTESTED));
     if (child->cancelled) {
         row->state = TRY_PENDING;
-    } else if (!has_started && runner->number == 1) {
+    } else if (!has_started && !runner->has_started) {
         text_append(&trial->error, "%s", run_result_describe_error(result));
     } else {
         row_take_result(trial, row, result);
@@ -179,6 +180,7 @@ static bool take_run(void *context, struct child_result *child)
             write_repetition(runner, row);
         print_finished_rows(runner);
     }
+    runner->has_started = has_started;
     return true;
 }
 

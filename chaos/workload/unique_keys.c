@@ -84,12 +84,13 @@ void hot_keys_apply(struct hot_keys *state, const struct experiment_workload *wo
             unique_keys_set_read(workload, key ?: 1, operation);
             return;
         }
-    } else if (unique_keys_version(operation->value) == 0 && !state->takes_all_writes) {
+    } else if (unique_keys_version(operation->value) == 0 && !state->is_quiet) {
         return;
     }
     /* A node that accepts writes while it is cut off would otherwise keep all its keys fresh. */
     size_t turn = node_set_has(minority, node) ? node : node + state->writes[node]++;
-    unsigned index = (unsigned)(turn % UNIQUE_KEYS_HOT);
+    unsigned index =
+        state->is_quiet ? UNIQUE_KEYS_BUSY_KEY - 1 : (unsigned)(turn % UNIQUE_KEYS_HOT);
     struct hot_key *hot = &state->keys[index];
     if (!hot->key)
         hot->key = index + 1;

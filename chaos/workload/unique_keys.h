@@ -30,13 +30,14 @@ static inline unsigned unique_keys_version(int64_t value)
 
 /* All clients share this state, which starts as all zeros. Threads must hold a lock to use it. */
 struct hot_keys {
-    bool takes_all_writes; /* No new key is written. */
+    bool is_quiet; /* All writes go to UNIQUE_KEYS_BUSY_KEY, so that the others can be compared. */
     struct hot_key {
         unsigned key, version; /* the latest write that was sent */
         uint64_t created_ns;   /* when a write was first acknowledged, or 0 */
     } keys[UNIQUE_KEYS_HOT];
     unsigned reads[EXPERIMENT_NODES_MAX], writes[EXPERIMENT_NODES_MAX];
 };
+enum { UNIQUE_KEYS_BUSY_KEY = 1 };
 
 /* Directs a read or an overwrite that a client of `node` has chosen to a hot key. The nodes in
  * `minority` are cut off from the majority. The operations of other workloads stay as they are. */
