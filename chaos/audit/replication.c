@@ -5,8 +5,16 @@
 
 #include "chaos/audit/internal.h"
 #include "chaos/check/liveness/progress.h"
+#include "chaos/experiment/format.h"
 #include "chaos/experiment/type.h"
 #include "chaos/workload/resp.h"
+
+/* A replica that keeps failing is ready between its attempts, so it must stay ready for a while.
+ * That time grows with the reasons for doubt, which keeps a healthy run short. */
+#define STEADY_NS NS_PER_S
+#define STEADY_AFTER_WAIT_NS (2 * NS_PER_S)
+#define STEADY_AFTER_RELAPSE_NS (5 * NS_PER_S)
+#define SURVEY_INTERVAL_NS (200 * NS_PER_MS)
 
 /* One round of status requests. A node that is in neither role has reported none. */
 struct survey {
@@ -65,11 +73,14 @@ static node_set find_master(const struct audit *audit, const struct survey *surv
     return survey->masters;
 }
 
-static struct check_stale_replica find_stale_replica(const struct audit *audit)
+/* Also adds the replicas that are ready now to *were_ready. */
+static struct check_stale_replica find_stale_replica(const struct audit *audit,
+                                                     node_set *were_ready)
 {
     struct check_stale_replica stale = {0};
     struct survey survey = {0};
     take_survey(audit, &survey);
+    *were_ready |= survey.replicas & survey.ready;
     for (node_set left = survey.replicas & ~survey.ready; left; left &= left - 1) {
         size_t node = node_set_first(left);
         const struct text *lines = &survey.statuses[node].lines;
@@ -80,9 +91,9 @@ static struct check_stale_replica find_stale_replica(const struct audit *audit)
         bool is_own_test = system_type_of(audit->experiment->cluster.system)->answers_by_program;
         resp_info_field(text_get(lines), lines->length, "waiting", obstacle, sizeof(obstacle));
         stale.node = node;
-        snprintf(stale.reason, sizeof(stale.reason),
-                 "%s, a replica of %s, has not become ready again: %s%s",
+        snprintf(stale.reason, sizeof(stale.reason), "%s, a replica of %s, has not %s: %s%s",
                  audit_node_name(audit, node), audit_node_name(audit, node_set_first(master)),
+                 node_set_has(*were_ready, node) ? "stayed ready" : "become ready again",
                  is_own_test ? "" : "it is waiting for ", obstacle);
         break;
     }
@@ -113,6 +124,43 @@ static uint64_t find_deadline_ns(const struct audit *audit)
     return later_ns > audit->deadline_ns ? later_ns : audit->deadline_ns;
 }
 
+struct watch {
+    node_set were_ready;
+    uint64_t steady_ns;      /* The replicas must stay ready for this long. */
+    uint64_t ready_since_ns; /* This is HISTORY_NEVER while one of them is not ready. */
+    uint64_t deadline_ns;
+    size_t passes, failures; /* These count the surveys from the first pass on. */
+};
+
+/* The first relapse may come after the deadline, and still leaves time for a second attempt. */
+static void note_failure(struct watch *watch, uint64_t now_ns)
+{
+    bool is_relapse = watch->passes > 0;
+    if (is_relapse && !watch->failures && watch->deadline_ns < now_ns + STEADY_AFTER_RELAPSE_NS)
+        watch->deadline_ns = now_ns + STEADY_AFTER_RELAPSE_NS;
+    watch->failures += is_relapse;
+    watch->steady_ns = is_relapse ? STEADY_AFTER_RELAPSE_NS : STEADY_AFTER_WAIT_NS;
+    watch->ready_since_ns = HISTORY_NEVER;
+}
+
+/* Takes one survey. If another is needed, it waits until that is due, and returns true. */
+static bool watch_replicas(struct audit *audit, struct watch *watch)
+{
+    struct check_stale_replica *stale = &audit->findings->stale_replica;
+    *stale = find_stale_replica(audit, &watch->were_ready);
+    if (watch->passes > 0 || !stale->reason[0])
+        audit->pause_ns = SURVEY_INTERVAL_NS;
+    if (stale->reason[0]) {
+        note_failure(watch, audit_now_ns(audit));
+        return audit_retry(audit, watch->deadline_ns, stale->reason);
+    }
+    watch->passes++;
+    if (watch->ready_since_ns == HISTORY_NEVER)
+        watch->ready_since_ns = audit_now_ns(audit);
+    return watch->were_ready && audit_retry(audit, watch->ready_since_ns + watch->steady_ns,
+                                            "Sever is checking that the replicas stay ready");
+}
+
 void audit_replication(struct audit *audit)
 {
     struct check_audit *findings = audit->findings;
@@ -123,8 +171,13 @@ void audit_replication(struct audit *audit)
         return;
     if (!can_test_replicas(audit) || !progress_find_faults(&audit->timeline).exist)
         return;
-    do
-        findings->stale_replica = find_stale_replica(audit);
-    while (findings->stale_replica.reason[0] &&
-           audit_retry(audit, find_deadline_ns(audit), findings->stale_replica.reason));
+    struct watch watch = {.steady_ns = STEADY_NS,
+                          .ready_since_ns = HISTORY_NEVER,
+                          .deadline_ns = find_deadline_ns(audit)};
+    while (watch_replicas(audit, &watch))
+        continue;
+    /* An older job may have a flaky test of readiness, which had to succeed only once. */
+    bool is_mostly_ready = watch.passes > watch.failures;
+    if (is_mostly_ready && !format_has(audit->experiment, FORMAT_JUDGES_LIFE_CYCLE))
+        findings->stale_replica = (struct check_stale_replica){0};
 }

@@ -12,6 +12,7 @@
 #include "proxy/base/monotonic.h"
 
 enum { NODES = 3, WRITES = 6, N1 = 1, N2 = 2, N3 = 4, ALL = 7, NEVER = 9999 };
+enum { STEADY_S = 5 }; /* The audit watches a ready replica for at most this long. */
 #define END_NS (10 * NS_PER_S)
 #define CLUSTER                                                                                    \
     "name: t\nduration: 10s\n"                                                                     \
@@ -48,6 +49,8 @@ struct scenario {
     bool is_read_only, is_interrupted, cannot_release;
     node_set unready; /* These fail the test of readiness for `unready_s`, or else for good. */
     unsigned unready_s;
+    unsigned ready_ms; /* Until then, they are ready for this long in every 4 s. */
+    unsigned phase_ms; /* The audit begins this far into that cycle. */
     node_set former_leaders, named_master;
     unsigned limit_s; /* Unless this is 0, it replaces the default time limit. */
     bool has_failed;  /* The first expectation has failed. */
@@ -104,6 +107,19 @@ static struct scenario scenarios[] = {
     {"replica that never replicates", SERVES, .starting = N2, .unready = N2,
      .stale = "n2, a replica of n1"},
     {"replica that resynchronizes", SERVES, .starting = N2, .unready = N2, .unready_s = 15},
+    {"replica that is ready at once", SERVES, .starting = N2, .longest_s = 1},
+    {"replica that keeps resynchronizing", SERVES, .starting = N2, .unready = N2, .ready_ms = 500,
+     .stale = "n2, a replica of n1, has not stayed ready"},
+    {"replica that only seems to come back", EXPECTS("all nodes come back"), .starting = N2,
+     .unready = N2, .ready_ms = 500, .stale = "has not stayed ready"},
+    {"replica that needs two attempts", SERVES, .starting = N2, .unready = N2, .ready_ms = 500,
+     .unready_s = 4, .longest_s = 10},
+    {"second attempt after the limit", SERVES "audit: {within: 1s}\n", .starting = N2,
+     .unready = N2, .ready_ms = 500, .unready_s = 4},
+    {"replica that drops out often", SERVES "format: 11\n", .starting = N2, .unready = N2,
+     .ready_ms = 3000, .phase_ms = 2500, .stale = "has not stayed ready"},
+    {"flaky test of readiness in an older format", SERVES "format: 10\n", .starting = N2,
+     .unready = N2, .ready_ms = 3000, .phase_ms = 2500},
     {"replica that only seems to have failed", EXPECTS("all nodes come back within 5s"),
      .starting = N2, .unready = N2, .unready_s = 15, .has_failed = true},
     {"replica that is as slow as a start", SERVES "audit: {within: 1s}\n", .starting = N2,
@@ -208,6 +224,8 @@ static void read_statuses(void *context, node_set nodes, struct audit_status *st
     const struct model *model = context;
     const struct scenario *scenario = model->scenario;
     bool has_caught_up = model->elapsed_ns >= (scenario->unready_s ?: NEVER) * NS_PER_S;
+    has_caught_up |=
+        (model->elapsed_ns / NS_PER_MS + scenario->phase_ms) % 4000 < scenario->ready_ms;
     for (; nodes; nodes &= nodes - 1) {
         size_t node = node_set_first(nodes);
         text_append(&statuses[node].lines, "role:%s\r\nready:%d\r\n", node ? "replica" : "leader",
@@ -367,9 +385,10 @@ static void audit_scenario(void **state)
     if (scenario->longest_s)
         assert_compare(model.elapsed_ns, <=, scenario->longest_s * NS_PER_S);
     assert_int_equal(history.final.count, scenario->final_count);
+    unsigned replica_s = scenario->unready_s ? scenario->unready_s + STEADY_S : 0;
     assert_compare(model.elapsed_ns, <=,
                    experiment.audit.within_ns + experiment.audit.catch_up_ns +
-                       scenario->unready_s * NS_PER_S + experiment.workload.lease_ms * NS_PER_MS);
+                       replica_s * NS_PER_S + experiment.workload.lease_ms * NS_PER_MS);
     history_free(&history);
     history_free(&probes);
     history_free(&findings.requests);
