@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "chaos/check/liveness/progress.h"
 #include "proxy/base/array.h"
 
 void service_set_nodes(struct service *service, node_set nodes)
@@ -225,11 +226,13 @@ static void add_shortfall(const struct service *service, const struct quiet_time
                           struct check_shortfalls *shortfalls)
 {
     size_t node = server->node;
+    /* In a control run, the only server may be a node that the survivors had to replace here. */
+    node_set replaced = finding->servers == 1 ? progress_find_lost(service->account->timeline) : 0;
     struct check_shortfall shortfall = {
         .writes = service->duty->kind == ACCOUNT_WRITES,
         .is_pace = is_pace,
         .is_violation = outage_is_violation(strict),
-        .candidates = service->nodes,
+        .candidates = service->nodes | replaced,
         .servers = finding->servers > service->least ? finding->servers : 0,
         .node = node,
         .from_ns = strict->from_ns,

@@ -6,6 +6,7 @@
 
 #include "chaos/check/checker.h"
 #include "chaos/check/coverage/coverage.h"
+#include "chaos/check/liveness/service.h"
 #include "tests/unit/chaos/check/lib_service.h"
 
 enum { END_MS = 18000, HEAL = HEAL_MS, FOREVER = 99000 };
@@ -391,6 +392,33 @@ static void a_node_that_keeps_relapsing_is_compared_with_a_control_run(void **st
     }
 }
 
+static void a_lost_node_counts_as_the_only_server_of_a_control_run(void **state)
+{
+    (void)state;
+    struct service_run run;
+    service_begin(&run, 1, END_MS);
+    run.periods[1] = (struct check_period){.begin_ns = NS_PER_MS,
+                                           .end_ns = END_MS * NS_PER_MS,
+                                           .alive = N2 | N3,
+                                           .faulty = true,
+                                           .only_nodes = true};
+    run.timeline.count = 2;
+    run.audit.baseline.replaceable = ALL_NODES;
+    service_fail(&run, ALL_NODES, WRITES, 0, FOREVER, 1, 1);
+    struct account account = account_create(&run.history, &run.timeline, NULL);
+    const struct checker checker = {.expectation = &recovers, .timeline = &run.timeline};
+    const struct duty duty = {.kind = ACCOUNT_WRITES};
+    const struct service service = {&checker, &account, &duty, "", .nodes = N2 | N3, .most = 1};
+    const struct quiet_time quiet = {NS_PER_MS, END_MS * NS_PER_MS, .is_final = true,
+                                     .only_end = true};
+    struct check_shortfalls shortfalls = {0};
+    service_find_outages(&service, &quiet, &shortfalls);
+    assert_int_equal(shortfalls.count, 1);
+    assert_int_equal(shortfalls.items[0].candidates, ALL_NODES);
+    account_free(&account);
+    history_free(&run.history);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -407,6 +435,7 @@ int main(void)
         cmocka_unit_test(a_delay_that_lasts_the_whole_run_belongs_to_the_baseline),
         cmocka_unit_test(only_a_harmful_fault_restarts_the_deadline),
         cmocka_unit_test(a_node_that_keeps_relapsing_is_compared_with_a_control_run),
+        cmocka_unit_test(a_lost_node_counts_as_the_only_server_of_a_control_run),
     };
     return cmocka_run_group_tests_name("recovery", tests, NULL, NULL);
 }
