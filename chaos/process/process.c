@@ -11,7 +11,8 @@
  *   SIGTERM  is forwarded to the process.
  *   SIGUSR1  kills all descendants. It comes from process_kill, or from the kernel when sever dies,
  *            even by kill -9.
- *   SIGCHLD  reaps a child. Once the process has exited, the other descendants are killed.
+ *   SIGCHLD  reaps a child. Once the process has exited, the other descendants are killed. A
+ *            policy (workers.h) can delay that until its workers have closed their ports.
  *
  * The reaper exits when it has no descendants, so waiting for it waits for all of them. SIGKILL
  * cannot end the init of a PID namespace while a stopped outside parent has yet to reap a process
@@ -64,6 +65,7 @@
 #include "chaos/process/resolver.h"
 #include "chaos/process/stop_signal.h"
 #include "chaos/process/streams.h"
+#include "chaos/process/workers.h"
 #include "proxy/base/kernel.h"
 #include "proxy/base/monotonic.h"
 #include "proxy/base/text.h"
@@ -73,7 +75,7 @@
 
 #define GIVE_UP_NS (PROCESS_GIVE_UP_S * NS_PER_S)
 enum { TERMINAL_READS = 64 }; /* A terminal passes its buffer on in small parts. */
-enum { POLL_PAUSE_MS = 2, KILL_PAUSE_MS = 20, PIPE_BYTES = LOG_WRITER_BYTES };
+enum { POLL_PAUSE_MS = 2, KILL_PAUSE_MS = 20, WORKER_PAUSE_MS = 50, PIPE_BYTES = LOG_WRITER_BYTES };
 
 /* These are the descriptors of a reaper. kept_fd follows them. */
 enum { REAPER_OUTPUT = 3, REAPER_LOG, REAPER_MATCHES, REAPER_SIGNALS, REAPER_FILES_END };
@@ -83,6 +85,10 @@ struct process_shared {
     int tracer; /* the descriptor for clock_tracer_join, or a negative number */
     int status;
     bool left; /* Descendants were still running when the process exited. */
+    struct workers_policy policy;
+    _Atomic bool has_policy;
+    bool has_killed_worker;
+    bool *worker_report; /* This points into the memory of sever, so the reaper must not use it. */
 };
 
 static int kept_fd = -1;
@@ -181,6 +187,36 @@ static bool has_descendants(pid_t init_pid, int init_fd)
     return lives;
 }
 
+static bool has_workers(const struct process_shared *shared, pid_t init_pid, int init_fd)
+{
+    struct proc_tree tree;
+    read_tree(getpid(), init_pid, init_fd, &tree);
+    bool exist = workers_exist(&shared->policy, &tree);
+    proc_tree_free(&tree);
+    return exist;
+}
+
+/* Applies the policy after the process has exited. A request to stop ends the wait, and the process
+ * then counts as killed, because it had counted as running. */
+static void reaper_await_workers(struct process_shared *shared, pid_t init_pid, int init_fd,
+                                 int *output)
+{
+    if (!shared->has_policy || !workers_policy_applies(&shared->policy, shared->status))
+        return;
+    if (!shared->policy.waits) {
+        shared->has_killed_worker = has_workers(shared, init_pid, init_fd);
+        return;
+    }
+    while (has_workers(shared, init_pid, init_fd)) {
+        int number = reaper_wait(output, WORKER_PAUSE_MS);
+        if (number == SIGTERM || number == SIGUSR1) {
+            shared->has_killed_worker = true;
+            shared->status = SIGKILL;
+            return;
+        }
+    }
+}
+
 /* Returns when the reaper has no descendants left. */
 static void reaper_watch(struct process_shared *shared, const struct process_setup *setup,
                          int *output)
@@ -198,6 +234,8 @@ static void reaper_watch(struct process_shared *shared, const struct process_set
             if (pid != shared->pid)
                 continue;
             shared->status = status == SIGKILL ? killed_status : status;
+            if (!killing && !is_stopping)
+                reaper_await_workers(shared, init_pid, init_fd, output);
             shared->left = !killing && has_descendants(init_pid, init_fd);
             killing = true;
         }
@@ -493,11 +531,23 @@ int process_start(const struct process_setup *setup, struct process *process, st
 
 /* ---- ending ---------------------------------------------------------------------------------- */
 
+void process_watch_workers(struct process *process, const struct workers_policy *policy,
+                           bool *was_killed)
+{
+    if (!process->shared)
+        return;
+    process->shared->policy = *policy;
+    process->shared->worker_report = was_killed;
+    process->shared->has_policy = true;
+}
+
 static void take_status(struct process *process, int reaper_status)
 {
     process->running = false;
     process->status = WIFSIGNALED(reaper_status) ? reaper_status : process->shared->status;
     process->daemonized = process->status == 0 && process->shared->left;
+    if (process->shared->has_killed_worker)
+        *process->shared->worker_report = true;
     munmap(process->shared, sizeof(*process->shared));
     process->shared = NULL;
     kernel_close(&process->init_fd);

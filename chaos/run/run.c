@@ -21,6 +21,7 @@
 #include "chaos/cluster/condition.h"
 #include "chaos/cluster/local/disks.h"
 #include "chaos/cluster/local/image_warnings.h"
+#include "chaos/cluster/local/orphans.h"
 #include "chaos/cluster/services.h"
 #include "chaos/experiment/defaults.h"
 #include "chaos/experiment/expect/optional.h"
@@ -237,6 +238,7 @@ static int play(struct run *run, struct error *error)
                               .owner = run,
                               .silent = &run->context->options.silent,
                               .is_wrapped = run->context->options.wrap != NULL};
+    orphans_begin_watching(run->cluster);
     measure_baseline(run);
     uint64_t start_ns = 0;
     int code = load_start(&run->load, &run->driver_setup, &start_ns, error);
@@ -294,6 +296,7 @@ static int play(struct run *run, struct error *error)
     if (code == 0)
         code =
             run->context->holds ? nemesis_check_exits(run->nemesis, error) : end_nodes(run, error);
+    orphans_append_warnings(run->cluster, &report->verdicts.warnings);
     report->observed.exits = nemesis_exits(run->nemesis, &report->observed.exit_count);
     return code;
 }

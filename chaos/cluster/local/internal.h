@@ -60,6 +60,7 @@ struct local_node {
     char *init_log;
     struct process_clock clock;
     bool is_returning; /* Its latest start was a planned restart, and it has a disk. */
+    bool watches_orphans, has_killed_orphan; /* See orphans.h. */
     struct standby standby;
     struct throttle *throttle; /* This is NULL unless the node is slow. */
     uint64_t next_scan_ns;     /* when the throttle next needs the list of its processes */

@@ -20,6 +20,7 @@
 #include "chaos/cluster/local/internal.h"
 #include "chaos/cluster/local/members.h"
 #include "chaos/cluster/local/name_server.h"
+#include "chaos/cluster/local/orphans.h"
 #include "chaos/cluster/local/power.h"
 #include "chaos/cluster/nodes.h"
 #include "chaos/cluster/script.h"
@@ -161,8 +162,10 @@ int cluster_start_node(struct real_cluster *cluster, size_t i, struct error *err
     if (code == 0)
         code = cluster_launch_in_node(cluster, node, node->arguments, node->log_path, false,
                                       &node->process, error);
-    if (code == 0)
+    if (code == 0) {
+        orphans_watch_node(cluster, i);
         code = cluster_launch_sidecars(cluster, i, error);
+    }
     if (code == 0)
         cluster_set_state(node, CLUSTER_RUNNING);
     return code;
