@@ -122,4 +122,5 @@ void audit_append_purpose(const struct audit *audit, uint64_t deadline_ns, struc
         text_append(out, "decide '%s'", audit->awaited);
     else
         text_append(out, "see whether the outage ends");
+    text_append(out, "; 'audit: {within: DURATION}' sets the time limit");
 }

@@ -346,6 +346,23 @@ static json_t *encode_baseline(const struct report *report, const struct check_b
         shortfalls_encode_commands(report->observed.records, report->observed.record_count));
 }
 
+/* Such a failure already tells the user that no node took over. */
+static bool has_failed_without_leader(const struct report *report)
+{
+    const struct periods *periods = report->observed.periods;
+    node_set all = node_set_all(report->experiment->cluster.node_count);
+    bool is_node_down = all & ~periods->items[periods->count - 1].alive;
+    for (size_t i = 0; is_node_down && i < report->verdicts.result_count; i++) {
+        const struct expectation_type *type =
+            expectation_type_of(report->experiment->expectations[i].kind);
+        bool demands_service =
+            type->demand == DEMAND_RECOVERY || type->demand == DEMAND_EVENTUAL_SERVICE;
+        if (demands_service && report->verdicts.results[i].verdict == CHECK_FAIL)
+            return true;
+    }
+    return false;
+}
+
 /* Adds what the rules for control runs, searches and suites need to know. */
 static void add_facts(const struct report *report, struct run_result *result)
 {
@@ -353,7 +370,7 @@ static void add_facts(const struct report *report, struct run_result *result)
     const struct verdict_findings *findings = &report->verdicts;
     enum failover failover = failover_find(&report->experiment->cluster, observed);
     result->failover = failover;
-    if (failover_warning(failover))
+    if (failover_warning(failover) && !has_failed_without_leader(report))
         text_append(&result->warnings, "%s\n", failover_warning(failover));
     result->is_complete = observed->periods && findings->results;
     result->ends_in_outage = observed->audit && (observed->audit->serves_in_part ||

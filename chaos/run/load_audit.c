@@ -1,6 +1,7 @@
 /* Lets the audit (chaos/audit) reach real nodes, with the drivers of the load. */
 #include <errno.h>
 #include <poll.h>
+#include <unistd.h>
 
 #include "chaos/audit/audit.h"
 #include "chaos/cluster/health.h"
@@ -40,6 +41,12 @@ static void show_progress(const struct access *access)
         access->setup->on_waiting(access->setup->waiting_context, &access->progress);
 }
 
+static bool is_interrupted(const struct access *access)
+{
+    struct pollfd interruption = {.fd = access->setup->abort_fd, .events = POLLIN};
+    return TEMP_FAILURE_RETRY(poll(&interruption, 1, 0)) == 1;
+}
+
 static int wait_until(void *context, uint64_t until_ns, const char *reason)
 {
     struct access *access = context;
@@ -47,7 +54,8 @@ static int wait_until(void *context, uint64_t until_ns, const char *reason)
     error_set(&access->progress, -EAGAIN, "%s", reason);
     show_progress(access);
     uint64_t from_ns = monotonic_now_ns(), left_ns = until_ns > from_ns ? until_ns - from_ns : 0;
-    return poll(&interruption, 1, (int)(left_ns / NS_PER_MS) + 1) == 1 ? -ECANCELED : 0;
+    poll(&interruption, 1, (int)(left_ns / NS_PER_MS) + 1); /* A signal may end this with EINTR. */
+    return is_interrupted(access) ? -ECANCELED : 0;
 }
 
 static node_set find_exits(void *context, node_set *crashed)
@@ -237,7 +245,7 @@ static int await_restarts(struct access *access, uint64_t deadline_ns, struct er
             return code;
         error_set(&access->progress, -EAGAIN,
                   "a restarted node does not respond yet; the audit waits up to %.0f s to confirm "
-                  "the restart",
+                  "the restart; 'audit: {within: DURATION}' sets the time limit",
                   (double)access->load->experiment->audit.within_ns / (double)NS_PER_S);
         show_progress(access);
     }
@@ -274,7 +282,7 @@ int load_check_writes(const struct load *load, const struct driver_setup *setup,
     threads_set_quiet(load->clients, true);
     int code = audit_spot_check(&audit, from_ns, result);
     threads_set_quiet(load->clients, false);
-    return code < 0 ? error_set(error, code, "interrupted") : 0;
+    return code < 0 || is_interrupted(&access) ? error_set(error, -ECANCELED, "interrupted") : 0;
 }
 
 int load_audit(struct load *load, const struct driver_setup *setup, struct nemesis *nemesis,
@@ -307,5 +315,7 @@ int load_audit(struct load *load, const struct driver_setup *setup, struct nemes
     nemesis_find_late_exits(nemesis, &crashed);
     uint64_t from_ns = crashed ? periods->items[periods->count - 1].end_ns : access.began_ns;
     uint64_t within_ns = load->audit.has_failed_early ? 0 : load->experiment->audit.within_ns;
-    return code ?: await_restarts(&access, from_ns + within_ns, error);
+    code = code ?: await_restarts(&access, from_ns + within_ns, error);
+    /* An interrupted query looks like a node with nothing to report, which would pass. */
+    return is_interrupted(&access) ? error_set(error, -ECANCELED, "interrupted") : code;
 }

@@ -94,6 +94,13 @@ static void fill_places(const struct service *service, const struct quiet_time *
 
 /* ---- the words ------------------------------------------------------------------------------- */
 
+static const char *advise_on_unfinished(const struct check_audit *audit)
+{
+    if (audit && audit->service_is_expected && audit->service == CHECK_SERVICE_LOST)
+        return "the audit then found a lasting outage, so see the result of 'serves again'";
+    return "make the 'duration' longer, or send more often";
+}
+
 static void describe(const struct service *service, const struct quiet_time *quiet,
                      const struct outage *outage, size_t node, bool may_move, char *summary)
 {
@@ -128,9 +135,8 @@ static void describe(const struct service *service, const struct quiet_time *qui
                     outage->is_open && quiet->is_final ? ", and was not healthy at the end" : "");
     } else if (outage->kind == OUTAGE_UNFINISHED) {
         text_append(&out,
-                    "%s had not recovered when its last %s was sent, before the %.3g s ran out; "
-                    "make the 'duration' longer, or send more often",
-                    name, noun, allowed);
+                    "%s had not recovered when its last %s was sent, before the %.3g s ran out; %s",
+                    name, noun, allowed, advise_on_unfinished(service->account->timeline->audit));
     } else if (outage->kind == OUTAGE_NOT_ASKED) {
         text_append(&out, "no %s was sent to %s after the heal; give every node a client, %s", noun,
                     may_move ? "the cluster" : name, advice);

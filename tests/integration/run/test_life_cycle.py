@@ -1,10 +1,11 @@
 """Tests the verdicts on restarts, handovers, pairs and replicas. tests/model has more cases."""
 import json
 import shutil
+import subprocess
 from pathlib import Path
 
 import pytest
-from harness import FAIL, PASS, UNKNOWN, sever
+from harness import FAIL, PASS, UNKNOWN, sever, wait_until
 
 REQUIRES = ['namespaces']
 RAFTKV = {'nodes': 3, 'ports': {'client': 6379, 'peer': 16379}, 'leader': 'role:leader',
@@ -24,8 +25,7 @@ def simulate(status, expect, timeline, **keys):
     return ' '.join(sever(status, 'sim e.yaml').split())
 
 
-def run_pair(status, expect, timeline):
-    """Runs a master and a replica of Redis, and returns the results of the expectations."""
+def write_pair(expect, timeline, **keys):
     if not shutil.which('redis-server'):
         pytest.skip('redis-server is not installed')
     cluster = {'network': 'lab', 'system': 'redis', 'nodes': 2, 'command': REDIS,
@@ -34,7 +34,12 @@ def run_pair(status, expect, timeline):
     Path('e.yaml').write_text(json.dumps({
         'name': 'e', 'duration': '5s', 'cluster': cluster, 'audit': {'within': '3s'},
         'workload': {'kind': 'set', 'clients': 2, 'rate': 20, 'failover': True},
-        'timeline': timeline, 'expect': expect}))
+        'timeline': timeline, 'expect': expect} | keys))
+
+
+def run_pair(status, expect, timeline):
+    """Runs a master and a replica of Redis, and returns the results of the expectations."""
+    write_pair(expect, timeline)
     return sever(status, 'run e.yaml --json')['expectations']
 
 
@@ -56,6 +61,13 @@ def test_only_a_stated_deadline_obliges_the_survivor_of_a_pair():
     optional = ['availability before faults at least 90%', 'if tested, recovers within 3s']
     simulate(PASS, optional, timeline, cluster=pair, format=10)
     simulate(FAIL, optional, timeline, cluster=pair, format=11)
+
+
+def test_a_failed_takeover_is_not_also_called_untested():
+    timeline, pair = [{'at': '2s', 'kill': 'leader'}], RAFTKV | {'nodes': 2}
+    warning = 'no failover was tested'
+    assert warning not in simulate(FAIL, ['recovers within 3s'], timeline, cluster=pair)
+    assert warning in simulate(UNKNOWN, ['serves again'], timeline, cluster=pair)
 
 
 def test_a_survivor_without_a_majority_may_serve_but_need_not():
@@ -99,3 +111,19 @@ def test_the_audit_repeats_a_clients_own_test_of_a_replica():
         'timeline': [{'at': '500ms', 'pause': 'n1', 'for': '500ms'},
                      {'at': '1s', 'run': {'node': 'n2', 'command': f'touch {here}/detached-n2'}}]}))
     assert 'n2, a replica of n1' in sever(FAIL, 'run e.yaml --json')['expectations'][0]['summary']
+
+
+def test_a_signal_during_the_wait_for_a_replica_is_no_pass():
+    command = REDIS + ' --replicaof {address.n1} 6379 --masteruser nobody --masterauth wrong'
+    write_pair(['serves again'], [{'at': '1s', 'restart': {'node': 'n2', 'command': command}}],
+               duration='2s', audit={'within': '5m'})
+    log = Path('output')
+    with log.open('w') as output, subprocess.Popen(
+            ['sever', 'run', 'e.yaml', '--out', 'out'], stdout=output, stderr=output) as run:
+        try:
+            wait_until(lambda: 'n2, a replica of n1' in log.read_text())
+        finally:
+            run.terminate()
+    assert 'verdict: cannot run' in log.read_text()
+    assert "'audit: {within: DURATION}'" in ' '.join(log.read_text().split())
+    assert 'interrupted' in Path('out/junit.xml').read_text()

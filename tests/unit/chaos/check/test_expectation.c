@@ -289,6 +289,12 @@ static void every_live_node_must_recover_by_the_deadline(void **state)
     expect(&heals, &history, &timeline, CHECK_UNKNOWN,
            "not tested: n1 had not recovered when its last operation was sent, before the 5 s ran "
            "out; make the 'duration' longer, or send more often");
+    const struct check_audit outage = {.service_is_expected = true, .service = CHECK_SERVICE_LOST};
+    timeline.audit = &outage;
+    expect(&heals, &history, &timeline, CHECK_UNKNOWN,
+           "not tested: n1 had not recovered when its last operation was sent, before the 5 s ran "
+           "out; the audit then found a lasting outage, so see the result of 'serves again'");
+    timeline.audit = NULL;
     periods[2].end_ns = 18 * NS_PER_S;
     at(&history, 1, HISTORY_OK, 13000, 13500);
     expect(&heals, &history, &timeline, CHECK_PASS,
