@@ -1,6 +1,8 @@
 /* Reads the command line of `sever try`, and surveys the cluster. chaos/try does the rest. */
 #include <errno.h>
 #include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
 
 #include "chaos/cli/localhost_options.h"
 #include "chaos/cli/survey.h"
@@ -115,6 +117,9 @@ static int parse(int argc, char **argv, struct try_arguments *arguments, struct 
     code = localhost_check_options(cluster, error) ?: check_exit_statuses(&arguments->trial, error);
     if (code < 0 || !cluster->file)
         return code;
+    if (access(cluster->file, F_OK) < 0)
+        return error_set_at(error, -errno, cluster->file,
+                            "%s; if this is a command, write -- before it", strerror(errno));
     if (!wrap_names_experiment(cluster->file))
         return error_set(error, -EINVAL,
                          "-- goes before the launcher: write sever try [OPTIONS] -- %.200s",

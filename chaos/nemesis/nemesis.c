@@ -321,7 +321,8 @@ static void relate_to_quorum(const struct nemesis *nemesis, const struct cluster
     const struct quorum_loss *loss = &nemesis->nodes[exit->node].quorum;
     if (!quorum_loss_explains_exit(loss, exit->at_ns) || exit->at_ns < loss->lost_ns)
         return;
-    found->without_quorum = !found->excused && may_be_shutdown(nemesis, exit);
+    bool votes = !node_set_has(nemesis->setup.experiment->cluster.non_voters, exit->node);
+    found->without_quorum = votes && !found->excused && may_be_shutdown(nemesis, exit);
     found->since_loss_ns = exit->at_ns - loss->lost_ns;
     if (loss->state == QUORUM_HEALED && exit->at_ns > loss->healed_ns)
         found->since_heal_ns = exit->at_ns - loss->healed_ns;

@@ -14,6 +14,8 @@ const char *plan_fault_name(enum try_fault fault);
 bool plan_leaves_minority(enum try_fault fault);
 bool plan_restarts_nodes(enum try_fault fault);
 bool plan_checks_writes(const struct trial *trial);
+/* Returns whether the others are still a majority if one node is isolated. */
+bool plan_has_majority(const struct trial *trial);
 /* Inserts a pending row, which invalidates all pointers to rows. */
 struct try_row *plan_insert_row(struct trial *trial, size_t index, enum try_fault fault,
                                 const char *target);

@@ -144,6 +144,18 @@ static void add_node_row(struct trial *trial, enum try_fault fault)
     add_row(trial, fault, string_of(node_at(trial, 0), "name"), obstacle);
 }
 
+/* The services of an application differ, so no node can stand for the others. */
+static void add_process_rows(struct trial *trial, enum try_fault fault)
+{
+    if (plan_checks_writes(trial)) {
+        add_node_row(trial, fault);
+        return;
+    }
+    for (size_t i = 0; i < count_nodes(trial); i++)
+        add_row(trial, fault, string_of(node_at(trial, i), "name"),
+                find_obstacle(node_at(trial, i), fault));
+}
+
 /* Appends the largest minority of the voters that begins with the voter `first`. Returns its size,
  * which is 0 if there is no such voter. */
 static size_t append_minority(const struct trial *trial, size_t first, struct text *out)
@@ -161,6 +173,14 @@ static size_t append_minority(const struct trial *trial, size_t first, struct te
     return size;
 }
 
+bool plan_has_majority(const struct trial *trial)
+{
+    struct text minority = {0};
+    size_t size = append_minority(trial, 0, &minority);
+    text_free(&minority);
+    return size > 0;
+}
+
 static void add_split_row(struct trial *trial)
 {
     struct text minority = {0};
@@ -174,7 +194,8 @@ static void add_split_row(struct trial *trial)
     if (size > 0)
         add_row(trial, TRY_SPLIT, text_get(&minority), "");
     else
-        add_row(trial, TRY_SPLIT, "minority", "a minority needs at least three voting nodes");
+        add_row(trial, TRY_SPLIT, "minority",
+                "this needs three servers, apart from workers and helpers");
     text_free(&minority);
 }
 
@@ -191,9 +212,9 @@ static void add_all_rows(struct trial *trial)
         add_row(trial, TRY_SLOW_NETWORK, "", "");
     }
     add_node_row(trial, TRY_CLOCK);
-    add_node_row(trial, TRY_PAUSE);
+    add_process_rows(trial, TRY_PAUSE);
     if (has_links)
-        add_node_row(trial, TRY_KILL);
+        add_process_rows(trial, TRY_KILL);
     add_row(trial, TRY_KILL_ALL, "", no_restart);
     add_row(trial, TRY_POWER, "", *no_restart ? no_restart : string_of(trial->survey, "no_power"));
 }
@@ -304,7 +325,8 @@ void plan_add_step(const struct trial *trial, const struct try_row *row,
 void plan_add_steps_for_any_leader(const struct trial *trial, const struct try_row *row,
                                    struct try_timeline *timeline)
 {
-    if (row->target.length == 0 || (has_roles(trial) && row->fault != TRY_ISOLATE)) {
+    bool follows_role = has_roles(trial) && row->fault != TRY_ISOLATE;
+    if (row->target.length == 0 || follows_role) {
         plan_add_step(trial, row, timeline);
         return;
     }

@@ -33,7 +33,7 @@ enum { TESTS = sizeof(tests) / sizeof(tests[0]) };
 
 struct observed { /* the longest times in the rows of a test */
     uint64_t failover_ns, exit_ns, recovery_ns, length_ns;
-    bool has_unmeasured_recovery, has_unserved_majority;
+    bool has_unmeasured_recovery, has_unserved_majority, has_total_outage;
 };
 
 static bool belongs_to(const struct test *test, const struct try_row *row)
@@ -73,7 +73,11 @@ static struct observed observe(const struct trial *trial, const struct test *tes
         raise_to(&observed.recovery_ns, row->effect, "back_after_ns");
         raise_to(&observed.length_ns, row->effect, "length_ns");
         observed.has_unmeasured_recovery |= !json_object_get(row->effect, "back_after_ns");
-        observed.has_unserved_majority |= row_state_of(row, "others", "service") != EFFECT_SERVES;
+        enum effect_state others = row_state_of(row, "others", "service");
+        if (others == EFFECT_SERVES)
+            continue;
+        observed.has_unserved_majority |= others != EFFECT_NO_REQUESTS;
+        observed.has_total_outage |= row_state_of(row, "affected", "service") != EFFECT_SERVES;
     }
     return observed;
 }
@@ -91,9 +95,13 @@ static void expect_sides(const struct trial *trial, const struct observed *obser
     struct text *out = &file->expectations;
     uint64_t stop_s = deadline_s(observed->exit_ns ?: observed->failover_ns, MINORITY_MARGIN_S);
     file->timeline.partition_ns = (stop_s + MINORITY_MARGIN_S) * NS_PER_S;
-    if (!observed->has_unserved_majority)
-        text_append(out, "  - if tested, availability of %smajority during faults at least 60%%\n",
-                    plan_checks_writes(trial) ? "writes of " : "");
+    const char *requests = plan_checks_writes(trial) ? "of writes " : "";
+    bool has_serving_majority = plan_has_majority(trial) && !observed->has_unserved_majority;
+    if (has_serving_majority)
+        text_append(out, "  - if tested, availability %sof majority during faults at least 60%%\n",
+                    requests);
+    else if (!observed->has_total_outage) /* One side has always served, as in a pair. */
+        text_append(out, "  - if tested, availability %sduring faults at least 25%%\n", requests);
     if (minority.partitions == 0)
         return;
     if (minority.shutdowns == minority.partitions)

@@ -76,6 +76,12 @@ static void append_writes_and_reads(const struct try_row *row, struct text *out)
         text_append(out, ", %s reads", effect_state_name(reads));
 }
 
+/* Returns whether all requests go to the node that the fault has hit. */
+static bool hits_all_requests(const struct try_row *row)
+{
+    return !hits_all_nodes(row) && row_state_of(row, "others", "service") == EFFECT_NO_REQUESTS;
+}
+
 static void append_affected(const struct try_row *row, struct text *out)
 {
     const json_t *exit = row_find_exit(row);
@@ -91,7 +97,7 @@ static void append_affected(const struct try_row *row, struct text *out)
         text_append(out, "forget writes, as a cache may");
     else if (!has_sides(row))
         append_whole_cluster(row, out);
-    else if (are_stopped)
+    else if (are_stopped && !hits_all_requests(row))
         return;
     else if (json_object_get(json_object_get(row->effect, "affected"), "reads"))
         append_writes_and_reads(row, out);
@@ -205,5 +211,6 @@ void words_append_conclusion(const struct trial *trial, struct text *out)
     if (minority.majority_stops)
         text_append(out, " In %zu partition%s, the other nodes did not fully serve.",
                     minority.majority_stops, minority.majority_stops == 1 ? "" : "s");
-    text_append(out, " A clean table is no proof, because a few fixed faults rarely hit a race.");
+    text_append(out,
+                " Even a clean table is no proof, because a few fixed faults rarely hit a race.");
 }

@@ -210,7 +210,7 @@ END
 
 test_try_pauses_a_node() {
     require_namespaces
-    exits_with 0 sever try --only pause --check 'curl -f localhost:{port}' -- \
+    exits_with 0 sever try --only 'pause n1' --check 'curl -f localhost:{port}' -- \
         "$top/examples/gossip/start.sh"
     says 'back after'
 }

@@ -65,6 +65,18 @@ static void a_node_that_cannot_restart_is_not_killed(void **state)
     try_free(&trial);
 }
 
+static void each_service_of_an_application_is_killed(void **state)
+{
+    (void)state;
+    struct trial trial = survey_nodes(3);
+    trial.options = (struct try_options){.only = {"kill"}, .only_count = 1};
+    json_object_set_new(trial.survey, "checks_writes", json_false());
+    assert_int_equal(try_plan(&trial, &(struct error){0}), 0);
+    assert_int_equal(trial.row_count, 4);
+    assert_string_equal(text_get(&trial.rows[2].name), "kill n3");
+    try_free(&trial);
+}
+
 static void a_cache_may_forget_only_when_it_restarts(void **state)
 {
     (void)state;
@@ -88,6 +100,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(every_size_of_cluster_gets_a_valid_experiment),
         cmocka_unit_test(a_node_that_cannot_restart_is_not_killed),
+        cmocka_unit_test(each_service_of_an_application_is_killed),
         cmocka_unit_test(a_cache_may_forget_only_when_it_restarts),
     };
     return cmocka_run_group_tests_name("try/plan", tests, NULL, NULL);
