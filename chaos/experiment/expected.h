@@ -8,10 +8,10 @@
 
 struct experiment_expected {
     bool fails;
-    bool may_pass;                    /* All entries of the list begin with "may fail". */
     bool is_list;                     /* No other expectation may fail. */
     bool covers_all_checks;           /* In older formats, one entry of a list does that. */
     struct experiment_words failures; /* the texts of expectations; without any, all are meant */
+    bool may_pass;                    /* All entries of the list begin with "may fail". */
 };
 
 struct document_node;

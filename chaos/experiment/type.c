@@ -150,6 +150,7 @@ static const struct system_type client = {
 static const struct workload_type workload_register = {
     .name = "register",
     .data = WORKLOAD_DATA_REGISTERS,
+    .audits_latest_write = true,
     .adapts_mix = true,
     .overwrites = true,
     .keys = {"mix", "keys", "resend"},

@@ -70,6 +70,7 @@ struct workload_type {
     bool drains;         /* The final read removes what it returns, so it happens once. */
     bool overwrites;     /* A write can hide the loss of earlier ones. */
     enum workload_data data;
+    bool audits_latest_write;     /* Only the latest write of each key can be found lost. */
     bool adapts_mix;              /* Its default mix omits what an external client lacks. */
     bool writes_in_turns;         /* A client may go a long time without a write. */
     bool sends_probes;            /* Its operations are probes. */

@@ -19,7 +19,8 @@ void read_back_free(struct read_back *state)
 
 enum read_back_hold read_back_choose_hold(const struct experiment *experiment)
 {
-    if (experiment->workload.kind != EXPERIMENT_REGISTER || !experiment->audit.reads_back)
+    if (!workload_type_of(experiment->workload.kind)->audits_latest_write ||
+        !experiment->audit.reads_back)
         return READ_BACK_HOLDS_NONE;
     if (experiment_expects(experiment, EXPECT_LOST))
         return READ_BACK_HOLDS_STALE;

@@ -5,7 +5,7 @@
 
 bool register_loss_applies(const struct checker *checker)
 {
-    return checker->workload && checker->workload->kind == EXPERIMENT_REGISTER;
+    return checker->workload && workload_type_of(checker->workload->kind)->audits_latest_write;
 }
 
 static bool is_acknowledged_write(const struct history_operation *operation)

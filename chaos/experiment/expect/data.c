@@ -4,6 +4,7 @@
 
 #include "chaos/experiment/expect/sentence.h"
 #include "chaos/experiment/expect/type.h"
+#include "chaos/experiment/type.h"
 
 const struct expectation_type expectation_type_linearizable = {
     .beginnings = {{"linearizable", ""}},
@@ -87,7 +88,8 @@ static int parse_lost(struct sentence *sentence, struct experiment_expectation *
         return sentence_refuse(sentence, "'acknowledged writes lost at least|most' and a number");
     int result =
         sentence_take_bound(sentence, expectation) ?: sentence_take_count(sentence, expectation);
-    if (!result && sentence->reader->experiment->workload.kind == EXPERIMENT_REGISTER)
+    if (!result &&
+        workload_type_of(sentence->reader->experiment->workload.kind)->audits_latest_write)
         return reader_refuse(sentence->reader, sentence->node,
                              "overwritten writes cannot be counted: write 'no acknowledged write "
                              "lost', or use the workload unique-keys");

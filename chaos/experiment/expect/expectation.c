@@ -37,6 +37,8 @@ static int refuse_form(const struct sentence *sentence, const char *wrong)
         if (!suits(sentence, type) || type->input == INPUT_NODE_STATE ||
             type->input == INPUT_CHECKS)
             continue;
+        if (type->needs_terms) /* These would take the room of more common ones. */
+            continue;
         snprintf(examples[count], EXAMPLE_MAX, "'%s%s'", type->beginnings[0].word,
                  type->beginnings[0].rest);
         length += strlen(examples[count]) + strlen(", ");

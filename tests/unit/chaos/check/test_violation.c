@@ -207,7 +207,9 @@ static const struct scenario {
 static void assert_violation(const struct experiment_expectation *expectation, const char *node,
                              uint64_t at_ms)
 {
-    const struct check_run input = {&(struct experiment_workload){0}, &run.history, &run.timeline};
+    const struct experiment_workload workload = {
+        .kind = expectation->kind == EXPECT_LOST ? EXPERIMENT_SET : EXPERIMENT_REGISTER};
+    const struct check_run input = {&workload, &run.history, &run.timeline};
     const struct check_violation *found = &run.result.violation;
     check_evaluate(expectation, &input, CHECK_RUN_ONGOING, &(struct check_settings){0},
                    &run.result);

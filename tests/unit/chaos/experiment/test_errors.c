@@ -318,10 +318,9 @@ static const struct refusal bad[] = {
     {"- linearizable", "- it works",
      "23:5: unknown expectation 'it works': write 'linearizable', 'minority stops within 2s', "
      "'recovers within 5s', 'availability at least 80%', 'leader steps down within 3s', 'new "
-     "leader within 3s', 'terms rise by at most 2', 'writes wait within 1s', 'transactions fit "
+     "leader within 3s', 'no acknowledged write lost', 'writes wait within 1s', 'transactions fit "
      "serializable', '99% of reads within 50ms', 'reads at most 1s behind', 'minority shuts down "
-     "within 2s', 'no node crashes', 'all nodes come back', 'one leader per term', "
-     "'at most one leader', 'logs never "
+     "within 2s', 'no node crashes', 'all nodes come back', 'at most one leader', 'logs never "
      "match \"panic\"' or 'serves again'"},
     {"- linearizable", "- reads at most 1s",
      "23:5: 'reads at most 1s' is incomplete: 'behind' must follow"},
