@@ -459,7 +459,7 @@ static void warn_of_empty_keys(const struct judge *judge, const struct check_tim
     const struct experiment *experiment = judge->experiment;
     struct text *warnings = &judge->findings->warnings;
     bool has_passed = false;
-    if (experiment->workload.kind != EXPERIMENT_REGISTER ||
+    if (!workload_type_of(experiment->workload.kind)->audits_latest_write ||
         experiment_expects(experiment, EXPECT_LOST))
         return;
     for (size_t i = 0; i < judge->findings->result_count; i++)

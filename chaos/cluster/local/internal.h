@@ -10,9 +10,9 @@
 struct cluster_disk {
     char *directory;  /* If this is set, the disk covers it instead of the node's own directory. */
     struct text path; /* This leads to the mount from outside the node. It is empty without one. */
-    bool is_mixed;    /* The directory has more than the data of one node. */
     struct experiment_words exclusions; /* See disk_exclusions.h. */
-    int covered; /* With exclusions, this descriptor leads to the directory below the mount. */
+    int covered;   /* With exclusions, this descriptor leads to the directory below the mount. */
+    bool is_mixed; /* The directory has more than the data of one node. */
     struct text log_path;
     uint64_t shown_bytes; /* The user has seen this much of the log. */
     pid_t server;         /* This is 0 while there is none, and `socket` is not open then. */
