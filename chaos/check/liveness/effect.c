@@ -67,14 +67,15 @@ static uint64_t latency_ns(const struct history_operation *operation)
     return operation->settled_ns - operation->invoke_ns;
 }
 
-static bool is_steady(const struct tally *tally)
+static bool is_steady(const struct tally *tally, size_t long_series)
 {
     if (tally->outages == 0)
         return tally->series >= 2;
-    return tally->series >= (tally->outages > FEW_OUTAGES ? LONG_SERIES : SHORT_SERIES);
+    return tally->series >= (tally->outages > FEW_OUTAGES ? long_series : SHORT_SERIES);
 }
 
-static struct effect effect_of_node(const struct effect_scope *scope, size_t node)
+static struct effect effect_of_node(const struct effect_scope *scope, size_t node,
+                                    size_t long_series)
 {
     struct tally tally = count_requests(scope, node);
     uint64_t middle_ns = scope->begin_ns + (scope->end_ns - scope->begin_ns) / 2;
@@ -84,7 +85,7 @@ static struct effect effect_of_node(const struct effect_scope *scope, size_t nod
         bool hangs = tally.is_waiting || tally.series > 0; /* The next request is in flight. */
         return (struct effect){hangs ? EFFECT_BLOCKS : EFFECT_REFUSES, 0};
     }
-    if (!is_steady(&tally))
+    if (!is_steady(&tally, long_series))
         return (struct effect){EFFECT_SERVES_IN_PART, 0};
     uint64_t after_ns = tally.series_start->settled_ns - scope->begin_ns;
     bool was_prompt = after_ns <= PROMPT_NS + 2 * latency_ns(tally.last);
@@ -95,7 +96,7 @@ struct effect effect_of_group(const struct effect_scope *scope, node_set nodes)
 {
     struct effect best = {0};
     for (; nodes; nodes &= nodes - 1) {
-        struct effect own = effect_of_node(scope, node_set_first(nodes));
+        struct effect own = effect_of_node(scope, node_set_first(nodes), LONG_SERIES);
         if (own.state > best.state || (own.state == best.state && own.after_ns < best.after_ns))
             best = own;
     }
@@ -110,12 +111,14 @@ size_t effect_count_serving(const struct effect_scope *scope)
     return count;
 }
 
+/* A store that always fails some requests would rarely have a long series on all nodes at once.
+ * The audit finds a dead shard anyway. */
 bool effect_find_return(const struct effect_scope *scope, size_t count, uint64_t *after_ns)
 {
     uint64_t sorted_ns[EXPERIMENT_NODES_MAX] = {0};
     size_t serving = 0;
     for (size_t node = 0; node < scope->cluster->node_count; node++) {
-        struct effect own = effect_of_node(scope, node);
+        struct effect own = effect_of_node(scope, node, SHORT_SERIES);
         if (own.state != EFFECT_SERVES)
             continue;
         size_t place = serving++;

@@ -74,6 +74,8 @@ static void the_slowest_node_that_is_needed_ends_a_recovery(void **state)
     assert_int_equal(after_ns / SLOT_NS, 2);
     assert_true(effect_find_return(&scope, 2, &after_ns));
     assert_int_equal(after_ns / SLOT_NS, 5);
+    scope = scope_of("+-++-+-++++", "");
+    assert_true(effect_find_return(&scope, 1, &after_ns));
     scope = scope_of("+++++-----", "-----+++++");
     assert_int_equal(effect_count_serving(&scope), 1);
     assert_false(effect_find_return(&scope, 2, &after_ns));
