@@ -707,7 +707,7 @@ static void runs_write_only_to_their_directories(void **state)
                                        "lost",         "named",        "reborn",
                                        "moved",        "beside",       "hiding-allowed",
                                        "hiding-later", "hiding-waits", "never-stepped",
-                                       "outside"};
+                                       "outside",      "signal"};
     DIR *directory = opendir(test_directory);
     assert_non_null(directory);
     for (struct dirent *entry; (entry = readdir(directory));) {
