@@ -2,6 +2,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 
+#include "chaos/report/warnings.h"
 #include "chaos/run/pacing.h"
 #include "chaos/search/children.h"
 #include "chaos/search/single.h"
@@ -150,10 +151,26 @@ static struct try_row *find_last_row(struct runner *runner, const struct run_res
     return row;
 }
 
+static bool has_similar_warning(const struct trial *trial, const char *line)
+{
+    const char *known;
+    const json_t *unused;
+    json_object_foreach(trial->warnings, known, unused)
+    {
+        if (warnings_match(known, line))
+            return true;
+    }
+    return false;
+}
+
 static void collect_warnings(struct trial *trial, const char *lines)
 {
-    for (const char *end; (end = strchr(lines, '\n')); lines = end + 1)
-        json_object_setn_new(trial->warnings, lines, (size_t)(end - lines), json_true());
+    for (const char *end; (end = strchr(lines, '\n')); lines = end + 1) {
+        char *line = memory_must(strndup(lines, (size_t)(end - lines)));
+        if (!has_similar_warning(trial, line))
+            json_object_set_new_nocheck(trial->warnings, line, json_true());
+        free(line);
+    }
 }
 
 static bool take_run(void *context, struct child_result *child)

@@ -29,6 +29,9 @@ def ask(peer, key, body=None, timeout=1):
 
 
 def put(key, value):
+    if 'hoards' in behaviours and is_stuck.is_set():
+        data[key] = value
+        return 'kept here'
     if port != PORTS[0]:
         return ask(PORTS[0], key, value.encode())
     with lock:
@@ -67,16 +70,23 @@ class Handler(http.server.BaseHTTPRequestHandler):
         pass
 
 
-def watch_leader():
+def await_leader():
     while not ask(PORTS[0], '/ping'):
         time.sleep(0.1)
+
+
+def watch_leader():
+    await_leader()
     while ask(PORTS[0], '/ping', timeout=3):
         time.sleep(0.1)
     if 'exits' in behaviours:
         os._exit(70)
     is_stuck.set()
+    if 'hoards' in behaviours:
+        await_leader()
+        is_stuck.clear()
 
 
-if {'exits', 'lags'} & set(behaviours) and port != PORTS[0]:
+if {'exits', 'lags', 'hoards'} & set(behaviours) and port != PORTS[0]:
     threading.Thread(target=watch_leader).start()
 http.server.ThreadingHTTPServer(('127.0.0.1', port), Handler).serve_forever()

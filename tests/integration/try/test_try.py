@@ -79,6 +79,12 @@ def test_a_node_that_stays_behind_is_named_and_replaced():
     assert [row['effect']['lagging'] for row in rows] == [['n2'], []]
 
 
+def test_an_unfamiliar_response_to_a_stored_write_is_quoted():
+    write_project('hoards')
+    warnings = run_try(PASS, '--for', '9s', '--json', rows=['isolate n2'])['warnings']
+    assert any('not checked for loss' in line and 'kept here' in line for line in warnings)
+
+
 def test_a_declared_shutdown_is_behaviour():
     write_project('exits')
     output = run_try(PASS, '--for', '7s', '--minority-exit', '70', rows=['isolate n2'])
