@@ -23,7 +23,8 @@ journal = open(path, 'a')
 
 def ask(peer, key, body=None, timeout=1):
     try:
-        return urllib.request.urlopen(f'http://127.0.0.1:{peer}{key}', body, timeout).read().decode()
+        response = urllib.request.urlopen(f'http://127.0.0.1:{peer}{key}', body, timeout)
+        return response.read().decode()
     except OSError:
         return None
 

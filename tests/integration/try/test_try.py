@@ -9,7 +9,8 @@ from xml.etree import ElementTree
 from harness import CANNOT_RUN, FAIL, PASS, also_as_nobody, sever, wait_until
 
 STORE = Path(__file__).with_name('store.py').read_text()
-CLIENT = ('--write', 'curl -d {value} localhost:{port}/{key}', '--read', 'curl localhost:{port}/{key}')
+CLIENT = ('--write', 'curl -d {value} localhost:{port}/{key}',
+          '--read', 'curl localhost:{port}/{key}')
 LOSS = 'no acknowledged write lost'
 
 
