@@ -351,6 +351,17 @@ static bool is_resting(const struct client_thread *self)
            self->wakeups == atomic_load(&self->workload->wakeups);
 }
 
+/* This changes an operation in the history, which another thread may be copying. */
+static bool extend_hold(struct client_thread *self)
+{
+    struct threads *workload = self->workload;
+    pthread_mutex_lock(&workload->lock);
+    bool is_extended = workload_extend_hold(&self->client, &workload->parameters, &self->history,
+                                            atomic_load(&workload->outage_ns), monotonic_now_ns());
+    pthread_mutex_unlock(&workload->lock);
+    return is_extended;
+}
+
 static void send_load(struct client_thread *self)
 {
     struct threads *workload = self->workload;
@@ -375,8 +386,7 @@ static void send_load(struct client_thread *self)
         if (is_resting(self) || (is_spare_slot && atomic_load(&workload->is_quiet)))
             continue;
         self->wakeups = atomic_load(&workload->wakeups);
-        if (!workload_extend_hold(&self->client, parameters, &self->history,
-                                  atomic_load(&workload->outage_ns), monotonic_now_ns()))
+        if (!extend_hold(self))
             serve_slot(self, &process, slot);
         if (workload->driver->rest_ns)
             self->rested_ns = self->served_until_ns + workload->driver->rest_ns(self->connection);

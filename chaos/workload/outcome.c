@@ -34,6 +34,12 @@ void outcome_set_reason(struct history_operation *operation, const char *text, s
 
 /* ---- registers --- */
 
+static bool starts_with(const struct resp_reply *reply, const char *word)
+{
+    size_t length = strlen(word);
+    return reply->length >= length && memcmp(reply->text, word, length) == 0;
+}
+
 /* Parses a positive decimal number, which is the only form that clients write. */
 static bool read_value(const struct resp_reply *reply, int64_t *value)
 {
@@ -112,6 +118,27 @@ static void interpret_register(struct history_operation *operation, const struct
     }
 }
 
+void outcome_interpret_register(struct history_operation *operation, int code, bool sent,
+                                const struct resp_reply *reply, const char *message)
+{
+    operation->reason[0] = '\0';
+    if (code == 0 && reply->kind != RESP_ERROR) {
+        interpret_register(operation, reply);
+        return;
+    }
+    bool had_no_effect = operation->function == HISTORY_READ;
+    if (code == 0) {
+        outcome_set_reason(operation, reply->text, reply->length);
+        had_no_effect |= starts_with(reply, "NOQUORUM") || starts_with(reply, "NOTDONE");
+    } else {
+        outcome_set_reason(operation, message, strlen(message));
+        had_no_effect |= !sent;
+    }
+    operation->outcome = had_no_effect ? HISTORY_FAIL : HISTORY_UNKNOWN;
+}
+
+/* ---- sets, counters and strings --- */
+
 /* Recognizes the errors that Redis and raftkv return before they execute a command. Any other
  * error, such as a plain ERR or that of a proxy, may come after the execution. */
 static bool is_refusal(const struct resp_reply *reply)
@@ -135,27 +162,6 @@ static bool is_refusal(const struct resp_reply *reply)
     }
     return false;
 }
-
-void outcome_interpret_register(struct history_operation *operation, int code, bool sent,
-                                const struct resp_reply *reply, const char *message)
-{
-    operation->reason[0] = '\0';
-    if (code == 0 && reply->kind != RESP_ERROR) {
-        interpret_register(operation, reply);
-        return;
-    }
-    bool had_no_effect = operation->function == HISTORY_READ;
-    if (code == 0) {
-        outcome_set_reason(operation, reply->text, reply->length);
-        had_no_effect |= is_refusal(reply);
-    } else {
-        outcome_set_reason(operation, message, strlen(message));
-        had_no_effect |= !sent;
-    }
-    operation->outcome = had_no_effect ? HISTORY_FAIL : HISTORY_UNKNOWN;
-}
-
-/* ---- sets, counters and strings --- */
 
 void outcome_interpret_add(struct history_operation *operation, int code, bool sent,
                            const struct resp_reply *reply, const char *message)

@@ -18,6 +18,7 @@
 #include "chaos/cluster/local/lab.h"
 #include "chaos/cluster/local/localhost_internal.h"
 #include "chaos/cluster/local/procfile_nodes.h"
+#include "chaos/experiment/format.h"
 #include "chaos/process/hidden_terminal.h"
 #include "proxy/base/json_text.h"
 #include "proxy/base/kernel.h"
@@ -72,7 +73,8 @@ static int start_census(struct real_cluster *cluster, const struct wire_lab *mad
     self->page = find_page(cluster, LOCALHOST_LAUNCHER);
     text_append(&self->log_path, "%s/" CLUSTER_LAUNCHER_LOG, cluster->directory);
     /* The parallel workers of a test suite would look like agents. */
-    bool finds_agents = !self->section->localhost->is_suite;
+    bool finds_agents = !self->section->localhost->is_suite &&
+                        format_has(cluster->experiment, FORMAT_JUDGES_LIFE_CYCLE);
     const struct census_setup setup = {.init_pid = self->init_pid,
                                        .gateway_pid =
                                            wire_lab_find_node(made, WIRE_LAB_GATEWAY)->pid,
