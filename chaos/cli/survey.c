@@ -5,6 +5,7 @@
 #include <fcntl.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "chaos/cli/survey_internal.h"
@@ -137,6 +138,9 @@ static void begin_result(struct cluster_survey *survey)
     }
     survey->cluster = json_deep_copy(json_object_get(survey->original, "cluster"));
     survey->experiment = json_pack("{s:o}", "cluster", survey->cluster);
+    json_t *audit = json_object_get(survey->original, "audit");
+    if (json_is_object(audit))
+        json_object_set(survey->experiment, "audit", audit);
     survey->result =
         json_pack("{s:o, s:o, s:{s:s, s:s}}", "experiment", survey->experiment, "paths", portable,
                   "absolute_paths", experiment_path_keys[PATHS_FILES], survey->directory,
@@ -149,6 +153,36 @@ static void begin_result(struct cluster_survey *survey)
     free(programs);
 }
 
+static bool is_real_data(const struct cluster_survey *survey, const char *path)
+{
+    static const char *const trees[] = {"/var/lib",       "/var/db", "/var/opt", "/var/local",
+                                        "/usr/local/var", "/srv",    "/data",    "/mnt"};
+    const struct experiment_words *private = &survey->section->private_directories;
+    struct stat file;
+    if (file_tree_is_within(path, survey->directory) ||
+        (stat(path, &file) == 0 && access(path, W_OK) < 0))
+        return false;
+    for (size_t i = 0; i < private->count; i++)
+        if (file_tree_is_within(path, private->items[i]))
+            return false;
+    for (size_t i = 0; i < sizeof(trees) / sizeof(trees[0]); i++)
+        if (file_tree_is_within(path, trees[i]))
+            return true;
+    return false;
+}
+
+/* A lab is not started for the survey, so only the arguments can show where the data is. */
+static void find_real_data(struct cluster_survey *survey, const struct experiment_words *command)
+{
+    for (size_t i = 1; i < command->count; i++) {
+        char *words = memory_copy_text(command->items[i]), *rest = words;
+        for (const char *word; (word = strsep(&rest, " \t\n=\"'"));)
+            if (*word == '/' && is_real_data(survey, word))
+                json_object_set_new(survey->result, "outside", json_pack("[s]", word));
+        free(words);
+    }
+}
+
 /* Routes support few of the faults, so such a cluster moves to a lab, as it does in a wrap. */
 static void describe_lab(struct cluster_survey *survey)
 {
@@ -159,6 +193,10 @@ static void describe_lab(struct cluster_survey *survey)
         const char *program = launch->command.count ? launch->command.items[0] : "";
         const char *image = launch->image ? launch->image->name : NULL;
         survey->nodes[i] = json_pack("{s:s}", "description", image ?: program);
+        if (!image) {
+            find_real_data(survey, &launch->init);
+            find_real_data(survey, &launch->command);
+        }
     }
 }
 

@@ -266,6 +266,8 @@ void pacing_check_complete(struct run *run)
     if (!experiment_is_paced(&run->context->experiment) || !run->stops ||
         records[count - 1].played_ns)
         return;
+    if (run->context->options.ends_at_lag) /* Its caller plays the other faults in a new run. */
+        return;
     /* These prevent a pass already, and explain the early end better. */
     if (audit->service == CHECK_SERVICE_LOST || episode_has_crash(run, &(struct episode){0}))
         return;

@@ -82,6 +82,11 @@ static void append_sections(const struct trial *trial, const struct try_file *fi
                               json_string(trial->options.minority_exits[i]));
     if (paths)
         json_object_set(sections, "paths", paths);
+    if (!file->nemesis && !json_object_get(sections, "audit"))
+        json_object_set_new(sections, "audit", json_object());
+    if (json_object_get(sections, "audit"))
+        json_object_set_new(json_object_get(sections, "audit"), "each_fault",
+                            json_boolean(!file->nemesis));
     append_entries(sections, 0, out);
     json_decref(sections);
 }
@@ -113,7 +118,7 @@ void try_file_format(const struct trial *trial, const struct try_file *file, str
     if (file->nemesis)
         text_append(out, "nemesis: %s\n", file->nemesis);
     else
-        text_append(out, "audit: {each_fault: true}\nduration: %s\ntimeline:\n%s",
+        text_append(out, "duration: %s\ntimeline:\n%s",
                     units_format_duration(file->timeline.next_ns, duration),
                     text_get(&file->timeline.steps));
     append_expectations(trial, file, out);

@@ -21,9 +21,14 @@ static const struct result_expectation *find_doubt(const struct run_result *resu
     return NULL;
 }
 
+static bool has_error(const struct run_result *result)
+{
+    return !result->is_complete || result->run_error.length;
+}
+
 bool row_is_needed_for(const struct run_result *result)
 {
-    return !result->is_complete || run_result_find_failure(result, NULL) || find_doubt(result);
+    return has_error(result) || run_result_find_failure(result, NULL) || find_doubt(result);
 }
 
 static void take_writes(struct try_row *row, const struct run_result *result)
@@ -39,8 +44,9 @@ static void take_writes(struct try_row *row, const struct run_result *result)
 static bool take_findings(const struct trial *trial, struct try_row *row,
                           const struct run_result *result)
 {
-    bool may_forget =
-        json_is_true(json_object_get(trial->survey, "is_cache")) && plan_restarts_nodes(row->fault);
+    const struct try_row *cause = row->fault == TRY_FINAL_AUDIT ? row - 1 : row;
+    bool may_forget = json_is_true(json_object_get(trial->survey, "is_cache")) &&
+                      plan_restarts_nodes(cause->fault);
     bool has_finding = false;
     for (size_t i = 0; i < TRY_FINDINGS; i++) {
         const struct result_expectation *failure =
@@ -60,12 +66,15 @@ void row_take_result(const struct trial *trial, struct try_row *row,
 {
     const struct result_expectation *doubt = find_doubt(result);
     take_writes(row, result);
-    if (take_findings(trial, row, result)) {
-        row->state = TRY_FAIL;
-        text_clear(&row->reason);
-    } else if (row->state == TRY_SKIPPED) {
+    bool has_finding = take_findings(trial, row, result);
+    bool ended_well = json_is_true(json_object_get(row->effect, "ended_well"));
+    /* A fault without an effect leaves the expectations untested, which is no further news. */
+    if (row->state == TRY_SKIPPED && !has_finding && (ended_well || !row_is_needed_for(result)))
         return;
-    } else if (!result->is_complete) {
+    text_clear(&row->reason);
+    if (has_finding) {
+        row->state = TRY_FAIL;
+    } else if (has_error(result)) {
         /* Only the power loss needs another file system, on which a server may refuse to start. */
         bool lacks_disk = row->fault == TRY_POWER && result->operations == 0;
         row->state = lacks_disk ? TRY_SKIPPED : TRY_CANNOT_RUN;

@@ -8,6 +8,7 @@ from xml.etree import ElementTree
 
 from harness import CANNOT_RUN, FAIL, PASS, also_as_nobody, sever, wait_until
 
+REQUIRES = ['namespaces']
 STORE = Path(__file__).with_name('store.py').read_text()
 CLIENT = ('--write', 'curl -d {value} localhost:{port}/{key}',
           '--read', 'curl localhost:{port}/{key}')
@@ -115,6 +116,13 @@ def test_mistakes_name_their_cure():
     assert "'kill all'" in run_try(CANNOT_RUN, rows=['explode'])
     assert '0 to 255' in run_try(CANNOT_RUN, '--minority-exit', 'x')
     assert '-- goes before' in sever(CANNOT_RUN, 'try start.sh')
+
+
+def test_real_data_in_a_lab_needs_permission():
+    Path('e.yaml').write_text(json.dumps({'cluster': {
+        'network': 'lab', 'nodes': 3, 'ports': {'client': 6379},
+        'command': 'raftkv --no-such-option --data=/var/lib/sever-test/{name}'}}))
+    assert '--allow-real-data' in sever(CANNOT_RUN, 'try e.yaml')
 
 
 def test_an_interruption_keeps_the_finished_rows():

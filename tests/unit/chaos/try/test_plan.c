@@ -95,12 +95,25 @@ static void a_cache_may_forget_only_when_it_restarts(void **state)
     try_free(&trial);
 }
 
+static void the_error_of_a_complete_run_prevents_a_pass(void **state)
+{
+    (void)state;
+    struct trial trial = survey_nodes(3);
+    struct run_result result = {.is_complete = true};
+    text_append(&result.run_error, "the probes sent nothing to a node");
+    row_take_result(&trial, plan_insert_row(&trial, 0, TRY_KILL_ALL, ""), &result);
+    assert_int_equal(rows_decide(&trial), VERDICT_CANNOT_RUN);
+    run_result_free(&result);
+    try_free(&trial);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(every_size_of_cluster_gets_a_valid_experiment),
         cmocka_unit_test(a_node_that_cannot_restart_is_not_killed),
         cmocka_unit_test(each_service_of_an_application_is_killed),
+        cmocka_unit_test(the_error_of_a_complete_run_prevents_a_pass),
         cmocka_unit_test(a_cache_may_forget_only_when_it_restarts),
     };
     return cmocka_run_group_tests_name("try/plan", tests, NULL, NULL);
