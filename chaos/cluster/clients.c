@@ -154,6 +154,7 @@ static int check_visible(const struct real_cluster *cluster, const struct experi
                          char *const *words, struct error *error)
 {
     const struct experiment_request *requests = client->requests;
+    assert(words);
     int code = cluster_check_visible(cluster, words[0], error);
     for (size_t i = 1; code == 0 && words[i]; i++)
         code = cluster_check_words_visible(cluster, words[i], error);

@@ -64,10 +64,12 @@ static int wait_until_ready(struct run *run, bool needs_leader, uint64_t deadlin
         int code =
             cluster_wait_ready(run->cluster, needs_leader, last ? deadline_ns : until_ns, error);
         run->driver_setup.sentinels = cluster_sentinels(run->cluster);
-        if (code == 0 || code == -ETIMEDOUT)
-            code = default_system_check(&run->context->experiment, run->cluster, code == 0,
-                                        monotonic_now_ns() - began_ns, error)
-                       ?: code;
+        if (code == 0 || code == -ETIMEDOUT) {
+            int refusal = default_system_check(&run->context->experiment, run->cluster, code == 0,
+                                               monotonic_now_ns() - began_ns, error);
+            if (refusal != 0)
+                code = refusal;
+        }
         if (code != -ETIMEDOUT || last)
             return code;
         print_waiting(run, error);

@@ -72,9 +72,10 @@ static int start_census(struct real_cluster *cluster, const struct wire_lab *mad
     self->init_pid = wire_lab_find_node(made, LOCALHOST_LAUNCHER)->pid;
     self->page = find_page(cluster, LOCALHOST_LAUNCHER);
     text_append(&self->log_path, "%s/" CLUSTER_LAUNCHER_LOG, cluster->directory);
+    /* A wrap without a load has no verdict that an older format would have to keep. */
+    bool knows_agents = self->grows || format_has(cluster->experiment, FORMAT_JUDGES_LIFE_CYCLE);
     /* The parallel workers of a test suite would look like agents. */
-    bool finds_agents = !self->section->localhost->is_suite &&
-                        format_has(cluster->experiment, FORMAT_JUDGES_LIFE_CYCLE);
+    bool finds_agents = knows_agents && !self->section->localhost->is_suite;
     const struct census_setup setup = {.init_pid = self->init_pid,
                                        .gateway_pid =
                                            wire_lab_find_node(made, WIRE_LAB_GATEWAY)->pid,
