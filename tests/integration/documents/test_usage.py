@@ -32,7 +32,7 @@ def test_the_manual_names_every_command() -> None:
 
 
 def test_every_command_has_help_with_an_example() -> None:
-    assert commands_of('sever')[:3] == ['sever wrap', 'sever with', 'sever init']
+    assert commands_of('sever')[:4] == ['sever try', 'sever wrap', 'sever with', 'sever init']
     assert ask() == help_of('sever')
     for command in commands_of('sever'):
         text = ask(command.split()[1])

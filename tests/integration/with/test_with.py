@@ -331,8 +331,9 @@ def test_traffic_that_missed_the_fault_proves_nothing():
 def test_a_service_that_starts_after_the_attempt_proves_nothing():
     with socket.socket() as server:
         server.bind(('127.0.0.1', 0))
-        # The sleep covers the lag of severd's counters.
-        command = client('try_echo({port.db}); time.sleep(2); print("tried", flush=True); input()')
+        # The sleep covers the lag of severd's counters. It ends between TCP's retransmissions
+        # after about 3 s and 6 s, because one that meets the running service would be an effect.
+        command = client('try_echo({port.db}); time.sleep(4); print("tried", flush=True); input()')
         runs = [start(f'--network routes --port db={server.getsockname()[1]} {fault}', command,
                       stdin=subprocess.PIPE) for fault in ('--cut db', '--reject db')]
         for run in runs:
