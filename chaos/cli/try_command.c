@@ -203,6 +203,7 @@ int cli_try(int argc, char **argv)
     kernel_close(&trial.directory_fd);
     kernel_close(&trial.save_fd);
     try_free(&trial);
+    signals_catch(false);
     signals_die();
     return (int)outcome;
 }
