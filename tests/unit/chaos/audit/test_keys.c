@@ -268,7 +268,8 @@ static struct audit_setup create(struct store *store, const struct family *famil
     static const struct audit_operations operations = {
         .now_ns = now_ns, .wait = wait_until, .find_exits = find_exits, .send = serve};
     struct error error = {0};
-    *store = (struct store){.family = family, .random = {random_key_fold_text(seed, family->name)}};
+    *store =
+        (struct store){.family = family, .random = {random_key_fold_text(seed, family->name), 0}};
     store->writes = draw(store, 20, seed % 10 ? 300 : 3000);
     store->shards = draw(store, 2, shows(store, READ_ONLY_SHARD) ? 3 : 16);
     store->percent = draw(store, 5, 50);
