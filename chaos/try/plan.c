@@ -25,14 +25,15 @@ static const struct {
     [TRY_SLOW_NETWORK] = {"delay-and-loss",
                           "delay and loss",
                           {"delay: {link: all->all, by: 30ms}", "loss: {link: all->all, by: 3%}"},
-                          3},
+                          3,
+                          false},
     /* A server that measures timeouts on the wall clock pauses when the offset ends. */
-    [TRY_CLOCK] = {"clock", "clock @ +5s", {"clock: {node: \"@\", offset: +5s}"}, 2},
-    [TRY_PAUSE] = {"pause", "pause @", {"pause: \"@\""}, 4},
-    [TRY_KILL] = {"kill", "kill @", {"kill: \"@\""}, 4},
-    [TRY_KILL_ALL] = {"kill-all", "kill all", {"kill: all"}, 1},
-    [TRY_POWER] = {"power-off", "power-off all", {"power-off: all"}, 1},
-    [TRY_FINAL_AUDIT] = {"final-audit", "final audit"},
+    [TRY_CLOCK] = {"clock", "clock @ +5s", {"clock: {node: \"@\", offset: +5s}"}, 2, false},
+    [TRY_PAUSE] = {"pause", "pause @", {"pause: \"@\""}, 4, false},
+    [TRY_KILL] = {"kill", "kill @", {"kill: \"@\""}, 4, false},
+    [TRY_KILL_ALL] = {"kill-all", "kill all", {"kill: all"}, 1, false},
+    [TRY_POWER] = {"power-off", "power-off all", {"power-off: all"}, 1, false},
+    [TRY_FINAL_AUDIT] = {"final-audit", "final audit", {NULL}, 0, false},
 };
 
 const char *plan_fault_name(enum try_fault fault)
