@@ -105,6 +105,8 @@ class Trial:
         self.check_report(runs)
         self.check_violations()
         sentence = table.EXPECTATIONS[self.cell.expectation].sentence
+        if any(run.find('crash') for run in runs) and sentence not in self.output:
+            sentence = table.EXPECTATIONS['no-crash'].sentence  # A crash fails every experiment.
         if way in table.WITH_KNOWN_LOG and own == {FAIL} and sentence not in self.output:
             kind = Overloaded if 'overloaded' in self.output else WrongVerdict
             raise kind(f'the suite does not report that "{sentence}" failed too')
