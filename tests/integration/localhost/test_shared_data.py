@@ -13,7 +13,8 @@ SERVER = '''import os, sys, member
 paths = [f'{os.environ["DATA"]}/{name}{sys.argv[1]}' for name in ('synced', 'unsynced')]
 print('found', [len(open(path).read()) if os.path.exists(path) else 0 for path in paths])
 member.write = lambda: os.path.exists(paths[0]) or [member.store(paths[0], True),
-                                                    member.store(paths[1], False)]
+                                                    member.store(paths[1], False),
+                                                    print('stored', sys.argv[1], flush=True)]
 member.serve(int(sys.argv[1]))
 '''
 
@@ -47,8 +48,9 @@ def test_only_the_unsynced_writes_of_the_load_are_lost(data, directory):
         for port in 7001 7002; do python3 $DATA/built.py $port & done
         while :; do python3 $DATA/built.py 7003 || sleep 0.2; done'''
     write = ['curl', '-fsS', *(f'localhost:{port}/write()' for port in (7001, 7002, 7003))]
+    stored = {'logs': 'stored 7003', 'early': '500ms', 'after': '500ms'}
     run(0, data, script, timeline=[{'at': '500ms', 'run': {'node': 'a', 'command': write}},
-                                   {'at': '1s', 'power-off': 'all', 'for': '100ms'}])
+                                   {'when': stored, 'power-off': 'all', 'for': '100ms'}])
     logs = ''.join(path.read_text() for path in Path('out').glob('?/log'))
     assert logs.count('found [100000, 0]') == 3
     assert not os.path.exists('data') and not os.path.exists('../home/new')
