@@ -17,7 +17,7 @@ struct survey_options {
 /* Works in a child process, and prints only the problems of a Compose file. The caller catches
  * signals, and has no other threads. *survey gets a new object with these members:
  *
- *   experiment       the keys `cluster` and `workload`, and perhaps `probes`, `audit` and `arguments`
+ *   experiment       `cluster` and `workload`, and perhaps `probes`, `audit` and `arguments`
  *   paths            the key `paths` for a file in any checkout of the project
  *   absolute_paths   the same for a file that lies anywhere on this machine
  *   nodes            the `name`, `description`, `votes` and `gets_requests` of each node but the
