@@ -115,3 +115,8 @@
   jobs: ["*/test_init::every_experiment_refers_to_the_schema_beside_it"]
   subject: verdict
   defect: The test demands that no key is added to the schema of experiments.
+
+- releases: [5f94860a]
+  jobs: ["*/test_inferences::test_a_cold_standby_is_ready_only_while_a_leader_serves"]
+  subject: verdict
+  defect: The test demands that a newly recorded file has format 10, and not the current format.
