@@ -168,7 +168,7 @@ try_stage() { # STAGE LATER_STAGE...
     printf '\n== ci: %s\n' "$1${part:+ (part $part)}"
     clocks=$(read_clocks)
     update_background "$@"
-    if ! TEST_PART=$part run_stage "$1"; then
+    if ! TEST_PART=$part TEST_FAILURES=$failures run_stage "$1"; then
         result=FAILED failed+=" $1"
     elif is_optional "$1" && is_late; then
         result='reached the time limit without a failure'
@@ -191,7 +191,8 @@ for number in "$slice" "$minutes"; do
 done
 background='' limited='' failed='' results=() deadline=$((EPOCHSECONDS + 60 * minutes))
 [ "${ALL-}" != 1 ] || deadline=
-trap 'stop_background; [ -z "$limited" ] || { kill -INT $limited; wait $limited; }' EXIT
+failures=$(mktemp)
+trap 'rm -f "$failures"; stop_background; [ -z "$limited" ] || { kill -INT $limited; wait $limited; }' EXIT
 trap 'exit 130' INT TERM
 
 first=$((slice % ${#OPTIONAL[@]})) stages=()
@@ -205,6 +206,7 @@ done
 printf '\n== ci: slice %s\n' "$slice"
 printf '  %-17s %s\n' "${results[@]}"
 if [ -n "$failed" ]; then
+    cat "$failures"
     echo "ci: FAILED. To repeat the failed stages, run: ${ALL:+ALL=$ALL }SLICE=$slice tests/ci.sh$failed"
     exit 1
 fi

@@ -1,9 +1,11 @@
 """Prints a line for each program that has ended, and the summary of the whole run."""
 import collections
+import os
 
 import tables
 
 EXPECTED = tables.read('expected.txt', 3)
+FAILURE_LIST = os.environ.pop('TEST_FAILURES', '')  # CI repeats this file at its end.
 
 
 def is_expected(kind, name, reason):
@@ -75,5 +77,9 @@ class Summary:
         self.failures += unexpected
         self.failed += len(unexpected)
         self.print_failures()
+        if FAILURE_LIST:
+            with open(FAILURE_LIST, 'a', errors='replace') as file:
+                for failure in self.failures:
+                    print(failure.splitlines()[0], 'in', self.label, file=file)
         print(f'{self.label}: {self.passed} passed, {self.failed} failed, {self.skipped} skipped')
         return self.failed == 0
