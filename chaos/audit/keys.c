@@ -15,7 +15,8 @@
  * 5. If a node that took no part in the agreement has returned writes, it repeats these steps once
  *    for the writes that it has found.
  *
- * Any other ending leaves the missing writes undecided. The time in which the store serves does not
+ * A doubtful write is searched for too. If it is missing, it remains undecided, because its response
+ * may have been a refusal. Any other ending leaves all missing writes undecided. The time in which the store serves does not
  * count towards the audit's time limit, so that a loss does not look like an outage too. */
 #include "chaos/audit/keys.h"
 
@@ -201,7 +202,7 @@ static void mark_lost(const struct inquiry *inquiry, struct text *description)
     uint64_t start_ns = (audit->setup.startup ?: audit->setup.periods)->begin_ns, last_ns = 0;
     for (size_t i = 0; i < search->count; i++) {
         struct history_operation *write = search->writes[i].operation;
-        if (search->writes[i].missed_ns < quiet_since_ns(inquiry))
+        if (write->is_doubtful || search->writes[i].missed_ns < quiet_since_ns(inquiry))
             continue;
         write->is_lost = true;
         audit->findings->keys.lost++;
@@ -222,15 +223,35 @@ static void mark_lost(const struct inquiry *inquiry, struct text *description)
                 (double)(int64_t)(last_ns - start_ns) / (double)NS_PER_S);
 }
 
+/* Counts and describes the doubtful writes that were not found. */
+static size_t count_doubtful(const struct keys_search *search, struct text *description)
+{
+    const char *response = NULL;
+    size_t count = 0;
+    for (size_t i = 0; i < search->count; i++) {
+        const struct keys_write *write = &search->writes[i];
+        if (write->operation->is_doubtful && write->state != KEYS_FOUND && count++ == 0)
+            response = write->operation->reason;
+    }
+    if (count)
+        text_append(
+            description,
+            "a minority stored %zu %s now missing, with a response that may be a refusal: '%s'; if "
+            "it means success, make all successes print the same, as with 'curl -f -o /dev/null'",
+            count, count == 1 ? "write that is" : "writes that are", response);
+    return count;
+}
+
 static void count_writes(const struct inquiry *inquiry, enum ending ending)
 {
     const struct keys_search *search = &inquiry->search;
     struct check_keys *keys = &search->audit->findings->keys;
-    struct text loss = {0}, summary = {0};
+    struct text loss = {0}, doubt = {0}, summary = {0};
     if (ending == ENDING_CONFIRMED && !may_have_copy_down(search->audit))
         mark_lost(inquiry, &loss);
     keys->is_audited = true;
-    keys->acknowledged = search->count;
+    keys->doubtful = count_doubtful(search, &doubt);
+    keys->acknowledged = search->count - keys->doubtful;
     keys->checked = keys_count(search, KEYS_FOUND) + keys->lost;
     size_t undecided = keys->acknowledged - keys->checked;
     if (keys->lost || !undecided)
@@ -239,7 +260,10 @@ static void count_writes(const struct inquiry *inquiry, enum ending ending)
     if (undecided)
         text_append(&summary, "%zu of %zu acknowledged writes could not be checked, because %s",
                     undecided, keys->acknowledged, explain_undecided(inquiry, ending));
-    snprintf(keys->summary, sizeof(keys->summary), "%s", text_get(&summary));
+    bool has_only_doubts = keys->doubtful && !keys->lost && !undecided;
+    snprintf(keys->summary, sizeof(keys->summary), "%s",
+             text_get(has_only_doubts ? &doubt : &summary));
+    text_free(&doubt);
     text_free(&loss);
     text_free(&summary);
 }
@@ -258,7 +282,7 @@ static void report_other_findings(const struct keys_search *search)
         return;
     if (keys->lost && expectation_any_examines(audit->experiment, INPUT_VALUES))
         snprintf(findings->violation, sizeof(findings->violation), "%s", keys->summary);
-    else if (keys->lost || keys->checked < keys->acknowledged)
+    else if (keys->lost || keys->doubtful || keys->checked < keys->acknowledged)
         snprintf(findings->warning, sizeof(findings->warning),
                  "%.360s; to make a loss a failure, expect 'no acknowledged write lost'",
                  keys->summary);

@@ -44,7 +44,7 @@ struct keys_search keys_begin(struct audit *audit, uint64_t from_ns)
     size_t count = 0, older = 0;
     for (size_t i = history->count; i-- > 0;) {
         struct history_operation *operation = &history->operations[i];
-        if (!history_is_acknowledged_write(history, operation))
+        if (!history_is_acknowledged_write(history, operation) && !operation->is_doubtful)
             continue;
         if (unique_keys_version(operation->value))
             note_overwrite(&search, operation);
@@ -53,7 +53,7 @@ struct keys_search keys_begin(struct audit *audit, uint64_t from_ns)
     }
     qsort(writes, count, sizeof(*writes), compare_values);
     for (size_t i = 0; i < count; i++)
-        if (writes[i].operation->return_ns >= from_ns || older++ < OLDER_SAMPLE)
+        if (writes[i].operation->settled_ns >= from_ns || older++ < OLDER_SAMPLE)
             writes[search.count++] = writes[i];
     return search;
 }

@@ -45,6 +45,7 @@ struct check_stale_replica {
 struct check_keys {
     bool is_audited;
     size_t acknowledged, checked, lost; /* A checked write was either found or is lost. */
+    size_t doubtful; /* These writes are missing, and may or may not have been acknowledged. */
     char summary[CHECK_AUDIT_TEXT_MAX];
 };
 

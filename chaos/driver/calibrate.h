@@ -23,7 +23,5 @@ struct calibrate_result {
 /* Returns 0, or a negative errno with the nodes' responses and advice. */
 int calibrate_client(const struct calibrate_setup *setup, struct calibrate_result *result,
                      struct error *error);
-/* Call this after the load. It names the writes that may have been acknowledged in other words. */
-void calibrate_warn_of_unconfirmed(const struct driver_setup *driver, struct text *warnings);
 
 #endif

@@ -246,15 +246,3 @@ void calibrate_report_success(const struct calibration *self)
     text_free(&line);
     add_warnings(self, self->setup->warnings);
 }
-
-void calibrate_warn_of_unconfirmed(const struct driver_setup *driver, struct text *warnings)
-{
-    const struct calibrated *client = programs_calibrated(driver->programs);
-    if (client->unconfirmed)
-        text_append(
-            warnings,
-            "some writes were not checked for loss (%zu in this run), because only a minority "
-            "stored them, and their response was unfamiliar: '%s'; if that means success, make the "
-            "write print the same for every success, as with 'curl -f -o /dev/null'\n",
-            client->unconfirmed, client->unconfirmed_quote);
-}

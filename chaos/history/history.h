@@ -98,6 +98,7 @@ struct history_operation {
     uint8_t asked_node;   /* After a redirect, this is the index of the first node plus 1. */
     bool could_not_start; /* The client's program is missing, or its URL is invalid. */
     bool is_lost;         /* The audit of `unique-keys` has found that this write is lost. */
+    bool is_doubtful;     /* A node has stored this write, but its response was unfamiliar. */
     char *string;         /* the result of a successful get, or NULL; history_add takes it over */
 };
 

@@ -23,7 +23,6 @@
 #include "chaos/cluster/local/image_warnings.h"
 #include "chaos/cluster/local/orphans.h"
 #include "chaos/cluster/services.h"
-#include "chaos/driver/calibrate.h"
 #include "chaos/experiment/defaults.h"
 #include "chaos/experiment/expect/optional.h"
 #include "chaos/experiment/expect/type.h"
@@ -187,12 +186,6 @@ static void warn_of_standbys(struct run *run)
     cold_standby_warn(run->cluster, &run->context->report.verdicts.warnings);
 }
 
-static void warn_of_calibration(struct run *run)
-{
-    if (run->context->experiment.cluster.client.calibrates)
-        calibrate_warn_of_unconfirmed(&run->driver_setup, &run->context->report.verdicts.warnings);
-}
-
 static void collect_records(struct run *run)
 {
     struct observations *observed = &run->context->report.observed;
@@ -285,7 +278,6 @@ static int play(struct run *run, struct error *error)
         if (run->load.audit.has_vanished && !expectation_any_examines(experiment, INPUT_VALUES))
             experiment_imply(&run->context->experiment, EXPECT_SERVES_AGAIN);
         pacing_check_complete(run);
-        warn_of_calibration(run);
         warn_of_standbys(run);
         cluster_warn_of_shared_files(run->cluster, &report->verdicts.warnings);
         image_warnings_append_stray_data(run->cluster, &report->verdicts.warnings);

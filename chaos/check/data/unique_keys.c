@@ -56,7 +56,7 @@ void unique_keys_check_lost(struct checker *checker)
     const struct experiment_expectation *expectation = checker->expectation;
     const struct check_audit *audit = checker->timeline->audit;
     const struct check_keys *keys = &audit->keys;
-    size_t least = keys->lost, most = keys->lost + keys->acknowledged - keys->checked;
+    size_t least = keys->lost, most = least + keys->doubtful + keys->acknowledged - keys->checked;
     bool holds = expectation->at_most ? most <= expectation->count : least >= expectation->count;
     bool fails = expectation->at_most ? least > expectation->count : most < expectation->count;
     if (fails)

@@ -48,7 +48,7 @@ static struct tally count_requests(const struct effect_scope *scope, size_t node
         if (!is_in_scope(scope, node, operation))
             continue;
         bool is_late = operation->settled_ns > scope->end_ns;
-        if (history_is_answered(operation) && !is_late) {
+        if ((history_is_answered(operation) || operation->is_doubtful) && !is_late) {
             if (tally.series++ == 0)
                 tally.series_start = operation;
             tally.last_success = operation;

@@ -6,7 +6,7 @@ import subprocess
 from pathlib import Path
 from xml.etree import ElementTree
 
-from harness import CANNOT_RUN, FAIL, PASS, also_as_nobody, sever, wait_until
+from harness import CANNOT_RUN, FAIL, PASS, UNKNOWN, also_as_nobody, sever, wait_until
 
 REQUIRES = ['namespaces']
 STORE = Path(__file__).with_name('store.py').read_text()
@@ -81,10 +81,10 @@ def test_a_node_that_stays_behind_is_named_and_replaced():
     assert [row['effect']['lagging'] for row in rows] == [['n2'], []]
 
 
-def test_an_unfamiliar_response_to_a_stored_write_is_quoted():
+def test_a_missing_write_with_an_unfamiliar_response_is_unknown():
     write_project('hoards')
-    warnings = run_try(PASS, '--for', '9s', '--json', rows=['isolate n2'])['warnings']
-    assert any('not checked for loss' in line and 'kept here' in line for line in warnings)
+    output = ' '.join(run_try(UNKNOWN, '--for', '12s', rows=['isolate n2']).split())
+    assert 'may be a refusal' in output and 'kept here' in output
 
 
 def test_a_declared_shutdown_is_behaviour():
