@@ -65,7 +65,7 @@ enum verdict_outcome rows_decide(const struct trial *trial);
 struct try_minority { /* Each member counts the partitions in which that has happened. */
     size_t partitions;
     size_t writes, reads, stale_reads, shutdowns, losses;
-    size_t majority_stops;
+    size_t majority_stops, undecided_losses;
 };
 struct try_minority rows_count_minority(const struct trial *trial);
 

@@ -137,6 +137,7 @@ struct try_minority rows_count_minority(const struct trial *trial)
             continue;
         minority.partitions++;
         minority.losses += row->findings[TRY_LOSS].length > 0;
+        minority.undecided_losses += !row->knows_loss;
         if (row_find_exit(row)) {
             minority.shutdowns++;
             continue;

@@ -191,6 +191,9 @@ static const char *describe_minority(const struct trial *trial, const struct try
     if (minority->writes && !minority->stale_reads && minority->majority_stops)
         return "A node that was cut off kept accepting writes, and no other node took over. In the "
                "terms of CAP, the rest of the cluster gave up availability.";
+    if (minority->writes && minority->undecided_losses)
+        return "The minority accepted writes, and Sever could not tell whether any were lost. In "
+               "the terms of CAP, it chose availability over consistency (AP).";
     if (minority->writes)
         return "The minority accepted writes, and none of them was lost in a partition. In the "
                "terms of CAP, it chose availability over consistency (AP).";

@@ -85,6 +85,7 @@ def test_a_missing_write_with_an_unfamiliar_response_is_unknown():
     write_project('hoards')
     output = ' '.join(run_try(UNKNOWN, '--for', '12s', rows=['isolate n2']).split())
     assert 'may be a refusal' in output and 'kept here' in output
+    assert 'none of them was lost' not in output
 
 
 def test_a_declared_shutdown_is_behaviour():
