@@ -431,61 +431,18 @@ static void check_earlier_losses(struct recovery *recovery, struct check_result 
     }
 }
 
-/* Each node fails requests in its turn, so only a time in which no node has served counts. */
-static void check_rollout(const struct recovery *recovery, const struct rollout *rollout,
-                          const struct duty *duty)
-{
-    enum { FAILURES_MIN = 3 };
-    struct checker *checker = recovery->checker;
-    uint64_t within_ns = checker->expectation->within_ns;
-    struct quiet_time quiet = {rollout->begin_ns, rollout->end_ns - PROGRESS_MARGIN_NS,
-                               .allowed_ns = within_ns + rollout->stopped_ns};
-    struct service service = {checker,
-                              &recovery->account,
-                              duty,
-                              recovery->probe,
-                              .has_other_kinds = recovery->reads.asked && recovery->writes.asked,
-                              .nodes = duty->asked,
-                              .least = 1,
-                              .most = 1};
-    bool is_brief = rollout->end_ns <= quiet.healed_ns + quiet.allowed_ns + PROGRESS_MARGIN_NS;
-    if (checker->result->verdict == CHECK_FAIL || !duty->asked || is_brief)
-        return;
-    struct service_finding finding = service_find_outages(&service, &quiet, NULL);
-    const struct outage *outage = &finding.outage;
-    bool is_total = outage->kind == OUTAGE_LATE || outage->kind == OUTAGE_TOTAL ||
-                    outage->kind == OUTAGE_RELAPSE;
-    if (!is_total || outage->failed < FAILURES_MIN)
-        return;
-    *checker->result = (struct check_result){0};
-    checker->examples = checker->halved = 0;
-    checker_conclude(checker, CAUSE_VIOLATION,
-                     "no node %s from %.2f s to %.2f s, during a series of %zu restarts or "
-                     "handovers (%.3g s allowed)",
-                     duty->kind == ACCOUNT_WRITES ? "acknowledged a write"
-                     : service.has_other_kinds    ? "served a read"
-                                                  : "served",
-                     checker_time(checker, outage->from_ns),
-                     checker_time(checker, outage->until_ns), rollout->steps,
-                     checker_seconds(within_ns));
-    violation_set(checker, finding.node, outage->from_ns);
-}
-
 /* This applies only if the user has chosen both the steps and the deadline. */
 static void check_rollouts(const struct recovery *recovery)
 {
-    const struct check_timeline *timeline = recovery->checker->timeline;
     const struct experiment_expectation *expectation = recovery->checker->expectation;
     if (expectation->has_default_deadline || fault_policy_of(expectation)->seed_draws_faults)
         return;
-    bool allows_stops = expectation_judges_life_cycle(expectation, true);
-    for (size_t i = 0; i < timeline->count; i++) {
-        struct rollout rollout = rollout_find(timeline, i, allows_stops);
-        if (rollout.steps < 2 || rollout.begin_ns <= first_service_ns(recovery))
-            continue;
-        check_rollout(recovery, &rollout, &recovery->writes);
-        check_rollout(recovery, &rollout, &recovery->reads);
-    }
+    struct service service = {recovery->checker, &recovery->account, &recovery->writes,
+                              recovery->probe,
+                              .has_other_kinds = recovery->reads.asked && recovery->writes.asked};
+    rollout_check(recovery->checker, &service, first_service_ns(recovery));
+    service.duty = &recovery->reads;
+    rollout_check(recovery->checker, &service, first_service_ns(recovery));
 }
 
 /* Only live nodes are checked, so the summary names the others. */

@@ -1,19 +1,16 @@
-/* A rollout is a series of restarts of different nodes, or of handovers, during which the other
- * nodes keep running. Each step gives its own node a new deadline, but not the cluster as a whole.
- * Otherwise steps that follow each other closely could hide an outage of any length. */
+/* A rollout is a series of restarts of different nodes, or of handovers. Each step gives its own
+ * node a new deadline, but neither the other nodes nor the cluster as a whole. Otherwise steps that
+ * follow each other closely could hide an outage of any length.
+ *
+ * A node may depend on its peers. If its outage is too long only because it includes the time in
+ * which they were down or starting, the result is unknown. */
 #ifndef SEVER_CHAOS_CHECK_LIVENESS_ROLLOUT_H
 #define SEVER_CHAOS_CHECK_LIVENESS_ROLLOUT_H
 
-#include "chaos/check/check.h"
+#include "chaos/check/liveness/service.h"
 
-struct rollout {
-    uint64_t begin_ns, end_ns; /* It includes the quiet time after its last step. */
-    uint64_t stopped_ns;       /* The timeline has kept a node down for this long. */
-    size_t steps;
-};
-
-/* Returns the rollout whose first step ends with the period `first`. It has no steps if there is
- * none. With `allows_stops`, a node may stay down for a while before its restart. */
-struct rollout rollout_find(const struct check_timeline *timeline, size_t first, bool allows_stops);
+/* Checks one service in all rollouts that begin after `served_ns`, and changes the checker's result
+ * only for the worse. It ignores the service's `nodes`, `least` and `most`. */
+void rollout_check(struct checker *checker, const struct service *service, uint64_t served_ns);
 
 #endif
