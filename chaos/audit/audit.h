@@ -17,6 +17,7 @@
 #define SEVER_CHAOS_AUDIT_AUDIT_H
 
 #include "chaos/check/check.h"
+#include "chaos/check/liveness/readiness.h"
 #include "chaos/check/liveness/silence.h"
 #include "chaos/experiment/experiment.h"
 #include "chaos/workload/workload.h"
@@ -27,6 +28,7 @@ struct audit_status {
         lines; /* These have its role and its readiness, and are empty without a response. */
     bool names_master;
     node_set master; /* This is the named node, unless the name is that of no node. */
+    struct readiness_history history; /* what the observer of the roles has seen so far */
 };
 
 /* How the audit reaches the nodes. A function that is interrupted returns -ECANCELED. */
@@ -80,6 +82,10 @@ struct audit_setup {
 /* Sends one read to each node before the load, and returns the nodes that have answered. It needs
  * neither periods nor histories. */
 node_set audit_find_readable(const struct audit_setup *setup, node_set nodes);
+
+/* Returns whether a client's test of readiness should be repeated on the replicas, in a period that
+ * no further fault follows. */
+bool audit_watches_replicas(const struct experiment *experiment, const struct check_period *period);
 
 /* Overwrites *findings. Returns 0, or -ECANCELED if it was interrupted. */
 int audit_run(const struct audit_setup *setup, struct check_audit *findings, struct error *error);

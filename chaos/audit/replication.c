@@ -5,6 +5,7 @@
 
 #include "chaos/audit/internal.h"
 #include "chaos/check/liveness/progress.h"
+#include "chaos/experiment/expect/type.h"
 #include "chaos/experiment/format.h"
 #include "chaos/experiment/type.h"
 #include "chaos/workload/resp.h"
@@ -20,6 +21,16 @@
 struct survey {
     struct audit_status statuses[EXPERIMENT_NODES_MAX];
     node_set masters, replicas, ready;
+};
+
+struct watch {
+    node_set were_ready;
+    uint64_t steady_ns;       /* The replicas must stay ready for this long. */
+    uint64_t ready_since_ns;  /* This is HISTORY_NEVER while one of them is not ready. */
+    uint64_t steady_until_ns; /* Their earlier relapses also demand that until this time. */
+    uint64_t surveyed_ns;     /* when the previous survey ended, or 0 */
+    uint64_t deadline_ns;
+    size_t passes, failures; /* These count the surveys from the first pass on. */
 };
 
 static bool has_line(const struct text *lines, const char *line)
@@ -52,9 +63,7 @@ static void take_survey(const struct audit *audit, struct survey *survey)
         node_set_put(&survey->masters, node,
                      has_line(lines, find_leader_line(&audit->experiment->cluster)));
         node_set_put(&survey->replicas, node, is_replica(lines));
-        /* A linked replica of Redis can only be waiting for its sentinel to find other nodes. */
-        node_set_put(&survey->ready, node,
-                     has_line(lines, "ready:1") || has_line(lines, "master_link_status:up"));
+        node_set_put(&survey->ready, node, resp_info_replicates(text_get(lines), lines->length));
     }
 }
 
@@ -73,14 +82,33 @@ static node_set find_master(const struct audit *audit, const struct survey *surv
     return survey->masters;
 }
 
-/* Also adds the replicas that are ready now to *were_ready. */
-static struct check_stale_replica find_stale_replica(const struct audit *audit,
-                                                     node_set *were_ready)
+/* The observer has seen the replicas during the load, and also sees them between two surveys. */
+static void consult_histories(const struct audit *audit, struct watch *watch, struct survey *survey)
+{
+    node_set relapsed = 0;
+    watch->steady_until_ns = 0;
+    for (node_set left = survey->replicas; left; left &= left - 1) {
+        size_t node = node_set_first(left);
+        const struct readiness_history *history = &survey->statuses[node].history;
+        uint64_t until_ns = readiness_find_steady_ns(history, audit->faults_end_ns);
+        if (!find_master(audit, survey, node))
+            continue;
+        if (until_ns > watch->steady_until_ns)
+            watch->steady_until_ns = until_ns;
+        node_set_put(&relapsed, node,
+                     watch->surveyed_ns && history->relapsed_ns > watch->surveyed_ns);
+    }
+    survey->ready &= ~relapsed;
+    watch->surveyed_ns = audit_now_ns(audit);
+}
+
+static struct check_stale_replica find_stale_replica(const struct audit *audit, struct watch *watch)
 {
     struct check_stale_replica stale = {0};
     struct survey survey = {0};
     take_survey(audit, &survey);
-    *were_ready |= survey.replicas & survey.ready;
+    watch->were_ready |= survey.replicas & survey.ready;
+    consult_histories(audit, watch, &survey);
     for (node_set left = survey.replicas & ~survey.ready; left; left &= left - 1) {
         size_t node = node_set_first(left);
         const struct text *lines = &survey.statuses[node].lines;
@@ -93,8 +121,9 @@ static struct check_stale_replica find_stale_replica(const struct audit *audit,
         stale.node = node;
         snprintf(stale.reason, sizeof(stale.reason), "%s, a replica of %s, has not %s: %s%s",
                  audit_node_name(audit, node), audit_node_name(audit, node_set_first(master)),
-                 node_set_has(*were_ready, node) ? "stayed ready" : "become ready again",
-                 is_own_test ? "" : "it is waiting for ", obstacle);
+                 node_set_has(watch->were_ready, node) ? "stayed ready" : "become ready again",
+                 is_own_test || !*obstacle ? "" : "it is waiting for ",
+                 *obstacle ? obstacle : "it has just dropped out again");
         break;
     }
     for (size_t node = 0; node < EXPERIMENT_NODES_MAX; node++)
@@ -124,14 +153,6 @@ static uint64_t find_deadline_ns(const struct audit *audit)
     return later_ns > audit->deadline_ns ? later_ns : audit->deadline_ns;
 }
 
-struct watch {
-    node_set were_ready;
-    uint64_t steady_ns;      /* The replicas must stay ready for this long. */
-    uint64_t ready_since_ns; /* This is HISTORY_NEVER while one of them is not ready. */
-    uint64_t deadline_ns;
-    size_t passes, failures; /* These count the surveys from the first pass on. */
-};
-
 /* The first relapse may come after the deadline, and still leaves time for a second attempt. */
 static void note_failure(struct watch *watch, uint64_t now_ns)
 {
@@ -147,7 +168,7 @@ static void note_failure(struct watch *watch, uint64_t now_ns)
 static bool watch_replicas(struct audit *audit, struct watch *watch)
 {
     struct check_stale_replica *stale = &audit->findings->stale_replica;
-    *stale = find_stale_replica(audit, &watch->were_ready);
+    *stale = find_stale_replica(audit, watch);
     if (watch->passes > 0 || !stale->reason[0])
         audit->pause_ns = SURVEY_INTERVAL_NS;
     if (stale->reason[0]) {
@@ -157,8 +178,25 @@ static bool watch_replicas(struct audit *audit, struct watch *watch)
     watch->passes++;
     if (watch->ready_since_ns == HISTORY_NEVER)
         watch->ready_since_ns = audit_now_ns(audit);
-    return watch->were_ready && audit_retry(audit, watch->ready_since_ns + watch->steady_ns,
-                                            "Sever is checking that the replicas stay ready");
+    uint64_t until_ns = watch->ready_since_ns + watch->steady_ns;
+    if (until_ns < watch->steady_until_ns)
+        until_ns = watch->steady_until_ns;
+    return watch->were_ready &&
+           audit_retry(audit, until_ns, "Sever is checking that the replicas stay ready");
+}
+
+/* A test of readiness may hang during a fault, and would then delay the queries for the role. */
+bool audit_watches_replicas(const struct experiment *experiment, const struct check_period *period)
+{
+    if (!experiment_expects(experiment, EXPECT_COME_BACK) &&
+        !experiment_expects(experiment, EXPECT_SERVES_AGAIN))
+        return false;
+    /* A replay knows earlier which fault is the last one, but has to send the same requests. */
+    if (experiment->virtual.enabled && fault_policy_of(experiment)->seed_draws_faults)
+        return false;
+    if (!period->faulty)
+        return true;
+    return period->only_nodes && !expectation_any_examines(experiment, INPUT_ROLES);
 }
 
 void audit_replication(struct audit *audit)
@@ -176,8 +214,14 @@ void audit_replication(struct audit *audit)
                           .deadline_ns = find_deadline_ns(audit)};
     while (watch_replicas(audit, &watch))
         continue;
-    /* An older job may have a flaky test of readiness, which had to succeed only once. */
-    bool is_mostly_ready = watch.passes > watch.failures;
-    if (is_mostly_ready && !format_has(audit->experiment, FORMAT_JUDGES_LIFE_CYCLE))
-        findings->stale_replica = (struct check_stale_replica){0};
+    /* An older job's own test of readiness may be flaky, because it had to succeed only once. */
+    bool may_be_flaky = system_type_of(audit->experiment->cluster.system)->answers_by_program &&
+                        !format_has(audit->experiment, FORMAT_JUDGES_LIFE_CYCLE);
+    if (!may_be_flaky || watch.passes <= watch.failures)
+        return;
+    if (findings->stale_replica.reason[0] && !findings->warning[0])
+        snprintf(findings->warning, sizeof(findings->warning),
+                 "%.380s; to make this a failure, set 'format: 11'",
+                 findings->stale_replica.reason);
+    findings->stale_replica = (struct check_stale_replica){0};
 }

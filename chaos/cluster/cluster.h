@@ -98,6 +98,8 @@ int cluster_wait_ready(struct real_cluster *cluster, bool needs_leader, uint64_t
 bool cluster_node_serves(struct real_cluster *cluster, size_t node, uint64_t timeout_ns);
 /* The user's client is not asked again once it has called a node ready. This makes Sever ask. */
 void cluster_forget_readiness(struct real_cluster *cluster, size_t node);
+/* Chooses whether the user's client keeps testing followers that have been ready. */
+void cluster_retest_replicas(struct real_cluster *cluster, bool retests);
 /* Returns whether a node used to report its role, but does not do so now. If the role is the only
  * request that Sever can send, this tells a node that hangs from one that serves. */
 bool cluster_has_lost_role(struct real_cluster *cluster, size_t node);

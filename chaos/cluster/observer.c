@@ -58,6 +58,7 @@ struct observer {
     struct {
         struct text info;
         int code;
+        struct readiness_history readiness;
     } latest[EXPERIMENT_NODES_MAX]; /* The lock protects these too. */
     struct watched *nodes;
     size_t started;
@@ -155,6 +156,28 @@ static void record_span(struct watched *self, int code, const struct text *info,
     self->last = query;
 }
 
+/* The lock must be held. A restart or a promotion ends a replica's span without a relapse. */
+static void record_readiness(const struct watched *self, int code, const struct text *info)
+{
+    struct readiness_history *history = &self->observer->latest[self->node].readiness;
+    const struct experiment_cluster *section = &self->observer->cluster->experiment->cluster;
+    if (code == -ETIMEDOUT)
+        return;
+    if (code < 0 || nemesis_info_leads(section, info, &(uint64_t){0}))
+        history->ready_since_ns = 0;
+    else
+        readiness_note(history, monotonic_now_ns(),
+                       resp_info_replicates(text_get(info), info->length));
+}
+
+struct readiness_history observer_read_readiness(struct observer *self, size_t node)
+{
+    pthread_mutex_lock(&self->lock);
+    struct readiness_history history = self->latest[node].readiness;
+    pthread_mutex_unlock(&self->lock);
+    return history;
+}
+
 static void poll_status(struct watched *self, void *client)
 {
     struct observer *observer = self->observer;
@@ -180,6 +203,7 @@ static void poll_status(struct watched *self, void *client)
     else if (code != -ETIMEDOUT) /* The node may come back as a new process, so forget its state. */
         self->state = (struct observer_state){0};
     pthread_mutex_lock(&observer->lock);
+    record_readiness(self, code, &info);
     text_free(&observer->latest[self->node].info);
     observer->latest[self->node].info = info;
     observer->latest[self->node].code = code;

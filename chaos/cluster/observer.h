@@ -3,6 +3,7 @@
 #ifndef SEVER_CHAOS_CLUSTER_OBSERVER_H
 #define SEVER_CHAOS_CLUSTER_OBSERVER_H
 
+#include "chaos/check/liveness/readiness.h"
 #include "chaos/cluster/cluster.h"
 
 struct observer_state {
@@ -34,6 +35,8 @@ int observer_start(struct real_cluster *cluster, enum experiment_system system, 
 struct check_role_span *observer_copy_spans(struct observer *observer, size_t *count);
 /* Appends the node's latest status, and returns the result of that query. */
 int observer_read_status(struct observer *observer, size_t node, struct text *info);
+/* Returns when the node was ready while it did not lead. */
+struct readiness_history observer_read_readiness(struct observer *observer, size_t node);
 /* Drops all spans so far. */
 void observer_forget(struct observer *observer);
 /* The cluster may gain nodes between these two calls. */

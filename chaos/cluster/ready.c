@@ -10,6 +10,7 @@
 #include "chaos/cluster/internal.h"
 #include "chaos/cluster/observer.h"
 #include "chaos/driver/driver.h"
+#include "chaos/driver/external/programs.h"
 #include "chaos/experiment/experiment.h"
 #include "chaos/experiment/image.h"
 #include "chaos/experiment/type.h"
@@ -165,6 +166,11 @@ void cluster_forget_readiness(struct real_cluster *cluster, size_t node)
 {
     if (cluster_programs(cluster))
         atomic_store(&cluster->nodes[node].since_ns, monotonic_now_ns());
+}
+
+void cluster_retest_replicas(struct real_cluster *cluster, bool retests)
+{
+    programs_retest_replicas(cluster_programs(cluster), retests);
 }
 
 bool cluster_has_lost_role(struct real_cluster *cluster, size_t node)

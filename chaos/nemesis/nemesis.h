@@ -65,6 +65,8 @@ void nemesis_note_requests(struct nemesis *nemesis, node_set served, node_set fa
 /* Tells the random nemesis whether a link has been used, but too briefly to show its pace. */
 void nemesis_note_traffic(struct nemesis *nemesis, bool lacks_pace);
 
+/* Returns whether steps have been played, and at most checks remain. */
+bool nemesis_has_played_faults(const struct nemesis *nemesis);
 /* Returns whether a command of the timeline runs, or may begin within this time. */
 bool nemesis_expects_command(const struct nemesis *nemesis, uint64_t within_ns);
 

@@ -534,3 +534,13 @@ int nemesis_play_final_checks(struct nemesis *nemesis, struct error *error)
                 nemesis, (struct nemesis_record){.step = &experiment->steps[i]}, error);
     return code;
 }
+
+bool nemesis_has_played_faults(const struct nemesis *nemesis)
+{
+    if (nemesis->generator && nemesis_timeline_ns(nemesis) < nemesis->generator->end_ns)
+        return false;
+    for (size_t i = nemesis->played; i < nemesis->record_count; i++)
+        if (!step_is_check(nemesis->records[i].step->action))
+            return false;
+    return nemesis->played > 0;
+}

@@ -12,7 +12,7 @@
  *   SIGUSR1  kills all descendants. It comes from process_kill, or from the kernel when sever dies,
  *            even by kill -9.
  *   SIGCHLD  reaps a child. Once the process has exited, the other descendants are killed. A
- *            policy (workers.h) can delay that until its workers have closed their ports.
+ *            policy (workers.h) can delay that, or leave it to sever.
  *
  * The reaper exits when it has no descendants, so waiting for it waits for all of them. SIGKILL
  * cannot end the init of a PID namespace while a stopped outside parent has yet to reap a process
@@ -87,8 +87,9 @@ struct process_shared {
     bool left; /* Descendants were still running when the process exited. */
     struct workers_policy policy;
     _Atomic bool has_policy;
-    bool has_killed_worker;
-    bool *worker_report; /* This points into the memory of sever, so the reaper must not use it. */
+    bool has_killed_worker, spares_workers;
+    /* This points into the memory of sever, so the reaper must not use it. */
+    struct workers_report *worker_report;
 };
 
 static int kept_fd = -1;
@@ -204,7 +205,9 @@ static void reaper_await_workers(struct process_shared *shared, pid_t init_pid, 
     if (!shared->has_policy || !workers_policy_applies(&shared->policy, shared->status))
         return;
     if (!shared->policy.waits) {
-        shared->has_killed_worker = has_workers(shared, init_pid, init_fd);
+        bool exist = has_workers(shared, init_pid, init_fd);
+        shared->spares_workers = exist && init_fd >= 0;
+        shared->has_killed_worker = exist && init_fd < 0;
         return;
     }
     while (has_workers(shared, init_pid, init_fd)) {
@@ -238,6 +241,8 @@ static void reaper_watch(struct process_shared *shared, const struct process_set
                 reaper_await_workers(shared, init_pid, init_fd, output);
             shared->left = !killing && has_descendants(init_pid, init_fd);
             killing = true;
+            if (shared->spares_workers)
+                kernel_close(&init_fd); /* The orphans are then out of reach. */
         }
         if (pid < 0 && errno == ECHILD && reaper_signal_orphans(init_pid, init_fd, killing) == 0)
             return;
@@ -458,7 +463,7 @@ static void reaper_main(const struct process_setup *setup, pid_t parent, int log
     reaper_watch(shared, setup, &output);
     if (setup->is_foreground_job) /* Our exit sends SIGHUP to the foreground. */
         tcsetpgrp(open("/dev/tty", O_RDWR | O_CLOEXEC), getpid());
-    reaper_finish_log(output, setup->shares_node);
+    reaper_finish_log(output, setup->shares_node || shared->spares_workers);
     _exit(0);
 }
 
@@ -532,12 +537,12 @@ int process_start(const struct process_setup *setup, struct process *process, st
 /* ---- ending ---------------------------------------------------------------------------------- */
 
 void process_watch_workers(struct process *process, const struct workers_policy *policy,
-                           bool *was_killed)
+                           struct workers_report *report)
 {
     if (!process->shared)
         return;
     process->shared->policy = *policy;
-    process->shared->worker_report = was_killed;
+    process->shared->worker_report = report;
     process->shared->has_policy = true;
 }
 
@@ -547,7 +552,9 @@ static void take_status(struct process *process, int reaper_status)
     process->status = WIFSIGNALED(reaper_status) ? reaper_status : process->shared->status;
     process->daemonized = process->status == 0 && process->shared->left;
     if (process->shared->has_killed_worker)
-        *process->shared->worker_report = true;
+        process->shared->worker_report->was_killed = true;
+    if (process->shared->spares_workers)
+        process->shared->worker_report->was_spared = true;
     munmap(process->shared, sizeof(*process->shared));
     process->shared = NULL;
     kernel_close(&process->init_fd);

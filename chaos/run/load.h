@@ -4,6 +4,7 @@
 
 #include "chaos/check/liveness/silence.h"
 #include "chaos/cluster/cluster.h"
+#include "chaos/cluster/observer.h"
 #include "chaos/cluster/rules.h"
 #include "chaos/driver/threads.h"
 #include "chaos/nemesis/nemesis.h"
@@ -81,7 +82,7 @@ int load_check_writes(const struct load *load, const struct driver_setup *setup,
                       struct audit_spot_check *result, struct error *error);
 /* Runs the audit after the nemesis has finished. Returns 0 or -ECANCELED. */
 int load_audit(struct load *load, const struct driver_setup *setup, struct nemesis *nemesis,
-               const struct report *report, struct error *error);
+               struct observer *observer, const struct report *report, struct error *error);
 
 /* If the load is a command, this prints its traffic with each node and the effects of the faults.
  * Call it after nemesis_finish. */

@@ -6,6 +6,7 @@
 #include "chaos/audit/audit.h"
 #include "chaos/cluster/health.h"
 #include "chaos/cluster/load.h"
+#include "chaos/cluster/observer.h"
 #include "chaos/cluster/published.h"
 #include "chaos/cluster/services.h"
 #include "chaos/cluster/traffic.h"
@@ -22,6 +23,7 @@ struct access {
     const struct load *load;
     const struct driver_setup *setup;
     struct nemesis *nemesis;
+    struct observer *observer; /* This may be NULL. */
     const struct report *report;
     uint64_t began_ns;
     node_set asked; /* The audit has asked whether these nodes respond. */
@@ -111,10 +113,13 @@ static void read_statuses(void *context, node_set nodes, struct audit_status *st
     for (node_set left = nodes; left && !access->has_read_statuses; left &= left - 1)
         cluster_forget_readiness(access->load->cluster, node_set_first(left));
     access->has_read_statuses = true;
+    cluster_retest_replicas(access->load->cluster, true);
     for (; nodes; nodes &= nodes - 1) {
         struct audit_status *status = &statuses[node_set_first(nodes)];
         direct_read_status(access->setup, node_set_first(nodes), &status->lines);
         status->names_master = direct_find_master(access->setup, &status->lines, &status->master);
+        if (access->observer)
+            status->history = observer_read_readiness(access->observer, node_set_first(nodes));
     }
 }
 
@@ -286,12 +291,13 @@ int load_check_writes(const struct load *load, const struct driver_setup *setup,
 }
 
 int load_audit(struct load *load, const struct driver_setup *setup, struct nemesis *nemesis,
-               const struct report *report, struct error *error)
+               struct observer *observer, const struct report *report, struct error *error)
 {
     const struct periods *periods = nemesis_periods(nemesis);
     struct access access = {.load = load,
                             .setup = setup,
                             .nemesis = nemesis,
+                            .observer = observer,
                             .report = report,
                             .began_ns = monotonic_now_ns(),
                             .progress = {.message = "the audit is reading the data of each node"}};
@@ -310,6 +316,7 @@ int load_audit(struct load *load, const struct driver_setup *setup, struct nemes
                                 .silent = looks_for_silence(load) ? load->silent : NULL};
     direct_end_abandoned(setup, periods->items[periods->count - 1].alive);
     int code = audit_run(&audit, &load->audit, error);
+    cluster_retest_replicas(load->cluster, false);
     /* The time that a restart loop took to end has already passed for the other nodes too. */
     node_set crashed;
     nemesis_find_late_exits(nemesis, &crashed);

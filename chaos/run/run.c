@@ -66,6 +66,15 @@ static void find_handovers(const struct run *run)
     free(spans);
 }
 
+static int audit_cluster(struct run *run, struct error *error)
+{
+    load_print_table(&run->load, &run->context->event_log);
+    run->reminder_ns = monotonic_now_ns() + RUN_REMINDER_INTERVAL_NS / 3;
+    find_handovers(run);
+    return load_audit(&run->load, &run->driver_setup, run->nemesis, run->observer,
+                      &run->context->report, error);
+}
+
 static void announce_shutdown(const struct run *run)
 {
     const struct run_origin *origin = run->context->options.origin;
@@ -261,16 +270,13 @@ static int play(struct run *run, struct error *error)
         code = load_drain(&run->load, run->nemesis, error);
     load_stop(&run->load, code < 0, report);
     report->observed.end_ns = monotonic_now_ns();
+    orphans_kill(run->cluster, node_set_all(cluster_node_count(run->cluster)));
     nemesis_prove_outages(run->nemesis, &run->load.history, NULL);
     nemesis_prove_outages(run->nemesis, &run->load.probe_history, NULL);
     if (code == 0)
         code = nemesis_finish(run->nemesis, error);
-    if (code == 0) {
-        load_print_table(&run->load, &run->context->event_log);
-        run->reminder_ns = monotonic_now_ns() + RUN_REMINDER_INTERVAL_NS / 3;
-        find_handovers(run);
-        code = load_audit(&run->load, &run->driver_setup, run->nemesis, report, error);
-    }
+    if (code == 0)
+        code = audit_cluster(run, error);
     code = run_check_restarts(run, code, error);
     if (code == 0) {
         events_print_audit(&run->printer, &run->load.audit, &run->load.history.final);

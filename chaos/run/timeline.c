@@ -4,6 +4,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "chaos/audit/audit.h"
+#include "chaos/cluster/local/orphans.h"
 #include "chaos/cluster/services.h"
 #include "chaos/experiment/defaults.h"
 #include "chaos/experiment/format.h"
@@ -325,6 +327,19 @@ static bool follow_wrap(struct run *run, const struct run_wrap *wrap)
     return ends || (is_full && wrap->has_load);
 }
 
+/* Which processes Sever watches depends on the present faults. */
+static void adjust_watching(const struct run *run)
+{
+    const struct periods *periods = nemesis_periods(run->nemesis);
+    if (periods->count == 0)
+        return;
+    const struct check_period *now = &periods->items[periods->count - 1];
+    orphans_kill(run->cluster, ~now->minority);
+    cluster_retest_replicas(run->cluster,
+                            nemesis_has_played_faults(run->nemesis) &&
+                                audit_watches_replicas(&run->context->experiment, now));
+}
+
 static void on_tick(void *argument, uint64_t now_ns, const uint8_t *side)
 {
     struct run *run = argument;
@@ -336,6 +351,7 @@ static void on_tick(void *argument, uint64_t now_ns, const uint8_t *side)
         return; /* The cluster is still starting. */
     run_follow_localhost(run);
     host_disk_watch(&run->host_disk, &run->context->report, now_ns);
+    adjust_watching(run);
     note_outage(run);
     load_tick(&run->load, now);
     note_requests(run, now);

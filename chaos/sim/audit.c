@@ -72,6 +72,7 @@ static void read_statuses(void *context, node_set nodes, struct audit_status *st
         node->was_ready = sim_custom_is_ready(node);
         sim_node_report(node, &statuses[node->index].lines);
         node->was_ready |= was_ready;
+        statuses[node->index].history = node->readiness;
     }
 }
 

@@ -74,6 +74,9 @@ static void observe_custom(struct sim_node *node)
     } else if (cluster->client.answers[EXPERIMENT_REQUEST_ROLE] && node->state == SIM_RUNNING &&
                sim_node_listens(node)) {
         observe(node);
+        readiness_note(&node->readiness, sim_now(node->world), sim_custom_is_ready(node));
+    } else {
+        node->readiness.ready_since_ns = 0;
     }
 }
 

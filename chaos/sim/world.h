@@ -2,6 +2,7 @@
 #ifndef SEVER_CHAOS_SIM_WORLD_H
 #define SEVER_CHAOS_SIM_WORLD_H
 
+#include "chaos/check/liveness/readiness.h"
 #include "chaos/sim/disk.h"
 #include "chaos/sim/events.h"
 #include "chaos/sim/network.h"
@@ -47,6 +48,7 @@ struct sim_node {
     const char *reported_role; /* the role last observed since its start, or NULL */
     uint64_t reported_term;
     bool was_ready; /* The observer has found this process of a custom system ready. */
+    struct readiness_history readiness;
     uint64_t first_ready_ns;
     struct text unread_log; /* the lines that the triggers have not seen yet */
     bool exited;            /* It exited by itself, and the nemesis has not noticed yet. */

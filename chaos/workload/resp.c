@@ -183,3 +183,12 @@ bool resp_info_has_line(const char *info, size_t length, const char *line)
     }
     return false;
 }
+
+bool resp_info_replicates(const char *info, size_t length)
+{
+    /* A linked replica of Redis can only be waiting for its sentinel to find other nodes. */
+    if (resp_info_has_line(info, length, "master_link_status:up"))
+        return true;
+    return resp_info_has_line(info, length, "ready:1") &&
+           !resp_info_has_line(info, length, "relapsed:1");
+}

@@ -51,5 +51,7 @@ bool resp_reply_is(const struct resp_reply *reply, const char *text);
 bool resp_info_field(const char *info, size_t length, const char *name, char *value, size_t size);
 /* Returns whether INFO has exactly this line, such as "role:leader". */
 bool resp_info_has_line(const char *info, size_t length, const char *line);
+/* Returns whether a replica with this status has passed its latest test of readiness. */
+bool resp_info_replicates(const char *info, size_t length);
 
 #endif

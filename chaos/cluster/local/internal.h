@@ -5,6 +5,7 @@
 #include "chaos/cluster/internal.h"
 #include "chaos/cluster/local/standby.h"
 #include "chaos/process/interruption.h"
+#include "chaos/process/workers.h"
 #include "proxy/base/platform.h"
 
 struct cluster_disk {
@@ -59,8 +60,9 @@ struct local_node {
     char **init; /* the init command, or NULL */
     char *init_log;
     struct process_clock clock;
-    bool is_returning; /* Its latest start was a planned restart, and it has a disk. */
-    bool watches_orphans, has_killed_orphan; /* See orphans.h. */
+    bool is_returning;    /* Its latest start was a planned restart, and it has a disk. */
+    bool watches_orphans; /* See orphans.h. */
+    struct workers_report orphans;
     struct standby standby;
     struct throttle *throttle; /* This is NULL unless the node is slow. */
     uint64_t next_scan_ns;     /* when the throttle next needs the list of its processes */

@@ -14,19 +14,42 @@ static bool waits_for_workers(const struct real_cluster *cluster)
     return format_has(cluster->experiment, FORMAT_JUDGES_LIFE_CYCLE);
 }
 
-void orphans_watch_node(struct real_cluster *cluster, size_t index)
+static struct workers_policy make_policy(const struct real_cluster *cluster, size_t index)
 {
     const struct experiment_cluster *described = &cluster->experiment->cluster;
-    struct cluster_node *node = &cluster->nodes[index];
-    if (!node->local->watches_orphans)
-        return;
     struct workers_policy policy = {.waits = waits_for_workers(cluster)};
     for (int status = 0; status < WORKERS_STATUSES; status++)
         policy.statuses[status] = nemesis_excuses_status(described, index, status);
     for (size_t i = 0; i < described->port_count; i++)
         if (experiment_node_has_port(described, index, i))
             policy.ports[policy.port_count++] = described->ports[i].port;
-    process_watch_workers(&node->process, &policy, &node->local->has_killed_orphan);
+    return policy;
+}
+
+void orphans_watch_node(struct real_cluster *cluster, size_t index)
+{
+    struct cluster_node *node = &cluster->nodes[index];
+    if (!node->local->watches_orphans)
+        return;
+    const struct workers_policy policy = make_policy(cluster, index);
+    process_watch_workers(&node->process, &policy, &node->local->orphans);
+}
+
+bool orphans_may_run(const struct real_cluster *cluster, size_t index)
+{
+    return cluster->nodes[index].local && cluster->nodes[index].local->orphans.was_spared;
+}
+
+void orphans_kill(struct real_cluster *cluster, node_set nodes)
+{
+    for (size_t i = 0; i < cluster->node_count; i++) {
+        if (!node_set_has(nodes, i) || !orphans_may_run(cluster, i))
+            continue;
+        const struct workers_policy policy = make_policy(cluster, i);
+        struct workers_report *report = &cluster->nodes[i].local->orphans;
+        report->was_killed |= workers_kill(&policy, cluster->nodes[i].init_pid);
+        report->was_spared = false;
+    }
 }
 
 void orphans_begin_watching(struct real_cluster *cluster)
@@ -47,10 +70,9 @@ void orphans_append_warnings(const struct real_cluster *cluster, struct text *wa
 {
     const char *advice = waits_for_workers(cluster)
                              ? "The node counted as running; make the server stop its workers"
-                             : "Sever killed that worker; set 'format: 11' to test whether it "
-                               "shuts down by itself";
+                             : "Sever killed it later; make the server stop its workers";
     for (size_t i = 0; i < cluster->node_count; i++)
-        if (cluster->nodes[i].local && cluster->nodes[i].local->has_killed_orphan)
+        if (cluster->nodes[i].local && cluster->nodes[i].local->orphans.was_killed)
             text_append(warnings,
                         "the main process of %s exited, but a worker still held its port. %s\n",
                         cluster_node_name(cluster, i), advice);

@@ -113,6 +113,23 @@ def test_the_audit_repeats_a_clients_own_test_of_a_replica():
     assert 'n2, a replica of n1' in sever(FAIL, 'run e.yaml --json')['expectations'][0]['summary']
 
 
+def test_a_replica_that_keeps_dropping_out_does_not_serve_again():
+    marker = Path.cwd() / 'flaps'
+    # From the step on, n2 is ready for two seconds in every four.
+    client = {'ready': f'test ! -e {marker}-{{name}} || test $(($(date +%s) % 4)) -gt 1',
+              'role': 'if [ {name} = n1 ]; then echo leader; else echo replica; fi'}
+    Path('e.yaml').write_text(json.dumps({
+        'name': 'e', 'format': 11, 'duration': '8s', 'expect': ['serves again'],
+        'audit': {'within': '3s'},
+        'cluster': {'network': 'lab', 'nodes': 2, 'ports': {'http': 8080}, 'system': 'client',
+                    'command': ['sh', '-c', 'echo ok >index.html; exec busybox httpd -f -p 8080'],
+                    'client': client},
+        'probes': {'home': {'get': 'http://{address}:8080/'}},
+        'timeline': [{'at': '300ms', 'pause': 'n1', 'for': '500ms'},
+                     {'at': '1s', 'run': {'node': 'n2', 'command': f'touch {marker}-n2'}}]}))
+    assert 'has not stayed ready' in sever(FAIL, 'run e.yaml --json')['expectations'][0]['summary']
+
+
 def test_a_signal_during_the_wait_for_a_replica_is_no_pass():
     command = REDIS + ' --replicaof {address.n1} 6379 --masteruser nobody --masterauth wrong'
     write_pair(['serves again'], [{'at': '1s', 'restart': {'node': 'n2', 'command': command}}],

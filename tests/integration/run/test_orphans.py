@@ -18,15 +18,16 @@ exit 70
 '''
 
 
-def run(status, version, cleanup=':', within='2s'):
+def run(status, version, cleanup=':', within='2s', steps=()):
     Path('server.sh').write_text(SERVER % cleanup)
     Path('e.yaml').write_text(json.dumps({
-        'name': 'e', 'format': version, 'duration': '5s',
+        'name': 'e', 'format': version, 'duration': '6s',
         'cluster': {'network': 'lab', 'nodes': 3, 'ports': {'http': 8080}, 'minority_exit': [70],
                     'command': 'sh {experiment_dir}/server.sh {address.n1}'},
         'probes': {'home': {'get': 'http://{address}:8080/'}},
         'timeline': [{'at': '500ms', 'isolate': 'n1'},
-                     {'at': '1s', 'run': {'node': 'n1', 'command': 'sh -c "echo >{dir}/quit"'}}],
+                     {'at': '1s', 'run': {'node': 'n1', 'command': 'sh -c "echo >{dir}/quit"'}},
+                     *steps],
         'expect': [f'minority shuts down within {within}']}))
     return ' '.join(sever(status, 'run e.yaml').split())
 
@@ -40,6 +41,19 @@ def test_a_worker_may_end_after_its_parent():
     assert WARNING not in run(PASS, 11, cleanup='sleep 0.3; kill $worker', within='30s')
 
 
-def test_an_older_format_warns_of_the_worker():
-    output = run(PASS, 10, within='30s')
-    assert WARNING in output and "'format: 11'" in output
+def test_a_worker_that_keeps_serving_fails_in_an_older_format():
+    assert 'but still served' in run(FAIL, 10, within='3s')
+
+
+def test_an_older_format_only_warns_of_a_worker_that_serves_nothing():
+    assert WARNING in run(PASS, 10, cleanup='rm index.html', within='4s')
+
+
+def test_a_worker_may_end_after_its_parent_in_an_older_format():
+    assert WARNING not in run(PASS, 10, cleanup='sleep 0.3; kill $worker', within='30s')
+
+
+def test_a_restart_frees_the_port_of_a_worker():
+    run(PASS, 10, within='30s', steps=[{'at': '4s', 'restart': 'n1'}])
+    logs = [log.read_text() for log in Path().rglob('*.log')]
+    assert logs and not any('in use' in log for log in logs)

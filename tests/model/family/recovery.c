@@ -10,7 +10,8 @@ enum {
     AT_END = 4, /* It begins so late that only `serves again` is clear. */
     BETWEEN_FAULTS = 8,
     WRITES_ONLY = 16,
-    TOTAL = 32, /* Any request of the audit would show it. */
+    TOTAL = 32,   /* Any request of the audit would show it. */
+    ROLLING = 64, /* All nodes are upgraded, each before the deadline of the one before. */
 };
 
 /* ---- behaviours ------------------------------------------------------------------------------ */
@@ -210,9 +211,18 @@ static bool lets_all_lead(struct model_case *drawn)
     return drawn->system.has_roles;
 }
 
+static double awaits_peers(const struct moment *at)
+{
+    return fails_if(is_between(at, 0, 2.4 * at->deadline_s));
+}
+
 static const struct behaviour behaviours[] = {
     {"healthy", "The system has no defect.", .traits = 0},
     {"quick", "Requests fail for a fifth of the deadline after the fault.", .respond = quick},
+    {"rolls-quickly", "The first node of a quick rolling upgrade fails only briefly.", ROLLING,
+     .respond = quick},
+    {"awaits-peers", "The first node of a quick rolling upgrade fails until its last step.",
+     ROLLING | LATE, .respond = awaits_peers},
     {"blip", "Requests fail for a fifth of the deadline, two deadlines after the fault.",
      .respond = blip},
     {"slower", "Each request takes 20 ms longer after the fault.", 0, has_time_to_spare,
@@ -464,9 +474,23 @@ static bool draw_dead_nodes(struct model_case *drawn)
     return finish(drawn, at_s, draw_has_deadline(drawn));
 }
 
+static bool draw_rolling(struct model_case *drawn)
+{
+    double at_s = begin(drawn), last_s = 0;
+    if (drawn->system.nodes != 5 || drawn->system.topology == LEADER_ONLY)
+        return false;
+    drawn->victims = N1;
+    for (unsigned i = 0; i < drawn->system.nodes; i++)
+        last_s = draw_add_fault(drawn, UPGRADE, 1U << i, at_s + 0.6 * i * drawn->deadline_s, 0);
+    bool owes_service = drawn->system.topology == ALL_SERVE || drawn->load.kind == CLIENTS;
+    return owes_service && finish(drawn, last_s, true);
+}
+
 /* The timeline restarts, upgrades or promotes one node after another, and injects no fault. */
 static bool draw_planned(struct model_case *drawn)
 {
+    if (case_has_trait(drawn, ROLLING))
+        return draw_rolling(drawn);
     struct model_system *system = &drawn->system;
     double at_s = begin(drawn), last_s = 0;
     enum fault_kind kind = PICK_INTEGER(drawn, "fault", RESTART, UPGRADE, PROMOTE);
@@ -487,11 +511,11 @@ static bool draw_planned(struct model_case *drawn)
 
 const struct family family_planned = {"planned", behaviours, .draw = draw_planned};
 const struct family family_recovers = {"recovers", behaviours, draw_one_fault,
-                                       .omitted = AT_END | BETWEEN_FAULTS};
+                                       .omitted = AT_END | BETWEEN_FAULTS | ROLLING};
 const struct family family_serves_again = {"serves-again", behaviours, draw_one_fault,
-                                           .omitted = BETWEEN_FAULTS};
+                                           .omitted = BETWEEN_FAULTS | ROLLING};
 const struct family family_several_faults = {"several-faults", behaviours,
-                                             .draw = draw_several_faults};
+                                             .draw = draw_several_faults, .omitted = ROLLING};
 const struct family family_dead_nodes = {"dead-nodes", behaviours, draw_dead_nodes,
-                                         .omitted = BETWEEN_FAULTS};
+                                         .omitted = BETWEEN_FAULTS | ROLLING};
 const struct family family_reports = {"reports", reports, .draw = draw_one_fault};

@@ -1,6 +1,8 @@
 /* In this family, each replica has its own data, and answers reads even while it does not
  * replicate. Only its test of readiness shows the difference, which must not matter for
  * `recovers`. */
+#include <math.h>
+
 #include "tests/model/draw.h"
 
 static bool for_good(const struct moment *at)
@@ -24,6 +26,16 @@ static bool after_seconds(const struct moment *at)
     return at->since_s > 3;
 }
 
+static bool every_few_seconds(const struct moment *at)
+{
+    return fmod(at->since_s, 5) < 1;
+}
+
+static bool once_more(const struct moment *at)
+{
+    return at->since_s < 1 || (at->since_s > 7 && at->since_s < 8);
+}
+
 static bool fences_master(struct model_case *drawn)
 {
     drawn->victims = N1;
@@ -41,6 +53,9 @@ static const struct behaviour behaviours[] = {
      .detaches = for_good},
     {"stops-replicating", "The replica replicates for only 3 s after the fault.", DEFECT,
      .detaches = after_seconds},
+    {"relapses-once", "The replica loses its link once more, for 1 s.", .detaches = once_more},
+    {"keeps-relapsing", "The replica loses its link for 1 s in every 5 s.", DEFECT,
+     .detaches = every_few_seconds},
     {0},
 };
 

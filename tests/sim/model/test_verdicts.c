@@ -55,6 +55,20 @@ static void no_verdict_gets_worse(void **state)
     assert_int_equal(worse, 0);
 }
 
+/* In these rolling upgrades, few of the failed writes have reached the eventual leader. */
+static void an_unproven_outage_in_a_rollout_is_no_pass(void **state)
+{
+    static const uint64_t seeds[] = {9014879, 9015711, 9019631, 9021791};
+    (void)state;
+    for (size_t i = 0; i < sizeof(seeds) / sizeof(seeds[0]); i++) {
+        struct trial trial;
+        trial_run(seeds[i], false, &trial);
+        assert_string_equal(trial.drawn.behaviour->name, "mixed-versions");
+        assert_int_not_equal(trial.grade, GRADE_WRONG_PASS);
+        trial_free(&trial);
+    }
+}
+
 static void a_seed_repeats_its_run(void **state)
 {
     (void)state;
@@ -91,6 +105,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(no_verdict_gets_worse),
         cmocka_unit_test(a_failure_names_its_guilty_fault_among_decoys),
+        cmocka_unit_test(an_unproven_outage_in_a_rollout_is_no_pass),
         cmocka_unit_test(a_seed_repeats_its_run)};
     return cmocka_run_group_tests_name("model/verdicts", tests, NULL, NULL);
 }

@@ -49,8 +49,11 @@ struct scenario {
     bool is_read_only, is_interrupted, cannot_release;
     node_set unready; /* These fail the test of readiness for `unready_s`, or else for good. */
     unsigned unready_s;
-    unsigned ready_ms; /* Until then, they are ready for this long in every 4 s. */
-    unsigned phase_ms; /* The audit begins this far into that cycle. */
+    unsigned ready_ms;   /* Until then, they are ready for this long in every 4 s. */
+    unsigned phase_ms;   /* The audit begins this far into that cycle. */
+    bool was_observed;   /* The observer has seen that cycle, too. */
+    unsigned relapse_s;  /* Otherwise, it has seen n2 be ready from 1 s on, except at this time. */
+    const char *purpose; /* A wait must give this reason. */
     node_set former_leaders, named_master;
     unsigned limit_s; /* Unless this is 0, it replaces the default time limit. */
     bool has_failed;  /* The first expectation has failed. */
@@ -119,7 +122,17 @@ static struct scenario scenarios[] = {
     {"replica that drops out often", SERVES "format: 11\n", .starting = N2, .unready = N2,
      .ready_ms = 3000, .phase_ms = 2500, .stale = "has not stayed ready"},
     {"flaky test of readiness in an older format", SERVES "format: 10\n", .starting = N2,
-     .unready = N2, .ready_ms = 3000, .phase_ms = 2500},
+     .unready = N2, .ready_ms = 3000, .phase_ms = 2500, .warning = "set 'format: 11'"},
+    {"replica that has flapped during the load", SERVES "format: 11\n", .starting = N2,
+     .unready = N2, .ready_ms = 3000, .was_observed = true, .stale = "has not stayed ready"},
+    {"replica that drops out between two surveys", SERVES "format: 11\n", .starting = N2,
+     .unready = N2, .ready_ms = 3950, .was_observed = true, .stale = "has not stayed ready"},
+    {"replica that has outlasted its relapse", SERVES, .starting = N2, .relapse_s = 3,
+     .longest_s = 1},
+    {"replica with one late relapse", SERVES, .starting = N2, .relapse_s = 8, .longest_s = 10,
+     .purpose = "the replicas stay ready"},
+    {"long wait in an older format", EXPECTS("serves again") "format: 10\n", SLOW,
+     .purpose = "waits up to 130 s to decide 'serves again'"},
     {"replica that only seems to have failed", EXPECTS("all nodes come back within 5s"),
      .starting = N2, .unready = N2, .unready_s = 15, .has_failed = true},
     {"replica that is as slow as a start", SERVES "audit: {within: 1s}\n", .starting = N2,
@@ -184,7 +197,7 @@ struct model {
     const struct scenario *scenario;
     uint64_t elapsed_ns;
     unsigned polls;
-    bool is_released;
+    bool is_released, has_given_purpose;
 };
 
 static uint64_t now_ns(void *context)
@@ -196,6 +209,8 @@ static int wait_until(void *context, uint64_t until_ns, const char *reason)
 {
     struct model *model = context;
     assert_true(reason[0]);
+    model->has_given_purpose |=
+        model->scenario->purpose && strstr(reason, model->scenario->purpose);
     model->elapsed_ns = until_ns - END_NS;
     return model->scenario->is_interrupted ? -ECANCELED : 0;
 }
@@ -219,6 +234,19 @@ static bool responds(void *context, size_t node, struct history_operation *outco
     return !node_set_has(((struct model *)context)->scenario->silent, node);
 }
 
+static struct readiness_history observe_replica(const struct model *model)
+{
+    const struct scenario *scenario = model->scenario;
+    struct readiness_history history = {0};
+    for (uint64_t at_ns = NS_PER_S; at_ns <= END_NS + model->elapsed_ns; at_ns += 50 * NS_PER_MS) {
+        uint64_t phase_ms = (at_ns + END_NS) / NS_PER_MS % 4000; /* This is 0 at END_NS. */
+        readiness_note(&history, at_ns,
+                       scenario->was_observed ? phase_ms < scenario->ready_ms
+                                              : at_ns != scenario->relapse_s * NS_PER_S);
+    }
+    return history;
+}
+
 static void read_statuses(void *context, node_set nodes, struct audit_status *statuses)
 {
     const struct model *model = context;
@@ -226,6 +254,7 @@ static void read_statuses(void *context, node_set nodes, struct audit_status *st
     bool has_caught_up = model->elapsed_ns >= (scenario->unready_s ?: NEVER) * NS_PER_S;
     has_caught_up |=
         (model->elapsed_ns / NS_PER_MS + scenario->phase_ms) % 4000 < scenario->ready_ms;
+    statuses[node_set_first(N2)].history = observe_replica(model);
     for (; nodes; nodes &= nodes - 1) {
         size_t node = node_set_first(nodes);
         text_append(&statuses[node].lines, "role:%s\r\nready:%d\r\n", node ? "replica" : "leader",
@@ -382,6 +411,7 @@ static void audit_scenario(void **state)
     assert_int_equal(findings.service == CHECK_SERVICE_LOST, scenario->outage && !scenario->down &&
                                                                  !scenario->crashed &&
                                                                  !scenario->cannot_release);
+    assert_int_equal(model.has_given_purpose, scenario->purpose != NULL);
     if (scenario->longest_s)
         assert_compare(model.elapsed_ns, <=, scenario->longest_s * NS_PER_S);
     assert_int_equal(history.final.count, scenario->final_count);
