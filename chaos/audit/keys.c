@@ -15,9 +15,10 @@
  * 5. If a node that took no part in the agreement has returned writes, it repeats these steps once
  *    for the writes that it has found.
  *
- * A doubtful write is searched for too. If it is missing, it remains undecided, because its response
- * may have been a refusal. Any other ending leaves all missing writes undecided. The time in which the store serves does not
- * count towards the audit's time limit, so that a loss does not look like an outage too. */
+ * A doubtful write is searched for too. If it is missing, it remains undecided, because its
+ * response may have been a refusal. Any other ending leaves all missing writes undecided. The time
+ * in which the store serves does not count towards the audit's time limit, so that a loss does not
+ * look like an outage too. */
 #include "chaos/audit/keys.h"
 
 #include <errno.h>
