@@ -63,3 +63,9 @@ def test_a_topic_is_found_by_a_sentence_or_suggested_after_a_typo() -> None:
     assert 'severctl help lab' in ask('lab', status=2)
     assert "did you mean 'restart'?" in ask('new-address', status=2)
     assert 'did you mean' not in ask('z' * 1000, status=2)
+
+
+def test_the_manual_stays_short() -> None:
+    """To make room, remove what no user acts on, or what is said twice. Compress no sentence."""
+    words = sum(len(path.read_text().split()) for path in SOURCE.glob('*/doc/*.md'))
+    assert 0 < words < 85_000
