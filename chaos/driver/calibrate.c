@@ -5,7 +5,11 @@
  *  2. It settles the port of every other node, which may refuse all requests while it follows.
  *  3. It writes and overwrites a few keys through each node, and learns from the responses.
  *
- * The requests take the route of the workload's clients, so that they fail if those would. */
+ * The requests take the route of the workload's clients, so that they fail if those would.
+ *
+ * Success is ambiguous if a write gets a successful response, but no node returns it. Sever warns,
+ * and still counts that response as an acknowledgement. If the command has printed nothing at all,
+ * each write is instead read back before it counts. */
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>

@@ -121,6 +121,8 @@ bool sweep_requests_look_alike(const struct sweep_request *one, const struct swe
            (one->fingerprint ? one->fingerprint == other->fingerprint : one->bytes == other->bytes);
 }
 
+/* A client with a pool may send the same request on another connection in each run. A point is
+ * therefore tested if its fault has hit that request on any connection of the pool. */
 bool sweep_listing_has_pool(const struct sweep_listing *listing,
                             const struct sweep_request *request)
 {

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""A replicated set of words, which stands for your own server in the README and the first guide.
+"""A replicated set of words, which stands for your own server in the tutorial and a guide.
 
 Usage: server.py ADDRESS[:PORT],... [PORT]
 

@@ -1,5 +1,5 @@
-/* Runs the commands of the README and the tutorial, and checks the references and experiments in
- * all documents. documents.py describes how a document marks what to expect. */
+/* Runs the commands of the README, and checks the references and experiments in all documents.
+ * documents.py describes how a document marks what to expect. */
 #include "tests/integration/lib/sever.h"
 
 static void expect_success(const char *name, const char *first, const char *second)
@@ -47,16 +47,7 @@ static void the_architecture_diagram_matches_the_modules(void **state)
 static void the_commands_of_the_readme_work(void **state)
 {
     become_as_asked(state);
-    child_needs("curl");
     run_script("documents.py", "README.md", "readme", true);
-}
-
-static void the_commands_of_the_tutorial_work(void **state)
-{
-    become_as_asked(state);
-    child_needs("etcd");
-    child_needs("etcdctl");
-    run_script("documents.py", "chaos/doc/TUTORIAL.md", "tutorial", false);
 }
 
 static void every_complete_experiment_is_valid(void **state)
@@ -83,7 +74,6 @@ int main(void)
         cmocka_unit_test(every_complete_experiment_is_valid),
         cmocka_unit_test(every_cluster_of_raftkv_serves),
         cmocka_unit_test(the_commands_of_the_readme_work),
-        cmocka_unit_test(the_commands_of_the_tutorial_work),
     };
     return cmocka_run_group_tests_name("documents", tests, sever_set_up, sever_tear_down);
 }

@@ -1,7 +1,7 @@
 """Follows each guide of chaos/doc as an ordinary user, in a network of its own.
 
-documents.py describes how a guide marks what to expect. test_documents.c follows the README and the
-tutorial, test_fixtures.py follows TESTS.md, and test_debug_manual.py follows DEBUGGING.md."""
+documents.py describes how a guide marks what to expect. test_documents.c follows the README,
+test_fixtures.py follows TESTS.md, and test_debug_manual.py follows DEBUGGING.md."""
 import os
 import shutil
 import subprocess
@@ -48,6 +48,11 @@ def follow(guide):
 def write_program(path, text):
     path.write_text(text)
     path.chmod(0o755)
+
+
+@only_as_nobody
+def test_the_tutorial():
+    follow('TUTORIAL.md')
 
 
 @only_as_nobody
