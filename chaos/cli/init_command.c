@@ -52,7 +52,7 @@ static const struct command_line line = {
              "for each store that it recognizes.\n",
     .example = "sever init etcd",
     .append_list = append_choices,
-    .options = {rows, wrap_cluster_options},
+    .options = {rows, wrap_cluster_options, wrap_shared_options},
     .notes = "The exit status is 0, or 2 if the files could not be written.\n",
     .maximum = 1,
     .has_rest = true,

@@ -5,6 +5,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "chaos/cli/request_options.h"
 #include "chaos/experiment/experiment.h"
 #include "chaos/localhost/procfile.h"
 
@@ -31,6 +32,15 @@ static int check_launcher_options(const struct wrap_options *options, struct err
                          "with --until-exit, the command sets up and uses the cluster itself: "
                          "leave out %s",
                          options->once ? "--once" : "--json");
+    if (options->until_exit && (options->load || request_options_are_given(options)))
+        return error_set(error, -EINVAL,
+                         "with --until-exit, the command sends the requests itself: leave out "
+                         "--load, --write, --read and --check");
+    bool opens_shell = options->localhost && !options->procfile && !options->file && !has_command;
+    if (opens_shell && options->load)
+        return error_set_at(error, -EINVAL, "--load",
+                            "Sever has to start the servers itself: put their commands into a "
+                            "script, and name it after --");
     return 0;
 }
 

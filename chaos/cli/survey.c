@@ -96,11 +96,26 @@ static int refuse_adopted(const char *file, struct error *error)
                         "Kubernetes: pass their Compose file instead, or use sever run");
 }
 
+static int read_original(struct cluster_survey *survey, struct error *error)
+{
+    const struct run_context *run = &survey->wrap->run;
+    struct document document = {0};
+    int code = document_parse(text_get(&run->text), run->text.length, "", &document, error);
+    code = code ?: variables_restore(&run->experiment, &document, error);
+    if (code == 0)
+        survey->original = survey_encode(document.root);
+    document_free(&document);
+    if (run->experiment.file_directory)
+        survey->directory = memory_copy_text(run->experiment.file_directory);
+    else if (code == 0)
+        code = directory_of_file(survey->wrap->options.file, &survey->directory, error);
+    return code;
+}
+
 static int read_input(struct cluster_survey *survey, struct error *error)
 {
-    struct wrap *wrap = &survey->wrap;
+    struct wrap *wrap = survey->wrap;
     struct run_context *run = &wrap->run;
-    struct document document = {0};
     const char *file = wrap->options.file;
     bool has_extra = file && wrap->options.command_count;
     run_context_open(
@@ -111,21 +126,13 @@ static int read_input(struct cluster_survey *survey, struct error *error)
                                    .wrap = &wrap->hooks});
     int code = file ? refuse_adopted(file, error) : 0;
     code = code ?: wrap_read_experiment(wrap, error);
-    code = code ?: document_parse(text_get(&run->text), run->text.length, "", &document, error);
-    code = code ?: variables_restore(&run->experiment, &document, error);
-    if (code == 0)
-        survey->original = survey_encode(document.root);
-    document_free(&document);
     survey->section = &run->experiment.cluster;
-    survey->directory = run->experiment.file_directory;
-    if (code == 0 && !survey->directory)
-        code = directory_of_file(file, &survey->directory, error);
-    return code;
+    return code ?: read_original(survey, error);
 }
 
-static void begin_result(struct cluster_survey *survey)
+static int begin_result(struct cluster_survey *survey, struct error *error)
 {
-    const struct run_context *run = &survey->wrap.run;
+    const struct run_context *run = &survey->wrap->run;
     char *paths[PATHS_COUNT], *programs = realpath(run->experiment.program_directory ?: ".", NULL);
     json_t *portable = json_object(), *arguments = json_array();
     project_describe(run, paths);
@@ -151,6 +158,9 @@ static void begin_result(struct cluster_survey *survey)
         json_object_set(survey->experiment, "arguments", arguments);
     json_decref(arguments);
     free(programs);
+    if (!survey->result)
+        return error_set(error, -EINVAL, "the project's path is not UTF-8: rename its directory");
+    return 0;
 }
 
 static bool is_real_data(const struct cluster_survey *survey, const char *path)
@@ -220,7 +230,7 @@ static void finish_result(struct cluster_survey *survey)
 
 static int examine(struct cluster_survey *survey, struct error *error)
 {
-    struct run_context *run = &survey->wrap.run;
+    struct run_context *run = &survey->wrap->run;
     int code = read_input(survey, error);
     if (code < 0)
         return code;
@@ -228,9 +238,9 @@ static int examine(struct cluster_survey *survey, struct error *error)
                                        &run->absolute, error);
     if (run->directory_fd < 0)
         return run->directory_fd;
-    begin_result(survey);
-    if (!survey->result)
-        return error_set(error, -EINVAL, "the project's path is not UTF-8: rename its directory");
+    code = begin_result(survey, error);
+    if (code < 0)
+        return code;
     if (survey->section->localhost)
         code = survey_localhost(survey, error);
     else
@@ -239,6 +249,38 @@ static int examine(struct cluster_survey *survey, struct error *error)
     if (code == 0)
         finish_result(survey);
     return code;
+}
+
+int survey_session(struct wrap *wrap, const struct recognition *found, json_t **result,
+                   struct error *error)
+{
+    struct experiment_cluster section = wrap->run.experiment.cluster;
+    const struct survey_options options = {.cluster = &wrap->options};
+    struct cluster_survey survey = {
+        .options = &options, .wrap = wrap, .section = &section, .recognition = *found};
+    survey.recognition.problems = (struct text){0};
+    int code = read_original(&survey, error) ?: begin_result(&survey, error);
+    if (code == 0 && !section.localhost)
+        describe_lab(&survey);
+    code = code ?: survey_choose_requests(&survey, error);
+    if (code == 0)
+        finish_result(&survey);
+    *result = code == 0 ? json_incref(survey.result) : NULL;
+    for (size_t i = 0; i < section.node_count; i++)
+        json_decref(survey.nodes[i]);
+    json_decref(survey.result);
+    json_decref(survey.original);
+    text_free(&survey.recognition.problems);
+    text_free(&survey.warnings);
+    free(survey.directory);
+    return code;
+}
+
+bool survey_must_keep_writes(const json_t *survey)
+{
+    bool may_lose_writes = json_is_true(json_object_get(survey, "is_cache")) ||
+                           json_is_true(json_object_get(survey, "is_asynchronous"));
+    return json_is_true(json_object_get(survey, "checks_writes")) && !may_lose_writes;
 }
 
 /* ---- the parent ------------------------------------------------------------------------------ */
@@ -260,8 +302,9 @@ static uint64_t plan(void *context, uint64_t number, size_t running)
 static struct run_result work(void *context, uint64_t number)
 {
     struct survey_call *call = context;
-    struct cluster_survey survey = {.options = call->options,
-                                    .wrap.options = *call->options->cluster};
+    struct wrap wrap = {.options = *call->options->cluster};
+    struct cluster_survey survey = {.options = call->options, .wrap = &wrap};
+    wrap.options.load = false;
     (void)number;
     if (examine(&survey, &call->error) == 0)
         call->result = survey.result;

@@ -6,10 +6,15 @@
 
 #include "chaos/cli/wrap_options.h"
 
+struct recognition;
+struct recognized_store;
+struct wrap;
+
 struct survey_options {
-    struct wrap_options *cluster;             /* For a launcher, `localhost` must be set. */
-    const char *write, *read, *setup, *check; /* the user's commands, or NULL */
-    const char *directory;                    /* a new directory for the logs */
+    const struct wrap_options *cluster; /* For a launcher, `localhost` must be set. */
+    bool needs_no_requests; /* An unknown cluster gets an empty workload instead of an error. */
+    uint64_t limit_ns;      /* Unless it is 0, this limits the start, and again the recognition. */
+    const char *directory;  /* a new directory for the logs */
     void (*show_progress)(void *context, const char *what); /* It is called often, if it is set. */
     void *context;
 };
@@ -24,10 +29,27 @@ struct survey_options {
  *                    jobs, and the reasons `cannot_restart` and `cannot_shift_clock` if they apply
  *   checks_writes    whether `no acknowledged write lost` applies to the workload
  *   store, is_cache  the name of the store that gets the requests, if it is known
+ *   is_asynchronous  whether that store has replicas that may lack acknowledged writes
+ *   found            a sentence about that store and its nodes
  *   start_ns         how long the servers took to open their ports, if they were started
  *   warnings         a list of lines
  *
  * chaos/cluster/local/data_survey.h describes further members. */
 int survey_run(const struct survey_options *options, json_t **survey, struct error *error);
+/* Does the same in this process for a wrap that is ending, and starts nothing. The result does not
+ * describe the nodes' programs or, on localhost, their data. */
+int survey_session(struct wrap *wrap, const struct recognition *found, json_t **survey,
+                   struct error *error);
+
+/* Returns the store that gets the requests, or NULL. Unless `command` is NULL, only the stores
+ * whose client it uses are considered. */
+const struct recognized_store *survey_choose_store(const struct recognition *found,
+                                                   const char *command);
+/* Returns the driver of a recognized system. */
+enum experiment_system survey_find_driver(const char *system);
+/* Appends a sentence such as "Found etcd in n1 to n5.", for a list of the nodes' names. */
+void survey_append_store(const char *system, const json_t *nodes, struct text *out);
+/* Returns whether a test can expect `no acknowledged write lost`. Some stores lose writes by design. */
+bool survey_must_keep_writes(const json_t *survey);
 
 #endif

@@ -49,7 +49,7 @@ static struct destination find_destination(const struct cluster_survey *survey, 
     struct destination own = {.port = (uint16_t)port};
     const json_t *entry;
     size_t i;
-    json_array_foreach(json_object_get(survey->wrap.stack, "published"), i, entry)
+    json_array_foreach(json_object_get(survey->wrap->stack, "published"), i, entry)
     {
         struct address host;
         if (port && address_parse(json_text_at(entry, "listen"), &host, NULL) == 0 &&
@@ -166,7 +166,7 @@ static json_t *encode_check(const struct cluster_survey *survey, const char *com
 {
     bool handles_status =
         strstr(command, "curl -f") || strstr(command, "--fail") || strstr(command, "http_code");
-    bool needs_host = survey->wrap.stack && strstr(survey->options->check, "localhost") &&
+    bool needs_host = survey->wrap->stack && strstr(survey->wrap->options.check, "localhost") &&
                       !strcasestr(command, "Host:");
     struct text script = {0};
     for (const char *at = command; *at;) {
@@ -215,7 +215,7 @@ static json_t *encode_probes(const struct cluster_survey *survey, const char *co
             snprintf(name, sizeof(name), "check-%u", port);
         json_t *probe = encode_check(survey, command, port);
         json_object_set_new(probe, "nodes", survey_encode_names(survey, nodes));
-        if (survey->options->write && (nodes & section->clientless))
+        if (survey->wrap->options.write && (nodes & section->clientless))
             json_object_set_new(probe, "on_node", json_true());
         json_object_set_new(probes, name, probe);
         left &= ~nodes;
@@ -226,13 +226,13 @@ static json_t *encode_probes(const struct cluster_survey *survey, const char *co
 int survey_add_check(struct cluster_survey *survey, node_set servers, struct error *error)
 {
     struct text command = {0};
-    unsigned long port = find_local_port(survey->options->check);
+    unsigned long port = find_local_port(survey->wrap->options.check);
     if (port && !find_destination(survey, port).nodes)
         return error_set_at(error, -EINVAL, "--check",
                             "no node has the port %lu: use one of the cluster's ports, or {port} "
                             "for that of each server",
                             port);
-    node_set nodes = survey_adapt_command(survey, survey->options->check, &command) ?: servers;
+    node_set nodes = survey_adapt_command(survey, survey->wrap->options.check, &command) ?: servers;
     json_object_set_new(survey->experiment, "probes",
                         encode_probes(survey, text_get(&command), nodes));
     survey->requested |= nodes;

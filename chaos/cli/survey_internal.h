@@ -1,4 +1,4 @@
-/* Declares what the files of the survey share. All of this exists only in its child process. */
+/* Declares what the files of the survey share. */
 #ifndef SEVER_CHAOS_CLI_SURVEY_INTERNAL_H
 #define SEVER_CHAOS_CLI_SURVEY_INTERNAL_H
 
@@ -8,7 +8,7 @@
 
 struct cluster_survey {
     const struct survey_options *options;
-    struct wrap wrap;                      /* Its run has the parsed experiment. */
+    struct wrap *wrap;                     /* Its run has the parsed experiment. */
     struct experiment_cluster *section;    /* This is the cluster of that experiment. */
     char *directory;                       /* the experiment's */
     json_t *original;                      /* the user's experiment, with its variables filled in */

@@ -34,8 +34,9 @@ static json_t *describe_node(const struct real_cluster *cluster, size_t node)
 
 static int examine(struct cluster_survey *survey, struct real_cluster *cluster, struct error *error)
 {
-    bool has_commands = survey->options->write || survey->options->check;
+    bool has_commands = survey->wrap->options.write || survey->wrap->options.check;
     uint64_t limit_ns = has_commands ? OPTIONAL_RECOGNITION_NS : RECOGNITION_NS;
+    limit_ns = survey->options->limit_ns ?: limit_ns;
     int code = recognition_run(cluster, monotonic_now_ns() + limit_ns, &survey->recognition, error);
     if (code < 0)
         return code;
@@ -50,7 +51,8 @@ static int examine(struct cluster_survey *survey, struct real_cluster *cluster, 
 static int start(struct cluster_survey *survey, const struct run *run, struct error *error)
 {
     uint64_t began_ns = monotonic_now_ns(), opened_ns = began_ns;
-    uint64_t deadline_ns = began_ns + survey->section->ready_within_ns;
+    uint64_t deadline_ns =
+        began_ns + (survey->options->limit_ns ?: survey->section->ready_within_ns);
     int64_t wall_ns = wall_now_ns();
     int code = cluster_start_nodes(run->cluster, deadline_ns, error)
                    ?: discovery_settle(run->cluster, deadline_ns, &opened_ns, error);
@@ -70,7 +72,7 @@ static bool has_unknown_nodes(const struct wrap_options *options)
 
 int survey_localhost(struct cluster_survey *survey, struct error *error)
 {
-    struct run_context *context = &survey->wrap.run;
+    struct run_context *context = &survey->wrap->run;
     struct run run = {.context = context, .file_directory = survey->directory};
     const struct cluster_setup setup = {.experiment = &context->experiment,
                                         .discovered = &context->experiment,
@@ -85,7 +87,7 @@ int survey_localhost(struct cluster_survey *survey, struct error *error)
     if (setup.abort_fd < 0)
         return setup.abort_fd;
     signals_catch(true);
-    if (has_unknown_nodes(&survey->wrap.options))
+    if (has_unknown_nodes(&survey->wrap->options))
         survey->section->node_count = 0;
     survey->section->has_disks = false;
     run_wrap_adapt(context, 1);
@@ -97,7 +99,7 @@ int survey_localhost(struct cluster_survey *survey, struct error *error)
         cluster_end_nodes(run.cluster);
         cluster_destroy(run.cluster);
     }
-    context->options.wrap = &survey->wrap.hooks;
+    context->options.wrap = &survey->wrap->hooks;
     run_wrap_restore(context);
     return code;
 }

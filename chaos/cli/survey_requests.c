@@ -21,7 +21,7 @@ enum { COMMAND_CLIENTS = 4, COMMAND_RATE_PER_S = 8, DRIVER_RATE_PER_S = 14 };
 static void find_stores_by_image(struct cluster_survey *survey)
 {
     struct recognition *found = &survey->recognition;
-    struct init_stores stores = {.experiment = &survey->wrap.run.experiment,
+    struct init_stores stores = {.experiment = &survey->wrap->run.experiment,
                                  .directory = survey->directory};
     init_stores_find(&stores);
     for (size_t i = 0; i < stores.count; i++) {
@@ -38,7 +38,7 @@ static bool is_configured_as_cache(const struct cluster_survey *survey,
 {
     struct document document = {0};
     const struct document_node *file = recognition_open_file(store->system, &document);
-    const struct init_stores stores = {.experiment = &survey->wrap.run.experiment,
+    const struct init_stores stores = {.experiment = &survey->wrap->run.experiment,
                                        .directory = survey->directory};
     bool is_cache = file && init_stores_is_cache(&stores, node_set_first(store->nodes), file);
     document_free(&document);
@@ -98,8 +98,7 @@ static size_t rank(const struct recognized_store *store)
     return 2 * node_set_count(store->nodes) + !is_auxiliary;
 }
 
-/* Unless `command` is NULL, only the stores whose client it uses are considered. */
-static const struct recognized_store *choose_store(const struct recognition *found,
+const struct recognized_store *survey_choose_store(const struct recognition *found,
                                                    const char *command)
 {
     const struct recognized_store *best = NULL;
@@ -124,15 +123,53 @@ static json_t *read_system_key(const char *system, const char *key)
     return copy;
 }
 
-static const struct system_type *find_driver(const char *system)
+enum experiment_system survey_find_driver(const char *system)
 {
-    const struct system_type *found = system_type_of(EXPERIMENT_CLIENT);
+    enum experiment_system found = EXPERIMENT_CLIENT;
     json_t *driver = read_system_key(system, "driver");
     for (enum experiment_system i = 0; i < EXPERIMENT_SYSTEMS; i++)
         if (strcmp(system_type_of(i)->name, json_string_value(driver) ?: system) == 0)
-            found = system_type_of(i);
+            found = i;
     json_decref(driver);
     return found;
+}
+
+static const struct system_type *find_driver(const char *system)
+{
+    return system_type_of(survey_find_driver(system));
+}
+
+static bool are_numbered(const json_t *nodes)
+{
+    char name[RULESET_NAME_MAX];
+    for (size_t i = 0; i < json_array_size(nodes); i++) {
+        snprintf(name, sizeof(name), "n%zu", i + 1);
+        if (strcmp(name, json_text(json_array_get(nodes, i))) != 0)
+            return false;
+    }
+    return true;
+}
+
+void survey_append_store(const char *system, const json_t *nodes, struct text *out)
+{
+    size_t count = json_array_size(nodes);
+    json_t *name = read_system_key(system, "name");
+    text_append(out, "Found %s in %s", json_string_value(name) ?: system,
+                json_text(json_array_get(nodes, 0)));
+    if (count > 2 && are_numbered(nodes))
+        text_append(out, " to n%zu", count);
+    else
+        for (size_t i = 1; i < count; i++)
+            text_append(out, "%s%s", i + 1 < count ? ", " : " and ",
+                        json_text(json_array_get(nodes, i)));
+    text_append(out, ".");
+    json_decref(name);
+}
+
+static bool is_asynchronous(const struct recognized_store *store)
+{
+    const struct system_type *driver = find_driver(store->system);
+    return node_set_count(store->nodes) > 1 && (driver->has_sentinels || driver->has_standbys);
 }
 
 /* Names the store in the result, if all requests go to one. */
@@ -145,6 +182,14 @@ static void name_store(struct cluster_survey *survey)
         json_object_set_new(survey->result, "store",
                             read_system_key(store->system, "name") ?: json_string(store->system));
         json_object_set_new(survey->result, "is_cache", json_boolean(store->is_cache));
+        json_object_set_new(survey->result, "is_asynchronous",
+                            json_boolean(is_asynchronous(store)));
+        struct text sentence = {0};
+        json_t *names = survey_encode_names(survey, store->nodes);
+        survey_append_store(store->system, names, &sentence);
+        json_object_set_new(survey->result, "found", json_string(text_get(&sentence)));
+        json_decref(names);
+        text_free(&sentence);
     }
 }
 
@@ -188,7 +233,7 @@ static void record_localhost(struct cluster_survey *survey)
 {
     struct text texts[LOCALHOST_EDITS] = {0};
     struct experiment_edit edits[LOCALHOST_EDITS];
-    if (!survey->wrap.options.file)
+    if (!survey->wrap->options.file)
         put_client_ports_first(survey);
     size_t count = experiment_edit_localhost(survey->section, texts, edits);
     for (size_t i = 0; i < count; i++)
@@ -201,7 +246,7 @@ static void record_localhost(struct cluster_survey *survey)
 /* Returns whether the experiment so far is valid with `no acknowledged write lost`. */
 static bool checks_writes(const struct cluster_survey *survey)
 {
-    const struct experiment *original = &survey->wrap.run.experiment;
+    const struct experiment *original = &survey->wrap->run.experiment;
     const struct experiment_overrides overrides = {.stack = stack_source(&original->stack),
                                                    .system = original->system_file.source};
     struct experiment parsed;
@@ -235,7 +280,7 @@ static json_t *use_unique_keys(struct cluster_survey *survey, bool has_driver)
 static node_set find_addressees(const struct cluster_survey *survey, const char *command)
 {
     const struct recognition *found = &survey->recognition;
-    const struct recognized_store *store = choose_store(found, command);
+    const struct recognized_store *store = survey_choose_store(found, command);
     node_set others = survey_find_servers(survey), usual = find_client_nodes(survey);
     if (store)
         return store->nodes;
@@ -243,7 +288,7 @@ static node_set find_addressees(const struct cluster_survey *survey, const char 
         others &= ~(found->stores[i].nodes | found->stores[i].witnesses);
     if (others)
         return (others & usual) ?: others;
-    return found->store_count ? choose_store(found, NULL)->nodes : usual;
+    return found->store_count ? survey_choose_store(found, NULL)->nodes : usual;
 }
 
 static node_set add_command(const struct cluster_survey *survey, json_t *client, const char *key,
@@ -259,11 +304,15 @@ static node_set add_command(const struct cluster_survey *survey, json_t *client,
 static void use_commands(struct cluster_survey *survey, const char *write, const char *read)
 {
     json_t *client = json_pack("{s:b}", "calibrate", true);
-    if (survey->options->setup)
-        add_command(survey, client, "setup", survey->options->setup);
+    if (survey->wrap->options.setup)
+        add_command(survey, client, "setup", survey->wrap->options.setup);
     node_set named = add_command(survey, client, "write", write);
     named |= add_command(survey, client, "read", read);
-    json_object_del(survey->cluster, "leader");
+    json_t *role = json_object_get(json_object_get(survey->cluster, "client"), "role");
+    if (role)
+        json_object_set(client, "role", role);
+    else
+        json_object_del(survey->cluster, "leader");
     json_object_set_new(survey->cluster, "system", json_string("client"));
     json_object_set_new(survey->cluster, "client", client);
     place_clients(survey, named ?: find_addressees(survey, write), ~survey->section->non_voters);
@@ -388,7 +437,7 @@ static void copy_key(json_t *to, const json_t *from, const char *key)
 /* Returns false if the experiment has no client that writes. */
 static bool use_own_client(struct cluster_survey *survey)
 {
-    const struct experiment *experiment = &survey->wrap.run.experiment;
+    const struct experiment *experiment = &survey->wrap->run.experiment;
     const json_t *own = json_object_get(survey->original, "workload");
     const json_t *system = json_object_get(survey->cluster, "system");
     const char *name = json_string_value(system) ?: json_text_at(system, "from");
@@ -425,7 +474,7 @@ static void use_only_probes(struct cluster_survey *survey)
 
 static void use_own_probes(struct cluster_survey *survey)
 {
-    const struct experiment *experiment = &survey->wrap.run.experiment;
+    const struct experiment *experiment = &survey->wrap->run.experiment;
     copy_key(survey->experiment, survey->original, "probes");
     for (size_t i = 0; i < experiment->probe_count; i++) {
         const struct experiment_probe *probe = &experiment->probes[i];
@@ -453,8 +502,8 @@ static int refuse_unknown(const struct cluster_survey *survey, struct error *err
 
 static int choose_workload(struct cluster_survey *survey, struct error *error)
 {
-    const struct survey_options *options = survey->options;
-    const struct recognized_store *store = choose_store(&survey->recognition, NULL);
+    const struct wrap_options *options = &survey->wrap->options;
+    const struct recognized_store *store = survey_choose_store(&survey->recognition, NULL);
     if (options->write && options->read) {
         use_commands(survey, options->write, options->read);
         return 0;
@@ -465,12 +514,23 @@ static int choose_workload(struct cluster_survey *survey, struct error *error)
         use_only_probes(survey);
         return 0;
     }
+    if (options->role) /* A store's driver would report the store's own roles instead. */
+        store = NULL;
+    if (!store && survey->options->needs_no_requests) {
+        text_append(&survey->warnings, "%s", text_get(&survey->recognition.problems));
+        json_object_set_new(survey->experiment, "workload", json_object());
+        return 0;
+    }
+    if (!store && survey->recognition.store_count)
+        return error_set_at(error, -EINVAL, "--role",
+                            "the client of a recognized store reports the roles itself: omit this "
+                            "option, or add --write and --read, or --check");
     return store ? use_store(survey, store, error) : refuse_unknown(survey, error);
 }
 
 int survey_choose_requests(struct cluster_survey *survey, struct error *error)
 {
-    const struct survey_options *options = survey->options;
+    const struct wrap_options *options = &survey->wrap->options;
     if (!survey->section->localhost)
         find_stores_in_lab(survey);
     int code = choose_workload(survey, error);

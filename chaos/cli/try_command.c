@@ -5,6 +5,7 @@
 #include <unistd.h>
 
 #include "chaos/cli/localhost_options.h"
+#include "chaos/cli/request_options.h"
 #include "chaos/cli/survey.h"
 #include "chaos/run/directory.h"
 #include "chaos/terminal/signals.h"
@@ -14,8 +15,7 @@
 #include "proxy/base/monotonic.h"
 
 struct try_arguments {
-    struct wrap_options cluster;
-    struct survey_options survey;
+    struct wrap_options cluster; /* It comes first, because wrap_shared_options points into it. */
     struct try_options trial;
     const char *out;
     bool allows_real_data;
@@ -25,15 +25,6 @@ struct try_arguments {
 #define LIST(member, counter)                                                                      \
     option_read_list, AT(member), .count = offsetof(struct try_arguments, counter)
 static const struct option_row try_options[] = {
-    {"--write", "COMMAND", "A shell command that stores {value} under {key} on the node at {port}.",
-     option_read_nonempty, AT(survey.write)},
-    {"--read", "COMMAND", "A shell command whose output contains the value of {key}.",
-     option_read_nonempty, AT(survey.read)},
-    {"--setup", "COMMAND", "A shell command that prepares the writes, as by creating a table.",
-     option_read_nonempty, AT(survey.setup)},
-    {"--check", "COMMAND",
-     "For a service that is no store, a shell command that succeeds while it works.",
-     option_read_nonempty, AT(survey.check)},
     {"--save", "DIR", "Keep the faults as tests in this directory.", option_read_nonempty,
      AT(trial.save)},
     {"--for", "TIME",
@@ -43,19 +34,6 @@ static const struct option_row try_options[] = {
     {"--only", "FAULT",
      "Play only the rows that begin with these words, such as isolate. Can be repeated.",
      LIST(trial.only, trial.only_count)},
-    {"--minority-exit", "STATUS",
-     "A node without a quorum may exit with this status. Can be repeated.",
-     LIST(trial.minority_exits, trial.minority_exit_count)},
-    {"--once", "COMMAND", "A shell command that forms the cluster after its servers have started.",
-     option_read_nonempty, AT(cluster.once)},
-    {"--nodes", "N", "Wait for this many servers.", option_read_nonempty, AT(cluster.nodes)},
-    {"--node", "NAME=PORTS",
-     "Make one node of the servers with these ports, such as db1=5432,8008. Can be repeated.",
-     LIST(cluster.node, cluster.node_count)},
-    {"--data", "NODE=DIR", "Name a node's data directory for the power loss. Can be repeated.",
-     LIST(cluster.data, cluster.data_count)},
-    {"--terminal", NULL, "Give the launcher a terminal, which tmux needs.", option_read_flag,
-     AT(cluster.terminal)},
     {.name = "--localhost"}, /* A launcher implies it, but users of wrap will type it. */
     {"--allow-real-data", NULL,
      "Go on even if the writes and faults would change data that Sever cannot keep private.",
@@ -79,7 +57,7 @@ static const struct command_line try_line = {
              "  sever try --write 'curl -d {value} localhost:{port}/kv/{key}' \\\n"
              "            --read 'curl localhost:{port}/kv/{key}' -- ./start.sh\n"
              "  sever try --check 'curl -f localhost:5000/orders' Procfile\n",
-    .options = {try_options},
+    .options = {wrap_shared_options, try_options},
     .notes = "etcd, MongoDB, PostgreSQL, Redis and Valkey need no commands.\n\n"
              "exit status: 0 pass, 1 a lost write, a crash or a lasting outage, 2 cannot run,\n"
              "3 unknown\n",
@@ -87,19 +65,6 @@ static const struct command_line try_line = {
     .has_rest = true,
     .rest_name = "the launcher",
 };
-
-static int check_exit_statuses(const struct try_options *options, struct error *error)
-{
-    for (size_t i = 0; i < options->minority_exit_count; i++) {
-        char *end;
-        long status = strtol(options->minority_exits[i], &end, 10);
-        if (*end || status < 0 || status > UINT8_MAX)
-            return error_set_at(error, -EINVAL, "--minority-exit",
-                                "expected an exit status from 0 to 255, but found '%s'",
-                                options->minority_exits[i]);
-    }
-    return 0;
-}
 
 static int parse(int argc, char **argv, struct try_arguments *arguments, struct error *error)
 {
@@ -114,7 +79,7 @@ static int parse(int argc, char **argv, struct try_arguments *arguments, struct 
     cluster->command = words.rest;
     cluster->command_count = words.rest_count;
     cluster->localhost = !cluster->file;
-    code = localhost_check_options(cluster, error) ?: check_exit_statuses(&arguments->trial, error);
+    code = localhost_check_options(cluster, error) ?: request_options_check(cluster, error);
     if (code < 0 || !cluster->file)
         return code;
     if (access(cluster->file, F_OK) < 0)
@@ -136,7 +101,7 @@ static void show_progress(void *context, const char *what)
 
 static int survey(struct try_arguments *arguments, struct trial *trial, struct error *error)
 {
-    struct survey_options options = arguments->survey;
+    struct survey_options options = {0};
     struct text directory = {0};
     text_append(&directory, "%s/survey", trial->directory);
     options.cluster = &arguments->cluster;

@@ -54,6 +54,7 @@ static int on_started(void *context, struct real_cluster *cluster, struct error 
     const struct experiment_localhost *localhost = wrap->run.experiment.cluster.localhost;
     (void)cluster;
     wrap_files_note_start(&wrap->localhost.files);
+    wrap_store_begin(wrap);
     int code = wrap_print_lab(wrap, error);
     if (advice)
         terminal_print_wrapped("sever: warning: ", "%s", advice);
@@ -138,6 +139,7 @@ static bool on_tick(void *context, struct real_cluster *cluster, const struct ne
         wrap->partitioned_ns = monotonic_now_ns();
     if (wrap->run.experiment.cluster.localhost)
         ends |= wrap_localhost_follow(wrap, nemesis, is_partitioned(nemesis));
+    wrap_store_follow(wrap);
     wrap_inspect(wrap);
     if (monotonic_now_ns() >= wrap->reaped_ns + NS_PER_S) {
         wrap->reaped_ns = monotonic_now_ns();
@@ -155,6 +157,8 @@ static void stop_nodes(void *context, struct real_cluster *cluster)
     uint64_t intact_bytes[EXPERIMENT_NODES_MAX];
     struct text warnings = {0};
     wrap_terminal_end_input(wrap->localhost.terminal);
+    wrap_store_end(wrap);
+    wrap_requests_choose_test(wrap);
     if (section->localhost)
         discovery_list_written(cluster, wrap->localhost.files.written);
     cluster_warn_of_silence(cluster, wrap->partitioned_ns != 0, &warnings);
@@ -165,6 +169,14 @@ static void stop_nodes(void *context, struct real_cluster *cluster)
         run_wrap_choose_probes(&wrap->run, cluster);
     if (!section->localhost)
         wrap_stop(wrap);
+}
+
+static void on_stopped(void *context)
+{
+    struct wrap *wrap = context;
+    if (wrap->options.load)
+        wrap_requests_choose_test(wrap);
+    wrap_localhost_finish(wrap);
 }
 
 /* ---- before and after ------------------------------------------------------------------------ */
@@ -208,7 +220,7 @@ static int reserve_output(struct wrap *wrap, struct error *error)
 static void warn_of_gaps(const struct wrap *wrap)
 {
     const struct observations *observed = &wrap->run.report.observed;
-    const char *line = wrap->run.experiment.cluster.leader_line;
+    const char *line = wrap->hooks.written.cluster.leader_line;
     bool has_led = !line;
     for (size_t i = 0; i < observed->role_span_count; i++)
         has_led |= observed->role_spans[i].leads;
@@ -338,6 +350,7 @@ static enum verdict_outcome perform(struct wrap *wrap, bool had_directory)
     if (outcome != VERDICT_PASS && wrap->hooks.has_begun)
         directory_print_if_closed(run->absolute, run->experiment.cluster.user);
     run_context_forget(run);
+    wrap_requests_free(wrap);
     run_wrap_restore(run);
     if (!wrap->hooks.has_begun)
         directory_discard(run->directory_fd, run->absolute, had_directory);
@@ -356,7 +369,7 @@ static void open_run(struct wrap *wrap)
                                     .on_tick = on_tick,
                                     .on_end = stop_nodes,
                                     .on_leaving = wrap_launcher_end,
-                                    .on_stopped = wrap_localhost_finish};
+                                    .on_stopped = on_stopped};
     bool has_extra = options->file && options->command_count;
     run_context_open(&wrap->run,
                      &(struct run_options){.file = options->file ?: "sever wrap",
@@ -385,6 +398,7 @@ int cli_wrap(int argc, char **argv)
     signals_catch(code == 0);
     code = code ?: run_images_fetch(&wrap.run.experiment, wrap.options.file, &error);
     code = code ?: make_directory(&wrap, &error);
+    code = code ?: wrap_requests_prepare(&wrap, &error);
     if (code < 0)
         terminal_print_error(&error);
     else
@@ -392,6 +406,8 @@ int cli_wrap(int argc, char **argv)
     kernel_close(&wrap.output_fd);
     signals_close();
     run_context_free(&wrap.run);
+    wrap_requests_free(&wrap);
+    wrap_store_end(&wrap);
     json_decref(wrap.stack);
     text_free(&wrap.text);
     text_free(&wrap.inspection.warnings);

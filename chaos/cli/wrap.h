@@ -6,6 +6,7 @@
 #include "chaos/cli/wrap_options.h"
 #include "chaos/cli/wrap_terminal.h"
 #include "chaos/cluster/cluster.h"
+#include "chaos/cluster/local/recognition.h"
 #include "chaos/run/wrap.h"
 #include "proxy/wire/lab.h"
 #include "proxy/wire/wrap_record.h"
@@ -29,6 +30,25 @@ struct wrap_localhost {
     int exit_status;        /* the launcher's, as a shell would report it */
 };
 
+/* The store that a wrap without a load recognizes while it runs. */
+struct wrap_store {
+    struct recognizer *recognizer; /* This is NULL if the wrap looks for none. */
+    struct recognition found;
+    node_set nodes;      /* These nodes run the chosen store. */
+    struct text news;    /* This sentence is printed once the leader is known. */
+    uint64_t changed_ns; /* when the search began, or last found other nodes */
+    bool has_warned;
+};
+
+/* The requests that Sever chooses for a cluster whose experiment has none. */
+struct wrap_requests {
+    char *real_data;          /* A test's writes would reach this directory, unless it is NULL. */
+    struct text without_load; /* the text of the experiment before --load chose its requests */
+    /* If the test has other requests than the session, it takes the place of the hooks' `written`,
+     * which is kept here until the run ends. */
+    struct experiment test, written;
+};
+
 struct wrap {
     struct wrap_options options;
     struct run_context run;
@@ -40,6 +60,8 @@ struct wrap {
     struct wrap_record record;
     struct wrap_inspection inspection;
     struct wrap_localhost localhost;
+    struct wrap_store store;
+    struct wrap_requests requests;
     uint64_t partitioned_ns;  /* when the first partition began, or 0 */
     uint64_t reaped_ns;       /* when exited helpers were last reaped */
     bool has_lab;             /* Otherwise the cluster runs on routes. */
@@ -48,6 +70,29 @@ struct wrap {
 
 /* Reads the file, or makes an experiment of the options, and puts it into the run's context. */
 int wrap_read_experiment(struct wrap *wrap, struct error *error);
+/* Does the last part of that for the wrap's `text`. The context must have no experiment. */
+int wrap_parse_text(struct wrap *wrap, struct error *error);
+
+/* Call this once the directory exists. With --load, it gives the experiment requests if that has
+ * none, or fails. A cluster on localhost is started in a private view for this. */
+int wrap_requests_prepare(struct wrap *wrap, struct error *error);
+/* Prints which keys the load writes. */
+void wrap_requests_print(const struct wrap *wrap);
+/* Notes whether the running servers on localhost have data that a test could not keep private. */
+void wrap_requests_find_data(struct wrap *wrap);
+/* Chooses the requests of the recorded test. Without a load, the nodes must still run. */
+void wrap_requests_choose_test(struct wrap *wrap);
+/* Call this before run_wrap_restore. It may be called again. */
+void wrap_requests_free(struct wrap *wrap);
+
+/* Call these when the nodes have started, at each tick, and before the cluster is destroyed. None
+ * of them waits for a node, or writes to one. */
+void wrap_store_begin(struct wrap *wrap);
+void wrap_store_follow(struct wrap *wrap);
+void wrap_store_end(struct wrap *wrap);
+/* Prints the store that has been found, once its leader is known or overdue. */
+void wrap_store_print_news(struct wrap *wrap);
+
 /* Forwards the nodes' ports from this host. */
 int wrap_publish_ports(struct wrap *wrap, struct error *error);
 /* Prints the nodes and how to use them, and the line of JSON. */

@@ -40,6 +40,18 @@ static int check_whole(const struct wrap *wrap, const struct text *text, struct 
     return code;
 }
 
+/* A mistake in such a file must not make --load choose other requests. */
+static bool describes_load(const struct text *text)
+{
+    struct document document;
+    bool describes =
+        document_parse(text_get(text), text->length, "", &document, &(struct error){0}) < 0 ||
+        document_get(document.root, "workload") || document_get(document.root, "probes") ||
+        document_get(document.root, "expect");
+    document_free(&document);
+    return describes;
+}
+
 /* Appends the entries of a map, which may be NULL, except for those with these two keys. */
 static void append_entries(const struct document_node *map, const char *first, const char *second,
                            struct text *out)
@@ -82,6 +94,26 @@ static int add_role(const struct wrap_options *options, struct text *text, struc
     return code;
 }
 
+/* Rewrites the text of a valid file so that its cluster has the statuses of --minority-exit. */
+static int add_minority_exits(const struct wrap_options *options, struct text *text,
+                              struct error *error)
+{
+    struct document document;
+    int code = document_parse(text_get(text), text->length, options->file, &document, error);
+    if (code < 0)
+        return code;
+    text_clear(text);
+    text_append(text, "{");
+    append_entries(document.root, "cluster", "", text);
+    text_append(text, "cluster: {");
+    append_entries(document_get(document.root, "cluster"), "minority_exit", "", text);
+    for (size_t i = 0; i < options->minority_exit_count; i++)
+        text_append(text, "%s%s", i ? ", " : "minority_exit: [", options->minority_exits[i]);
+    text_append(text, "]}}\n");
+    document_free(&document);
+    return 0;
+}
+
 static int read_file(struct wrap *wrap, struct error *error)
 {
     const char *file = wrap->options.file;
@@ -95,6 +127,8 @@ static int read_file(struct wrap *wrap, struct error *error)
     compose_replace_text(file, &text);
     code =
         code ?: experiment_parse_cluster(text_get(&text), text.length, file, NULL, &cluster, error);
+    if (code == 0 && wrap->options.minority_exit_count)
+        code = add_minority_exits(&wrap->options, &text, error);
     if (code == 0 && wrap->options.role) {
         experiment_free(&cluster);
         code = add_role(&wrap->options, &text, error)
@@ -106,7 +140,7 @@ static int read_file(struct wrap *wrap, struct error *error)
         code = error_set_at(error, -EINVAL, file, "%s", refusal);
     if (code == 0 && check_whole(wrap, &text, &reason) == 0)
         text_append(&wrap->text, "%s", text_get(&text));
-    else if (code == 0 && wrap->options.load)
+    else if (code == 0 && wrap->options.load && describes_load(&text))
         code = (*error = reason).code;
     else if (code == 0)
         code = experiment_write_without_load(text_get(&text), text.length, &cluster, &wrap->text,
@@ -221,21 +255,22 @@ static int check_program(const struct wrap *wrap, struct error *error)
     return code;
 }
 
-int wrap_read_experiment(struct wrap *wrap, struct error *error)
+int wrap_parse_text(struct wrap *wrap, struct error *error)
 {
     const struct wrap_options *options = &wrap->options;
     struct run_context *run = &wrap->run;
-    int code = options->file ? read_file(wrap, error) : describe_options(wrap, error);
     run->options.text = text_get(&wrap->text);
-    code = code ?: run_context_read(run, error);
+    int code = run_context_read(run, error);
     if (code == 0 && !options->file)
         code = locate_options(wrap, error);
-    if (code == 0 && options->load && !options->file)
-        code = error_set_at(
-            error, -EINVAL, "--load",
-            "this needs an experiment with a workload or probes: sever init writes one");
     run->experiment.cluster.has_disks = options->disks;
-    if (code == 0 && run->experiment.stack.text)
+    if (code == 0 && run->experiment.stack.text && !wrap->stack)
         wrap->stack = json_loads(run->experiment.stack.text, 0, NULL);
     return code ?: check_program(wrap, error);
+}
+
+int wrap_read_experiment(struct wrap *wrap, struct error *error)
+{
+    int code = wrap->options.file ? read_file(wrap, error) : describe_options(wrap, error);
+    return code ?: wrap_parse_text(wrap, error);
 }

@@ -42,7 +42,7 @@ void wrap_localhost_prepare(struct wrap *wrap)
     wrap_files_begin(&own->files);
     if (!experiment->cluster.has_disks)
         warn_of_unrecovered_data(&own->files);
-    if (!wrap->options.localhost || wrap->options.procfile)
+    if (!wrap->options.localhost || wrap->options.procfile || wrap->options.load)
         return;
     if (!wrap->options.node_count && !wrap->options.data_count && !wrap->options.nodes)
         experiment->cluster.node_count = 0;

@@ -9,6 +9,7 @@
 #include <jansson.h>
 
 #include "chaos/cli/localhost_options.h"
+#include "chaos/cli/request_options.h"
 #include "chaos/experiment/experiment.h"
 #include "chaos/localhost/procfile.h"
 #include "proxy/base/text.h"
@@ -26,14 +27,26 @@ static int parse_number(const char *text, unsigned maximum, unsigned *number)
 #define AT(member) OPTION_FIELD(struct wrap_options, member)
 #define LIST(member, counter)                                                                      \
     option_read_list, AT(member), .count = offsetof(struct wrap_options, counter)
-const struct option_row wrap_cluster_options[] = {
-    {"--localhost", NULL,
-     "Run COMMAND once, in this directory. Each server that it starts on localhost becomes a node.",
-     option_read_flag, AT(localhost)},
-    {"--terminal", NULL,
-     "On localhost, give COMMAND a terminal even if Sever has none. A script that starts tmux "
-     "needs one.",
-     option_read_flag, AT(terminal)},
+const struct option_row wrap_shared_options[] = {
+    {"--write", "COMMAND", "A shell command that stores {value} under {key} on the node at {port}.",
+     option_read_nonempty, AT(write)},
+    {"--read", "COMMAND", "A shell command whose output contains the value of {key}.",
+     option_read_nonempty, AT(read)},
+    {"--setup", "COMMAND", "A shell command that prepares the writes, as by creating a table.",
+     option_read_nonempty, AT(setup)},
+    {"--check", "COMMAND",
+     "For a service that is no store, a shell command that succeeds while it works.",
+     option_read_nonempty, AT(check)},
+    {"--minority-exit", "STATUS",
+     "A node without a quorum may exit with this status. Can be repeated.",
+     LIST(minority_exits, minority_exit_count)},
+    {"--once", "COMMAND",
+     "A shell command that forms the cluster. It runs on the first node until it succeeds.",
+     option_read_nonempty, AT(once)},
+    {"--nodes", "N|NAMES",
+     "The number of nodes, or names such as a,b,c. On localhost, Sever finds them. Otherwise the "
+     "default is 3.",
+     option_read_nonempty, AT(nodes)},
     {"--node", "NAME=PORTS",
      "On localhost, make one node of the servers with these ports, such as db1=5432,8008. Can be "
      "repeated.",
@@ -41,9 +54,13 @@ const struct option_row wrap_cluster_options[] = {
     {"--data", "NODE=DIR",
      "On localhost, name a node's data directory, for power loss and disk faults. Can be repeated.",
      LIST(data, data_count)},
-    {"--nodes", "N|NAMES",
-     "The number of nodes (n1, n2, ...), or names such as a,b,c. The default is 3.",
-     option_read_nonempty, AT(nodes)},
+    {"--terminal", NULL, "On localhost, give the launcher a terminal, which tmux needs.",
+     option_read_flag, AT(terminal)},
+    {0}};
+const struct option_row wrap_cluster_options[] = {
+    {"--localhost", NULL,
+     "Run COMMAND once, in this directory. Each server that it starts on localhost becomes a node.",
+     option_read_flag, AT(localhost)},
     {"--port", "[NAME=]PORT",
      "A port that every node listens on. It is published on this host and is available as "
      "{port.NAME}. Can be repeated.",
@@ -66,10 +83,6 @@ const struct option_row wrap_cluster_options[] = {
      option_read_flag, AT(privileged)},
     {"--one-by-one", NULL, "Wait until a node's ports are open before starting the next.",
      option_read_flag, AT(one_by_one)},
-    {"--once", "COMMAND",
-     "After all nodes have started, run this shell command on the first node until it succeeds. "
-     "Use it to form the cluster.",
-     option_read_nonempty, AT(once)},
     {"--role", "REQUEST",
      "A URL or a shell command that returns a node's role as a word or in JSON, for example "
      "'http://{address}:8000/role'. The leader must return 'leader'. Faults can then select it.",
@@ -88,7 +101,8 @@ static const struct option_row lab_options[] = {
      "Put each node's {dir} on a FUSE file system, for severctl power-off and severctl disk.",
      option_read_flag, AT(disks)},
     {"--load", NULL,
-     "Also run the workload and the probes of FILE, and give the verdict at the end.",
+     "Send requests, and give a verdict at the end. They come from FILE, your commands or the "
+     "client of a recognized store.",
      option_read_flag, AT(load)},
     {"--until-exit", NULL,
      "On localhost, end when COMMAND ends, and return its exit status. Use it for a test suite "
@@ -122,9 +136,10 @@ const struct command_line wrap_command_line = {
         "its ports. --localhost without a COMMAND opens a shell in which you start the servers.\n"
         "\n"
         "Examples:\n"
+        "  sever wrap --localhost --page 8080 --load -- ./start-cluster.sh\n"
         "  sever wrap --localhost --role 'http://localhost:{port}/role' -- ./start-cluster.sh\n"
         "  sever wrap --nodes 3 --port 6379 -- redis-server --protected-mode no --dir {dir}\n",
-    .options = {wrap_cluster_options, lab_options},
+    .options = {wrap_cluster_options, wrap_shared_options, lab_options},
     .notes = "FILE is a Compose file, or an experiment whose own faults are not played.\n"
              "The ARGUMENTs are appended to the cluster's command.\n\n"
              "Variables in COMMAND:\n"
@@ -190,6 +205,7 @@ int wrap_parse_options(const struct command_line *line, int argc, char **argv,
     if (code < 0 && line == &wrap_command_line && options->file &&
         !wrap_names_experiment(options->file) && !procfile_is_named(options->file))
         return wrap_refuse_missing_dashes(options->file, error);
+    code = code ?: request_options_check(options, error);
     return code ?: localhost_check_options(options, error) ?: check(options, error);
 }
 
@@ -271,6 +287,9 @@ json_t *wrap_encode_cluster(const struct wrap_options *options)
         json_object_set_new(cluster, "start", json_string("one by one"));
     if (options->once)
         json_object_set_new(cluster, "once", json_pack("[s, s, s]", "sh", "-c", options->once));
+    if (options->minority_exit_count)
+        json_object_set_new(cluster, "minority_exit",
+                            encode_texts(options->minority_exits, options->minority_exit_count));
     if (options->role) { /* The parser refuses the system if the request is not UTF-8. */
         json_object_set_new(cluster, "system", json_string("client"));
         json_object_set_new(cluster, "client", wrap_encode_client(options->role));

@@ -13,7 +13,7 @@
 
 struct experiment;
 
-enum { WRAP_CLIENTS_MAX = 64, WRAP_PRIVATE_MAX = 16 };
+enum { WRAP_CLIENTS_MAX = 64, WRAP_PRIVATE_MAX = 16, WRAP_EXITS_MAX = 32 };
 
 struct wrap_options {                        /* points into argv */
     const char *file;                        /* NULL if the command line describes the cluster */
@@ -24,9 +24,12 @@ struct wrap_options {                        /* points into argv */
     size_t file_count;
     const char *private_directories[WRAP_PRIVATE_MAX];
     size_t private_count;
-    const char *peers, *subnet, *user, *out; /* NULL if not given */
-    const char *once;                        /* a shell command, or NULL */
-    const char *role;                        /* a URL or a shell command, or NULL */
+    const char *peers, *subnet, *user, *out;  /* NULL if not given */
+    const char *once;                         /* a shell command, or NULL */
+    const char *role;                         /* a URL or a shell command, or NULL */
+    const char *write, *read, *setup, *check; /* shell commands, or NULL */
+    const char *minority_exits[WRAP_EXITS_MAX];
+    size_t minority_exit_count;
     bool privileged, one_by_one, json, disks, load;
     bool localhost, terminal, until_exit;
     const char *procfile; /* It implies `localhost`, and leaves `file` NULL. */
@@ -42,7 +45,8 @@ struct wrap_options {                        /* points into argv */
     size_t command_count;
 };
 
-extern const struct option_row wrap_cluster_options[];
+/* `sever init` takes both tables, and `sever try` takes the first. */
+extern const struct option_row wrap_shared_options[], wrap_cluster_options[];
 extern const struct command_line wrap_command_line;
 
 /* Returns what command_parse returns. */

@@ -118,9 +118,11 @@ static void print_hints(const struct wrap *wrap, const char *where)
 }
 
 /* The page's URL comes last, so that it stays on the screen for as long as possible. */
-static void print_ending(const struct wrap *wrap, const char *how)
+static void print_ending(struct wrap *wrap, const char *how)
 {
     printf("\n");
+    wrap_store_print_news(wrap);
+    wrap_requests_print(wrap);
     if (wrap->options.page_port)
         printf("Web UI: http://127.0.0.1:%u/#token=%s\n", wrap->options.page_port,
                cluster_token(wrap->cluster));

@@ -129,7 +129,8 @@ static void add_credentials(char ***environment)
 void cluster_add_client_environment(const struct real_cluster *cluster, char ***environment)
 {
     const char *prefix = cluster->experiment->cluster.prefix;
-    if (workload_type_of(cluster->experiment->workload.kind)->data == WORKLOAD_DATA_UNIQUE_KEYS)
+    if (workload_type_of(cluster->experiment->workload.kind)->data == WORKLOAD_DATA_UNIQUE_KEYS ||
+        (*prefix && cluster->experiment->cluster.localhost))
         placeholders_add_word(environment, join("SEVER_PREFIX", "=", prefix));
     add_credentials(environment);
     cluster_inherit_environment(cluster, NULL, environment);

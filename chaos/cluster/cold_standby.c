@@ -48,7 +48,7 @@ static bool was_last_leader(const struct real_cluster *cluster, size_t node, siz
 enum cold_standby cold_standby_classify(struct real_cluster *cluster, size_t node)
 {
     size_t leader = 0;
-    if (!cluster->experiment->cluster.leader_line)
+    if (!cluster->experiment->cluster.leader_line || cluster->store_roles.driver)
         return COLD_STANDBY_NO;
     while (leader < cluster->node_count && !leads_and_listens(cluster, leader))
         leader++;

@@ -77,7 +77,7 @@ static bool leads(void *context, size_t node, uint64_t *term)
     struct real_cluster *cluster = control->cluster;
     struct status_client *client = &control->status_clients[node];
     struct text info = {0};
-    bool result = cluster_is_queried(cluster, node) && !is_silent(&cluster->nodes[node]) &&
+    bool result = cluster_asks_role(cluster, node) && !is_silent(&cluster->nodes[node]) &&
                   status_client_query(client, cluster, node, INFO_TIMEOUT_NS, &info) == 0 &&
                   nemesis_info_leads(&cluster->experiment->cluster, &info, term);
     text_free(&info);

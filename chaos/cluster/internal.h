@@ -12,6 +12,7 @@
 #include "chaos/cluster/published.h"
 #include "chaos/cluster/services.h"
 #include "chaos/cluster/severd.h"
+#include "chaos/cluster/store_roles.h"
 #include "chaos/driver/external/programs.h"
 #include "chaos/experiment/placeholders.h"
 #include "chaos/process/process.h"
@@ -153,8 +154,9 @@ struct real_cluster {
     /* the client programs of `system: client`, then of each probe */
     struct cluster_clients *clients;
     size_t refused_logins;
-    struct process load;              /* the workload's command */
-    struct programs *programs;        /* the client programs of `system: client`, or NULL */
+    struct process load;       /* the workload's command */
+    struct programs *programs; /* the client programs of `system: client`, or NULL */
+    struct store_roles store_roles;
     struct address *client_addresses; /* the source address of each client, or NULL */
 };
 

@@ -77,7 +77,7 @@ static void process_status(struct watched *self, const struct text *info)
     struct observer *observer = self->observer;
     struct observer_change change = {.node = self->node, .before = self->state};
     observer_parse(text_get(info), info->length, &change.now);
-    if (cluster_programs(observer->cluster) && !change.now.role[0])
+    if (cluster_role_programs(observer->cluster) && !change.now.role[0])
         return; /* The client failed to report a role, which does not mean that it has changed. */
     self->state = change.now;
     if (!change.now.role[0] || (strcmp(change.before.role, change.now.role) == 0 &&
@@ -121,7 +121,7 @@ static void record_span(struct watched *self, int code, const struct text *info,
     if (code == 0)
         observer_parse(text_get(info), info->length, &now);
     bool leads = code == 0 && nemesis_info_leads(section, info, &term);
-    bool has_programs = cluster_programs(observer->cluster) != NULL;
+    bool has_programs = cluster_role_programs(observer->cluster) != NULL;
     if (!has_programs && !now.role[0] && section->leader_line)
         snprintf(now.role, sizeof(now.role), "%s", leads ? "leader" : "not leader");
     if (has_programs && !awaits_restart) /* Their driver returns the result of an earlier query. */
@@ -134,7 +134,7 @@ static void record_span(struct watched *self, int code, const struct text *info,
     }
     if (query.sent_ns == self->last.sent_ns)
         return;
-    if (code == 0) {
+    if (code == 0 && !observer->cluster->store_roles.driver) {
         atomic_store(&observer->cluster->nodes[self->node].has_reported_role, true);
         cold_standby_note_role(observer->cluster, self->node, leads);
     }
@@ -261,17 +261,17 @@ static bool watch_here(struct watched *self)
 {
     struct observer *observer = self->observer;
     struct driver_endpoint place = {
-        .target = cluster_private_address(observer->cluster, self->node),
+        .target = cluster_role_address(observer->cluster, self->node),
         .abort_fd = observer->stop_fd,
         .node_count = cluster_node_count(observer->cluster),
-        .programs = cluster_programs(observer->cluster),
+        .programs = cluster_role_programs(observer->cluster),
         .node = self->node,
     };
     bool goes_on = true;
     if (cluster_go_to_node(observer->cluster, self->node, NULL) < 0)
         return false; /* severd has exited, which the main thread reports. */
     void *client = observer->driver->open(&place);
-    while (goes_on && place.target == cluster_private_address(observer->cluster, self->node)) {
+    while (goes_on && place.target == cluster_role_address(observer->cluster, self->node)) {
         uint64_t round_ns = monotonic_now_ns();
         ping_on_request(self);
         if (!may_skip(self, round_ns))
@@ -285,7 +285,7 @@ static bool watch_here(struct watched *self)
 static void *watch(void *context)
 {
     struct watched *self = context;
-    while (cluster_is_queried(self->observer->cluster, self->node) && watch_here(self))
+    while (cluster_asks_role(self->observer->cluster, self->node) && watch_here(self))
         ;
     return NULL;
 }
@@ -294,6 +294,7 @@ static int start_threads(struct observer *self)
 {
     pthread_attr_t attributes;
     int code = 0;
+    self->driver = self->cluster->store_roles.driver ?: self->driver;
     pthread_attr_init(&attributes);
     pthread_attr_setstacksize(&attributes, STACK_BYTES);
     while (code == 0 && self->started < cluster_node_count(self->cluster)) {

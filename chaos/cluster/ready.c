@@ -689,8 +689,8 @@ void cluster_find_role(struct real_cluster *cluster, struct observer *observer, 
         snprintf(condition->role_problem, CONDITION_TEXT_MAX, COLD_STANDBY_TEXT);
     else if (resp_info_field(text_get(&info), info.length, "no_role", reason, sizeof(reason)))
         snprintf(condition->role_problem, CONDITION_TEXT_MAX, "reports no role: %s", reason);
-    else if (cluster->programs && condition->role[0] && !is_known_role(condition->role) &&
-             !nemesis_info_leads(section, &info, &(uint64_t){0}))
+    else if (cluster_role_programs(cluster) && condition->role[0] &&
+             !is_known_role(condition->role) && !nemesis_info_leads(section, &info, &(uint64_t){0}))
         snprintf(condition->role_problem, CONDITION_TEXT_MAX,
                  "reports the unknown role '%s': a leader must report %s", condition->role,
                  section->leader_line ?: "");

@@ -27,6 +27,18 @@ static void *open_client(const struct real_cluster *cluster, size_t i)
     return driver_of(cluster->experiment->cluster.system)->open(&place);
 }
 
+static void *open_store_client(const struct real_cluster *cluster, size_t node)
+{
+    const struct store_roles *roles = &cluster->store_roles;
+    struct driver_endpoint place = {.target = &roles->targets[node],
+                                    .abort_fd = cluster->abort_fd,
+                                    .node_count = node_set_count(roles->nodes),
+                                    .node = node};
+    if (!node_set_has(roles->nodes, node) || cluster_go_to_node(cluster, node, NULL) < 0)
+        return NULL;
+    return roles->driver->open(&place);
+}
+
 bool cluster_node_responds(struct real_cluster *cluster, size_t node, uint64_t timeout_ns)
 {
     const struct driver *driver = driver_of(cluster->experiment->cluster.system);
@@ -49,7 +61,7 @@ void status_client_close(struct status_client *self)
 static bool can_reuse(const struct status_client *self, const struct real_cluster *cluster,
                       size_t node)
 {
-    return self->client && self->target == cluster_private_address(cluster, node) &&
+    return self->client && self->target == cluster_role_address(cluster, node) &&
            self->opened_ns > atomic_load(&cluster->nodes[node].since_ns) &&
            cluster_go_to_node(cluster, node, NULL) == 0;
 }
@@ -66,16 +78,17 @@ int status_client_query(struct status_client *self, const struct real_cluster *c
     }
     status_client_close(self);
     *self = (struct status_client){
-        .driver = driver_of(cluster->experiment->cluster.system),
-        .target = cluster_private_address(cluster, node),
+        .driver = cluster_role_driver(cluster),
+        .target = cluster_role_address(cluster, node),
         .opened_ns = now_ns,
     };
-    self->client = open_client(cluster, node);
+    self->client =
+        cluster->store_roles.driver ? open_store_client(cluster, node) : open_client(cluster, node);
     if (!self->client)
         return -ESRCH;
     int code = self->driver->read_status(self->client, deadline_ns, info);
     /* Client programs keep their own connections, and end with the cluster. */
-    if (code < 0 || cluster->programs)
+    if (code < 0 || cluster_role_programs(cluster))
         status_client_close(self);
     return code;
 }

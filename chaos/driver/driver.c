@@ -1,5 +1,6 @@
 /* All drivers share these helpers. */
 #include "chaos/driver/driver.h"
+#include "chaos/driver/handshake.h"
 
 #include <errno.h>
 #include <stdlib.h>
@@ -53,9 +54,16 @@ const char *driver_database(void)
     return database ?: own_database;
 }
 
+static _Thread_local const char *tried_user;
+
+void driver_try_user(const char *name)
+{
+    tried_user = name;
+}
+
 const char *driver_user(void)
 {
-    return user ?: own_user;
+    return user ?: tried_user ?: own_user;
 }
 
 const char *driver_password(void)

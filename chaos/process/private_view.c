@@ -91,6 +91,18 @@ void private_view_prepare(struct private_view *view, const char *project, const 
     free(tops);
 }
 
+bool private_view_would_cover(const char *project, const char *path)
+{
+    const char *const roots[] = {project, "/var/tmp", getenv("TMPDIR"), getenv("HOME")};
+    struct dirent top = {.d_type = DT_DIR};
+    char root[PATH_MAX];
+    for (size_t i = 0; i < sizeof(roots) / sizeof(roots[0]); i++)
+        if (roots[i] && realpath(roots[i], root) && root[1] && file_tree_is_within(path, root))
+            return true;
+    snprintf(top.d_name, sizeof(top.d_name), "%.*s", (int)strcspn(path + 1, "/"), path + 1);
+    return is_users_directory(&top);
+}
+
 void private_view_free(struct private_view *view)
 {
     for (size_t i = 0; i < view->count; i++) {

@@ -4,8 +4,9 @@
 
 #include "chaos/experiment/experiment.h"
 
-/* Draws the prefix and the values of `unique-keys`. It does nothing for other workloads. */
-int key_prefix_draw(struct experiment *experiment, struct error *error);
+/* Draws the prefix and the values of `unique-keys`. Other workloads get a prefix only in a wrap on
+ * localhost, whose data outlives the session. */
+int key_prefix_draw(struct experiment *experiment, bool is_wrapped, struct error *error);
 /* Returns the prefix, or "" if the client gets numeric keys and may ignore it. */
 const char *key_prefix_in_use(const struct experiment_cluster *cluster);
 

@@ -10,6 +10,21 @@
 #include "chaos/verdict/regression.h"
 #include "proxy/base/monotonic.h"
 
+/* The session may have had roles that its test lacks, and the test may have clients of its own. */
+static void use_clients_of_test(const struct run_wrap *wrap, struct experiment *replay)
+{
+    const struct experiment_cluster *test = &wrap->written.cluster;
+    replay->cluster.leader_line = test->leader_line;
+    if (!wrap->has_other_requests)
+        return;
+    replay->system_file = wrap->written.system_file;
+    if (wrap->has_load)
+        return;
+    replay->cluster.clientless = test->clientless;
+    replay->cluster.non_voters = test->non_voters;
+    replay->cluster.unqueried = test->unqueried;
+}
+
 int replay_file_write(const struct run_context *context, struct error *error)
 {
     const struct report *report = &context->report;
@@ -19,6 +34,8 @@ int replay_file_write(const struct run_context *context, struct error *error)
     struct text text = {0}, values[LOCALHOST_EDITS] = {0};
     if (replay.cluster.localhost && replay.cluster.localhost->is_suite)
         return 0; /* A test suite repeats its faults itself. */
+    if (context->options.wrap)
+        use_clients_of_test(context->options.wrap, &replay);
     replay.failure = regression_record(&context->result, &context->experiment.failure);
     replay.seed = report->options.seed;
     replay.arguments =

@@ -349,7 +349,7 @@ static int create_cluster(struct run *run, struct error *error)
                         experiment->cluster.node_count,
                         experiment->cluster.node_count == 1 ? "" : "s",
                         experiment->workload.clients, experiment->workload.clients == 1 ? "" : "s");
-    return key_prefix_draw(&run->context->experiment, error)
+    return key_prefix_draw(&run->context->experiment, wrap != NULL, error)
                ?: cluster_create(&setup, &run->cluster, error);
 }
 

@@ -29,7 +29,8 @@ struct run_wrap {
     struct text probes;                /* the section that run_wrap_choose_probes has written */
     char leader_line[32];              /* what run_wrap_choose_leader has chosen, or "" */
     size_t omitted_steps;              /* A timeline cannot have these. */
-    struct experiment written;         /* This shallow copy is the experiment as it was read. */
+    bool has_other_requests;   /* `written` and the context's text now have the test's requests. */
+    struct experiment written; /* This shallow copy is the experiment as it was read. */
 };
 
 /* Takes the faults out of the context's experiment, and the load too unless the wrap has it. The

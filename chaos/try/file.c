@@ -43,8 +43,7 @@ static void append_inline(json_t *value, struct text *out)
     }
 }
 
-/* Each entry gets one line, unless it is a map that would not fit. */
-static void append_entries(json_t *map, int indent, struct text *out)
+void try_append_entries(json_t *map, int indent, struct text *out)
 {
     const char *key;
     json_t *value;
@@ -56,7 +55,7 @@ static void append_entries(json_t *map, int indent, struct text *out)
         experiment_write_string(out, key);
         if (json_is_object(value) && (size_t)indent + strlen(key) + line.length + 2 > LINE_WIDTH) {
             text_append(out, ":\n");
-            append_entries(value, indent + 2, out);
+            try_append_entries(value, indent + 2, out);
         } else {
             text_append(out, ": %s\n", text_get(&line));
         }
@@ -75,11 +74,6 @@ static void append_sections(const struct trial *trial, const struct try_file *fi
         json_object_set(cluster, "data", data);
     if (file->timeline.loses_power) /* The cluster was set up long before a real power loss. */
         json_object_set_new(cluster, "synced_start", json_true());
-    if (trial->options.minority_exit_count)
-        json_object_set_new(cluster, "minority_exit", json_array());
-    for (size_t i = 0; i < trial->options.minority_exit_count; i++)
-        json_array_append_new(json_object_get(cluster, "minority_exit"),
-                              json_string(trial->options.minority_exits[i]));
     if (paths)
         json_object_set(sections, "paths", paths);
     if (!file->nemesis && !json_object_get(sections, "audit"))
@@ -87,7 +81,7 @@ static void append_sections(const struct trial *trial, const struct try_file *fi
     if (json_object_get(sections, "audit"))
         json_object_set_new(json_object_get(sections, "audit"), "each_fault",
                             json_boolean(!file->nemesis));
-    append_entries(sections, 0, out);
+    try_append_entries(sections, 0, out);
     json_decref(sections);
 }
 

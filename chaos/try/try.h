@@ -23,8 +23,8 @@ enum { TRY_LIST_MAX = 16, TRY_WRITES_MIN = 300 };
 
 struct try_options {       /* The strings are borrowed. */
     uint64_t partition_ns; /* With 0, a partition lasts until the others serve. */
-    const char *only[TRY_LIST_MAX], *minority_exits[TRY_LIST_MAX];
-    size_t only_count, minority_exit_count;
+    const char *only[TRY_LIST_MAX];
+    size_t only_count;
     const char *save;
     bool json;
 };
@@ -92,5 +92,8 @@ void try_print_cluster(const struct trial *trial);
 void try_show_progress(struct trial *trial, const char *what);
 /* Writes the reports, prints what follows the table, and returns the exit status. */
 enum verdict_outcome try_conclude(struct trial *trial);
+
+/* Appends a map as YAML. Each entry gets one line, unless it is a map that would not fit. */
+void try_append_entries(json_t *map, int indent, struct text *out);
 
 #endif

@@ -254,6 +254,15 @@ static void check_fuse(struct text *refusal)
                     strerror(errno));
 }
 
+static void free_findings(struct findings *findings)
+{
+    for (size_t i = 0; i < EXPERIMENT_NODES_MAX; i++)
+        for (size_t kind = 0; kind < DATA_EVIDENCE_KINDS; kind++)
+            experiment_free_words(&findings->places[i][kind]);
+    experiment_free_words(&findings->changed);
+    text_free(&findings->refusal);
+}
+
 void data_survey(const struct real_cluster *cluster, json_t *survey)
 {
     struct findings findings = {.cluster = cluster,
@@ -269,9 +278,20 @@ void data_survey(const struct real_cluster *cluster, json_t *survey)
     else
         json_object_set(survey, "data", data);
     json_decref(data);
-    for (size_t i = 0; i < EXPERIMENT_NODES_MAX; i++)
-        for (size_t kind = 0; kind < DATA_EVIDENCE_KINDS; kind++)
-            experiment_free_words(&findings.places[i][kind]);
-    experiment_free_words(&findings.changed);
-    text_free(&findings.refusal);
+    free_findings(&findings);
+}
+
+char *data_survey_find_unprotected(const struct real_cluster *cluster, const char *project)
+{
+    struct findings findings = {.cluster = cluster};
+    json_t *places = examine_processes(&findings);
+    char *found = NULL;
+    for (size_t i = 0; !found && i < json_array_size(places); i++) {
+        const char *place = json_string_value(json_array_get(places, i));
+        if (*place != '/' || !private_view_would_cover(project, place))
+            found = memory_copy_text(place);
+    }
+    json_decref(places);
+    free_findings(&findings);
+    return found;
 }

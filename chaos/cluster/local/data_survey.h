@@ -13,5 +13,8 @@ struct real_cluster;
  * - "no_power" takes its place if that is impossible, and gives the reason.
  * - "outside" lists the directories outside the private view that have data. It may be empty. */
 void data_survey(const struct real_cluster *cluster, json_t *survey);
+/* Call this on a wrapped cluster, which has no view. It returns a directory with data that the view
+ * of a later run would not protect, or NULL. The caller frees it. */
+char *data_survey_find_unprotected(const struct real_cluster *cluster, const char *project);
 
 #endif

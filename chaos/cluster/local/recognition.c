@@ -1,15 +1,18 @@
 #include "chaos/cluster/local/recognition.h"
 
 #include <limits.h>
+#include <pthread.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/eventfd.h>
 #include <unistd.h>
 
 #include "chaos/cluster/local/localhost_internal.h"
 #include "chaos/cluster/node_settings.h"
 #include "chaos/driver/handshake.h"
 #include "chaos/experiment/document.h"
+#include "proxy/base/kernel.h"
 #include "proxy/base/monotonic.h"
 #include "proxy/base/text_file.h"
 
@@ -38,6 +41,10 @@ struct candidate {
     const char *user;
     struct handshake handshake;
     uint16_t port; /* This is 0 until the node is confirmed. */
+    /* These copies let another thread send the requests while the cluster changes. */
+    struct experiment_server server;
+    struct address address;
+    char users[USERS][LOGIN_NAME_MAX];
 };
 
 /* ---- programs -------------------------------------------------------------------------------- */
@@ -139,25 +146,36 @@ bool recognition_is_client(const char *system, const char *command)
 
 /* ---- protocols ------------------------------------------------------------------------------- */
 
+static void find_candidate(const struct real_cluster *cluster, size_t node,
+                           struct candidate *candidate)
+{
+    const struct experiment_cluster *section = &cluster->experiment->cluster;
+    const struct node_settings settings = {section, node, .directory = cluster->file_directory};
+    *candidate = (struct candidate){.server = section->localhost->servers[node],
+                                    .address = *cluster_private_address(cluster, node)};
+    if (candidate->server.port_count)
+        candidate->protocol = examine_node(cluster, node);
+    for (size_t i = 0; candidate->protocol && i < USERS && candidate->protocol->users[i]; i++) {
+        char *user = node_settings_find(&settings, candidate->protocol->users[i]);
+        snprintf(candidate->users[i], sizeof(candidate->users[i]), "%s", user ?: "");
+        free(user);
+    }
+}
+
 /* initdb names the superuser after the user who runs it. */
-static bool try_other_users(const struct real_cluster *cluster,
-                            const struct driver_endpoint *endpoint, struct candidate *candidate)
+static bool try_other_users(const struct driver_endpoint *endpoint, struct candidate *candidate)
 {
     const struct protocol *protocol = candidate->protocol;
-    const struct node_settings settings = {&cluster->experiment->cluster, endpoint->node,
-                                           .directory = cluster->file_directory};
-    for (size_t i = 0; !candidate->user && i < USERS && protocol->users[i]; i++) {
+    for (size_t i = 0; !candidate->user && i < USERS; i++) {
         struct handshake handshake = {0};
-        char *user = node_settings_find(&settings, protocol->users[i]);
-        driver_set_login(user, NULL, NULL);
-        if (user &&
+        driver_try_user(candidate->users[i]);
+        if (candidate->users[i][0] &&
             protocol->shake_hands(endpoint, monotonic_now_ns() + REQUEST_TIMEOUT_NS, &handshake)) {
             candidate->user = protocol->users[i];
             candidate->handshake = handshake;
         }
-        free(user);
     }
-    node_settings_log_in(cluster->experiment, cluster->file_directory, 0);
+    driver_try_user(NULL);
     return candidate->user != NULL;
 }
 
@@ -166,13 +184,12 @@ static bool is_undecided(const struct candidate *candidate)
     return candidate->protocol && !candidate->port && !candidate->handshake.needs_login;
 }
 
-static void try_ports(const struct real_cluster *cluster, size_t node, uint64_t deadline_ns,
-                      struct candidate *candidate)
+static void try_ports(int abort_fd, size_t node, uint64_t deadline_ns, struct candidate *candidate)
 {
-    const struct experiment_server *server = &cluster->experiment->cluster.localhost->servers[node];
-    struct address target = *cluster_private_address(cluster, node);
+    const struct experiment_server *server = &candidate->server;
+    struct address target = candidate->address;
     const struct driver_endpoint endpoint = {
-        .target = &target, .abort_fd = cluster->abort_fd, .node_count = 1, .node = node};
+        .target = &target, .abort_fd = abort_fd, .node_count = 1, .node = node};
     for (size_t i = 0; i < server->port_count && is_undecided(candidate); i++) {
         uint64_t now_ns = monotonic_now_ns();
         if (now_ns >= deadline_ns)
@@ -182,7 +199,7 @@ static void try_ports(const struct real_cluster *cluster, size_t node, uint64_t 
         bool is_confirmed = candidate->protocol->shake_hands(&endpoint, now_ns + REQUEST_TIMEOUT_NS,
                                                              &candidate->handshake);
         if (!is_confirmed && candidate->handshake.needs_login)
-            is_confirmed = try_other_users(cluster, &endpoint, candidate);
+            is_confirmed = try_other_users(&endpoint, candidate);
         if (is_confirmed)
             candidate->port = server->ports[i];
     }
@@ -195,7 +212,7 @@ static int confirm(struct real_cluster *cluster, uint64_t deadline_ns, struct ca
     while (code == 0 && monotonic_now_ns() < deadline_ns) {
         bool is_complete = true;
         for (size_t i = 0; i < cluster->node_count; i++) {
-            try_ports(cluster, i, deadline_ns, &candidates[i]);
+            try_ports(cluster->abort_fd, i, deadline_ns, &candidates[i]);
             is_complete &= !is_undecided(&candidates[i]);
         }
         if (is_complete)
@@ -260,14 +277,9 @@ static void append_problem(const char *node, const struct candidate *candidate, 
         text_append(out, "none of its ports responds in that protocol without TLS\n");
 }
 
-int recognition_run(struct real_cluster *cluster, uint64_t deadline_ns, struct recognition *result,
-                    struct error *error)
+static void collect(const struct real_cluster *cluster, const struct candidate *candidates,
+                    struct recognition *result)
 {
-    struct candidate candidates[EXPERIMENT_NODES_MAX] = {0};
-    for (size_t i = 0; i < cluster->node_count; i++)
-        if (cluster->experiment->cluster.localhost->servers[i].port_count)
-            candidates[i].protocol = examine_node(cluster, i);
-    int code = confirm(cluster, deadline_ns, candidates, error);
     for (size_t i = 0; i < cluster->node_count; i++) {
         const struct candidate *candidate = &candidates[i];
         result->ports[i] = candidate->port;
@@ -279,5 +291,103 @@ int recognition_run(struct real_cluster *cluster, uint64_t deadline_ns, struct r
     for (size_t i = 0; i < cluster->node_count; i++)
         if (candidates[i].protocol && candidates[i].port && candidates[i].handshake.is_witness)
             add_witness(result, candidates[i].protocol->system, i);
+}
+
+int recognition_run(struct real_cluster *cluster, uint64_t deadline_ns, struct recognition *result,
+                    struct error *error)
+{
+    struct candidate candidates[EXPERIMENT_NODES_MAX] = {0};
+    for (size_t i = 0; i < cluster->node_count; i++)
+        find_candidate(cluster, i, &candidates[i]);
+    int code = confirm(cluster, deadline_ns, candidates, error);
+    collect(cluster, candidates, result);
     return code;
+}
+
+/* ---- in the background ----------------------------------------------------------------------- */
+
+struct recognizer {
+    const struct real_cluster *cluster;
+    /* During a round, only the thread may use their `user`, `handshake` and `port`. */
+    struct candidate candidates[EXPERIMENT_NODES_MAX];
+    pthread_t thread;
+    bool is_in_round;
+    atomic_bool has_finished_round;
+    int stop_fd;
+    uint64_t changed_ns, due_ns; /* when the nodes last changed, and when the next round begins */
+};
+
+struct recognizer *recognizer_create(const struct real_cluster *cluster)
+{
+    struct recognizer *self = memory_allocate_zeroed(1, sizeof(*self));
+    self->cluster = cluster;
+    self->stop_fd = eventfd(0, EFD_CLOEXEC);
+    return self;
+}
+
+static void *ask_candidates(void *context)
+{
+    struct recognizer *self = context;
+    if (cluster_go_to_node(self->cluster, 0, NULL) == 0)
+        for (size_t i = 0; i < EXPERIMENT_NODES_MAX; i++)
+            try_ports(self->stop_fd, i, UINT64_MAX, &self->candidates[i]);
+    atomic_store(&self->has_finished_round, true);
+    return NULL;
+}
+
+/* Examines the nodes that have new ports. Returns whether any candidate is undecided. */
+static bool follow_nodes(struct recognizer *self)
+{
+    bool has_undecided = false;
+    for (size_t i = 0; i < self->cluster->node_count; i++) {
+        const struct experiment_server *now =
+            &self->cluster->experiment->cluster.localhost->servers[i];
+        struct candidate *candidate = &self->candidates[i];
+        if (memcmp(now->ports, candidate->server.ports, sizeof(now->ports)) != 0) {
+            find_candidate(self->cluster, i, candidate);
+            self->changed_ns = self->due_ns = monotonic_now_ns();
+        }
+        has_undecided |= is_undecided(candidate);
+    }
+    return has_undecided;
+}
+
+bool recognizer_poll(struct recognizer *self, struct recognition *result)
+{
+    if (!self->is_in_round) {
+        if (self->stop_fd >= 0 && follow_nodes(self) && monotonic_now_ns() >= self->due_ns)
+            self->is_in_round = pthread_create(&self->thread, NULL, ask_candidates, self) == 0;
+        return false;
+    }
+    if (!atomic_exchange(&self->has_finished_round, false))
+        return false;
+    pthread_join(self->thread, NULL);
+    self->is_in_round = false;
+    uint64_t now_ns = monotonic_now_ns();
+    self->due_ns = now_ns + PAUSE_MS * NS_PER_MS + (now_ns - self->changed_ns) / 2;
+    text_free(&result->problems);
+    *result = (struct recognition){0};
+    collect(self->cluster, self->candidates, result);
+    return true;
+}
+
+const char *recognizer_guess(const struct recognizer *self)
+{
+    for (size_t i = 0; i < EXPERIMENT_NODES_MAX; i++)
+        for (size_t k = 0; self->candidates[i].protocol && k < i; k++)
+            if (self->candidates[k].protocol == self->candidates[i].protocol)
+                return self->candidates[i].protocol->system;
+    return NULL;
+}
+
+void recognizer_destroy(struct recognizer *self)
+{
+    if (!self)
+        return;
+    if (self->is_in_round) {
+        eventfd_write(self->stop_fd, 1);
+        pthread_join(self->thread, NULL);
+    }
+    kernel_close(&self->stop_fd);
+    free(self);
 }

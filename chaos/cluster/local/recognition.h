@@ -28,10 +28,20 @@ struct recognition {
 };
 
 /* Fills the zeroed result, whose `problems` the caller frees. It asks each candidate again until
- * that responds or the deadline passes. It fails only if it is interrupted or a node exits. Call it
- * while no client runs, because it may try other logins. */
+ * that responds or the deadline passes. It fails only if it is interrupted or a node exits. */
 int recognition_run(struct real_cluster *cluster, uint64_t deadline_ns, struct recognition *result,
                     struct error *error);
+
+/* A recognizer does the same on a thread of its own, and follows a cluster that grows. It asks an
+ * unconfirmed candidate less and less often. The cluster must outlive it. */
+struct recognizer;
+struct recognizer *recognizer_create(const struct real_cluster *cluster);
+/* Call this often. It never waits. After each round of requests, it replaces the result and returns
+ * true. */
+bool recognizer_poll(struct recognizer *recognizer, struct recognition *result);
+/* Returns the system of which several nodes are candidates, or NULL. */
+const char *recognizer_guess(const struct recognizer *recognizer);
+void recognizer_destroy(struct recognizer *recognizer); /* It accepts NULL. */
 
 /* Returns the recognizable system whose server has this file name, or NULL. */
 const char *recognition_find_program(const char *name);

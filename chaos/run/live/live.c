@@ -33,6 +33,11 @@ static void free_request(struct live_request *request)
     free(request->search);
 }
 
+void live_set_observer(struct live *live, struct observer *observer)
+{
+    live->setup.observer = observer;
+}
+
 void live_destroy(struct live *live)
 {
     if (!live)

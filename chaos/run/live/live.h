@@ -32,6 +32,7 @@ struct live_setup { /* All of these must outlive it. */
 };
 
 struct live *live_create(const struct live_setup *setup);
+void live_set_observer(struct live *live, struct observer *observer);
 void live_destroy(struct live *live); /* It accepts NULL, as do the next three functions. */
 /* This takes the nemesis's event on_effect. */
 void live_note_effect(struct live *live, size_t node, const char *evidence);

@@ -1,0 +1,91 @@
+/* Each command goes through the experiment parser alone, so any error belongs to its option. */
+#include "chaos/cli/request_options.h"
+
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "chaos/experiment/experiment.h"
+
+bool request_options_are_given(const struct wrap_options *options)
+{
+    return options->write || options->check;
+}
+
+/* Returns the length of a variable that only the real cluster can resolve, or 0. */
+static size_t measure_cluster_variable(const char *text)
+{
+    static const char *const starts[] = {"{address.", "{port.", "{peers}"};
+    for (size_t i = 0; i < sizeof(starts) / sizeof(starts[0]); i++)
+        if (strncmp(text, starts[i], strlen(starts[i])) == 0 && strchr(text, '}'))
+            return strcspn(text, "}") + 1;
+    return 0;
+}
+
+static json_t *encode_for_any_cluster(const char *command)
+{
+    struct text general = {0};
+    for (const char *at = command; *at;) {
+        size_t length = measure_cluster_variable(at);
+        if (length)
+            text_append(&general, "{address}");
+        else
+            text_append_bytes(&general, at, ++length);
+        at += length;
+    }
+    json_t *value = json_string(text_get(&general));
+    text_free(&general);
+    return value;
+}
+
+static int check_command(const char *option, const char *request, const char *command,
+                         struct error *error)
+{
+    struct experiment parsed = {0};
+    struct error cause = {0};
+    if (!command)
+        return 0;
+    json_t *value = encode_for_any_cluster(command);
+    if (!value)
+        return error_set_at(error, -EINVAL, option, "the command is not UTF-8");
+    json_t *client = json_pack("{s:b, s:s, s:s}", "calibrate", true, "write", "set {key} {value}",
+                               "read", "get {key}");
+    json_object_set_new(client, request, value);
+    json_t *file = json_pack("{s:i, s:{s:s, s:s, s:i, s:s, s:o}}", "format", EXPERIMENT_FORMAT,
+                             "cluster", "network", "localhost", "launcher", "true", "nodes", 1,
+                             "system", "client", "client", client);
+    char *text = memory_must(json_dumps(file, 0));
+    int code = experiment_parse_cluster(text, strlen(text), "", NULL, &parsed, &cause);
+    experiment_free(&parsed);
+    free(text);
+    json_decref(file);
+    return code < 0 ? error_set_at(error, code, option, "%s", cause.message) : 0;
+}
+
+static int check_exit_statuses(const struct wrap_options *options, struct error *error)
+{
+    for (size_t i = 0; i < options->minority_exit_count; i++) {
+        char *end;
+        long status = strtol(options->minority_exits[i], &end, 10);
+        if (*end || status < 0 || status > UINT8_MAX)
+            return error_set_at(error, -EINVAL, "--minority-exit",
+                                "expected an exit status from 0 to 255, but found '%s'",
+                                options->minority_exits[i]);
+    }
+    return 0;
+}
+
+int request_options_check(const struct wrap_options *options, struct error *error)
+{
+    if (!options->write != !options->read)
+        return error_set(error, -EINVAL, "--write and --read need each other: add %s",
+                         options->write ? "--read" : "--write");
+    if (options->setup && !options->write)
+        return error_set(error, -EINVAL, "--setup needs --write and --read");
+    int code = check_command("--write", "write", options->write, error);
+    code = code ?: check_command("--read", "read", options->read, error);
+    code = code ?: check_command("--setup", "setup", options->setup, error);
+    /* A probe has the same variables as `setup`. */
+    code = code ?: check_command("--check", "setup", options->check, error);
+    return code ?: check_exit_statuses(options, error);
+}

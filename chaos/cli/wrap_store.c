@@ -1,0 +1,121 @@
+/* Recognizes a store among the servers of a running wrap, and asks it for their roles. */
+#include <stdlib.h>
+#include <string.h>
+
+#include "chaos/cli/survey.h"
+#include "chaos/cli/wrap.h"
+#include "chaos/cluster/node_settings.h"
+#include "chaos/driver/driver.h"
+#include "chaos/experiment/type.h"
+#include "chaos/run/roles.h"
+#include "proxy/base/monotonic.h"
+
+#define ELECTION_NS (3 * NS_PER_S) /* The news waits this long for a leader. */
+#define WARNING_NS (10 * NS_PER_S) /* A server may need this long before it responds. */
+
+/* A single server has no leader, and a sharded store has several. */
+static bool has_one_leader(const struct recognized_store *store)
+{
+    return node_set_count(store->nodes) != 1 && !store->is_sharded;
+}
+
+/* A store without nodes is a guess. It lets a step wait for the leader instead of being refused. */
+static void ask_for_roles(struct wrap *wrap, const struct recognized_store *store)
+{
+    const struct experiment_cluster *section = &wrap->run.experiment.cluster;
+    enum experiment_system system = survey_find_driver(store->system);
+    const char *leader_line = has_one_leader(store) ? system_type_of(system)->leader_line : NULL;
+    struct store_roles roles = {.driver = driver_of(system),
+                                .nodes = leader_line ? store->nodes : 0};
+    struct error error = {0};
+    char *user = NULL;
+    if (!leader_line && !section->leader_line)
+        return;
+    for (size_t i = 0; i < section->node_count; i++) {
+        roles.targets[i] = *cluster_private_address(wrap->cluster, i);
+        address_set_port(&roles.targets[i], wrap->store.found.ports[i]);
+    }
+    if (store->user) {
+        const struct node_settings settings = {section, node_set_first(store->nodes),
+                                               .directory = wrap->localhost.files.directory};
+        user = node_settings_find(&settings, store->user);
+    }
+    if (run_use_store_roles(&wrap->run, &roles, leader_line, user, &error) < 0)
+        wrap_print_line("warning: ", "the nodes have no roles: %s", error.message);
+    free(user);
+}
+
+/* A test suite may count its servers' connections or commands, so they get none from Sever. */
+void wrap_store_begin(struct wrap *wrap)
+{
+    const struct experiment_cluster *section = &wrap->run.experiment.cluster;
+    struct wrap_store *own = &wrap->store;
+    own->changed_ns = monotonic_now_ns();
+    if (!section->localhost || section->has_system || section->leader_line)
+        return;
+    if (wrap->options.load || wrap->options.until_exit)
+        return;
+    own->recognizer = recognizer_create(wrap->cluster);
+    recognizer_poll(own->recognizer, &own->found);
+    const struct recognized_store guess = {.system = recognizer_guess(own->recognizer)};
+    if (guess.system)
+        ask_for_roles(wrap, &guess);
+}
+
+static void take_result(struct wrap *wrap)
+{
+    struct wrap_store *own = &wrap->store;
+    const struct recognized_store *store = survey_choose_store(&own->found, NULL);
+    if (!store)
+        return;
+    ask_for_roles(wrap, store);
+    if (store->nodes == own->nodes)
+        return;
+    own->nodes = store->nodes;
+    own->changed_ns = monotonic_now_ns();
+    json_t *names = json_array();
+    for (node_set rest = store->nodes; rest; rest &= rest - 1)
+        json_array_append_new(names,
+                              json_string(cluster_node_name(wrap->cluster, node_set_first(rest))));
+    text_clear(&own->news);
+    survey_append_store(store->system, names, &own->news);
+    json_decref(names);
+    wrap_requests_find_data(wrap);
+}
+
+void wrap_store_print_news(struct wrap *wrap)
+{
+    struct wrap_store *own = &wrap->store;
+    if (!own->news.length)
+        return;
+    const char *leader = run_find_leader(&wrap->run);
+    bool lacks_leader = wrap->run.experiment.cluster.leader_line && !leader;
+    bool is_incomplete = lacks_leader || own->found.problems.length;
+    if (is_incomplete && monotonic_now_ns() < own->changed_ns + ELECTION_NS)
+        return;
+    if (leader)
+        text_append(&own->news, " %s is the leader.", leader);
+    wrap_print_line("", "%s", text_get(&own->news));
+    text_clear(&own->news);
+}
+
+void wrap_store_follow(struct wrap *wrap)
+{
+    struct wrap_store *own = &wrap->store;
+    if (own->recognizer && recognizer_poll(own->recognizer, &own->found))
+        take_result(wrap);
+    wrap_store_print_news(wrap);
+    const char *problem = text_get(&own->found.problems);
+    if (!*problem || own->has_warned || monotonic_now_ns() < own->changed_ns + WARNING_NS)
+        return;
+    own->has_warned = true;
+    wrap_print_line("", "%.*s. Faults work all the same.", (int)strcspn(problem, "\n"), problem);
+}
+
+void wrap_store_end(struct wrap *wrap)
+{
+    recognizer_destroy(wrap->store.recognizer);
+    wrap->store.recognizer = NULL;
+    text_free(&wrap->store.found.problems);
+    text_free(&wrap->store.news);
+}

@@ -1,0 +1,110 @@
+"""`sever wrap` and `sever init` find the store and the requests of a cluster on localhost."""
+import re
+import shutil
+from pathlib import Path
+
+import yaml
+from harness import CANNOT_RUN, PASS, sever, wait_until
+from localhost import ctl, prepare, screen, wrap
+
+REQUIRES = ['namespaces', 'redis-server', 'etcd', 'curl']
+STORE = (Path(__file__).parents[1] / 'try/store.py').read_text()
+OWN_STORE = 'for port in 7001 7002 7003; do python3 store.py $port & done; wait'
+CLIENT = ('--write', 'curl -d {value} localhost:{port}/{key}',
+          '--read', 'curl localhost:{port}/{key}')
+LAUNCHER = ('--localhost', '--', 'sh', 'start.sh')
+ETCD = '''echo started >>starts
+    host=http://127.0.0.1
+    for n in 1 2 3; do
+        etcd --name e$n --initial-cluster e1=$host:6001,e2=$host:6002,e3=$host:6003 \\
+            --listen-client-urls $host:700$n --advertise-client-urls $host:700$n \\
+            --listen-peer-urls $host:600$n --initial-advertise-peer-urls $host:600$n &
+    done
+    wait'''
+REDIS = "redis-server --save '' --appendonly yes --port 7001"
+
+
+def setup_function():
+    prepare()
+    Path('store.py').write_text(STORE)
+
+
+def read(path='../out/replay.yaml'):
+    return yaml.safe_load(Path(path).read_text())
+
+
+def count_writes():
+    return sum(path.read_bytes().count(b'sever') for path in Path().rglob('*.aof'))
+
+
+def await_writes():
+    before = count_writes()
+    wait_until(lambda: count_writes() >= before + 10)
+
+
+def test_etcd_gets_a_leader_and_its_test_gets_a_client():
+    with wrap(script=ETCD):
+        ctl('wait leader')
+        wait_until(lambda: 'Found etcd in n1 to n3.' in screen())
+        ctl('isolate leader')
+        ctl('wait leader')
+        ctl('heal')
+    assert Path('starts').read_text() == 'started\n'
+    assert read()['cluster']['nodes']['n1'] == [7001, 6001]
+    assert 'no acknowledged write lost' in sever(PASS, 'run', '../out/replay.yaml')
+
+
+def test_only_a_load_writes_and_each_session_has_its_own_keys():
+    with wrap(script=REDIS):
+        wait_until(lambda: 'Found Redis in n1.' in screen())
+    assert count_writes() == 0
+    Path('own.yaml').write_text(yaml.safe_dump({
+        'name': 'own', 'duration': '5s', 'cluster': read()['cluster'],
+        'workload': {'kind': 'register', 'clients': 1, 'rate': 50}, 'expect': ['no node crashes']}))
+    prefixes = set()
+    for words in (LAUNCHER, ['own.yaml']):
+        shutil.rmtree('../out')
+        with wrap('--load', *words):
+            prefixes.add(re.search(r'keys that begin with (\w+)', screen())[1])
+            await_writes()
+            ctl('restart n1')
+            await_writes()
+    assert len(prefixes) == 2
+
+
+def test_a_server_that_is_not_confirmed_stays_ready_and_gets_no_client():
+    Path('etcd').symlink_to(shutil.which('python3'))
+    silent = 'import socket, sys, time; s = socket.create_server(("", int(sys.argv[1])))'
+    with wrap(script=f'''for port in 7002 7003; do ./etcd -c '{silent}; time.sleep(600)' $port & done
+                         {REDIS} --requirepass secret'''):
+        ctl('wait ready')
+        wait_until(lambda: 'seems to run' in screen())
+        ctl('restart n1')
+        ctl('wait ready')
+    assert not {'system', 'leader'} & set(read()['cluster'])
+    sever(PASS, 'validate', '../out/replay.yaml')
+
+
+def test_the_test_gets_the_commands_of_a_session_without_a_load():
+    with wrap(*CLIENT, '--minority-exit', '3', '--role', 'echo follower', script=OWN_STORE):
+        ctl('restart n2')
+    cluster = read()['cluster']
+    assert cluster['client']['write'] == CLIENT[1] and cluster['client']['role'] == 'echo follower'
+    assert cluster['minority_exit'] == [3]
+    sever(PASS, 'validate', '../out/replay.yaml')
+
+
+def test_a_load_without_requests_is_refused():
+    Path('start.sh').write_text(OWN_STORE)
+    output = sever(CANNOT_RUN, 'wrap', '--load', *LAUNCHER)
+    assert all(option in output for option in ('--write', '--read', '--check'))
+
+
+def test_a_mistake_in_a_command_is_reported_at_its_option():
+    mistakes = [('--write', 'put {key} {vaule}', *CLIENT[2:]), ('--write', 'put {key}', *CLIENT[2:]),
+                ('--write', 'put {value}', *CLIENT[2:]), ('--read', 'get {kye}', *CLIENT[:2]),
+                ('--check', 'curl localhost:{prot}'), ('--minority-exit', '256'), CLIENT[:2]]
+    for command in ('try', 'wrap', 'init'):
+        for words in mistakes:
+            assert f'sever: {words[0]}' in sever(CANNOT_RUN, command, *words, *LAUNCHER)
+    assert not Path('sever-results').exists()
