@@ -10,7 +10,8 @@
 
 #include "chaos/cli/init_compose.h"
 #include "chaos/cli/init_files.h"
-#include "chaos/cli/init_workers.h"
+#include "chaos/cli/init_localhost.h"
+#include "chaos/cli/request_options.h"
 #include "chaos/cli/wrap_options.h"
 #include "chaos/experiment/experiment.h"
 #include "chaos/run/directory.h"
@@ -32,8 +33,9 @@ static void append_choices(struct text *out)
 #define AT(member) OPTION_FIELD(struct wrap_options, member)
 static const struct option_row rows[] = {
     {"--client", "TYPE", "The client to start from.", option_read_text, AT(client)},
-    {"--out", "DIR", "Write the files to this new or empty directory.", option_read_nonempty,
-     AT(out)},
+    {"--out", "DIR",
+     "Write the files to this new or empty directory. It does not apply on localhost.",
+     option_read_nonempty, AT(out)},
     {"--without", "SERVICE", "Leave this service of a Compose file out. Can be repeated.",
      option_read_list, AT(without), .count = offsetof(struct wrap_options, without_count)},
     /* These options of `sever wrap` are read only to explain that they do not apply. */
@@ -46,10 +48,12 @@ static const struct command_line line = {
     .usage = "usage: sever init SYSTEM [--out DIR]\n"
              "       sever init COMPOSE-FILE [--without SERVICE]... [--out DIR]\n"
              "       sever init [OPTION]... Procfile\n"
+             "       sever init [OPTION]... --localhost -- LAUNCHER...\n"
              "       sever init [OPTION]... -- COMMAND...\n\n"
-             "Writes a first experiment into a new directory, ./SYSTEM or ./COMMAND.\n"
+             "Writes a first experiment. For a Procfile or a launcher, that is ./chaos.yaml.\n"
+             "Sever may start the cluster on a copy of your files, to find its nodes and store.\n"
              "For a Compose file, it writes chaos.yaml beside that file, and an experiment\n"
-             "for each store that it recognizes.\n",
+             "for each store that it recognizes. SYSTEM and COMMAND get a new directory.\n",
     .example = "sever init etcd",
     .append_list = append_choices,
     .options = {rows, wrap_cluster_options, wrap_shared_options},
@@ -118,17 +122,16 @@ static void append_cluster(json_t *cluster, struct text *out)
     }
 }
 
-/* Appends the client's lines, in which "@PORT@" stands for the cluster's first port. */
-static void append_client(const struct init_client *client, json_t *cluster, struct text *out)
+/* Appends the client's lines, in which "@PORT@" stands for `port`. NULL selects the usual one. */
+static void append_client(const struct init_client *client, const char *port, struct text *out)
 {
     static const char mark[] = "@PORT@";
-    const char *port = json_object_iter_key(json_object_iter(json_object_get(cluster, "ports")));
     const char *rest = client->lines;
     text_append(out, "  ready: {within: 60s}\n  system: client\n  client:\n");
     for (const char *at; (at = strstr(rest, mark)); rest = at + strlen(mark)) {
         text_append_bytes(out, rest, (size_t)(at - rest));
         if (port)
-            text_append(out, "{port.%s}", port);
+            text_append(out, "%s", port);
         else
             text_append(out, "%u", client->usual_port);
     }
@@ -160,7 +163,12 @@ static void append_experiment(const struct wrap_options *options, const struct i
     json_object_del(cluster, "system");
     json_object_del(cluster, "client");
     append_cluster(cluster, out);
-    append_client(client, cluster, out);
+    const char *port = json_object_iter_key(json_object_iter(json_object_get(cluster, "ports")));
+    struct text variable = {0};
+    if (port)
+        text_append(&variable, "{port.%s}", port);
+    append_client(client, variable.data, out);
+    text_free(&variable);
     if (role)
         replace_role(role, out);
     json_decref(role);
@@ -220,67 +228,20 @@ static int write_for_command(const struct wrap_options *options, const struct in
     return code;
 }
 
-/* Beside a line `web`, the other servers are usually stores, which do not speak HTTP. */
-static void append_for_localhost(const struct wrap_options *options, const struct procfile *file,
-                                 struct text *out)
+static int write_for_localhost(const struct wrap_options *options, const struct init_client *client,
+                               struct error *error)
 {
-    json_t *cluster = wrap_encode_cluster(options);
-    text_append(out,
-                "# This experiment injects random faults. LOCALHOST.md describes its cluster.\n"
-                "format: %d\nname: localhost\nduration: 30s\ncluster:\n",
-                EXPERIMENT_FORMAT);
-    append_cluster(cluster, out);
-    text_append(
-        out,
-        "  # Each run begins without these files. List the data that the servers have left here.\n"
-        "  fresh: []\n"
-        "  # List the helpers, which get no requests and do not count towards the majority.\n"
-        "  # without_clients: {proxy: non-voting}\n"
-        "workload: {}\n"
-        "nemesis: random\n"
-        "# A probe shows whether a node serves. {port} is each node's own first port.\n"
-        "# probes:\n"
-        "#   health: {get: \"http://localhost:{port}/\"%s}\n"
-        "expect:\n%s"
-        "  - no node crashes\n"
-        "  - if tested, serves again\n",
-        procfile_find_node(file, "web") ? ", nodes: [web]" : "",
-        options->role ? "  - at most one leader within 2s\n" : "");
-    json_decref(cluster);
-}
-
-/* The servers run in the experiment's directory, so the file is written right here. */
-static int write_for_localhost(const struct wrap_options *options, struct error *error)
-{
-    if (options->out || options->client ||
-        (!options->procfile &&
-         (!options->command_count || !(options->nodes || options->node_count))))
-        return error_set(error, -EINVAL,
-                         "for a cluster on localhost, write sever init Procfile, or sever init "
-                         "--localhost --nodes 3 -- COMMAND, without --out and --client");
-    struct text text = {0};
-    struct experiment parsed = {0};
-    struct procfile file = {0};
-    node_set workers = 0;
-    int code = wrap_make_cluster(options, &parsed, error);
-    if (code == 0 && options->procfile)
-        code = procfile_read(options->procfile, PROCFILE_COMMANDS, &file, error);
-    if (code == 0) {
-        workers = init_workers_of_procfile(&parsed, &file);
-        append_for_localhost(options, &file, &text);
-        init_workers_suggest(&parsed, workers, true, &text);
-        code =
-            init_write_file(AT_FDCWD, &(struct init_file){"chaos.yaml", text.data, false}, error);
-    }
-    if (code == 0) {
-        for (char *rest = file.warnings.data; rest && *rest;)
-            terminal_print_line(stderr, "sever: warning: %s", strsep(&rest, "\n"));
-        init_workers_print(&parsed, workers);
-        printf("chaos.yaml\nAdd a probe, and run it with: sever run chaos.yaml\n");
-    }
-    experiment_free(&parsed);
-    procfile_free(&file);
-    text_free(&text);
+    struct text template = {0};
+    json_t *role = options->role ? wrap_encode_client(options->role) : NULL;
+    if (options->client)
+        append_client(client, "{port}", &template);
+    if (options->client && role)
+        replace_role(json_object_get(role, "role"), &template);
+    int code =
+        init_localhost(options, template.data,
+                       options->client && client->program.name ? &client->program : NULL, error);
+    json_decref(role);
+    text_free(&template);
     return code;
 }
 
@@ -325,6 +286,15 @@ static int check(const struct wrap_options *options, struct error *error)
         return error_set(error, -EINVAL,
                          "a client program reports the roles itself. Leave out --role, or choose "
                          "--client http or --client shell");
+    if (request_options_are_given(options) && !options->localhost)
+        return error_set(error, -EINVAL,
+                         "here, --write, --read and --check need --localhost or a Procfile. For a "
+                         "Compose file, pass them to sever try --save DIR");
+    if (request_options_are_given(options) && options->client)
+        return error_set(error, -EINVAL, "your commands take the place of --client. Leave it out");
+    if (options->minority_exit_count && options->file)
+        return error_set(error, -EINVAL,
+                         "--minority-exit applies only to a command or a Procfile. Leave it out");
     if (options->role && options->file)
         return error_set(error, -EINVAL,
                          "--role applies only to a command or a Procfile. Leave it out");
@@ -359,7 +329,7 @@ int cli_init(int argc, char **argv)
     else if (code == 0 && options.file)
         code = refuse_system(options.file, &error);
     else if (code == 0 && options.localhost)
-        code = write_for_localhost(&options, &error);
+        code = write_for_localhost(&options, client, &error);
     else if (code == 0)
         code = find_files(&options, files, &error);
     if (code == 0 && !options.file && !options.localhost)

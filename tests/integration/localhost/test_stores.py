@@ -60,7 +60,7 @@ def test_only_a_load_writes_and_each_session_has_its_own_keys():
     assert count_writes() == 0
     Path('own.yaml').write_text(yaml.safe_dump({
         'name': 'own', 'duration': '5s', 'cluster': read()['cluster'],
-        'workload': {'kind': 'register', 'clients': 1, 'rate': 50}, 'expect': ['no node crashes']}))
+        'workload': {'kind': 'set', 'clients': 1, 'rate': 50}, 'expect': ['no node crashes']}))
     prefixes = set()
     for words in (LAUNCHER, ['own.yaml']):
         shutil.rmtree('../out')
@@ -108,3 +108,32 @@ def test_a_mistake_in_a_command_is_reported_at_its_option():
         for words in mistakes:
             assert f'sever: {words[0]}' in sever(CANNOT_RUN, command, *words, *LAUNCHER)
     assert not Path('sever-results').exists()
+
+
+def init(*words):
+    Path('chaos.yaml').unlink(missing_ok=True)
+    sever(PASS, 'init', *words)
+    sever(PASS, 'validate', 'chaos.yaml')
+    return read('chaos.yaml')
+
+
+def test_init_finds_the_nodes_and_the_store_and_leaves_only_its_file():
+    Path('start.sh').write_text(ETCD)
+    before = set(Path().iterdir())
+    experiment = init(*LAUNCHER)
+    assert experiment['cluster']['system'] == 'etcd' and len(experiment['cluster']['nodes']) == 3
+    assert 'no acknowledged write lost' in experiment['expect']
+    assert set(Path().iterdir()) - before == {Path('chaos.yaml')}
+
+
+def test_init_takes_commands_or_the_template_of_a_client():
+    Path('start.sh').write_text(OWN_STORE)
+    experiment = init(*CLIENT, '--check', 'curl localhost:{port}/', *LAUNCHER)
+    assert experiment['cluster']['client']['read'] == CLIENT[3] and 'check' in experiment['probes']
+    for kind in ('http', 'shell', 'program'):
+        assert '{port}' in str(init('--nodes', '3', '--client', kind, *LAUNCHER)['cluster']['client'])
+
+
+def test_init_describes_a_procfile_that_cannot_start():
+    Path('Procfile').write_text('db: redis-server missing.conf\n')
+    assert init('Procfile')['workload'] == {}
