@@ -14,9 +14,11 @@
 #include <unistd.h>
 
 #include "chaos/cli/commands.h"
+#include "chaos/cluster/http_tap.h"
 #include "chaos/cluster/local/discovery.h"
 #include "chaos/cluster/local/image_warnings.h"
 #include "chaos/experiment/expect/type.h"
+#include "chaos/experiment/probes.h"
 #include "chaos/nemesis/nemesis.h"
 #include "chaos/process/proc.h"
 #include "chaos/run/directory.h"
@@ -38,13 +40,17 @@ static int on_created(void *context, struct real_cluster *cluster, struct error 
     wrap_print_warnings(text_get(&warnings));
     text_free(&warnings);
     wrap->has_lab = cluster_type_of(wrap->run.experiment.cluster.network)->creates_namespaces;
+    int code = 0;
     if (wrap->run.experiment.cluster.localhost)
-        return wrap_launcher_prepare(wrap, error);
-    if (wrap->has_lab)
-        return wrap_publish_ports(wrap, error);
-    printf("This machine allows no lab, so the cluster runs on routes, which carry only TCP.\n"
-           "sever doctor explains how to enable labs.\n");
-    return 0;
+        code = wrap_launcher_prepare(wrap, error);
+    else if (wrap->has_lab)
+        code = wrap_publish_ports(wrap, error);
+    else
+        printf("This machine allows no lab, so the cluster runs on routes, which carry only TCP.\n"
+               "sever doctor explains how to enable labs.\n");
+    if (code == 0 && !wrap->options.until_exit)
+        wrap->hooks.test.tap = http_tap_open(cluster, wrap->options.load);
+    return code;
 }
 
 static int on_started(void *context, struct real_cluster *cluster, struct error *error)
@@ -131,6 +137,8 @@ static bool on_tick(void *context, struct real_cluster *cluster, const struct ne
     struct wrap *wrap = context;
     bool follows_exit = exit && !wrap->options.until_exit;
     bool ends = follows_exit && severd_responds(cluster) && ends_with_exit(wrap, nemesis, exit);
+    if (wrap->hooks.test.tap)
+        http_tap_poll(wrap->hooks.test.tap);
     if (ends)
         printf("every command has ended\n");
     for (size_t i = 0; ends && i < cluster_node_count(cluster); i++)
@@ -165,8 +173,7 @@ static void stop_nodes(void *context, struct real_cluster *cluster)
     cluster_warn_of_long_logs(cluster, &warnings, intact_bytes);
     wrap_print_warnings(text_get(&warnings));
     text_free(&warnings);
-    if (!wrap->options.until_exit)
-        run_wrap_choose_probes(&wrap->run, cluster);
+    wrap_test_examine(&wrap->run, cluster);
     if (!section->localhost)
         wrap_stop(wrap);
 }
@@ -268,8 +275,36 @@ static void print_undeclared_shutdown(const struct wrap *wrap, const struct neme
                     exit->message);
     wrap_print_line("",
                     "This counts as a crash. If it is intended, add 'minority_exit: [%d]' to the "
-                    "test's cluster.",
-                    exit->shell_status);
+                    "test's cluster. If you wrap with --minority-exit %d, the test also requires "
+                    "that shutdown.",
+                    exit->shell_status, exit->shell_status);
+}
+
+static void print_notes(const struct wrap *wrap)
+{
+    for (const char *at = text_get(&wrap->hooks.test.notes), *end; (end = strchr(at, '\n'));
+         at = end + 1) {
+        const char *words = at + strspn(at, " ");
+        wrap_print_line(words > at ? "  " : "", "%.*s", (int)(end - words), words);
+    }
+}
+
+/* A stack has its health checks and its published ports. */
+static void print_requests(const struct wrap *wrap)
+{
+    const struct experiment *test = &wrap->hooks.written;
+    bool has_requests = wrap->hooks.test.has_http_probe || test->cluster.is_stack ||
+                        !experiment_lacks_requests(test);
+    print_notes(wrap);
+    if (has_requests)
+        wrap_print_line("", "Other requests that you sent by hand are not replayed.");
+    else
+        wrap_print_line(
+            "warning: ",
+            "only crashes are checked%s, because the test sends no request. Apart from plain "
+            "GETs, requests that you sent by hand are not replayed. To check responses, add "
+            "--check COMMAND, or --write and --read.",
+            wrap->hooks.test.senders ? " (and traffic between the nodes)" : "");
 }
 
 static void print_test(const struct wrap *wrap, const char *file)
@@ -298,10 +333,7 @@ static void print_test(const struct wrap *wrap, const char *file)
                             "Check that file for secrets before you copy it into your project.");
         else
             wrap_print_line("", "You can copy that file into your project, and commit it.");
-        wrap_print_line("", "Requests that you sent by hand are not replayed: %s.",
-                        wrap->hooks.probes.length
-                            ? "the test has a probe in their place"
-                            : "the test has only its probes and its workload");
+        print_requests(wrap);
     } else if (!wrap->options.until_exit) {
         wrap_print_line("", "There is no test, because %s could not be written.", file);
     }
@@ -312,8 +344,10 @@ static void print_test(const struct wrap *wrap, const char *file)
 static enum verdict_outcome conclude(struct wrap *wrap, const char *file)
 {
     struct run_context *run = &wrap->run;
-    if (wrap->options.load && run->report.observed.history)
+    if (wrap->options.load && run->report.observed.history) {
+        print_notes(wrap);
         return run_publish(run);
+    }
     bool has_error = run->report.verdicts.run_error[0];
     if (has_error)
         terminal_print_message(run->report.verdicts.run_error);

@@ -18,6 +18,7 @@
 #include "chaos/cluster/internal.h"
 #include "chaos/cluster/load.h"
 #include "chaos/cluster/node_settings.h"
+#include "chaos/cluster/recorded_probe.h"
 #include "chaos/cluster/secrets.h"
 #include "chaos/driver/calibration/output.h"
 #include "chaos/driver/driver.h"
@@ -264,6 +265,15 @@ static int prepare_programs(struct real_cluster *cluster, const struct experimen
     return 0;
 }
 
+static const struct driver *choose_driver(const struct experiment_probe *probe)
+{
+    if (probe->is_health)
+        return &health_driver;
+    if (probe->is_ports)
+        return &published_driver;
+    return probe->recorded_status || probe->only_connects ? &recorded_probe_driver : &driver_probe;
+}
+
 int cluster_clients_prepare(struct real_cluster *cluster, struct error *error)
 {
     const struct experiment *experiment = cluster->experiment;
@@ -273,7 +283,7 @@ int cluster_clients_prepare(struct real_cluster *cluster, struct error *error)
         code = prepare_programs(cluster, &experiment->cluster.client, cluster->clients, error);
     cluster->programs = cluster->clients->programs;
     for (size_t i = 0; code == 0 && i < experiment->probe_count; i++)
-        if (!experiment->probes[i].is_health && !experiment->probes[i].is_ports)
+        if (choose_driver(&experiment->probes[i]) == &driver_probe)
             code = prepare_programs(cluster, &experiment->probes[i].client,
                                     &cluster->clients[1 + i], error);
     return code;
@@ -284,10 +294,8 @@ void cluster_set_up_probe(const struct real_cluster *cluster, size_t probe,
 {
     assert(probe < cluster->experiment->probe_count);
     setup->programs = cluster->clients[1 + probe].programs;
-    const struct experiment_probe *own = &cluster->experiment->probes[probe];
-    setup->driver = own->is_health  ? &health_driver
-                    : own->is_ports ? &published_driver
-                                    : &driver_probe;
+    setup->probe = &cluster->experiment->probes[probe];
+    setup->driver = choose_driver(setup->probe);
 }
 
 int cluster_clients_move(struct real_cluster *cluster, size_t node, int network,

@@ -20,7 +20,7 @@ enum { POLL_MS = 50, READS_MAX = 64 };
 
 /* Applications often accept only the host names that a user of the published port would type. */
 #define HOST "localhost"
-#define HEADERS "Host: " HOST "\r\nUser-Agent: sever\r\nAccept: */*\r\nConnection: close\r\n\r\n"
+#define HEADERS "Host: %s\r\nUser-Agent: sever\r\nAccept: %s\r\nConnection: close\r\n\r\n"
 
 void http_request_abandon(struct http_request *request)
 {
@@ -66,7 +66,9 @@ int http_request_advance(struct http_request *request)
 {
     char bytes[16 * 1024];
     if (!request->is_sent && (request->length || monotonic_now_ns() >= request->send_ns)) {
-        snprintf(bytes, sizeof(bytes), "GET %s HTTP/1.1\r\n" HEADERS, request->path);
+        snprintf(bytes, sizeof(bytes), "GET %s HTTP/1.1\r\n" HEADERS, request->path,
+                 request->headers.host[0] ? request->headers.host : HOST,
+                 request->headers.accept[0] ? request->headers.accept : "*/*");
         request->is_sent = send(request->fd, bytes, strlen(bytes), MSG_NOSIGNAL) > 0;
         if (!request->is_sent && errno != EAGAIN)
             return end(request, -errno);
@@ -86,8 +88,18 @@ int http_request_advance(struct http_request *request)
 int http_request_begin(struct http_request *request, const struct address *target, const char *path,
                        uint64_t delay_ns, uint64_t deadline_ns)
 {
-    *request = (struct http_request){
-        .send_ns = monotonic_now_ns() + delay_ns, .deadline_ns = deadline_ns, .target = *target};
+    return http_request_begin_with_headers(request, target, path, &(struct http_headers){0},
+                                           delay_ns, deadline_ns);
+}
+
+int http_request_begin_with_headers(struct http_request *request, const struct address *target,
+                                    const char *path, const struct http_headers *headers,
+                                    uint64_t delay_ns, uint64_t deadline_ns)
+{
+    *request = (struct http_request){.headers = *headers,
+                                     .send_ns = monotonic_now_ns() + delay_ns,
+                                     .deadline_ns = deadline_ns,
+                                     .target = *target};
     snprintf(request->path, sizeof(request->path), "%s", path);
     request->fd = socket(target->storage.ss_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
     if (request->fd < 0 ||
@@ -124,7 +136,7 @@ static bool is_same_server(CURLU *url, const struct address *target, const char 
 {
     char address[ADDRESS_HOST_MAX] = "", port[sizeof("65535")];
     const char *const hosts[] = {HOST, "127.0.0.1", "0.0.0.0", "[::1]", name, address};
-    const uint16_t ports[] = {80, address_port(target), published_port}; /* HEADERS implies 80. */
+    const uint16_t ports[] = {80, address_port(target), published_port}; /* HOST implies 80. */
     bool has_host = false, has_port = false;
     address_format_host(target, address);
     for (size_t i = 0; i < sizeof(hosts) / sizeof(hosts[0]); i++)

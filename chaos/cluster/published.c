@@ -63,14 +63,15 @@ static bool has_other_protocol(uint16_t port)
     return false;
 }
 
-int published_ask(struct real_cluster *cluster, size_t node, uint16_t port)
+int published_ask(struct real_cluster *cluster, size_t node, uint16_t port, const char *path,
+                  const struct http_headers *headers)
 {
     struct address target = locate(cluster, node, port);
     struct http_request request;
     if (has_other_protocol(port) || cluster_go_to_node(cluster, node, NULL) < 0)
         return 0;
-    int code = http_request_begin(&request, &target, "/", GREETING_NS,
-                                  monotonic_now_ns() + LEAST_TIMEOUT_NS);
+    int code = http_request_begin_with_headers(&request, &target, path, headers, GREETING_NS,
+                                               monotonic_now_ns() + LEAST_TIMEOUT_NS);
     if (code == -EINPROGRESS)
         code = http_request_finish(&request, cluster->abort_fd);
     return code == 0 ? request.status : 0;

@@ -50,6 +50,7 @@ static int visit_node(struct visit *visit, size_t node, uint64_t timeout_ns, uin
         .holds_no_data = node_set_has(setup->unqueried, node),
         .context = setup->context,
         .programs = setup->programs,
+        .probe = setup->probe,
         .workload = setup->workload,
         .node = node,
         .prefix = setup->prefix,

@@ -39,6 +39,7 @@ struct driver_endpoint {
     struct programs *programs;    /* the external client programs (borrowed) */
     size_t node;                  /* the index of the node */
     const struct experiment_workload *workload; /* This is set only for Sever's direct requests. */
+    const struct experiment_probe *probe;       /* This is NULL unless the client sends a probe. */
     unsigned client;        /* the workload's client, from 1, or 0 for a direct request */
     uint64_t since_ns;      /* read_status ignores what a node reported before this time. */
     const char *prefix;     /* the cluster's key prefix (borrowed), or NULL */

@@ -154,6 +154,7 @@ static void open_connection(struct client_thread *self)
         .node_count = setup->node_count - node_set_count(setup->unqueried),
         .context = setup->context,
         .programs = setup->programs,
+        .probe = setup->probe,
         .prefix = setup->prefix,
         .node = self->node,
         .client = self->client.index + 1,

@@ -26,7 +26,8 @@ struct driver_setup {
     const char *leader_line; /* the status line that marks a leader, or NULL */
     const char *prefix;      /* the cluster's key prefix, or NULL */
     uint16_t sentinel_ports[EXPERIMENT_NODES_MAX]; /* These are 0 without Redis Sentinels. */
-    struct programs *programs;                     /* the external client programs, or NULL */
+    const struct experiment_probe *probe; /* This is NULL unless the workload is a probe. */
+    struct programs *programs;            /* the external client programs, or NULL */
     uint64_t seed;
     const char (*nodes)[RULESET_NAME_MAX];
     size_t node_count;

@@ -8,6 +8,7 @@
 #include "chaos/experiment/expect/type.h"
 #include "chaos/experiment/reader.h"
 #include "proxy/base/monotonic.h"
+#include "proxy/base/units.h"
 
 #define DEFAULT_INTERVAL_NS (100 * NS_PER_MS)
 #define PORTS_INTERVAL_NS (250 * NS_PER_MS)
@@ -36,9 +37,9 @@ static int read_nodes(const struct reader *reader, const struct document_node *v
 static int read_request(const struct reader *reader, const struct document_node *map,
                         struct experiment_client *client)
 {
-    static const char *const keys[] = {"shell",   "failed", "nodes",  "every", "timeout",
-                                       "on_node", "get",    "put",    "post",  "delete",
-                                       "patch",   "body",   "headers"};
+    static const char *const keys[] = {"shell",   "failed", "nodes",   "every",   "timeout",
+                                       "on_node", "get",    "put",     "post",    "delete",
+                                       "patch",   "body",   "headers", "recorded"};
     enum { KEYS = sizeof(keys) / sizeof(keys[0]), SHELL_KEYS = 6 };
     const struct document_node *shell = document_get(map, "shell");
     const struct document_node *failed = document_get(map, "failed");
@@ -64,6 +65,79 @@ static int read_request(const struct reader *reader, const struct document_node 
     client->patterns[EXPERIMENT_PATTERN_FAILED] = memory_copy_text(pattern);
     return experiment_check_regex(reader, failed, pattern);
 }
+
+/* ---- the probes that sever wrap writes ------------------------------------------------------- */
+
+/* Returns what follows the port number or the port's placeholder at the start, or NULL. */
+static const char *skip_port(const char *text)
+{
+    char *end = strchr(text, '}');
+    if (end && strncmp(text, "{port", strlen("{port")) == 0)
+        return end + 1;
+    long port = strtol(text, &end, 10);
+    return port > 0 && port <= UINT16_MAX ? end : NULL;
+}
+
+static bool is_plain_get(const struct experiment_request *request)
+{
+    if (strcmp(request->method, "get") != 0 ||
+        strncmp(request->url, PROBE_URL_PREFIX, strlen(PROBE_URL_PREFIX)) != 0)
+        return false;
+    for (size_t i = 0; i < request->header_count; i++) {
+        const struct experiment_pair *header = &request->headers[i];
+        bool is_known = !strcasecmp(header->key, "Host") || !strcasecmp(header->key, "Accept");
+        if (!is_known || strlen(header->value) >= PROBE_TEXT_MAX)
+            return false;
+    }
+    const char *path = skip_port(request->url + strlen(PROBE_URL_PREFIX));
+    return path && *path == '/' && strlen(path) < PROBE_TEXT_MAX && !request->body;
+}
+
+static int read_recorded(const struct reader *reader, const struct document_node *node,
+                         struct experiment_probe *probe)
+{
+    int64_t status;
+    if (node->kind != DOCUMENT_SCALAR ||
+        units_parse_integer(node->text, 1, 999, "recorded", &status, NULL))
+        return reader_refuse(reader, node, "'recorded' must be an HTTP status, such as 200");
+    probe->recorded_status = (int)status;
+    if (is_plain_get(&probe->client.requests[EXPERIMENT_REQUEST_READY]) &&
+        !probe->client.patterns[EXPERIMENT_PATTERN_FAILED])
+        return 0;
+    return reader_refuse(reader, node,
+                         "remove 'recorded', which allows only a GET of " PROBE_URL_PREFIX
+                         "PORT/PATH and the headers Host and Accept, each below %d bytes",
+                         PROBE_TEXT_MAX);
+}
+
+static int read_connect(const struct reader *reader, const struct document_node *map,
+                        struct experiment_probe *probe)
+{
+    static const char *const keys[] = {"connect", "nodes", "every", "timeout", "on_node"};
+    const struct document_node *port = document_get(map, "connect");
+    const char *rest = port->kind == DOCUMENT_SCALAR ? skip_port(port->text) : NULL;
+    struct text url = {0};
+    if (!rest || *rest)
+        return reader_refuse(reader, port, "'connect' must be a port, such as 7000");
+    text_append(&url, PROBE_URL_PREFIX "%s/", port->text);
+    probe->client.requests[EXPERIMENT_REQUEST_READY].url = url.data;
+    probe->only_connects = true;
+    int result = reader_check_map(reader, map, "a probe that connects", keys,
+                                  sizeof(keys) / sizeof(keys[0]), 0);
+    result = result ?: experiment_check_argument(reader, port);
+    return result ?: experiment_read_on_node(reader, map, &probe->client);
+}
+
+bool experiment_lacks_requests(const struct experiment *experiment)
+{
+    for (size_t i = 0; i < experiment->probe_count; i++)
+        if (!experiment->probes[i].only_connects)
+            return false;
+    return experiment->workload.kind == EXPERIMENT_PROBES && !experiment->cluster.has_system &&
+           !experiment->cluster.leader_line && !expectation_any_examines(experiment, INPUT_CHECKS);
+}
+
+/* ---- the section ----------------------------------------------------------------------------- */
 
 static void init_workload(const struct experiment *experiment, const char *name,
                           struct experiment_workload *workload)
@@ -92,7 +166,10 @@ static int read_probe(const struct reader *reader, const struct document_node *n
                              "digits, '_' and '-'",
                              name->text, PROBE_NAME_MAX);
     init_workload(reader->experiment, name->text, workload);
-    int result = read_request(reader, map, &probe->client);
+    int result = document_get(map, "connect") ? read_connect(reader, map, probe)
+                                              : read_request(reader, map, &probe->client);
+    if (!result && (node = document_get(map, "recorded")))
+        result = read_recorded(reader, node, probe);
     if (!result && (node = document_get(map, "every")))
         result = reader_duration(reader, node, "every", NS_PER_MS, HOUR_NS, &workload->interval_ns);
     if (!result && (node = document_get(map, "timeout")))

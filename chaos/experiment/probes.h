@@ -20,4 +20,10 @@ bool experiment_replaces_ports_probe(const struct experiment *experiment);
 bool experiment_wants_ports_probe(const struct experiment *experiment);
 void experiment_add_ports_probe(struct experiment *experiment, node_set nodes, uint64_t timeout_ns);
 
+#define PROBE_URL_PREFIX "http://{address}:"
+enum { PROBE_TEXT_MAX = 200 }; /* The path and the headers of a recorded probe are shorter. */
+
+/* Returns whether the experiment sends no request, although its probes may open connections. */
+bool experiment_lacks_requests(const struct experiment *experiment);
+
 #endif

@@ -85,6 +85,9 @@ struct experiment_probe {
     bool is_health;   /* It runs the health check of each node, and has no client. */
     bool is_ports;    /* It asks the published ports, and has no client. A run adds it last. */
     bool names_nodes; /* It has the key `nodes`. */
+    /* With either of these, Sever sends it itself. Its URL then begins with PROBE_URL_PREFIX. */
+    bool only_connects;  /* It has the key `connect`, or the run has dropped its request. */
+    int recorded_status; /* the value of the key `recorded`, or 0 */
 };
 
 /* Returns the nodes to which the clients are assigned round-robin. */

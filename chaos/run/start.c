@@ -10,6 +10,7 @@
 #include "chaos/cluster/local/discovery.h"
 #include "chaos/cluster/local/image_warnings.h"
 #include "chaos/cluster/published.h"
+#include "chaos/cluster/recorded_probe.h"
 #include "chaos/cluster/services.h"
 #include "chaos/driver/direct.h"
 #include "chaos/experiment/defaults.h"
@@ -198,6 +199,9 @@ static int prepare_load(struct run *run, uint64_t deadline_ns, struct error *err
     run_end_first_writes(run);
     if (code == 0 && defers_leader)
         code = wait_until_ready(run, true, deadline_ns, error);
+    if (code == 0)
+        code = recorded_probes_await(run->cluster, &run->context->experiment,
+                                     &run->context->report.verdicts.warnings, error);
     return code ?: add_ports_probe(run, error);
 }
 

@@ -106,7 +106,7 @@ void run_wrap_restore(struct run_context *context)
     experiment->command_count = written->command_count;
     experiment->probe_count = written->probe_count;
     experiment->workload = written->workload;
-    text_free(&context->options.wrap->probes);
+    wrap_test_free(&context->options.wrap->test);
 }
 
 static uint64_t find_longest_record_ns(const struct experiment *experiment)
@@ -265,32 +265,6 @@ static void shorten_idle_time(struct experiment *replay, uint64_t length_ns)
     replay->duration_ns = round_up(last_ns + (uint64_t)shift_ns, NS_PER_S);
 }
 
-/* Only the user knows whether a minority has exited on purpose, so this is a comment. The deadline
- * leaves the slowest node half as much time again. */
-static void suggest_shutdown(const struct observations *observed, const struct experiment *replay,
-                             struct text *comments)
-{
-    const struct nemesis_exit *slowest = NULL;
-    for (size_t i = 0; i < observed->exit_count; i++) {
-        const struct nemesis_exit *exit = &observed->exits[i];
-        bool may_be_shutdown = exit->since_loss_ns && (exit->excused || exit->without_quorum);
-        if (may_be_shutdown && (!slowest || exit->since_loss_ns > slowest->since_loss_ns))
-            slowest = exit;
-    }
-    if (!slowest || experiment_expects(replay, EXPECT_SHUTS_DOWN))
-        return;
-    uint64_t deadline_s = round_up(slowest->since_loss_ns * 3 / 2, NS_PER_S) / NS_PER_S;
-    text_append(comments, "# %s exited after it had lost the majority.\n",
-                replay->cluster.nodes[slowest->node]);
-    if (slowest->without_quorum)
-        text_append(comments, "# To allow that, add 'minority_exit: [%d]' to the cluster.\n",
-                    slowest->shell_status);
-    text_append(comments,
-                "# To require it, expect 'minority shuts down within %llus', which needs a probe "
-                "or a workload.\n",
-                (unsigned long long)deadline_s);
-}
-
 void run_wrap_make_test(const struct run_context *context, struct experiment *replay,
                         struct text *comments)
 {
@@ -310,10 +284,11 @@ void run_wrap_make_test(const struct run_context *context, struct experiment *re
         ARRAY_APPEND(replay->expectations, replay->expectation_count,
                      context->experiment.expectations[0]);
     size_t count = replay->step_count;
-    suggest_shutdown(observed, replay, comments);
+    wrap_test_expect(context, replay, comments);
     leave_out_steps(replay, comments);
     context->options.wrap->omitted_steps = count - replay->step_count;
-    shorten_idle_time(replay, observed->end_ns - observed->start_ns);
+    shorten_idle_time(replay, observed->end_ns - observed->start_ns +
+                                  context->options.wrap->test.open_fault_ns);
     /* A load that the wrap did not run may give these faults an effect. */
     if (context->options.wrap->has_load || written->workload.is_absent)
         comment_out_futile_steps(observed, replay, comments);

@@ -4,6 +4,7 @@
 #define SEVER_CHAOS_RUN_WRAP_H
 
 #include "chaos/run/context.h"
+#include "chaos/run/wrap_test.h"
 
 struct nemesis;
 struct nemesis_exit;
@@ -26,9 +27,9 @@ struct run_wrap {
     void (*on_leaving)(void *context);
     void (*on_stopped)(void *context); /* This is called before the test is written. */
     bool has_begun;                    /* The directory has logs that are worth keeping. */
-    struct text probes;                /* the section that run_wrap_choose_probes has written */
-    char leader_line[32];              /* what run_wrap_choose_leader has chosen, or "" */
-    size_t omitted_steps;              /* A timeline cannot have these. */
+    struct wrap_test test;
+    char leader_line[32];      /* what run_wrap_choose_leader has chosen, or "" */
+    size_t omitted_steps;      /* A timeline cannot have these. */
     bool has_other_requests;   /* `written` and the context's text now have the test's requests. */
     struct experiment written; /* This shallow copy is the experiment as it was read. */
 };
@@ -43,10 +44,6 @@ bool run_wrap_use_routes(struct run_context *context);
 /* Returns whether the records of the run have reached their limit. */
 bool run_wrap_is_full(const struct run_context *context, const struct nemesis *nemesis,
                       size_t role_count);
-
-/* Gives the test probes if its network faults would otherwise meet no traffic. Call it after the
- * faults have ended, while the nodes still run. */
-void run_wrap_choose_probes(struct run_context *context, struct real_cluster *cluster);
 
 /* A test waits for a leader. If the nodes called theirs "master" or "primary" instead, this gives
  * the replay that role, and returns true. */

@@ -1,10 +1,14 @@
-/* A recorded test does not repeat the requests that the user sent by hand. A network fault that met
- * only those would have no effect in the test, so probes take their place. */
+/* Chooses the probes of a recorded test. It repeats only some of the user's requests (wrap_gets.c).
+ * A network fault that met only others would have no effect, so generic probes take their place. */
 #include <poll.h>
+#include <stdio.h>
 #include <string.h>
 
 #include "chaos/cluster/condition.h"
+#include "chaos/cluster/http_tap.h"
 #include "chaos/cluster/published.h"
+#include "chaos/experiment/probes.h"
+#include "chaos/experiment/type.h"
 #include "chaos/run/wrap.h"
 #include "proxy/base/json_text.h"
 
@@ -32,8 +36,7 @@ static bool covers(const struct experiment_step *step, const struct ruleset_link
     return false;
 }
 
-/* Returns the bytes that each link has carried, by its name. */
-static json_t *count_bytes(struct real_cluster *cluster)
+json_t *wrap_test_count_bytes(struct real_cluster *cluster)
 {
     json_t *response = NULL, *bytes = json_object(), *item;
     size_t i;
@@ -86,12 +89,12 @@ static bool needs_requests(const struct run_context *context, struct real_cluste
     if (do_all_meet_peers(context, NULL, NULL)) /* There is no such fault. */
         return false;
     struct pollfd interruption = {.fd = context->abort_fd, .events = POLLIN};
-    json_t *before = count_bytes(cluster);
+    json_t *before = wrap_test_count_bytes(cluster);
     bool were_used = do_all_meet_peers(context, NULL, before), is_interrupted = false;
     int bursts = 0, burst_end = -1;
     for (int i = 0; were_used && bursts < 2 && !is_interrupted && i < WATCHED_PAUSES; i++) {
         is_interrupted = poll(&interruption, 1, PAUSE_MS) != 0;
-        json_t *now = count_bytes(cluster);
+        json_t *now = wrap_test_count_bytes(cluster);
         if (i > burst_end && do_all_meet_peers(context, before, now)) {
             bursts++;
             burst_end = i + BURST_PAUSES;
@@ -104,45 +107,99 @@ static bool needs_requests(const struct run_context *context, struct real_cluste
     return bursts < 2 && !is_interrupted;
 }
 
-/* A probe with `get` needs a status of 2xx. A server of another protocol gets an empty line. */
-static void append_request(unsigned port, int status, struct text *out)
+void wrap_test_add_probe(struct run_context *context, const char *name, const char *keys,
+                         node_set nodes)
 {
-    if (status / 100 == 2)
-        text_append(out, "get: \"http://{address}:%u/\"", port);
-    else if (status)
-        text_append(out, "shell: \"curl -sS -o /dev/null http://{address}:%u/\"", port);
-    else
-        text_append(out, "shell: \"bash -c 'echo >/dev/tcp/{address}/%u'\"", port);
+    struct run_wrap *wrap = context->options.wrap;
+    struct wrap_test *test = &wrap->test;
+    bool lacks_place = nodes & wrap->written.workload.clientless;
+    if (test->probe_count++ == 0)
+        text_append(&test->probes,
+                    "probes: # These take the place of the requests that were sent by hand.\n");
+    text_append(&test->probes, "  %s: {%s, nodes: [", name, keys);
+    nemesis_append_names(&context->experiment.cluster, nodes, &test->probes);
+    text_append(&test->probes, "]%s}\n", lacks_place ? ", on_node: true" : "");
+    test->probed |= nodes;
 }
 
-void run_wrap_choose_probes(struct run_context *context, struct real_cluster *cluster)
+/* A status of 0 means that the port has another protocol than HTTP. */
+static void add_generic_probe(struct run_context *context, unsigned port, int status,
+                              node_set nodes)
+{
+    struct wrap_test *test = &context->options.wrap->test;
+    char name[RULESET_NAME_MAX];
+    struct text keys = {0};
+    snprintf(name, sizeof(name), "port-%u", port);
+    if (status)
+        text_append(&keys, "get: \"" PROBE_URL_PREFIX "%u/\", recorded: %d", port, status);
+    else
+        text_append(&keys, "connect: %u", port);
+    wrap_test_add_probe(context, name, keys.data, nodes);
+    test->has_http_probe |= status != 0;
+    text_append(&test->notes, "To give its faults traffic, the test %s to port %u.\n",
+                status ? "sends GET /" : "connects", port);
+    text_free(&keys);
+}
+
+static void add_generic_probes(struct run_context *context, struct real_cluster *cluster)
 {
     const struct experiment_cluster *section = &context->experiment.cluster;
-    struct run_wrap *wrap = context->options.wrap;
+    const struct wrap_test *test = &context->options.wrap->test;
     uint16_t ports[EXPERIMENT_NODES_MAX] = {0};
     node_set left = 0, running = 0;
-    if (!wrap->written.workload.is_absent || wrap->written.probe_count)
-        return;
     for (size_t i = 0; i < section->node_count; i++) {
-        if (!node_set_has(section->clientless, i))
+        if (!node_set_has(section->clientless | test->probed, i))
             ports[i] = cluster_find_served_port(cluster, i);
         node_set_put(&left, i, ports[i] != 0);
         node_set_put(&running, i, cluster_node_state(cluster, i) == CLUSTER_RUNNING);
     }
-    if (!left || !needs_requests(context, cluster))
+    if (!left || !(wrap_test_shows_shutdown(context) || needs_requests(context, cluster)))
         return;
-    text_append(&wrap->probes,
-                "probes: # These take the place of the requests that were sent by hand.\n");
-    for (size_t count = 0; left && count < EXPERIMENT_PROBES_MAX; count++) {
+    while (left && test->probe_count < EXPERIMENT_PROBES_MAX) {
         size_t first = node_set_first((left & running) ?: left);
         node_set nodes = 0;
         for (size_t i = 0; i < section->node_count; i++)
             node_set_put(&nodes, i, ports[i] == ports[first]);
         left &= ~nodes;
-        text_append(&wrap->probes, "  port-%u: {", ports[first]);
-        append_request(ports[first], published_ask(cluster, first, ports[first]), &wrap->probes);
-        text_append(&wrap->probes, ", nodes: [");
-        nemesis_append_names(section, nodes, &wrap->probes);
-        text_append(&wrap->probes, "]}\n");
+        int status = published_ask(cluster, first, ports[first], "/", &(struct http_headers){0});
+        add_generic_probe(context, ports[first], status, nodes);
     }
+}
+
+/* Returns the nodes for which the test has no requests yet. A user's own load gets no additions. */
+static node_set find_unasked(const struct run_context *context)
+{
+    const struct run_wrap *wrap = context->options.wrap;
+    const struct experiment *test = &wrap->written;
+    node_set all = node_set_all(context->experiment.cluster.node_count);
+    if (test->workload.is_absent)
+        return all;
+    if (wrap->has_own_file || (test->probe_count && !test->probes_health))
+        return 0;
+    return experiment_workload_has_clients(&test->workload) ? all & test->cluster.clientless : all;
+}
+
+void wrap_test_examine(struct run_context *context, struct real_cluster *cluster)
+{
+    struct run_wrap *wrap = context->options.wrap;
+    node_set unasked = find_unasked(context);
+    if (!wrap->test.tap)
+        return;
+    if (!wrap->has_own_file && context->report.observed.record_count)
+        wrap->test.senders = wrap_test_find_senders(context, cluster);
+    if (unasked)
+        wrap_test_add_gets(context, cluster, unasked);
+    if (wrap->written.workload.is_absent && !wrap->written.probe_count && !wrap->has_load)
+        add_generic_probes(context, cluster);
+    http_tap_close(wrap->test.tap);
+    wrap->test.tap = NULL;
+}
+
+void wrap_test_free(struct wrap_test *test)
+{
+    http_tap_close(test->tap);
+    text_free(&test->expectations);
+    text_free(&test->probes);
+    text_free(&test->notes);
+    *test = (struct wrap_test){0};
 }

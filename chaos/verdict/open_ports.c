@@ -2,6 +2,7 @@
 
 #include "chaos/experiment/expect/optional.h"
 #include "chaos/experiment/expect/type.h"
+#include "chaos/experiment/probes.h"
 #include "chaos/nemesis/cluster.h"
 
 static const struct check_period *find_last_period(const struct judge *judge)
@@ -131,4 +132,24 @@ void open_ports_qualify(const struct judge *judge, const struct experiment_expec
         credit_checks(judge, expectation, responders, result);
     else
         doubt_ports(judge, expectation, result);
+}
+
+void open_ports_warn(const struct judge *judge)
+{
+    const struct experiment *experiment = judge->experiment;
+    bool accepts_ports = experiment->probe_count > 0;
+    for (size_t i = 0; i < experiment->expectation_count; i++) {
+        const struct experiment_expectation *expectation = &experiment->expectations[i];
+        accepts_ports |= expectation_is_optional(expectation) &&
+                         expectation_type_of(expectation->kind)->demand == DEMAND_EVENTUAL_SERVICE;
+    }
+    if (!accepts_ports || !experiment_lacks_requests(experiment) ||
+        expectation_any_examines(experiment, INPUT_LOGS))
+        return;
+    text_append(&judge->findings->warnings,
+                "only crashes were checked%s, because the test sent no request: record it with "
+                "sever wrap and --check COMMAND, or --write and --read\n",
+                expectation_any_examines(experiment, INPUT_TRAFFIC)
+                    ? " (and traffic between the nodes)"
+                    : "");
 }

@@ -10,5 +10,7 @@
 /* Changes only a pass of that expectation. */
 void open_ports_qualify(const struct judge *judge, const struct experiment_expectation *expectation,
                         struct check_result *result);
+/* Warns if a test such as a recorded one has sent no request, but may pass all the same. */
+void open_ports_warn(const struct judge *judge);
 
 #endif

@@ -1,0 +1,58 @@
+/* Finds the GET requests that a test may repeat, in the packets of a user's clients. It does no I/O.
+ *
+ * Theory of operation. A response begins at the sequence number that its request has acknowledged.
+ * That pairs the two on a keep-alive connection too, without following the stream. The head of a
+ * request must be in one packet, because an unseen part could have credentials. Only the path and
+ * the headers Host and Accept are kept. A request that is left out is only counted. */
+#ifndef SEVER_CHAOS_CLUSTER_HTTP_LOG_H
+#define SEVER_CHAOS_CLUSTER_HTTP_LOG_H
+
+#include "chaos/cluster/http_request.h"
+
+enum { HTTP_LOG_MAX = 256, HTTP_LOG_PENDING_MAX = 128, HTTP_LOG_PACKET_MAX = 4096 };
+
+enum http_omission {
+    HTTP_NOT_OMITTED,
+    HTTP_HAS_CREDENTIALS,
+    HTTP_IS_COMMAND, /* Its path has a word such as "shutdown". */
+    HTTP_IS_ASSET,
+    HTTP_IS_NOT_PLAIN, /* It has a body, asks for an upgrade or a stream, or is too long. */
+    HTTP_EXCEEDS_LIMIT,
+    HTTP_OMISSIONS
+};
+
+struct http_get {
+    struct address server;
+    char path[HTTP_PATH_MAX];
+    struct http_headers headers;
+    uint64_t successes, failures;
+    uint64_t fastest_ns; /* the shortest time until a successful response */
+};
+
+struct http_log {                       /* It begins zeroed. */
+    struct http_get gets[HTTP_LOG_MAX]; /* Each has succeeded, and has its own server and path. */
+    size_t count;
+    uint64_t omitted[HTTP_OMISSIONS];
+    struct http_pending {
+        struct http_get get;
+        struct address client;
+        uint32_t sequence; /* that of the response */
+        uint64_t sent_ns;
+        enum http_omission omission;
+    } pending[HTTP_LOG_PENDING_MAX];
+    size_t next_pending;
+};
+
+struct http_packet {
+    const uint8_t *bytes; /* They begin with the header of IPv4 or IPv6. */
+    size_t length;
+    uint64_t at_ns;
+    bool is_outgoing;
+    bool may_be_from_server; /* A request then counts only if a tool such as curl has sent it. */
+};
+
+/* Returns whether two paths differ only in their digits or their query. */
+bool http_paths_are_similar(const char *one, const char *other);
+void http_log_note(struct http_log *log, const struct http_packet *packet);
+
+#endif

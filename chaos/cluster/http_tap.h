@@ -1,0 +1,22 @@
+/* Watches the HTTP requests that the user sends to a wrapped cluster.
+ *
+ * Theory of operation. The gateway and each idle client have a packet socket, whose filter passes
+ * only segments that begin like a GET or a response. The wrap reads a bounded number of them at
+ * each tick. The kernel drops the copies that do not fit, so no traffic ever waits for the tap. */
+#ifndef SEVER_CHAOS_CLUSTER_HTTP_TAP_H
+#define SEVER_CHAOS_CLUSTER_HTTP_TAP_H
+
+#include "chaos/cluster/cluster.h"
+#include "chaos/cluster/http_log.h"
+
+struct http_tap;
+
+/* With a load, the clients are Sever's own, so only the gateway is watched. */
+struct http_tap *http_tap_open(struct real_cluster *cluster, bool has_load);
+/* Returns false if the tap has no socket, as on a machine that allows no lab. */
+bool http_tap_is_watching(const struct http_tap *tap);
+/* Reads the waiting packets, and returns the log, which the tap owns. */
+const struct http_log *http_tap_poll(struct http_tap *tap);
+void http_tap_close(struct http_tap *tap); /* This accepts NULL. */
+
+#endif

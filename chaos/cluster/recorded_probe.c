@@ -1,0 +1,193 @@
+#include "chaos/cluster/recorded_probe.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "chaos/cluster/internal.h"
+#include "chaos/driver/driver.h"
+#include "chaos/driver/resp.h"
+#include "chaos/experiment/experiment.h"
+#include "chaos/experiment/probes.h"
+
+/* A cluster may reject requests until it has a leader, and fail them for even longer. */
+#define REJECTION_WAIT_NS (4 * NS_PER_S)
+#define FAILURE_WAIT_NS (20 * NS_PER_S)
+enum { PAUSE_MS = 200, SUCCESSES_NEEDED = 2 };
+
+struct prober {
+    const struct experiment_probe *probe;
+    struct address target;
+    int abort_fd;
+    char path[HTTP_PATH_MAX];
+    struct http_headers headers;
+};
+
+static void expand(const struct real_cluster *cluster, size_t node, char *template, char *out,
+                   size_t size)
+{
+    char **words = NULL;
+    int code = placeholders_expand_words(
+        &cluster->experiment->cluster, cluster->places, node, cluster->nodes[node].directory,
+        &(struct experiment_words){&template, 1}, "probes", &words, &(struct error){0});
+    snprintf(out, size, "%s", code == 0 ? words[0] : "");
+    placeholders_free_words(words);
+}
+
+static struct prober make_prober(const struct real_cluster *cluster,
+                                 const struct experiment_probe *probe, size_t node,
+                                 const struct address *host)
+{
+    const struct experiment_request *request = &probe->client.requests[EXPERIMENT_REQUEST_READY];
+    struct prober prober = {.probe = probe, .target = *host, .abort_fd = cluster->abort_fd};
+    char rest[sizeof("65535") + HTTP_PATH_MAX], *path;
+    expand(cluster, node, request->url + strlen(PROBE_URL_PREFIX), rest, sizeof(rest));
+    address_set_port(&prober.target, (uint16_t)strtoul(rest, &path, 10));
+    snprintf(prober.path, sizeof(prober.path), "%s", *path ? path : "/");
+    address_format(&prober.target, prober.headers.host);
+    for (size_t i = 0; i < request->header_count; i++) {
+        bool is_host = strcasecmp(request->headers[i].key, "Host") == 0;
+        expand(cluster, node, request->headers[i].value,
+               is_host ? prober.headers.host : prober.headers.accept, HTTP_VALUE_MAX);
+    }
+    return prober;
+}
+
+/* Returns the status, or a negative errno. */
+static int send_get(const struct prober *prober, uint64_t deadline_ns)
+{
+    struct http_request request;
+    int code = http_request_begin_with_headers(&request, &prober->target, prober->path,
+                                               &prober->headers, 0, deadline_ns);
+    if (code == -EINPROGRESS)
+        code = http_request_finish(&request, prober->abort_fd);
+    return code ?: request.status;
+}
+
+static int send_empty_line(const struct prober *prober, uint64_t deadline_ns)
+{
+    struct resp_connection connection;
+    resp_init(&connection);
+    int code =
+        resp_connect(&connection, &prober->target, NULL, deadline_ns, prober->abort_fd, NULL);
+    if (code == 0)
+        send(connection.fd, "\n", 1, MSG_NOSIGNAL);
+    resp_close(&connection);
+    return code;
+}
+
+/* A node that redirects to its leader does not show that the leader serves. */
+static bool is_success(const struct experiment_probe *probe, int status)
+{
+    bool is_new_redirect = status / 100 == 3 && probe->recorded_status / 100 == 2;
+    return status > 0 && !is_new_redirect && published_is_as_good(status, probe->recorded_status);
+}
+
+/* ---- before the faults ----------------------------------------------------------------------- */
+
+struct responses { /* those of all nodes to one request */
+    bool has_success, has_failure;
+    int rejection; /* a status of 3xx or 4xx, or 0 */
+};
+
+static struct responses ask_nodes(struct real_cluster *cluster,
+                                  const struct experiment_probe *probe)
+{
+    struct responses responses = {0};
+    for (size_t node = 0; node < cluster->node_count && !responses.has_success; node++) {
+        if (node_set_has(probe->workload.skipped_nodes, node) ||
+            cluster_go_to_node(cluster, node, NULL) < 0)
+            continue;
+        struct prober prober =
+            make_prober(cluster, probe, node, cluster_private_address(cluster, node));
+        int status = send_get(&prober, monotonic_now_ns() + probe->workload.timeout_ns);
+        if (is_success(probe, status))
+            responses.has_success = true;
+        else if (status / 100 == 3 || status / 100 == 4)
+            responses.rejection = status;
+        else
+            responses.has_failure = true;
+    }
+    return responses;
+}
+
+/* One success is not enough, because a request may work only once. */
+static int await_probe(struct real_cluster *cluster, const struct experiment_probe *probe,
+                       uint64_t began_ns, int *rejection, struct error *error)
+{
+    int code = 0;
+    for (unsigned successes = 0; code == 0 && successes < SUCCESSES_NEEDED;) {
+        struct responses responses = ask_nodes(cluster, probe);
+        uint64_t wait_ns = responses.has_failure ? FAILURE_WAIT_NS : REJECTION_WAIT_NS;
+        *rejection = responses.has_success ? 0 : responses.rejection;
+        if (responses.has_success)
+            successes++;
+        else if (monotonic_now_ns() >= began_ns + wait_ns)
+            break;
+        else
+            code = services_pause(cluster, PAUSE_MS, error);
+    }
+    return code == -ETIMEDOUT ? 0 : code;
+}
+
+int recorded_probes_await(struct real_cluster *cluster, struct experiment *experiment,
+                          struct text *warnings, struct error *error)
+{
+    uint64_t began_ns = monotonic_now_ns();
+    for (size_t i = 0; i < experiment->probe_count; i++) {
+        struct experiment_probe *probe = &experiment->probes[i];
+        int rejection = 0;
+        int code =
+            probe->recorded_status ? await_probe(cluster, probe, began_ns, &rejection, error) : 0;
+        if (code < 0)
+            return code;
+        if (!rejection)
+            continue;
+        probe->only_connects = true;
+        text_append(
+            warnings,
+            "the probe %s was dropped, because GET %s got HTTP %d before the first fault; a "
+            "fresh cluster may lack its data, so Sever only opened connections instead\n",
+            probe->workload.probe,
+            strchrnul(probe->client.requests[EXPERIMENT_REQUEST_READY].url +
+                          strlen(PROBE_URL_PREFIX),
+                      '/'),
+            rejection);
+    }
+    return 0;
+}
+
+/* ---- the driver ------------------------------------------------------------------------------ */
+
+static void *open_probe(const struct driver_endpoint *endpoint)
+{
+    const struct real_cluster *cluster = endpoint->context;
+    const struct address *host = endpoint->target;
+    if (endpoint->probe->client.on_node) {
+        cluster_go_to_node(cluster, endpoint->node, NULL);
+        host = cluster_private_address(cluster, endpoint->node);
+    }
+    struct prober prober = make_prober(cluster, endpoint->probe, endpoint->node, host);
+    prober.abort_fd = endpoint->abort_fd;
+    return memory_copy(&prober, 1, sizeof(prober));
+}
+
+static int send_probe(void *client, struct history_operation *operation, uint64_t deadline_ns)
+{
+    const struct prober *prober = client;
+    char reason[HISTORY_REASON_MAX];
+    int result = prober->probe->only_connects ? send_empty_line(prober, deadline_ns)
+                                              : send_get(prober, deadline_ns);
+    if (result == 0 || is_success(prober->probe, result)) {
+        operation->outcome = HISTORY_OK;
+        return 0;
+    }
+    snprintf(reason, sizeof(reason), "HTTP %d", result);
+    outcome_refuse(operation, result > 0 ? reason : strerror(-result));
+    operation->timed_out = result == -ETIMEDOUT;
+    return result == -ETIMEDOUT || result == -ECANCELED ? result : 0;
+}
+
+const struct driver recorded_probe_driver = {
+    .open = open_probe, .close = free, .operate = send_probe};

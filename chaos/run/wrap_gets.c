@@ -1,0 +1,286 @@
+/* Chooses which of the user's GET requests a recorded test repeats.
+ *
+ * One probe stands for the same path on all nodes. It also goes to the replicas that the user did
+ * not ask, because only the leader may answer it, and another node may lead in the test. */
+#include <ctype.h>
+#include <inttypes.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "chaos/cluster/http_tap.h"
+#include "chaos/cluster/published.h"
+#include "chaos/experiment/probes.h"
+#include "chaos/run/wrap.h"
+#include "proxy/base/monotonic.h"
+
+enum { GETS_MAX = 6, NAME_BYTES_MAX = 30, PORT_DISTANCE_MAX = 10, NOT_FOUND = 404 };
+enum { LEAST_TIMEOUT_S = 2, SLOWDOWN_MAX = 4, LEAST_INTERVAL_MS = 200 };
+
+struct choice {
+    const struct http_get *get;
+    size_t node;  /* the node that answered `get` */
+    size_t index; /* that of its port among the node's ports on localhost, and otherwise 0 */
+    node_set nodes;
+    uint64_t successes;
+    bool has_failed, is_taken, resembles_taken;
+};
+
+struct chooser {
+    struct run_context *context;
+    struct real_cluster *cluster;
+    const struct experiment_cluster *section;
+    node_set eligible;
+    node_set silent; /* These nodes have not answered Sever with HTTP, and are not asked again. */
+    struct choice choices[HTTP_LOG_MAX];
+    size_t count;
+};
+
+/* ---- nodes and ports ------------------------------------------------------------------------- */
+
+/* Returns 0 if the node lacks such a port. One that the kernel has chosen differs in each run. */
+static uint16_t find_port(const struct chooser *self, const struct choice *choice, size_t node)
+{
+    if (!self->section->localhost)
+        return address_port(&choice->get->server);
+    const struct experiment_server *server = &self->section->localhost->servers[node];
+    return choice->index < server->port_count - server->random_count ? server->ports[choice->index]
+                                                                     : 0;
+}
+
+/* On localhost, the address matters only if several nodes have the same port. */
+static bool locate(const struct chooser *self, struct choice *choice)
+{
+    const struct address *server = &choice->get->server;
+    struct choice tried = *choice;
+    for (tried.node = 0; tried.node < self->section->node_count; tried.node++) {
+        bool has_host =
+            address_same_host(server, cluster_private_address(self->cluster, tried.node));
+        if (!has_host && (!self->section->localhost || choice->nodes))
+            continue;
+        tried.nodes = node_set_of(tried.node);
+        for (tried.index = SERVER_PORTS_MAX; tried.index-- > 0;)
+            if (find_port(self, &tried, tried.node) == address_port(server))
+                *choice = tried;
+    }
+    return choice->nodes & self->eligible;
+}
+
+static bool may_be_replica(const struct chooser *self, const struct choice *choice, size_t node)
+{
+    const struct experiment_cluster *section = self->section;
+    uint16_t port = find_port(self, choice, node);
+    if (section->localhost)
+        return port && section->localhost->servers[node].port_count ==
+                           section->localhost->servers[choice->node].port_count;
+    for (size_t i = 0; i < section->port_count; i++)
+        if (section->ports[i].port == port && experiment_node_has_port(section, node, i))
+            return true;
+    return false;
+}
+
+/* Returns the status with which the node answers now, or 0. */
+static int ask(struct chooser *self, const struct choice *choice, size_t node)
+{
+    if (node_set_has(self->silent, node) ||
+        cluster_node_state(self->cluster, node) != CLUSTER_RUNNING)
+        return 0;
+    int status = published_ask(self->cluster, node, find_port(self, choice, node),
+                               choice->get->path, &choice->get->headers);
+    node_set_put(&self->silent, node, status == 0);
+    return status;
+}
+
+/* Replicas usually have neighbouring ports. Elsewhere, a 404 shows that a node is another service. */
+static void add_replicas(struct chooser *self, struct choice *choice)
+{
+    for (node_set left = self->eligible & ~choice->nodes; left; left &= left - 1) {
+        size_t node = node_set_first(left);
+        if (!may_be_replica(self, choice, node))
+            continue;
+        int status = ask(self, choice, node);
+        bool is_neighbour = !self->section->is_stack &&
+                            abs(find_port(self, choice, node) -
+                                address_port(&choice->get->server)) <= PORT_DISTANCE_MAX;
+        bool is_unclear =
+            status == NOT_FOUND || cluster_node_state(self->cluster, node) != CLUSTER_RUNNING;
+        node_set_put(&choice->nodes, node, is_unclear ? is_neighbour : status != 0);
+    }
+}
+
+/* The session has not shown that such a request works at the end of the timeline. */
+static bool needs_stopped_node(struct chooser *self, const struct choice *choice)
+{
+    bool has_stopped_node = false;
+    for (size_t i = 0; i < self->section->node_count; i++)
+        has_stopped_node |= cluster_node_state(self->cluster, i) != CLUSTER_RUNNING;
+    for (node_set left = choice->nodes; has_stopped_node && left; left &= left - 1)
+        if (ask(self, choice, node_set_first(left)) / 100 == 2)
+            return false;
+    return has_stopped_node && !self->context->report.observed.exit_count;
+}
+
+/* ---- the choice ------------------------------------------------------------------------------ */
+
+static bool is_same_request(const struct chooser *self, const struct choice *one,
+                            const struct choice *other)
+{
+    return strcmp(one->get->path, other->get->path) == 0 &&
+           find_port(self, one, other->node) == address_port(&other->get->server);
+}
+
+static void add_choice(struct chooser *self, const struct http_get *get)
+{
+    struct choice added = {.get = get}, *same = self->choices;
+    if (!locate(self, &added))
+        return;
+    while (same < self->choices + self->count && !is_same_request(self, same, &added))
+        same++;
+    if (same == self->choices + self->count)
+        self->choices[self->count++] = added;
+    same->nodes |= added.nodes;
+    same->successes += get->successes;
+    same->has_failed |= get->failures > 0;
+}
+
+/* A request that has also failed has probably met a fault. */
+static bool is_better(const struct choice *one, const struct choice *other)
+{
+    if (one->resembles_taken != other->resembles_taken)
+        return other->resembles_taken;
+    if (one->has_failed != other->has_failed)
+        return one->has_failed;
+    return one->successes > other->successes;
+}
+
+static struct choice *take_best(struct chooser *self)
+{
+    struct choice *best = NULL, *end = self->choices + self->count;
+    for (struct choice *choice = self->choices; choice < end; choice++)
+        if (!choice->is_taken && (!best || is_better(choice, best)))
+            best = choice;
+    if (!best)
+        return NULL;
+    best->is_taken = true;
+    for (struct choice *choice = self->choices; choice < end; choice++)
+        choice->resembles_taken |= http_paths_are_similar(choice->get->path, best->get->path);
+    return best;
+}
+
+/* ---- the text -------------------------------------------------------------------------------- */
+
+static void append_port(const struct chooser *self, const struct choice *choice, struct text *out)
+{
+    if (!self->section->localhost || node_set_count(choice->nodes) == 1)
+        text_append(out, "%u", address_port(&choice->get->server));
+    else if (choice->index == 0)
+        text_append(out, "{port}");
+    else
+        text_append(out, "{port.%s}", self->section->ports[choice->index].name);
+}
+
+static void append_header(const char *name, const char *value, struct text *out)
+{
+    text_append(out, "%s%s: ", out->length ? ", " : "", name);
+    step_append_quoted(out, value);
+}
+
+/* A header is written only if the probe would not send the same by default. */
+static void append_headers(const struct chooser *self, const struct choice *choice,
+                           struct text *out)
+{
+    const struct http_headers *headers = &choice->get->headers;
+    const char *colon = strrchr(headers->host, ':');
+    char server[ADDRESS_TEXT_MAX];
+    struct text host = {0}, all = {0};
+    if (colon && strtol(colon + 1, NULL, 10) == address_port(&choice->get->server)) {
+        text_append(&host, "%.*s:", (int)(colon - headers->host), headers->host);
+        append_port(self, choice, &host);
+    }
+    if (headers->host[0] &&
+        strcmp(headers->host, address_format(&choice->get->server, server)) != 0)
+        append_header(
+            "Host", host.length && host.length < PROBE_TEXT_MAX ? host.data : headers->host, &all);
+    if (headers->accept[0] && strcmp(headers->accept, "*/*") != 0)
+        append_header("Accept", headers->accept, &all);
+    if (all.length)
+        text_append(out, ", headers: {%s}", all.data);
+    text_free(&host);
+    text_free(&all);
+}
+
+static void append_name(size_t number, const char *path, struct text *out)
+{
+    text_append(out, "get%zu", number);
+    for (; *path && *path != '?' && out->length < NAME_BYTES_MAX; path++)
+        if (isalnum((unsigned char)*path))
+            text_append(out, "%s%c", isalnum((unsigned char)path[-1]) ? "" : "-", *path);
+}
+
+static void add_probe(const struct chooser *self, const struct choice *choice)
+{
+    struct wrap_test *test = &self->context->options.wrap->test;
+    uint64_t slow_ms = SLOWDOWN_MAX * choice->get->fastest_ns / NS_PER_MS;
+    struct text name = {0}, url = {0}, keys = {0};
+    append_name(test->probe_count + 1, choice->get->path, &name);
+    text_append(&url, PROBE_URL_PREFIX);
+    append_port(self, choice, &url);
+    text_append(&url, "%s", choice->get->path);
+    text_append(&keys, "get: ");
+    step_append_quoted(&keys, url.data);
+    append_headers(self, choice, &keys);
+    text_append(&keys, ", recorded: 200, every: %" PRIu64 "ms, timeout: %" PRIu64 "s",
+                LEAST_INTERVAL_MS * (1 + slow_ms / 1000), LEAST_TIMEOUT_S + slow_ms / 1000);
+    if (!test->probe_count)
+        text_append(&test->notes, "The test repeats these requests of yours as probes:\n");
+    text_append(&test->notes, "  GET %s to ", choice->get->path);
+    nemesis_append_names(self->section, choice->nodes, &test->notes);
+    text_append(&test->notes, "\n");
+    wrap_test_add_probe(self->context, name.data, keys.data, choice->nodes);
+    test->has_http_probe = true;
+    text_free(&name);
+    text_free(&url);
+    text_free(&keys);
+}
+
+static void describe_omissions(const struct http_log *log, struct text *notes)
+{
+    static const char *const reasons[HTTP_OMISSIONS] = {
+        [HTTP_HAS_CREDENTIALS] = "that may have carried credentials",
+        [HTTP_IS_COMMAND] = "that looked like a command, such as /shutdown",
+        [HTTP_IS_ASSET] = "for scripts, styles or images",
+        [HTTP_IS_NOT_PLAIN] = "with a body, a stream, or an overlong URL or header"};
+    for (size_t i = 0; i < HTTP_OMISSIONS; i++)
+        if (reasons[i] && log->omitted[i])
+            text_append(notes, "The test leaves out %" PRIu64 " GET request%s %s.\n",
+                        log->omitted[i], log->omitted[i] == 1 ? "" : "s", reasons[i]);
+}
+
+void wrap_test_add_gets(struct run_context *context, struct real_cluster *cluster, node_set nodes)
+{
+    struct wrap_test *test = &context->options.wrap->test;
+    const struct http_log *log = http_tap_poll(test->tap);
+    struct chooser self = {.context = context,
+                           .cluster = cluster,
+                           .section = &context->experiment.cluster,
+                           .eligible = nodes};
+    bool lacks_node = false;
+    for (size_t i = 0; i < log->count; i++)
+        add_choice(&self, &log->gets[i]);
+    struct choice *choice = take_best(&self);
+    for (size_t i = 0; choice && i < GETS_MAX; i++, choice = take_best(&self)) {
+        add_replicas(&self, choice);
+        if (needs_stopped_node(&self, choice))
+            lacks_node = true;
+        else
+            add_probe(&self, choice);
+    }
+    if (choice || log->omitted[HTTP_EXCEEDS_LIMIT])
+        text_append(&test->notes, "You requested more URLs, but a test repeats at most %d.\n",
+                    GETS_MAX);
+    if (lacks_node)
+        text_append(&test->notes, "The test leaves out the requests that need a node that is still "
+                                  "down. To keep them, restart it before you end the wrap.\n");
+    if (!http_tap_is_watching(test->tap))
+        text_append(&test->notes, "Sever could not see your requests, because that needs a lab.\n");
+    describe_omissions(log, &test->notes);
+}

@@ -1,0 +1,109 @@
+"""A recorded test repeats the user's plain GETs, and fails once the cluster's recovery is broken."""
+import contextlib
+import http.client
+import subprocess
+from pathlib import Path
+
+from harness import FAIL, PASS, also_as_nobody, sever, wait_until
+from localhost import ctl, prepare, screen, wrap
+
+REQUIRES = ['namespaces']
+SERVERS = 'for port in 7001 7002 7003; do python3 server.py $port & done; wait'
+SERVER = '''
+import http.server, os, socket, sys, threading, time
+PORT, LEADER, RECOVERS, SHUTS_DOWN = int(sys.argv[1]), 7001, True, False
+is_broken, items = not RECOVERS and os.path.exists(f'started-{PORT}'), set()
+open(f'started-{PORT}', 'w').close()
+
+class Handler(http.server.BaseHTTPRequestHandler):
+    protocol_version = 'HTTP/1.1'
+    def respond(self, status):
+        self.send_response(status)
+        self.send_header('Content-Length', '0')
+        self.end_headers()
+    def do_POST(self):
+        items.add(self.path)
+        self.respond(200)
+    def do_GET(self):
+        if self.path == '/item':
+            self.respond(200 if items else 404)
+        elif self.path == '/leader':
+            self.respond(200 if PORT == LEADER else 404)
+        else:
+            self.respond(503 if is_broken else 200 if self.headers['Host'] == 'shop' else 400)
+
+def is_silent(port):
+    try:
+        socket.create_connection(('127.0.0.1', port), 1).close()
+    except OSError as error:
+        return isinstance(error, socket.timeout)
+
+server = http.server.ThreadingHTTPServer(('127.0.0.1', PORT), Handler)
+threading.Thread(target=server.serve_forever).start()
+while SHUTS_DOWN and PORT == 7001:
+    if is_silent(7002) and is_silent(7003):
+        os._exit(7)
+    time.sleep(0.2)
+threading.Event().wait()
+'''
+
+
+def setup_function():
+    prepare()
+    Path('server.py').write_text(SERVER)
+
+
+def change_server(old, new):
+    Path('server.py').write_text(Path('server.py').read_text().replace(old, new))
+
+
+def send(*requests):
+    with contextlib.closing(http.client.HTTPConnection('127.0.0.1', 7001, timeout=60)) as client:
+        for method, path, headers in requests:
+            client.request(method, path, headers={'Host': 'shop', **headers})
+            response = client.getresponse()
+            assert (response.status, response.read()) == (200, b'')
+
+
+def run(status, addition=''):
+    Path('test.yaml').write_text(Path('../out/replay.yaml').read_text() + addition)
+    return ' '.join(sever(status, 'run test.yaml').split())
+
+
+def test_plain_gets_become_probes_that_notice_a_broken_restart():
+    with wrap('--nodes', '3', script=SERVERS):
+        send(('POST', '/posted', {}), ('GET', '/find?q={"a":\'$b\'}', {}), ('GET', '/leader', {}),
+             ('GET', '/private', {'Cookie': 'hunter2'}))
+        ctl('kill n3 --for 100ms --wait')
+        ctl('wait ready')
+    assert 'GET /leader to n1,n2,n3' in screen() and 'credentials' in screen()
+    assert subprocess.call(['grep', '-rqs', 'hunter2', '../out']) != 0
+    test = Path('../out/replay.yaml').read_text()
+    assert test.count('get:') == 2 and '/private' not in test and '/posted' not in test
+    change_server('7001, True', '7002, True')
+    assert 'was dropped' not in run(PASS)
+    change_server('True, False', 'False, False')
+    assert 'HTTP 503' in run(FAIL, 'audit: {within: 3s}\n')
+
+
+@also_as_nobody
+def test_a_probe_for_the_data_of_the_session_is_dropped():
+    with wrap('--nodes', '1', script='python3 server.py 7001'):
+        send(('POST', '/item', {}), ('GET', '/item', {}))
+        ctl('pause n1 --for 100ms --wait')
+    output = run(PASS)
+    assert 'GET /item got HTTP 404' in output
+    assert 'only crashes were checked' in output and '--check' in output
+
+
+def test_an_allowed_shutdown_is_required():
+    change_server('True, False', 'True, True')
+    with wrap('--nodes', '3', '--minority-exit', '7', script=SERVERS):
+        ctl('isolate n1')
+        wait_until(lambda: 'status 7' in screen())
+        ctl('heal')
+        ctl('restart n1')
+        ctl('wait ready')
+    run(PASS)
+    change_server('True, True', 'True, False')
+    assert 'FAIL if tested, minority shuts down' in run(FAIL)

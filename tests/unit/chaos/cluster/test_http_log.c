@@ -1,0 +1,123 @@
+#include <netinet/ip.h>
+#include <netinet/tcp.h>
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <stdio.h>
+#include <string.h>
+
+#include <cmocka.h>
+
+#include "chaos/cluster/http_log.h"
+
+#define OK "HTTP/1.1 200 OK\r\n\r\n"
+#define GET(path, headers) "GET " path " HTTP/1.1\r\n" headers "\r\n"
+
+static struct http_log seen;
+
+/* `position` counts the bytes that the server has sent on the only connection. */
+static void note(bool is_request, uint32_t position, const char *text)
+{
+    struct {
+        struct iphdr ip;
+        struct tcphdr tcp;
+        char text[1000];
+    } packet = {.ip = {.version = 4, .ihl = 5, .protocol = IPPROTO_TCP}};
+    packet.tcp.doff = 5;
+    packet.tcp.source = htons(is_request ? 40000 : 80);
+    packet.tcp.dest = htons(is_request ? 80 : 40000);
+    packet.tcp.seq = is_request ? 0 : position;
+    packet.tcp.ack_seq = is_request ? position : 0;
+    snprintf(packet.text, sizeof(packet.text), "%s", text);
+    http_log_note(&seen, &(struct http_packet){.bytes = (const uint8_t *)&packet,
+                                               .length = 40 + strlen(text),
+                                               .is_outgoing = is_request});
+}
+
+static void exchange(uint32_t position, const char *request, const char *response)
+{
+    note(true, position, request);
+    note(false, position, response);
+}
+
+static int reset(void **state)
+{
+    (void)state;
+    memset(&seen, 0, sizeof(seen));
+    return 0;
+}
+
+static void each_response_of_a_connection_belongs_to_its_own_request(void **state)
+{
+    (void)state;
+    exchange(1, GET("/missing", ""), "HTTP/1.1 404 Not Found\r\n\r\n");
+    exchange(2, "POST /orders HTTP/1.1\r\n\r\n", OK);
+    exchange(3, GET("/a", ""), "HTTP/1.1 304 Not Modified\r\n\r\n");
+    exchange(4, GET("/a", ""), "HTTP/1.1 503 Unavailable\r\n\r\n");
+    note(true, 5, GET("/unanswered", ""));
+    note(false, 6, OK);
+    assert_int_equal(seen.count, 1);
+    assert_string_equal(seen.gets->path, "/a");
+    assert_int_equal(seen.gets->successes, 1);
+    assert_int_equal(seen.gets->failures, 1);
+}
+
+static void only_plain_requests_without_credentials_are_kept(void **state)
+{
+    static const struct {
+        const char *request;
+        enum http_omission omission;
+    } cases[] = {
+        {GET("/a", "authorization: Bearer hunter2\r\n"), HTTP_HAS_CREDENTIALS},
+        {GET("/a", "Cookie: s=hunter2\r\n"), HTTP_HAS_CREDENTIALS},
+        {GET("/a", "X-Api-Key: hunter2\r\n"), HTTP_HAS_CREDENTIALS},
+        {GET("/a?b=1&access_%74oken=hunter2", ""), HTTP_HAS_CREDENTIALS},
+        {GET("/a?key=hunter2", ""), HTTP_HAS_CREDENTIALS},
+        {GET("/a;jsessionid=hunter2", ""), HTTP_HAS_CREDENTIALS},
+        {GET("/a?db=redis://me:hunter2@db", ""), HTTP_HAS_CREDENTIALS},
+        {GET("/hook/hunter2abcdef0123456789", ""), HTTP_HAS_CREDENTIALS},
+        {"GET /hunter2 HTTP/1.1\r\nHost: a\r\n", HTTP_IS_NOT_PLAIN},
+        {GET("/a", "Upgrade: websocket\r\n"), HTTP_IS_NOT_PLAIN},
+        {GET("/a", "Accept: text/event-stream\r\n"), HTTP_IS_NOT_PLAIN},
+        {GET("/a", "Content-Length: 2\r\n"), HTTP_IS_NOT_PLAIN},
+        {GET("/app.js?v=1", ""), HTTP_IS_ASSET},
+        {GET("/logo", "Sec-Fetch-Dest: image\r\n"), HTTP_IS_ASSET},
+        {GET("/admin/shutdown", ""), HTTP_IS_COMMAND},
+        {GET("/get?key=a&author=me", ""), HTTP_NOT_OMITTED},
+    };
+    for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+        reset(state);
+        note(true, 1, cases[i].request);
+        assert_null(memmem(&seen, sizeof(seen), "hunter2", strlen("hunter2")));
+        note(false, 1, OK);
+        assert_int_equal(seen.count, cases[i].omission == HTTP_NOT_OMITTED);
+        assert_int_equal(seen.omitted[cases[i].omission], 1 - seen.count);
+    }
+}
+
+static void a_loop_over_identifiers_leaves_room_for_other_requests(void **state)
+{
+    (void)state;
+    for (uint32_t i = 1; i < 1000; i++) {
+        char request[64];
+        snprintf(request, sizeof(request), GET("/items/%u", ""), i);
+        exchange(i, request, OK);
+    }
+    exchange(1000, GET("/{name}", "Host: shop\r\nAccept: a/b\r\n"), OK);
+    const struct http_get *last = &seen.gets[seen.count - 1];
+    assert_int_equal(seen.count + seen.omitted[HTTP_EXCEEDS_LIMIT], 1000);
+    assert_string_equal(last->path, "/%7Bname%7D");
+    assert_string_equal(last->headers.host, "shop");
+    assert_string_equal(last->headers.accept, "a/b");
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test_setup(each_response_of_a_connection_belongs_to_its_own_request, reset),
+        cmocka_unit_test(only_plain_requests_without_credentials_are_kept),
+        cmocka_unit_test_setup(a_loop_over_identifiers_leaves_room_for_other_requests, reset),
+    };
+    return cmocka_run_group_tests_name("http_log", tests, NULL, NULL);
+}
