@@ -259,6 +259,7 @@ static void note_success(struct http_log *log, const struct http_pending *pendin
     if (!get->successes || at_ns - pending->sent_ns < get->fastest_ns)
         get->fastest_ns = at_ns - pending->sent_ns;
     get->successes++;
+    get->latest_ns = at_ns;
 }
 
 static void note_response(struct http_log *log, struct segment *segment, uint64_t at_ns)

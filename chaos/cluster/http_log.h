@@ -26,6 +26,7 @@ struct http_get {
     char path[HTTP_PATH_MAX];
     struct http_headers headers;
     uint64_t successes, failures;
+    uint64_t latest_ns;  /* when it last succeeded */
     uint64_t fastest_ns; /* the shortest time until a successful response */
 };
 

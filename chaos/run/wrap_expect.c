@@ -10,6 +10,7 @@
 
 #define SLACK_NS (2 * NS_PER_S)
 enum { DEADLINE_FACTOR = 3, SHUTDOWN_MARGIN_S = 3, TRAFFIC_MARGIN_S = 15, BACKOFF_MAX_S = 120 };
+enum { QUICK_RECOVERY_S = 10 };
 enum { PAUSE_MS = 400, QUIET_PAUSES_MAX = 3, BURSTS_NEEDED = 3, SENDERS_MAX = 16 };
 
 /* ---- traffic between the nodes --------------------------------------------------------------- */
@@ -84,12 +85,17 @@ node_set wrap_test_find_senders(const struct run_context *context, struct real_c
     return count_client_bytes(section, cluster) == client_bytes ? senders : 0;
 }
 
-/* A node may have resumed at any time between the first fault and the end of the session. */
+/* Returns the time from the first fault to the end of the session, which no recovery exceeded. */
+static uint64_t bound_recovery_s(const struct observations *observed,
+                                 const struct experiment *replay)
+{
+    return (observed->end_ns - observed->start_ns - replay->steps->at_ns) / NS_PER_S;
+}
+
 static void expect_traffic(const struct run_context *context, const struct experiment *replay)
 {
-    const struct observations *observed = &context->report.observed;
     struct wrap_test *test = &context->options.wrap->test;
-    uint64_t backoff_s = (observed->end_ns - observed->start_ns - replay->steps->at_ns) / NS_PER_S;
+    uint64_t backoff_s = bound_recovery_s(&context->report.observed, replay);
     for (node_set left = test->senders; left; left &= left - 1)
         text_append(&test->expectations,
                     "  - " OPTIONAL_PREFIX "traffic resumes from %s within %" PRIu64 "s\n",
@@ -105,6 +111,22 @@ static bool have_all_come_back(const struct periods *periods, size_t node_count)
     for (size_t i = 0; i < periods->count; i++)
         restarted |= periods->items[i].restarting;
     return restarted && periods->items[periods->count - 1].alive == node_set_all(node_count);
+}
+
+/* On localhost, the default limit allows for a slow start, which a test without restarts lacks. */
+static void limit_audit(const struct run_context *context, const struct experiment *replay)
+{
+    const struct observations *observed = &context->report.observed;
+    struct wrap_test *test = &context->options.wrap->test;
+    if (!replay->cluster.localhost || !replay->workload.is_absent || !test->served_ns ||
+        bound_recovery_s(observed, replay) >= QUICK_RECOVERY_S)
+        return;
+    for (size_t i = 0; i < observed->periods->count; i++) {
+        const struct check_period *period = &observed->periods->items[i];
+        if (period->restarting || (period->faulty && period->end_ns > test->served_ns))
+            return;
+    }
+    text_append(&test->expectations, "audit: {within: %ds}\n", DEADLINE_FACTOR * QUICK_RECOVERY_S);
 }
 
 /* ---- the shutdown of a minority -------------------------------------------------------------- */
@@ -230,4 +252,5 @@ void wrap_test_expect(const struct run_context *context, struct experiment *repl
         !experiment_expects(replay, EXPECT_COME_BACK))
         text_append(&wrap->test.expectations, "  - " OPTIONAL_PREFIX "all nodes come back\n");
     expect_traffic(context, replay);
+    limit_audit(context, replay);
 }

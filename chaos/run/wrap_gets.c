@@ -8,12 +8,13 @@
 #include <string.h>
 
 #include "chaos/cluster/http_tap.h"
+#include "chaos/cluster/local/discovery.h"
 #include "chaos/cluster/published.h"
 #include "chaos/experiment/probes.h"
 #include "chaos/run/wrap.h"
 #include "proxy/base/monotonic.h"
 
-enum { GETS_MAX = 6, NAME_BYTES_MAX = 30, PORT_DISTANCE_MAX = 10, NOT_FOUND = 404 };
+enum { GETS_MAX = 6, NAME_BYTES_MAX = 30, NOT_FOUND = 404 };
 enum { LEAST_TIMEOUT_S = 2, SLOWDOWN_MAX = 4, LEAST_INTERVAL_MS = 200 };
 
 struct choice {
@@ -90,7 +91,24 @@ static int ask(struct chooser *self, const struct choice *choice, size_t node)
     return status;
 }
 
-/* Replicas usually have neighbouring ports. Elsewhere, a 404 shows that a node is another service. */
+/* Returns the length of the program and its script, which come before any option or number. */
+static size_t measure_program(const char *command)
+{
+    size_t length = strcspn(command, " ");
+    while (command[length] && !strchr("-:0123456789", command[length + 1]))
+        length += 1 + strcspn(command + length + 1, " ");
+    return length;
+}
+
+static bool run_same_program(const struct chooser *self, size_t one, size_t other)
+{
+    if (!self->section->localhost)
+        return !self->section->is_stack;
+    const char *command = discovery_command(self->cluster, one);
+    return strncmp(command, discovery_command(self->cluster, other), measure_program(command)) == 0;
+}
+
+/* A 404 may come from a follower or from another service. Replicas exchange heartbeats. */
 static void add_replicas(struct chooser *self, struct choice *choice)
 {
     for (node_set left = self->eligible & ~choice->nodes; left; left &= left - 1) {
@@ -98,12 +116,11 @@ static void add_replicas(struct chooser *self, struct choice *choice)
         if (!may_be_replica(self, choice, node))
             continue;
         int status = ask(self, choice, node);
-        bool is_neighbour = !self->section->is_stack &&
-                            abs(find_port(self, choice, node) -
-                                address_port(&choice->get->server)) <= PORT_DISTANCE_MAX;
+        bool is_alike = run_same_program(self, choice->node, node) ||
+                        node_set_has(self->context->options.wrap->test.senders, node);
         bool is_unclear =
             status == NOT_FOUND || cluster_node_state(self->cluster, node) != CLUSTER_RUNNING;
-        node_set_put(&choice->nodes, node, is_unclear ? is_neighbour : status != 0);
+        node_set_put(&choice->nodes, node, is_unclear ? is_alike : status != 0);
     }
 }
 
@@ -237,6 +254,8 @@ static void add_probe(const struct chooser *self, const struct choice *choice)
     text_append(&test->notes, "\n");
     wrap_test_add_probe(self->context, name.data, keys.data, choice->nodes);
     test->has_http_probe = true;
+    if (!test->served_ns || choice->get->latest_ns < test->served_ns)
+        test->served_ns = choice->get->latest_ns;
     text_free(&name);
     text_free(&url);
     text_free(&keys);

@@ -14,6 +14,7 @@ struct wrap_test { /* It begins zeroed. */
     size_t probe_count;
     bool has_http_probe;
     uint64_t open_fault_ns; /* A fault that was never ended has to last this long. */
+    uint64_t served_ns;     /* Every repeated GET has succeeded since this time, unless it is 0. */
     node_set probed;
     node_set senders; /* These nodes kept sending to others without any request. */
 };

@@ -470,3 +470,8 @@ bool discovery_describe_node(const struct real_cluster *cluster, size_t node, st
     return open->port_count && cluster_node_state(cluster, node) != CLUSTER_DOWN &&
            monotonic_now_ns() >= view->changed_ns + QUIET_NS;
 }
+
+const char *discovery_command(const struct real_cluster *cluster, size_t node)
+{
+    return localhost_of(cluster)->view.nodes[node].command;
+}
