@@ -79,7 +79,10 @@ static struct effect effect_of_node(const struct effect_scope *scope, size_t nod
 {
     struct tally tally = count_requests(scope, node);
     uint64_t middle_ns = scope->begin_ns + (scope->end_ns - scope->begin_ns) / 2;
-    if (!tally.last)
+    /* If the calibration has found no port, the node's operations fail without being sent. */
+    bool has_no_port =
+        scope->cluster->client.calibrates && node_set_has(scope->cluster->clientless, node);
+    if (!tally.last || has_no_port)
         return (struct effect){EFFECT_NO_REQUESTS, 0};
     if (!tally.last_success || tally.last_success->settled_ns < middle_ns) {
         bool hangs = tally.is_waiting || tally.series > 0; /* The next request is in flight. */

@@ -18,6 +18,7 @@
  * that is still at work gets one of the other two after its latest server. */
 #define QUIET_NS (700 * NS_PER_MS)
 #define BUSY_WRAP_NS (5 * NS_PER_S)
+#define LATE_PORT_NS (10 * NS_PER_S)
 #define BUSY_RUN_NS (15 * NS_PER_S)
 enum { PAUSE_MS = 50 };
 
@@ -308,10 +309,27 @@ int localhost_start(struct real_cluster *cluster, uint64_t deadline_ns, struct e
     return code ?: discovery_take(cluster, error);
 }
 
+/* Returns whether a server has fewer ports than another one of the same program. It may open its
+ * client port only after it has joined the cluster. */
+static bool lacks_usual_port(const struct real_cluster *cluster)
+{
+    const struct census_server *nodes = localhost_of(cluster)->view.nodes;
+    for (size_t i = 0; i < cluster->node_count; i++) {
+        for (size_t k = 0; nodes[i].is_found && k < cluster->node_count; k++) {
+            bool is_alike = strcmp(nodes[i].program, nodes[k].program) == 0;
+            if (is_alike && nodes[i].open.port_count < nodes[k].open.port_count)
+                return true;
+        }
+    }
+    return false;
+}
+
 /* A launcher that sleeps without a child process, as one in Python does, looks idle. Its earlier
  * pauses show how long the next one may be, and a cluster rarely has fewer than three servers. */
 static uint64_t choose_quiet_ns(struct real_cluster *cluster, uint64_t longest_pause_ns)
 {
+    if (lacks_usual_port(cluster))
+        return LATE_PORT_NS + longest_pause_ns;
     bool may_start_more = discovery_launcher_runs(cluster, &(int){0});
     uint64_t least_ns = may_start_more && cluster->node_count < 3 ? BUSY_WRAP_NS : 2 * QUIET_NS;
     return least_ns + longest_pause_ns;

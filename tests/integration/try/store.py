@@ -3,6 +3,7 @@
 A key-value store for `sever try`. Port 7001 leads, and the others forward each request to it."""
 import http.server
 import os
+import socket
 import sys
 import threading
 import time
@@ -90,4 +91,8 @@ def watch_leader():
 
 if {'exits', 'lags', 'hoards'} & set(behaviours) and port != PORTS[0]:
     threading.Thread(target=watch_leader).start()
+if 'joins' in behaviours:
+    peers = socket.create_server(('127.0.0.1', port + 1000))
+    if port == PORTS[-1] and not is_restart:
+        time.sleep(4)
 http.server.ThreadingHTTPServer(('127.0.0.1', port), Handler).serve_forever()

@@ -88,6 +88,11 @@ def test_a_missing_write_with_an_unfamiliar_response_is_unknown():
     assert 'none of them was lost' not in output
 
 
+def test_a_client_port_that_opens_late_is_found():
+    write_project('joins')
+    assert ':7003 :8003' in run_try(PASS, rows=['kill all'])
+
+
 def test_a_declared_shutdown_is_behaviour():
     write_project('exits')
     output = run_try(PASS, '--for', '7s', '--minority-exit', '70', rows=['isolate n2'])
