@@ -170,6 +170,8 @@ static bool write_key(struct keys_search *search, unsigned key, unsigned version
                       audit_node_name(audit, node), write.reason);
     }
     search->outage = refusal;
+    /* No other node has taken over, so skipping a slow leader would only prolong the outage. */
+    search->nodes[search->writer].skipped_until_ns = 0;
     return false;
 }
 
