@@ -11,7 +11,9 @@
 #include "chaos/verdict/failover.h"
 #include "proxy/base/text_file.h"
 
-#define LONGEST_LOAD_S 600 /* A slow client gets this long to make up for missing writes. */
+/* These limit the loads that make up for missing writes. The first limit is low, because the writes
+ * were slower during the faults than they will be without them. */
+enum { FIRST_LOAD_S = 90, SECOND_LOAD_S = 600 };
 
 struct runner {
     struct trial *trial;
@@ -232,14 +234,19 @@ static void run_pending_rows(struct runner *runner, uint64_t first_step_ns)
                                    .jobs = 1});
 }
 
+static bool lacks_writes(const struct trial *trial)
+{
+    if (signals_count() || trial->options.only_count || rows_decide(trial) != VERDICT_PASS)
+        return false;
+    return trial->writes_checked > 0 && trial->writes_checked < TRY_WRITES_MIN;
+}
+
 /* A clean table with few writes would say little. The last fault that was played is therefore
  * repeated after a longer load. */
-static void make_up_writes(struct runner *runner)
+static void make_up_writes(struct runner *runner, uint64_t limit_s)
 {
     struct trial *trial = runner->trial;
-    if (trial->options.only_count || rows_decide(trial) != VERDICT_PASS)
-        return;
-    if (trial->writes_checked == 0 || trial->writes_checked >= TRY_WRITES_MIN)
+    if (!lacks_writes(trial))
         return;
     uint64_t write_ns = runner->took_ns / trial->writes_checked;
     uint64_t load_s = 2 + (TRY_WRITES_MIN - trial->writes_checked) * write_ns / NS_PER_S;
@@ -248,9 +255,7 @@ static void make_up_writes(struct runner *runner)
         last--;
     plan_insert_row(trial, trial->row_count, last->fault, text_get(&last->target));
     text_append(&trial->rows[trial->row_count - 1].name, " again");
-    run_pending_rows(runner, (load_s < LONGEST_LOAD_S ? load_s : LONGEST_LOAD_S) * NS_PER_S);
-    if (trial->writes_checked < TRY_WRITES_MIN)
-        collect_warnings(trial, "the client is so slow that fewer than 300 writes were checked\n");
+    run_pending_rows(runner, (load_s < limit_s ? load_s : limit_s) * NS_PER_S);
 }
 
 void try_run(struct trial *trial)
@@ -258,8 +263,10 @@ void try_run(struct trial *trial)
     struct runner runner = {.trial = trial};
     while (!signals_count() && !trial->error.length && find_pending(trial) < trial->row_count)
         run_pending_rows(&runner, 0);
-    if (!signals_count())
-        make_up_writes(&runner);
+    make_up_writes(&runner, FIRST_LOAD_S);
+    make_up_writes(&runner, SECOND_LOAD_S);
+    if (lacks_writes(trial))
+        collect_warnings(trial, "the client is so slow that fewer than 300 writes were checked\n");
     if (signals_count())
         text_append(&trial->error, "interrupted");
     if (!trial->error.length)
