@@ -8,8 +8,10 @@
 
 struct advice {
     const char *what;
-    const char *words;   /* the unknown keys, separated by spaces, or NULL for any mistake */
-    const char *key;     /* the key that the words mean, or the manual's page for any mistake */
+    const char *words; /* the unknown keys, separated by spaces, or NULL for any mistake */
+    /* This is the key that the words mean, or the manual's page for any mistake. It is NULL if the
+     * words name nodes, which belong in the value of a step's action. */
+    const char *key;
     const char *example; /* It is YAML on one line, and begins with a top-level key or a step. */
 };
 

@@ -91,6 +91,10 @@ static int refuse_key(const struct reader *reader, const struct document_node *k
 {
     enum { LISTED_MAX = 12 }; /* An example helps more than a longer list. */
     const struct advice *advice = advice_find(what, key->text);
+    if (advice && !advice->key)
+        return reader_refuse(reader, key,
+                             "unknown key '%s' in %s: write the nodes after the action, as in %s",
+                             key->text, what, advice->example);
     if (advice)
         return reader_refuse(reader, key, "unknown key '%s' in %s: use '%s', as in %s", key->text,
                              what, advice->key, advice->example);

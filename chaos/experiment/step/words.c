@@ -116,6 +116,17 @@ static int read_settings(const struct line *line, enum ruleset_fault_type type,
     return 0;
 }
 
+/* The command's example quotes an arrow for the shell, but YAML would end the value at the second
+ * quote. */
+static void append_example(struct text *out, enum ruleset_fault_type type)
+{
+    const struct fault_verb *verb = &fault_type_of(type)->verb;
+    text_append(out, "%s:", verb->word);
+    for (const char *at = verb->example + strlen("severctl ") + strlen(verb->word); *at; at++)
+        if (*at != '\'')
+            text_append_bytes(out, at, 1);
+}
+
 /* The usage follows the command's help, as in "delay: LINK DURATION (example: ...)". */
 static void append_usage(struct text *out, enum ruleset_fault_type type)
 {
@@ -124,8 +135,9 @@ static void append_usage(struct text *out, enum ruleset_fault_type type)
         text_append(out, "fault: %s LINK [KEY=VALUE...]", verb->word);
         return;
     }
-    text_append(out, "%s: %s (example: %s:%s)", verb->word, verb->arguments, verb->word,
-                verb->example + strlen("severctl ") + strlen(verb->word));
+    text_append(out, "%s: %s (example: ", verb->word, verb->arguments);
+    append_example(out, type);
+    text_append(out, ")");
 }
 
 static int read_link_fault(struct line *line, struct experiment_step *step)

@@ -98,7 +98,7 @@ static void the_steps_that_errors_suggest_are_valid(void **state)
         if (row->example[0] != '{')
             continue;
         parse_step("", row->example, &experiment);
-        assert_true(!row->words || strstr(row->example, row->key));
+        assert_true(!row->words || !row->key || strstr(row->example, row->key));
         experiment_free(&experiment);
     }
 }
