@@ -53,7 +53,7 @@ static int check_loopback(struct error *error)
                : 0;
 }
 
-enum use { USE_ROUTES, USE_LABS, USE_CLOCKS, USE_OPTIONAL };
+enum use { USE_ROUTES, USE_LABS, USE_CLOCKS, USE_DISKS, USE_IMAGES, USE_OPTIONAL };
 
 static enum use use_of(const json_t *check)
 {
@@ -62,7 +62,9 @@ static enum use use_of(const json_t *check)
         enum use use;
     } needs[] = {{"clock pages", USE_ROUTES},  {"namespaces", USE_LABS},
                  {"veth", USE_LABS},           {DOCTOR_LAB_TRIAL, USE_LABS},
-                 {"packet sockets", USE_LABS}, {"clock library", USE_CLOCKS}};
+                 {"packet sockets", USE_LABS}, {"clock library", USE_CLOCKS},
+                 {"clock trial", USE_CLOCKS},  {"disk faults", USE_DISKS},
+                 {"disk trial", USE_DISKS},    {"image tools", USE_IMAGES}};
     for (size_t i = 0; i < sizeof(needs) / sizeof(needs[0]); i++)
         if (strcmp(needs[i].check, json_text_at(check, "name")) == 0)
             return needs[i].use;
@@ -76,26 +78,39 @@ static void append_failed_checks(const json_t *checks, enum use use, struct text
         if (use_of(check) != use || json_is_true(json_object_get(check, "ok")))
             continue;
         terminal_append_wrapped(out, "  ", "%s: %s", json_text_at(check, "name"),
-                                json_text_at(check, "means"));
-        if (use != USE_OPTIONAL)
-            terminal_append_wrapped(out, "    found: ", "%s", json_text_at(check, "found"));
-        terminal_append_wrapped(out, "    fix:   ", "%s", json_text_at(check, "advice"));
+                                json_text_at(check, "found"));
+        terminal_append_wrapped(out, "    fix: ", "%s", json_text_at(check, "advice"));
     }
+}
+
+static void append_optional_checks(const json_t *checks, struct text *out)
+{
+    struct text names = {0};
+    for (size_t i = 0; i < json_array_size(checks); i++) {
+        const json_t *check = json_array_get(checks, i);
+        if (use_of(check) == USE_OPTIONAL && !json_is_true(json_object_get(check, "ok")))
+            text_append(&names, "%s%s", names.length ? ", " : "", json_text_at(check, "name"));
+    }
+    text_append(out, "\n");
+    if (names.length)
+        terminal_append_wrapped(out, "", "These optional checks found a limit: %s.",
+                                text_get(&names));
+    terminal_append_wrapped(out, "", "`sever doctor --verbose` explains every check.");
+    text_free(&names);
 }
 
 static void print_uses(const json_t *checks)
 {
     static const char *const names[] = {
         [USE_ROUTES] = "proxies, and experiments on routes",
-        [USE_LABS] = "labs, with a network namespace for each node, and sever with",
+        [USE_LABS] = "sever try, sever wrap, sever with, and experiments in labs",
         [USE_CLOCKS] = "clock skew",
+        [USE_DISKS] = "disk faults and power loss",
+        [USE_IMAGES] = "fetching container images",
     };
     struct text out = {0}, failed = {0};
     bool blocks_all = false;
-    append_failed_checks(checks, USE_OPTIONAL, &failed);
-    if (failed.length)
-        text_append(&out, "Optional, and missing here:\n%s\n", text_get(&failed));
-    text_append(&out, "The common uses:\n");
+    text_append(&out, "What you can do on this machine:\n");
     for (enum use use = USE_ROUTES; use < USE_OPTIONAL; use++) {
         text_clear(&failed);
         append_failed_checks(checks, use, &failed);
@@ -105,6 +120,7 @@ static void print_uses(const json_t *checks)
                              is_blocked ? "blocked" : "ok", names[use], &out);
         text_append(&out, "%s", text_get(&failed));
     }
+    append_optional_checks(checks, &out);
     fputs(text_get(&out), stdout);
     text_free(&out);
     text_free(&failed);

@@ -5,6 +5,8 @@
 
 #include "chaos/cli/commands.h"
 #include "chaos/cli/doctor.h"
+#include "chaos/cli/manual_topics.h"
+#include "chaos/cli/step_list.h"
 #include "chaos/cli/topics.h"
 #include "chaos/debug/agent.h"
 #include "chaos/debug/export.h"
@@ -52,7 +54,7 @@ static const struct subcommand {
     {"doctor", cli_doctor, "report which features this machine allows",
      "Check this machine and get help"},
     {"images", cli_images, "list or clear the cache of container images", NULL},
-    {"help", run_help, "explain a command, a step or an expectation, with an example", NULL},
+    {"help", run_help, "explain a command, a step or an expectation, or search the manual", NULL},
 };
 enum { SUBCOMMANDS = sizeof(subcommands) / sizeof(subcommands[0]) };
 
@@ -65,9 +67,10 @@ static void print_usage(FILE *out)
         fprintf(out, "  %-9s  %s\n", subcommands[i].name, subcommands[i].what);
     }
     fprintf(out, "\n"
+                 "To begin, give Sever your cluster's start script: sever try -- ./start.sh\n\n"
                  "`sever help COMMAND` lists a command's options. `sever help steps` and\n"
                  "`sever help expectations` list what an experiment can do and check.\n"
-                 "sever(1) says where the manual is.\n\n"
+                 "`sever help WORDS` searches the manual, and sever(1) says where it is.\n\n"
                  "exit status: 0 pass, 1 fail, 2 cannot run, 3 unknown\n");
 }
 
@@ -93,9 +96,37 @@ static const char *advice_for(const char *word)
                                      : "sever --help lists the commands";
 }
 
+/* Recognizes words such as "limit bandwidth", which only happen to begin with the name of a step or
+ * a command. Real arguments have digits or punctuation, as in "limit n1 n2 1MiB". */
+static bool is_phrase(const char *first_word, const char *topic)
+{
+    bool begins_with_name = topics_has_step(first_word);
+    for (size_t i = 0; i < SUBCOMMANDS; i++)
+        begins_with_name |= strcmp(first_word, subcommands[i].name) == 0;
+    return begins_with_name && strchr(topic, ' ') && !strpbrk(topic, "0123456789>/.");
+}
+
+/* Scripts and the shell's completion get only the names of the steps. */
+static bool print_topic(const char *topic)
+{
+    if (strcmp(topic, "steps") == 0 && terminal_is_interactive(stdout)) {
+        step_list_print();
+        return true;
+    }
+    if (topics_print(topic) || manual_print(topic))
+        return true;
+    if (!manual_search(topic))
+        return false;
+    if (belongs_to_severctl(topic))
+        printf("For the command of the same name, see `severctl help %s`.\n", topic);
+    return true;
+}
+
 static int explain(char *first_word, const char *topic)
 {
     const char *names[SUBCOMMANDS];
+    if (is_phrase(first_word, topic) && manual_search(topic))
+        return (int)terminal_end_output(VERDICT_PASS);
     for (size_t i = 0; i < SUBCOMMANDS; i++) {
         names[i] = subcommands[i].name;
         if (strcmp(first_word, names[i]) != 0)
@@ -106,13 +137,10 @@ static int explain(char *first_word, const char *topic)
             printf("\nFor the step of the same name, see `sever help step %s`.\n", first_word);
         return code;
     }
-    if (topics_print(topic))
+    if (print_topic(topic))
         return (int)terminal_end_output(VERDICT_PASS);
-    const char *nearest = topics_nearest(topic, names, SUBCOMMANDS);
-    if (belongs_to_severctl(topic))
-        terminal_print_line(stderr, "sever: %s is a command of severctl: see severctl help %s",
-                            topic, topic);
-    else if (nearest)
+    const char *nearest = topics_nearest(topic, names, SUBCOMMANDS) ?: manual_nearest(topic);
+    if (nearest)
         terminal_print_line(stderr, "sever: there is no help on '%s'; did you mean '%s'?", topic,
                             nearest);
     else
@@ -128,24 +156,28 @@ static int run_help(int argc, char **argv)
     static const struct command_line line = {
         .usage =
             "usage: sever help [COMMAND | [step] KEY | [expectation] NAME]\n"
-            "       sever help steps | expectations\n\n"
+            "       sever help steps | expectations\n"
+            "       sever help WORDS... | PAGE.md[#SECTION]\n\n"
             "Explains a command, a step of a timeline or an expectation. The second form lists\n"
-            "the steps or the expectations.\n",
+            "the steps or the expectations. The third searches the manual, or prints a part of "
+            "it.\n",
         .example = "sever help no node crashes",
         .notes = "exit status: 0 success, 2 unknown topic\n",
         .maximum = SIZE_MAX};
     struct option_words words;
     struct error error;
-    struct text topic = {0};
+    struct text topic = {0}, first_word = {0};
     int code = command_parse(&line, argc, argv, NULL, &words, &error);
     if (code)
         return command_stop(&line, code, &error);
     for (size_t i = 0; i < words.operand_count; i++)
         text_append(&topic, "%s%s", i ? " " : "", words.operands[i]);
-    if (topic.length)
-        code = explain(words.operands[0], text_get(&topic));
+    text_append_bytes(&first_word, text_get(&topic), strcspn(text_get(&topic), " "));
+    if (first_word.length)
+        code = explain(first_word.data, text_get(&topic));
     else
         print_usage(stdout);
+    text_free(&first_word);
     text_free(&topic);
     return code;
 }

@@ -23,3 +23,10 @@ $(BUILD)/topics.archive: chaos/cli/topics.awk chaos/doc/STEPS.md chaos/doc/EXPEC
 	    printf '%s\f' "$$text" | tr '\f' '\000' >$@
 $(BUILD)/obj/chaos/cli/topics.o: PKG_CFLAGS += -DTOPIC_ARCHIVE='"$(BUILD)/topics.archive"'
 $(BUILD)/obj/chaos/cli/topics.o: $(BUILD)/topics.archive
+
+MANUAL_TEXTS := $(sort $(wildcard chaos/doc/*.md ctl/doc/*.md proxy/doc/*.md))
+$(BUILD)/manual.archive: chaos/cli/topics.awk chaos/web/manual/keywords.txt $(MANUAL_TEXTS)
+	$(call say,ARCHIVE,$@)text=$$(LC_ALL=C awk -f $< kind=keywords $(word 2,$^) kind=section $(MANUAL_TEXTS)) && \
+	    printf '%s\f' "$$text" | tr '\f' '\000' >$@
+$(BUILD)/obj/chaos/cli/manual_topics.o: PKG_CFLAGS += -DMANUAL_ARCHIVE='"$(BUILD)/manual.archive"'
+$(BUILD)/obj/chaos/cli/manual_topics.o: $(BUILD)/manual.archive

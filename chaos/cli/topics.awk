@@ -1,6 +1,9 @@
 # Converts the entries of STEPS.md and EXPECTATIONS.md to text for `sever help`. An entry is a section
 # whose "###" heading begins with a lowercase letter. The variable `kind` says what a page describes.
 # For each entry, the output has the kind, the name and the text. A form feed ends each of them.
+#
+# With kind=section, every heading begins an entry, which has a location, a heading, keywords and a
+# text. keywords.txt must come first, with kind=keywords.
 
 # Removes the markup. A link to another page keeps the name of that page.
 function plain(text,    link, label) {
@@ -49,13 +52,27 @@ function end_entry() {
     name = has_gap = 0
 }
 
+# The anchor is that of the HTML manual, which numbers a repeated heading.
+function begin_section(heading,    anchor) {
+    anchor = tolower(heading)
+    sub(/^#+ /, "", anchor)
+    gsub(/[^a-z0-9_ -]/, "", anchor)
+    gsub(/ /, "-", anchor)
+    name = page "#" anchor
+    if (seen[name]++)
+        name = name "_" (seen[name] - 1)
+    printf "%s\f%s\f%s\f", name, heading, keywords[name]
+}
+
+kind == "keywords" { keywords[$1] = keywords[$1] substr($0, length($1) + 1); next }
+FNR == 1 { page = FILENAME; sub(/.*\//, "", page) }
+/^<!--.*-->$/ { next }
+kind == "section" && !in_code && /^#+ / { end_entry(); begin_section(plain($0)); next }
 /^ *```/ { end_paragraph(); in_code = !in_code; next }
 !in_code && /^##?#? / {
     end_entry()
     if (/^### [a-z]/) {
         name = substr($0, 5)
-        page = FILENAME
-        sub(/.*\//, "", page)
         printf "%s\f%s\f%s %s (from %s)\n", kind, name, kind ":", name, page
     }
     next

@@ -80,8 +80,5 @@ const char *topics_nearest(const char *query, const char *const *commands, size_
     for (size_t i = 0; !nearest && i < count; i++)
         if (strstr(names[i], query))
             nearest = names[i];
-    for (struct topic topic = {0}; !nearest && next(&topic);)
-        if (strstr(topic.text, query))
-            nearest = topic.name;
     return nearest;
 }

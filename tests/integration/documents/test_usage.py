@@ -58,10 +58,9 @@ def test_every_step_and_expectation_has_help_with_an_example() -> None:
 def test_a_topic_is_found_by_a_sentence_or_suggested_after_a_typo() -> None:
     assert ask('recovers', 'within', '5s') == ask('recovers')
     assert 'sever help step run' in ask('run')
-    for typo, topic in ('isolat', 'isolate'), ('shrnk', 'shrink'), ('crashes', 'no node crashes'):
+    for typo, topic in ('isolte', 'isolate'), ('shrnk', 'shrink'), ('worklod', 'workload'):
         assert f"did you mean '{topic}'?" in ask(typo, status=2)
-    assert 'severctl help lab' in ask('lab', status=2)
-    assert "did you mean 'restart'?" in ask('new-address', status=2)
+    assert 'severctl help lab' in ask('lab')
     assert 'did you mean' not in ask('z' * 1000, status=2)
 
 
@@ -69,3 +68,20 @@ def test_the_manual_stays_short() -> None:
     """To make room, remove what no user acts on, or what is said twice. Compress no sentence."""
     words = sum(len(path.read_text().split()) for path in SOURCE.glob('*/doc/*.md'))
     assert 0 < words < 85_000
+
+
+def test_other_words_are_searched_in_the_manual() -> None:
+    for query, place in {
+        'workload': 'WORKLOADS.md', 'cluster': 'CLUSTER.md', 'nemesis': 'RANDOM-FAULTS.md',
+        'expect': 'EXPECTATIONS.md', 'limit bandwidth': '#rate', 'kill the leader': '#kill',
+        'slow network': '#delay', 'crashes': '#no-node-crashes', 'new-address': '#a-new-address',
+        'exit code': '#exit-status', 'GitHub Actions': 'CI.md', 'Procfile': 'LOCALHOST.md',
+    }.items():
+        text = ask(*query.split())
+        assert place in text.splitlines()[0] and text.count('\n') < 30, query
+        assert text == ask(query)
+        for location in re.findall(r'^  sever help (\S+)$', text, re.M):
+            assert ask(location).splitlines()[0].endswith(f'(from {location})')
+    assert '`fresh`' in ask('fresh')
+    assert ask('limit', 'n1', 'n2', '1MiB') == ask('limit')
+    assert 'STEPS.md#snapshot' in ask('STEPS.md') and '#heal' not in ask('STEPS.md#cut')
