@@ -112,6 +112,21 @@ void command_format_overview(struct text *text)
                       "Run severctl help COMMAND for details and an example.\n");
 }
 
+/* This fits on one screen. */
+static void format_common_commands(struct text *text)
+{
+    static const char *const names[] = {"status", "split", "isolate", "cut",  "heal",
+                                        "delay",  "loss",  "clock",   "kill", "restart"};
+    text_append(text, "usage: severctl COMMAND [ARGUMENTS] [OPTIONS]\n\nCommon commands:\n");
+    for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++)
+        text_append(text, "  %-8s  %s\n", names[i], command_find(names[i])->summary);
+    text_append(text,
+                "\nExample:\n  %s\n\n"
+                "Run severctl help for all commands, options and exit codes.\n"
+                "Run severctl help COMMAND for details and an example.\n",
+                command_find("split")->example);
+}
+
 void command_format_help(struct text *text, const struct command *command)
 {
     text_append(text, "usage: severctl %s%s%s\n\n%c%s.\n", command->name,
@@ -207,6 +222,10 @@ static int run_without_server(struct session *session, const struct arguments *a
         command_format_help(&session->out, command);
         return SESSION_DONE;
     }
+    if (arguments->given & OPTION_HELP && isatty(STDOUT_FILENO)) {
+        format_common_commands(&session->out);
+        return SESSION_DONE;
+    }
     if (help) {
         command_format_overview(&session->out);
         return SESSION_DONE;
@@ -265,14 +284,26 @@ static int choose(struct session *session, struct arguments *arguments)
     return run_command(session, command, arguments);
 }
 
+/* Follows an error in the options with the usage of the command, if that is known. */
+static void print_usage(struct arguments *arguments)
+{
+    synonyms_resolve(arguments);
+    const struct command *command =
+        arguments->word_count ? command_find(arguments->words[0]) : NULL;
+    if (command)
+        fprintf(stderr, "usage: severctl %s%s%s\nexample: %s\n", command->name,
+                command->arguments[0] ? " " : "", command->arguments, command->example);
+}
+
 int command_main(int argc, char **argv)
 {
     static struct arguments arguments;
     const char *no_colour = getenv("NO_COLOR");
     struct session session = {.colour = isatty(STDOUT_FILENO) && !(no_colour && no_colour[0])};
     int code = SESSION_USAGE;
-    if (arguments_parse(argv + 1, argc > 0 ? (size_t)argc - 1 : 0, &arguments, &session.error) ==
-        0) {
+    bool is_parsed =
+        arguments_parse(argv + 1, argc > 0 ? (size_t)argc - 1 : 0, &arguments, &session.error) == 0;
+    if (is_parsed) {
         session.json = arguments.given & OPTION_JSON;
         code = choose(&session, &arguments);
     } else if (arguments.word_count && synonyms_command_advice(arguments.words[0])) {
@@ -292,5 +323,7 @@ int command_main(int argc, char **argv)
         text_free(&lines);
         free(plain);
     }
+    if (!is_parsed && isatty(STDERR_FILENO))
+        print_usage(&arguments);
     return code;
 }

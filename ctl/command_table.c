@@ -254,7 +254,8 @@ static const struct command others[] = {
      "limited.",
      "severctl doctor", 0, 0, 0, ctl_run_doctor},
     {"help", "[COMMAND]", "print this list, or the help for one command",
-     "This is the same as --help.", "severctl help cut", 0, 0, 1, NULL},
+     "On a terminal, severctl --help lists only the common commands.", "severctl help cut", 0, 0, 1,
+     NULL},
 };
 
 static struct command command_of(enum ruleset_fault_type type)

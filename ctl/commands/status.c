@@ -1,5 +1,6 @@
 /* Implements `severctl status`. */
 #include <string.h>
+#include <unistd.h>
 
 #include "ctl/command.h"
 #include "ctl/format/format.h"
@@ -31,6 +32,26 @@ static json_t *list_active(struct session *session, json_t *cluster)
                      "clocks", clocks, "nodes", nodes);
 }
 
+/* Partitions may overlap, but each link is listed once. */
+static json_t *list_cut_links(struct session *session)
+{
+    json_t *partitions = get_list(session, "/v1/partitions", "partitions");
+    json_t *links = json_array(), *seen = json_object(), *partition, *link;
+    size_t i, k;
+    json_array_foreach(partitions, i, partition)
+    {
+        json_array_foreach(json_object_get(partition, "links"), k, link)
+        {
+            if (!json_object_get(seen, json_text(link)))
+                json_array_append(links, link);
+            json_object_set_new(seen, json_text(link), json_true());
+        }
+    }
+    json_decref(seen);
+    json_decref(partitions);
+    return links;
+}
+
 int ctl_run_status(struct session *session, const struct arguments *arguments)
 {
     json_t *status = NULL;
@@ -40,6 +61,8 @@ int ctl_run_status(struct session *session, const struct arguments *arguments)
     json_t *cluster = get_list(session, "/v1/run", "nodes");
     if (!session->kubernetes)
         json_object_set_new(status, "active", list_active(session, cluster));
+    if (!session->json && (json_array_size(cluster) || isatty(STDOUT_FILENO)))
+        json_object_set_new(status, "links", list_cut_links(session));
     if (!session->json && json_array_size(cluster))
         format_cluster(&session->out, cluster, session->colour);
     if (session->json)

@@ -41,7 +41,11 @@ static void append_partition_summary(struct text *text, json_t *status)
         append_names(text, partitions);
         text_append(text, ": ");
         format_count(text, format_number(status, "cut_links"), "link");
-        text_append(text, " cut\n");
+        json_t *links = json_object_get(status, "links");
+        text_append(text, " cut%s", json_array_size(links) ? ": " : "");
+        if (json_array_size(links))
+            format_links_short(text, links, LINKS_SHOWN);
+        screen_end_line(text, strlen("partitions   "), screen_width(STDOUT_FILENO));
     }
 }
 
@@ -214,18 +218,41 @@ static bool claims_to_lead(json_t *node)
     return format_true(node, "leader") && json_object_get(node, "role");
 }
 
+/* Scripts read the columns by their positions, so only a terminal gets the one with the ports. */
+static bool shows_ports(json_t *nodes)
+{
+    for (size_t i = 0; i < json_array_size(nodes); i++)
+        if (format_number(json_array_get(nodes, i), "port"))
+            return isatty(STDOUT_FILENO);
+    return false;
+}
+
+static void add_port(struct table *table, int64_t port)
+{
+    if (port)
+        table_add(table, TABLE_PLAIN, ":%" PRId64, port);
+    else
+        table_add(table, TABLE_PLAIN, "-");
+}
+
 void format_cluster(struct text *text, json_t *nodes, bool colour)
 {
     struct table table;
     size_t i, leaders = 0;
     json_t *node;
     json_array_foreach(nodes, i, node) leaders += claims_to_lead(node);
-    table_begin(&table, (const char *const[]){"NODE", "ROLE", "STATE", NULL});
+    bool has_ports = shows_ports(nodes);
+    if (has_ports)
+        table_begin(&table, (const char *const[]){"NODE", "PORT", "ROLE", "STATE", NULL});
+    else
+        table_begin(&table, (const char *const[]){"NODE", "ROLE", "STATE", NULL});
     table.width = screen_width(STDOUT_FILENO);
     json_array_foreach(nodes, i, node)
     {
         size_t rivals = claims_to_lead(node) ? leaders : 0;
         table_add(&table, TABLE_PLAIN, "%s", json_text_at(node, "name"));
+        if (has_ports)
+            add_port(&table, format_number(node, "port"));
         table_add(&table, TABLE_PLAIN, "%s",
                   json_string_value(json_object_get(node, "role")) ?: "-");
         ADD_CELL(&table,

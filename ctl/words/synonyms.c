@@ -55,6 +55,8 @@ static const struct synonym option_advice[] = {
      ": write the value after the link, as in severctl delay n1 n2 100ms"},
     {"--upstream --downstream --stream",
      ": write a one-way link ('n1->n2'), or --route NAME with --direction upstream or downstream"},
+    {"--one-way --oneway --asymmetric --unidirectional",
+     ": write the link with an arrow, as in severctl cut 'n1->n2'"},
     {"--attribute", ": write KEY=VALUE, such as jitter=20ms"},
     {"--time --timeout --ttl", ": use --for DURATION to end a fault, or --within to limit a wait"},
     {NULL, NULL},
