@@ -53,8 +53,11 @@ else
         "can miss their deadlines. The load average is $load on $(nproc) processors."
 fi
 echo "Reports, histories and logs are in $out. Start with $out/shutdown/report.html."
-title 'Now cut the cables yourself' \
+title 'Now try your own cluster' \
+    'Give Sever the script that starts it. Sever cuts its cables, and prints what it did.'
+printf '    %q try -- ./start.sh\n' "$(realpath "$build/bin/sever")"
+title 'Or cut the cables yourself' \
     'Run this command and open the URL that it prints. Draw a line with the mouse that cuts two' \
     'servers off, and watch them shut down.'
-printf '    %q wrap examples/split-brain/shutdown.yaml --page 8080\n' "$build/bin/sever"
+printf '    %q wrap examples/split-brain/shutdown.yaml --page 8080 --load\n' "$build/bin/sever"
 exit $problems
