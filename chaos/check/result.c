@@ -57,6 +57,8 @@ void check_result_free(struct check_result *result)
 
 void check_result_set_cause(struct check_result *result, enum check_cause cause)
 {
+    if (cause != result->cause)
+        result->headline[0] = '\0';
     result->cause = cause;
     result->verdict = cause == CAUSE_NONE        ? CHECK_PASS
                       : cause == CAUSE_VIOLATION ? CHECK_FAIL
@@ -71,6 +73,7 @@ void check_result_set(struct check_result *result, enum check_cause cause, const
     vsnprintf(summary, sizeof(summary), format, args);
     va_end(args);
     memcpy(result->summary, summary, sizeof(summary));
+    result->headline[0] = '\0';
     check_result_set_cause(result, cause);
 }
 

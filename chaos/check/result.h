@@ -78,6 +78,8 @@ enum { CHECK_SUMMARY_MAX = 1024, CHECK_EVIDENCE_MAX = 64 };
 struct check_result {
     enum check_verdict verdict; /* Only check_result_set and check_result_set_cause change these */
     enum check_cause cause;     /* two, so that they always agree. */
+    /* This optional short form of the summary is for people. A new cause removes it. */
+    char headline[CHECK_SUMMARY_MAX];
     char summary[CHECK_SUMMARY_MAX];     /* For example, "no node exited unexpectedly". */
     size_t evidence[CHECK_EVIDENCE_MAX]; /* These operations of the history show the failure. */
     size_t evidence_count;

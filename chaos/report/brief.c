@@ -170,7 +170,11 @@ static void append_expectations(const struct run_result *result, enum verdict_ou
         if (outcome == VERDICT_PASS)
             continue;
         append_shared_seeds(result, outcome, text_get(&item->text), out);
-        terminal_append_wrapped(out, "  ", "%s", text_get(&item->summary));
+        if (item->headline.length && terminal_is_interactive(stdout))
+            terminal_append_wrapped(out, "  ", "%s; --verbose shows the counts",
+                                    text_get(&item->headline));
+        else
+            terminal_append_wrapped(out, "  ", "%s", text_get(&item->summary));
         const struct result_expectation *lead =
             item->has_violation ? causes_find_lead(result, item) : NULL;
         if (lead && (lead == item || !json_equal(lead->violation.faults, item->violation.faults)))

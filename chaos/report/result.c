@@ -272,6 +272,8 @@ static struct result_expectation describe_expectation(const struct report *repor
         blame_find_faults(report, NULL, &item);
     blame_shortfalls(report, &found->shortfalls, &item);
     text_append(&item.summary, "%s", found->summary);
+    if (found->headline[0])
+        text_append(&item.headline, "%s", found->headline);
     text_append(&item.log, "%s", text_get(&found->log));
     if (item.has_violation && strcmp(found->violation.kind ?: "", "corrupt-value") == 0)
         quote_responses(&report->observed.responses, &item.log);

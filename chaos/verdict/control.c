@@ -41,6 +41,7 @@ static void change(struct result_expectation *item, enum check_cause cause, cons
     text_append(&summary, "%s%s", before, text_get(&item->summary));
     text_free(&item->summary);
     item->summary = summary;
+    text_clear(&item->headline);
     item->cause = cause;
     item->has_violation = cause == CAUSE_VIOLATION;
     item->verdict = item->has_violation ? CHECK_FAIL : CHECK_UNKNOWN;
@@ -144,6 +145,7 @@ static void trust_client(struct run_result *result)
         if (!item->doubts_client)
             continue;
         text_clear(&item->summary);
+        text_clear(&item->headline);
         change(item, CAUSE_VIOLATION,
                "the cluster serves without faults, but did not serve in time after them");
     }

@@ -1,6 +1,7 @@
 /* The probes are checked one at a time, because one that works must not hide one that fails. */
 #include "chaos/verdict/probes.h"
 
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -92,7 +93,7 @@ void probe_verdicts_evaluate(const struct judge *judge,
                              const struct check_timeline *timeline,
                              const struct check_settings *settings, struct check_result *finding)
 {
-    struct text summary = {0};
+    struct text summary = {0}, headline = {0};
     struct check_shortfalls shortfalls = {0};
     bool is_warning = false;
     uint64_t accepted_frozen = 0;
@@ -107,17 +108,27 @@ void probe_verdicts_evaluate(const struct judge *judge,
         is_warning |= next.is_warning;
         accepted_frozen += next.accepted_frozen;
         bool is_worse = !summary.length || next.cause > finding->cause;
-        if (is_worse)
+        if (is_worse) {
             text_clear(&summary);
-        if (is_worse || next.verdict == finding->verdict)
-            text_append(&summary, "%s%s (probe %s)", summary.length ? " | " : "", next.summary,
-                        judge->experiment->probes[i].workload.probe);
+            text_clear(&headline);
+        }
+        if (is_worse || next.verdict == finding->verdict) {
+            const char *name = judge->experiment->probes[i].workload.probe;
+            const char *separator = summary.length ? " | " : "";
+            text_append(&summary, "%s%s (probe %s)", separator, next.summary, name);
+            text_append(&headline, "%sprobe %s: %s", separator, name,
+                        next.headline[0] ? next.headline : next.summary);
+        }
         check_result_free(is_worse ? finding : &next);
         if (is_worse)
             *finding = next;
     }
+    bool has_headline = finding->headline[0];
     if (summary.length)
         check_result_set(finding, finding->cause, "%s", text_get(&summary));
+    if (has_headline)
+        snprintf(finding->headline, sizeof(finding->headline), "%s", text_get(&headline));
+    text_free(&headline);
     finding->shortfalls = shortfalls;
     finding->is_warning = is_warning;
     finding->accepted_frozen = accepted_frozen;

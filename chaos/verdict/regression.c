@@ -73,6 +73,7 @@ static struct text *overrule(struct result_expectation *item, enum check_verdict
     item->verdict = verdict;
     item->cause = cause;
     text_clear(&item->summary);
+    text_clear(&item->headline);
     return &item->summary;
 }
 

@@ -96,6 +96,7 @@ static const struct field expectation_fields[] = {
     {"expectation", AT(text), TYPE_TEXT, EMPTY_WRITTEN},
     {"cause", AT(cause), TYPE_CAUSE, EMPTY_WRITTEN},
     {"summary", AT(summary), TYPE_TEXT, EMPTY_WRITTEN},
+    {"headline", AT(headline), TYPE_TEXT, EMPTY_OMITTED},
     {"log", AT(log), TYPE_TEXT, EMPTY_OMITTED},
     {0}};
 static const struct field evidence_fields[] = {

@@ -35,7 +35,8 @@ struct result_expectation {
     enum check_verdict verdict;
     enum check_cause cause;
     struct text summary, log;
-    bool has_violation; /* Only a failure has one, unless an early release recorded it. */
+    struct text headline; /* Whoever rewrites the summary must clear this short form of it. */
+    bool has_violation;   /* Only a failure has one, unless an early release recorded it. */
     /* If a control run may turn this result into a failure, its time and node are set already. */
     struct result_violation violation;
     json_t *shortfalls; /* A control run can decide these (shortfalls.h), unless this is NULL. */

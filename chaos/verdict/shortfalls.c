@@ -283,6 +283,7 @@ void shortfalls_decide(struct result_expectation *item, const json_t *baseline)
         verdict = check_worse(verdict, own);
     }
     text_clear(&item->summary);
+    text_clear(&item->headline);
     if (json_is_true(json_object_get(worst, "finished")))
         describe_exit(verdict, json_text_at(worst, "node"), &item->summary);
     else if (*json_text_at(worst, "command"))

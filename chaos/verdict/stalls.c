@@ -66,6 +66,7 @@ void verdict_keep_races(struct run_result *result, const struct run_result *stal
         item->may_be_race = true;
         item->needs_baseline = item->is_waived = false;
         text_clear(&item->summary);
+        text_clear(&item->headline);
         text_append(&item->summary, "%s", text_get(&first->summary));
         text_clear(&item->log);
         text_append(&item->log, "%s", text_get(&first->log));
@@ -160,6 +161,7 @@ void verdict_blame_overload(struct run_result *result, const struct run_result *
         item->verdict = CHECK_UNKNOWN;
         item->cause = CAUSE_MACHINE_STALL;
         item->has_violation = false;
+        text_clear(&item->headline);
         text_append(
             &item->summary,
             "; the machine was overloaded, and the control run shows the same without the faults");

@@ -258,3 +258,21 @@ test('a search has no live page', () => {
   assert.equal(status, 2);
   assert.match(String(stderr), /--page: the page shows a single run/);
 });
+
+test('the page offers only the faults that localhost allows, and shows an overload', async () => {
+  const procfile = join(directory, 'Procfile');
+  writeFileSync(procfile, `web: python3 -m http.server -b 127.0.0.1 ${await freePort()}\n`);
+  const wrap = spawn(program('sever'), ['wrap', '--page', String(await freePort()),
+    '--out', join(directory, 'localhost'), procfile]);
+  await withChild(wrap, async (url) => {
+    const page = await open(url, {reducedMotion: true, laptop: true});
+    await page.click(server('web'));
+    await sees(page, '.menu', 'Kill for 3 s');
+    await sees(page, '.menu', 'Clock skew');
+    assert.doesNotMatch(await page.innerText('.menu'), /New address/);
+    wrap.kill('SIGSTOP');
+    await page.waitForTimeout(1500); // This is the stall itself.
+    wrap.kill('SIGCONT');
+    await page.waitForSelector('#overload', {state: 'visible'});
+  });
+});

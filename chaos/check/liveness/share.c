@@ -9,6 +9,7 @@
 #include "chaos/check/liveness/share.h"
 
 #include <inttypes.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -493,6 +494,22 @@ static void note_silence(struct silence *silence, const struct check_period *per
         silence->longest_ns = begun_ns - silence->since_ns;
 }
 
+/* The share has as many decimals as the limit, and is rounded towards a violation. It therefore
+ * appears to meet the limit only if it does. */
+static void write_headline(struct checker *checker, uint64_t good, uint64_t counted)
+{
+    const struct experiment_expectation *expectation = checker->expectation;
+    uint64_t unit_ppb = RANDOM_PPB_ONE / 100;
+    while (expectation->share_ppb % unit_ppb)
+        unit_ppb /= 10;
+    uint64_t whole = RANDOM_PPB_ONE / unit_ppb;
+    uint64_t units = (good * whole + (expectation->at_most ? counted - 1 : 0)) / counted;
+    snprintf(checker->result->headline, sizeof(checker->result->headline),
+             "%.9g%% answered (%.9g%% %s)", percent(units, whole),
+             percent(expectation->share_ppb, RANDOM_PPB_ONE),
+             expectation->at_most ? "allowed" : "required");
+}
+
 void checker_availability(struct checker *checker)
 {
     const struct experiment_expectation *expectation = checker->expectation;
@@ -531,6 +548,8 @@ void checker_availability(struct checker *checker)
         text_append(&figure, "; the longest time without an answer was %.2f s",
                     checker_seconds(silence.longest_ns));
     conclude(checker, &question, &share, &figure);
+    if (counted && checker->result->verdict != CHECK_UNKNOWN)
+        write_headline(checker, share.good, counted);
     end_question(&question);
 }
 

@@ -23,6 +23,12 @@ static size_t count_verdict(const struct html_report *html, const char *verdict,
     return count;
 }
 
+static const char *short_summary(const json_t *expectation)
+{
+    const char *headline = json_text_at(expectation, "headline");
+    return *headline ? headline : json_text_at(expectation, "summary");
+}
+
 /* Appends a summary such as "2 of 3 expectations failed. First: linearizable: no order." */
 static void append_first_with(const struct html_report *html, const char *verdict, const char *what)
 {
@@ -34,7 +40,7 @@ static void append_first_with(const struct html_report *html, const char *verdic
                 json_array_size(json_object_get(html->verdict, "expectations")), what,
                 count > 1 ? ". First" : "");
     html_append_text(html->out, json_text_at(first, "expectation"));
-    html_append_between(html->out, ": ", json_text_at(first, "summary"), ".");
+    html_append_between(html->out, ": ", short_summary(first), ".");
 }
 
 /* Appends the run error, or else the first step that failed or had no effect. */
@@ -158,7 +164,7 @@ static void append_other_failures(const struct html_report *html)
             continue;
         html_append_between(html->out, "<p class=\"further fail\"><b>",
                             json_text_at(expectation, "expectation"), "</b>: ");
-        html_append_between(html->out, "", json_text_at(expectation, "summary"), "</p>\n");
+        html_append_between(html->out, "", short_summary(expectation), "</p>\n");
     }
 }
 
@@ -186,7 +192,10 @@ static void append_rows(const struct html_report *html, const char *verdict, con
             continue;
         text_append(html->out, "<tr><td>%s</td><td><b>", mark);
         html_append_text(html->out, json_text_at(expectation, "expectation"));
-        html_append_between(html->out, "</b><br>", json_text_at(expectation, "summary"), "");
+        html_append_between(html->out, "</b><br>", short_summary(expectation), "");
+        if (*json_text_at(expectation, "headline"))
+            html_append_between(html->out, "<details><summary>How this was counted</summary>",
+                                json_text_at(expectation, "summary"), "</details>");
         if (json_text_at(expectation, "log")[0])
             html_append_between(html->out, "<pre class=\"text\">", json_text_at(expectation, "log"),
                                 "</pre>");

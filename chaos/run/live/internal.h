@@ -60,6 +60,8 @@ struct live {
     } recovery;
     json_t *shown; /* the state that severd has */
     uint64_t shown_ns;
+    json_t *refusals; /* For each node of a wrap, this lists the faults that it cannot have. */
+    uint64_t refusals_ns;
 };
 
 /* Returns a JSON string, also for text that is not valid UTF-8. */
@@ -72,6 +74,11 @@ void live_survey(struct live *live, node_set urgent);
 void live_encode_condition(const struct live *live, size_t node, json_t *json);
 /* If no node leads, this adds what the nodes report instead to the error. */
 void live_explain_roles(const struct live *live, struct error *error);
+/* Returns an error if this cluster cannot play the step. */
+int live_check_step(const struct live *live, const struct experiment_step *step,
+                    struct error *error);
+/* Computes `refusals` again, unless they are recent. */
+void live_update_refusals(struct live *live);
 /* Tells severd of whatever has changed in the state of the nodes. */
 void live_show(struct live *live);
 /* Returns how a node that is down has ended by itself, or NULL. */

@@ -47,6 +47,7 @@ void live_destroy(struct live *live)
     for (size_t i = 0; i < EXPERIMENT_NODES_MAX; i++)
         text_free(&live->effects[i]);
     json_decref(live->shown);
+    json_decref(live->refusals);
     free(live->requests);
     free(live);
 }

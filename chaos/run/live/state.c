@@ -96,6 +96,8 @@ static json_t *encode_node(const struct live *live, size_t node, node_set minori
     const struct experiment_localhost *localhost = live->setup.experiment->cluster.localhost;
     if (localhost && localhost->servers[node].port_count)
         json_object_set_new(json, "port", json_integer(localhost->servers[node].ports[0]));
+    if (node < json_array_size(live->refusals))
+        json_object_set(json, "refused_faults", json_array_get(live->refusals, node));
     text_free(&disk);
     return json;
 }
@@ -105,6 +107,7 @@ void live_show(struct live *live)
     const struct experiment *experiment = live->setup.experiment;
     node_set minority = nemesis_find_minority(live->setup.nemesis);
     json_t *nodes = json_array();
+    live_update_refusals(live);
     run_page_update(live->setup.page, live->cluster);
     for (size_t i = 0; i < experiment->cluster.node_count; i++)
         json_array_append_new(nodes, encode_node(live, i, minority));
@@ -127,10 +130,11 @@ static json_t *encode_verdict(const struct run_result *result)
     for (size_t i = 0; i < result->expectation_count; i++) {
         const struct result_expectation *item = &result->expectations[i];
         json_array_append_new(expectations,
-                              json_pack("{s:o, s:s, s:o}", "text",
+                              json_pack("{s:o, s:s, s:o, s:o}", "text",
                                         live_encode_text(text_get(&item->text)), "result",
                                         verdict_outcome_name(verdict_of_check(item->verdict)),
-                                        "summary", live_encode_text(text_get(&item->summary))));
+                                        "summary", live_encode_text(text_get(&item->summary)),
+                                        "headline", live_encode_text(text_get(&item->headline))));
     }
     return json_pack(
         "{s:s, s:o*, s:b, s:o, s:o}", "result", verdict_outcome_name(verdict_of_run(result)),

@@ -13,8 +13,8 @@
 #define PATIENCE_NS (10 * NS_PER_S) /* A step waits this long for a leader or for its nodes. */
 #define RETRY_NS (50 * NS_PER_MS)
 
-static int check_step(const struct live *live, const struct experiment_step *step,
-                      struct error *error)
+int live_check_step(const struct live *live, const struct experiment_step *step,
+                    struct error *error)
 {
     const char *why = NULL;
     if (step_has_link_fault(step->action))
@@ -35,7 +35,7 @@ static int read_step(struct live *live, struct live_request *request, struct err
     if (code < 0 && !live->setup.misread_step->code)
         *live->setup.misread_step = *error;
     request->deadline_ns = monotonic_now_ns() + PATIENCE_NS;
-    return code ?: check_step(live, request->step, error);
+    return code ?: live_check_step(live, request->step, error);
 }
 
 static void describe_disk(const struct live *live, size_t node, struct text *out)

@@ -20,17 +20,19 @@ function cutAndMend(view: View, source: Source, links: Link[], cut: string, mend
 }
 
 export function serverMenu(view: View, source: Source, name: string): Choices[] {
+  const skews = source.refuses?.(name, 'clock') ? [] : [-3_600_000, -2000, 0, 2000, 3_600_000];
   return [
     {title: 'Network',
       buttons: cutAndMend(view, source, linksOf(view, name), 'Isolate', 'Reconnect')},
     ...source.serverChoices(name),
-    {title: 'Clock skew', buttons: [-3_600_000, -2000, 0, 2000, 3_600_000].map(
+    {title: 'Clock skew', buttons: skews.map(
       (ms) => [ms ? offset(ms) : 'None', () => source.setClock(name, ms)])},
   ];
 }
 
 export function cableMenu(view: View, source: Source, cable: Cable): Choices[] {
   const links = bothWays(cable);
+  const losses = cable.some((name) => source.refuses?.(name, 'loss')) ? [] : [5, 30, 70];
   const faulty = view.faults.some((fault) => touches(fault.links, cable));
   return [
     {title: 'Both directions', buttons: cutAndMend(view, source, links, 'Cut', 'Heal')},
@@ -38,7 +40,7 @@ export function cableMenu(view: View, source: Source, cable: Cable): Choices[] {
       (link) => [link.join(' → '), () => source.cut([link])])},
     {title: 'Add latency', buttons: [20, 100, 500].map(
       (ms) => [span(ms), () => source.slow(cable, ms)])},
-    {title: 'Add packet loss', buttons: [5, 30, 70].map(
+    {title: 'Add packet loss', buttons: losses.map(
       (percent) => [`${percent}%`, () => source.lose(cable, percent)])},
     {title: 'Active faults', buttons: faulty ? [['Remove faults', () => source.clear(cable)]] : []},
     ...source.cableChoices(cable),

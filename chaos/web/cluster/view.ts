@@ -53,6 +53,8 @@ export interface Source {
   /** Ends the faults of a cable. */
   clear(cable: Cable): void;
   setClock(server: string, offsetMs: number): void;
+  /** The menus leave out a fault that a server cannot have. */
+  refuses?(server: string, fault: 'clock' | 'loss'): boolean;
   /** Returns the menu entries that are specific to this source. */
   serverChoices(server: string): Choices[];
   cableChoices(cable: Cable): Choices[];

@@ -15,6 +15,8 @@ export interface RunNode {
   state: 'running' | 'paused' | 'down';
   /** The first port of a node on localhost. */
   port?: number;
+  /** The faults that this node cannot have, such as "new-address". */
+  refused_faults?: string[];
   leader: boolean;
   minority: boolean;
   role?: string;
@@ -38,7 +40,8 @@ export interface RunVerdict {
   obstacle?: string;
   is_preliminary: boolean;
   directory: string;
-  expectations: {text: string; result: 'pass' | 'fail' | 'unknown'; summary: string}[];
+  expectations: {text: string; result: 'pass' | 'fail' | 'unknown'; summary: string;
+    headline?: string}[];
 }
 
 export interface Run {

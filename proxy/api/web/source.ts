@@ -56,23 +56,28 @@ export function restoreCpu(node: string): object {
   return {cpu: {node, share: '100%'}};
 }
 
-function stepChoices({name, state, disk, cpu}: RunNode, hasDisks: boolean): Choices[] {
+function stepChoices(node: RunNode, hasDisks: boolean): Choices[] {
+  const {name, state, disk, cpu} = node;
+  const can = (fault: string) => !node.refused_faults?.includes(fault);
   const row = (title: string, steps: [label: string, step: object][]): Choices =>
     ({title, buttons: steps.map(([label, step]) => [label, () => attempt(playStep(step))])});
   const only = (test: boolean, ...steps: [string, object][]) => test ? steps : [];
   return [
     row('Process', [
-      ...VERBS[state].map((verb): [string, object] => [verb, {[verb.toLowerCase()]: name}]),
-      ...only(state === 'running', ['Stop', {stop: name}],
+      ...VERBS[state].flatMap(
+        (verb) => only(can(verb.toLowerCase()), [verb, {[verb.toLowerCase()]: name}])),
+      ...only(state === 'running' && can('stop'), ['Stop', {stop: name}]),
+      ...only(state === 'running' && can('kill') && can('restart'),
         ['Kill for 3 s', {kill: name, for: '3s'}]),
     ]),
     row('Machine', [
-      cpu ? ['Full speed', restoreCpu(name)] : ['10% CPU', {cpu: {node: name, share: '10%'}}],
-      ['New address', {restart: {node: name, new_address: true}}],
+      ...only(!!cpu, ['Full speed', restoreCpu(name)]),
+      ...only(!cpu && can('cpu'), ['10% CPU', {cpu: {node: name, share: '10%'}}]),
+      ...only(can('new-address'), ['New address', {restart: {node: name, new_address: true}}]),
     ]),
     row('Disk', [
-      ...only(hasDisks && state !== 'down', ['Power off', {'power-off': name}]),
-      ...only(hasDisks && !disk,
+      ...only(hasDisks && state !== 'down' && can('power-off'), ['Power off', {'power-off': name}]),
+      ...only(hasDisks && !disk && can('disk'),
         ['Slow fsync', {disk: {node: name, fault: 'slow-fsync', delay: '1s'}}],
         ['Full', {disk: {node: name, fault: 'full'}}],
         ['Read errors', {disk: {node: name, fault: 'read-error'}}],
@@ -103,6 +108,8 @@ export function liveSource(latest: () => Snapshot | undefined): Source {
     lose: (cable, percent) => attempt(setFault(cable, 'loss', {probability: percent / 100})),
     clear: (cable) => attempt(clear(cable)),
     setClock: (node, ms) => attempt(request('PUT', `clocks/${node}`, {offset_ns: ms * 1e6})),
+    refuses: (node, fault) =>
+      !!latest()?.run?.nodes.find(({name}) => name === node)?.refused_faults?.includes(fault),
     serverChoices: (node) => [
       ...processChoices(node),
       ...captures([node], `?node=${node}`),

@@ -219,6 +219,25 @@ def test_the_doctor_says_which_uses_are_blocked():
     assert re.search('\nBLOCKED  proxies.*\n  open files: ', screen)
 
 
+def test_the_help_for_people_is_short_and_explains_every_step():
+    screen = on_terminal('severctl --help', PASS)
+    assert screen.count('\n') < 24 and '\n  heal ' in screen
+    assert '\nexample: severctl cut' in on_terminal('severctl cut n1 n2 --frob', 2)
+    explained = re.findall(r'^  (\S+)  +\w', on_terminal('sever help steps', PASS), re.M)
+    names = subprocess.check_output(['sever', 'help', 'steps'], text=True).split()
+    assert sorted(explained) == sorted(names)
+
+
+def test_availability_is_short_and_its_counts_stay_reachable():
+    write_simulation('register', 'availability at least 99.9%',
+                     timeline=[{'at': '1s', 'kill': 'all', 'for': '2s'}])
+    screen = on_terminal('sever sim e.yaml --out out', FAIL)
+    assert re.search(r' \d+(\.\d)?% answered \(99.9% required\)', screen)
+    assert 'were answered' not in screen
+    assert 'were answered' in on_terminal('sever sim e.yaml --verbose', FAIL)
+    assert re.search(r'required\)<details>.*were answered', Path('out/report.html').read_text())
+
+
 def test_the_verdict_does_not_repeat_a_crash_in_a_restart():
     write_node('mkdir ran || exit 7; exec ' + RAFTKV,
                workload={'kind': 'register', 'clients': 1, 'rate': 20})
