@@ -157,7 +157,7 @@ static int run_help(int argc, char **argv)
         .usage =
             "usage: sever help [COMMAND | [step] KEY | [expectation] NAME]\n"
             "       sever help steps | expectations\n"
-            "       sever help WORDS... | PAGE.md[#SECTION]\n\n"
+            "       sever help WORDS... | PAGE[#SECTION]\n\n"
             "Explains a command, a step of a timeline or an expectation. The second form lists\n"
             "the steps or the expectations. The third searches the manual, or prints a part of "
             "it.\n",

@@ -4,7 +4,7 @@ import subprocess
 from pathlib import Path
 
 KEYS = {
-    'name': 'advice', 'duration': '30s', 'expect': '[no node crashes]',
+    'name': 'advice', 'duration': '90s', 'expect': '[no node crashes]',
     'cluster': '{network: lab, nodes: 3, command: sleep 60, ports: {client: 1}, leader: a:b}',
     'workload': '{kind: register, clients: 2}',
 }
