@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "chaos/experiment/defaults.h"
+#include "chaos/experiment/expect/optional.h"
 #include "chaos/experiment/expect/type.h"
 #include "chaos/experiment/step/external.h"
 #include "chaos/experiment/type.h"
@@ -265,6 +266,39 @@ static void shorten_idle_time(struct experiment *replay, uint64_t length_ns)
     replay->duration_ns = round_up(last_ns + (uint64_t)shift_ns, NS_PER_S);
 }
 
+/* An unknown store may lose writes by design, and only a load shows whether it does. */
+static bool is_undemonstrated(const struct run_wrap *wrap,
+                              const struct experiment_expectation *expectation)
+{
+    return wrap->has_other_requests && !wrap->has_load && wrap->written.cluster.client.calibrates &&
+           expectation_type_of(expectation->kind)->concerns_data == EXPECTATION_YES;
+}
+
+static void keep_expectations(struct run_wrap *wrap, struct experiment *replay)
+{
+    replay->expectations = NULL;
+    replay->expectation_count = 0;
+    for (size_t i = 0; i < wrap->written.expectation_count; i++) {
+        const struct experiment_expectation *expectation = &wrap->written.expectations[i];
+        if (is_undemonstrated(wrap, expectation))
+            text_append(&wrap->test.notes,
+                        "The test does not expect '%s', because the session did not check that. "
+                        "Add it to the file, or wrap with --load.\n",
+                        optional_skip_prefix(expectation->text));
+        else if (is_kept(expectation))
+            ARRAY_APPEND(replay->expectations, replay->expectation_count, *expectation);
+    }
+}
+
+/* The user's own load may give a fault an effect that it lacked in the session. */
+static bool has_untried_load(const struct run_wrap *wrap)
+{
+    const struct experiment *test = &wrap->written;
+    bool is_chosen_by_sever =
+        wrap->has_other_requests && !test->cluster.client.calibrates && !test->probe_count;
+    return !wrap->has_load && !test->workload.is_absent && !is_chosen_by_sever;
+}
+
 void run_wrap_make_test(const struct run_context *context, struct experiment *replay,
                         struct text *comments)
 {
@@ -274,12 +308,9 @@ void run_wrap_make_test(const struct run_context *context, struct experiment *re
     if (!context->options.wrap->has_own_file)
         replay->format = EXPERIMENT_FORMAT;
     replay->workload = written->workload;
+    replay->probes = written->probes;
     replay->probe_count = written->probe_count;
-    replay->expectations = NULL;
-    replay->expectation_count = 0;
-    for (size_t i = 0; i < written->expectation_count; i++)
-        if (is_kept(&written->expectations[i]))
-            ARRAY_APPEND(replay->expectations, replay->expectation_count, written->expectations[i]);
+    keep_expectations(context->options.wrap, replay);
     if (!replay->expectation_count) /* The run has one instead. */
         ARRAY_APPEND(replay->expectations, replay->expectation_count,
                      context->experiment.expectations[0]);
@@ -289,7 +320,6 @@ void run_wrap_make_test(const struct run_context *context, struct experiment *re
     context->options.wrap->omitted_steps = count - replay->step_count;
     shorten_idle_time(replay, observed->end_ns - observed->start_ns +
                                   context->options.wrap->test.open_fault_ns);
-    /* A load that the wrap did not run may give these faults an effect. */
-    if (context->options.wrap->has_load || written->workload.is_absent)
+    if (!has_untried_load(context->options.wrap))
         comment_out_futile_steps(observed, replay, comments);
 }

@@ -141,14 +141,15 @@ static void add_generic_probe(struct run_context *context, unsigned port, int st
     text_free(&keys);
 }
 
-static void add_generic_probes(struct run_context *context, struct real_cluster *cluster)
+static void add_generic_probes(struct run_context *context, struct real_cluster *cluster,
+                               node_set unasked)
 {
     const struct experiment_cluster *section = &context->experiment.cluster;
     const struct wrap_test *test = &context->options.wrap->test;
     uint16_t ports[EXPERIMENT_NODES_MAX] = {0};
     node_set left = 0, running = 0;
     for (size_t i = 0; i < section->node_count; i++) {
-        if (!node_set_has(section->clientless | test->probed, i))
+        if (node_set_has(unasked & ~section->clientless & ~test->probed, i))
             ports[i] = cluster_find_served_port(cluster, i);
         node_set_put(&left, i, ports[i] != 0);
         node_set_put(&running, i, cluster_node_state(cluster, i) == CLUSTER_RUNNING);
@@ -189,8 +190,8 @@ void wrap_test_examine(struct run_context *context, struct real_cluster *cluster
         wrap->test.senders = wrap_test_find_senders(context, cluster);
     if (unasked)
         wrap_test_add_gets(context, cluster, unasked);
-    if (wrap->written.workload.is_absent && !wrap->written.probe_count && !wrap->has_load)
-        add_generic_probes(context, cluster);
+    if (!wrap->written.probe_count && !wrap->has_load)
+        add_generic_probes(context, cluster, unasked);
     http_tap_close(wrap->test.tap);
     wrap->test.tap = NULL;
 }

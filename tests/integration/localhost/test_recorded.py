@@ -1,6 +1,7 @@
 """A recorded test repeats the user's plain GETs, and fails once the cluster's recovery is broken."""
 import contextlib
 import http.client
+import shutil
 import subprocess
 from pathlib import Path
 
@@ -107,3 +108,14 @@ def test_an_allowed_shutdown_is_required():
     run(PASS)
     change_server('True, True', 'True, False')
     assert 'FAIL if tested, minority shuts down' in run(FAIL)
+
+
+def test_the_commands_of_the_user_take_the_place_of_gets():
+    for options in ['--check', 'true'], ['--write', 'echo {port} {key} {value}',
+                                         '--read', 'echo {port} {key}']:
+        shutil.rmtree('../out', ignore_errors=True)
+        with wrap('--nodes', '1', *options, script='python3 server.py 7001'):
+            send(('GET', '/leader', {}))
+            ctl('pause n1 --for 100ms --wait')
+        test = Path('../out/replay.yaml').read_text()
+        assert options[1] in test and '/leader' not in test and 'write lost' not in test
