@@ -278,9 +278,8 @@ int survey_session(struct wrap *wrap, const struct recognition *found, json_t **
 
 bool survey_must_keep_writes(const json_t *survey)
 {
-    bool may_lose_writes = json_is_true(json_object_get(survey, "is_cache")) ||
-                           json_is_true(json_object_get(survey, "is_asynchronous"));
-    return json_is_true(json_object_get(survey, "checks_writes")) && !may_lose_writes;
+    return json_is_true(json_object_get(survey, "checks_writes")) &&
+           !json_is_true(json_object_get(survey, "is_cache"));
 }
 
 /* ---- the parent ------------------------------------------------------------------------------ */

@@ -49,7 +49,7 @@ const struct recognized_store *survey_choose_store(const struct recognition *fou
 enum experiment_system survey_find_driver(const char *system);
 /* Appends a sentence such as "Found etcd in n1 to n5.", for a list of the nodes' names. */
 void survey_append_store(const char *system, const json_t *nodes, struct text *out);
-/* Returns whether a test can expect `no acknowledged write lost`. Some stores lose writes by design. */
+/* Returns whether a test can expect `no acknowledged write lost`, which a cache need not meet. */
 bool survey_must_keep_writes(const json_t *survey);
 
 #endif

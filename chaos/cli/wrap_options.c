@@ -28,18 +28,6 @@ static int parse_number(const char *text, unsigned maximum, unsigned *number)
 #define LIST(member, counter)                                                                      \
     option_read_list, AT(member), .count = offsetof(struct wrap_options, counter)
 const struct option_row wrap_shared_options[] = {
-    {"--write", "COMMAND", "A shell command that stores {value} under {key} on the node at {port}.",
-     option_read_nonempty, AT(write)},
-    {"--read", "COMMAND", "A shell command whose output contains the value of {key}.",
-     option_read_nonempty, AT(read)},
-    {"--setup", "COMMAND", "A shell command that prepares the writes, as by creating a table.",
-     option_read_nonempty, AT(setup)},
-    {"--check", "COMMAND",
-     "For a service that is no store, a shell command that succeeds while it works.",
-     option_read_nonempty, AT(check)},
-    {"--minority-exit", "STATUS",
-     "A node without a quorum may exit with this status. Can be repeated.",
-     LIST(minority_exits, minority_exit_count)},
     {"--once", "COMMAND",
      "A shell command that forms the cluster. It runs on the first node until it succeeds.",
      option_read_nonempty, AT(once)},
@@ -56,6 +44,18 @@ const struct option_row wrap_shared_options[] = {
      LIST(data, data_count)},
     {"--terminal", NULL, "On localhost, give the launcher a terminal, which tmux needs.",
      option_read_flag, AT(terminal)},
+    {"--write", "COMMAND", "A shell command that stores {value} under {key} on the node at {port}.",
+     option_read_nonempty, AT(write)},
+    {"--read", "COMMAND", "A shell command whose output contains the value of {key}.",
+     option_read_nonempty, AT(read)},
+    {"--setup", "COMMAND", "A shell command that prepares the writes, as by creating a table.",
+     option_read_nonempty, AT(setup)},
+    {"--check", "COMMAND",
+     "For a service that is no store, a shell command that succeeds while it works.",
+     option_read_nonempty, AT(check)},
+    {"--minority-exit", "STATUS",
+     "A node without a quorum may exit with this status. Can be repeated.",
+     LIST(minority_exits, minority_exit_count)},
     {0}};
 const struct option_row wrap_cluster_options[] = {
     {"--localhost", NULL,

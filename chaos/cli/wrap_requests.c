@@ -24,11 +24,14 @@ static bool has_requests(const struct experiment *experiment)
            workload_type_of(experiment->workload.kind)->runs_command;
 }
 
-/* A fault that the user has ended quickly may meet no write, which must not prevent a verdict. */
-static json_t *list_expectations(const struct experiment *original, const json_t *survey)
+/* A fault that the user has ended quickly may meet no write, which must not prevent a verdict.
+ * Only a session with a load shows whether asynchronous replicas keep their writes. */
+static json_t *list_expectations(const struct wrap *wrap, const struct experiment *original,
+                                 const json_t *survey)
 {
     json_t *list = json_pack("[s, s]", "no node crashes", "serves again");
-    if (survey_must_keep_writes(survey))
+    bool may_lose = !wrap->options.load && json_is_true(json_object_get(survey, "is_asynchronous"));
+    if (survey_must_keep_writes(survey) && !may_lose)
         json_array_insert_new(list, 0, json_string(OPTIONAL_PREFIX "no acknowledged write lost"));
     for (size_t i = 0; i < original->expectation_count; i++) {
         const struct experiment_expectation *own = &original->expectations[i];
@@ -50,7 +53,7 @@ static void append_surveyed(const struct wrap *wrap, const struct experiment *or
         json_pack("{s:i, s:s, s:s, s:O*, s:O*, s:O*, s:o}", "format", EXPERIMENT_FORMAT, "name",
                   original->name, "duration", "1h", "paths", json_object_get(file, "paths"), "seed",
                   json_object_get(file, "seed"), "requires", json_object_get(file, "requires"),
-                  "expect", list_expectations(original, survey));
+                  "expect", list_expectations(wrap, original, survey));
     json_object_update(whole, json_object_get(survey, "experiment"));
     char *text = memory_must(json_dumps(whole, 0));
     text_append(out, "%s", text);
@@ -91,7 +94,14 @@ static int use_surveyed(struct wrap *wrap, const json_t *survey, struct error *e
     return run_images_fetch(&run->experiment, wrap->options.file, error);
 }
 
-static int choose_load(struct wrap *wrap, struct error *error)
+static bool is_only_a_store(const json_t *survey)
+{
+    const json_t *cluster = json_object_get(json_object_get(survey, "experiment"), "cluster");
+    return json_object_get(survey, "store") && !json_object_get(cluster, "without_clients");
+}
+
+/* A stack that `has_probes` keeps them, unless it consists of one store. */
+static int choose_load(struct wrap *wrap, bool has_probes, struct error *error)
 {
     struct text directory = {0};
     json_t *survey = NULL;
@@ -102,7 +112,9 @@ static int choose_load(struct wrap *wrap, struct error *error)
     fflush(stdout);
     const struct survey_options options = {.cluster = &wrap->options, .directory = directory.data};
     int code = survey_run(&options, &survey, error);
-    if (code == 0) {
+    if (has_probes && code != -ECANCELED && !is_only_a_store(survey)) {
+        code = 0;
+    } else if (code == 0) {
         take_findings(wrap, survey);
         text_append(&wrap->store.news, "%s", json_text_at(survey, "found"));
         code = use_surveyed(wrap, survey, error);
@@ -121,10 +133,11 @@ int wrap_requests_prepare(struct wrap *wrap, struct error *error)
         return error_set_at(
             error, -EINVAL, wrap->options.write ? "--write" : "--check",
             "the file has its own workload or probes: omit this option, or remove them");
-    bool has_own_load = has_requests(experiment) || experiment->cluster.is_stack;
-    if (!wrap->options.load || (has_own_load && !has_commands))
+    bool has_ports = json_array_size(json_object_get(wrap->stack, "published")) > 0;
+    bool has_load = !has_commands && (has_requests(experiment) || has_ports);
+    if (!wrap->options.load || (has_load && wrap->hooks.has_own_file))
         return 0;
-    return choose_load(wrap, error);
+    return choose_load(wrap, has_load, error);
 }
 
 void wrap_requests_print(const struct wrap *wrap)

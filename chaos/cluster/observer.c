@@ -255,8 +255,9 @@ static uint64_t choose_gap_ns(const struct experiment *experiment)
     return gap_ns < LONGEST_GAP_NS ? gap_ns : LONGEST_GAP_NS;
 }
 
-/* Polls the node at its current address. Returns true when that changes, and false when the
- * observer must stop. */
+/* Polls the node at its current address. Returns true when it needs a new connection, and false
+ * when the observer must stop. The connections to a recognized store are short, because PostgreSQL
+ * waits for its clients when the user stops it. */
 static bool watch_here(struct watched *self)
 {
     struct observer *observer = self->observer;
@@ -268,10 +269,13 @@ static bool watch_here(struct watched *self)
         .node = self->node,
     };
     bool goes_on = true;
+    uint64_t renewal_ns =
+        observer->cluster->store_roles.driver ? monotonic_now_ns() + SILENCE_NS : UINT64_MAX;
     if (cluster_go_to_node(observer->cluster, self->node, NULL) < 0)
         return false; /* severd has exited, which the main thread reports. */
     void *client = observer->driver->open(&place);
-    while (goes_on && place.target == cluster_role_address(observer->cluster, self->node)) {
+    while (goes_on && monotonic_now_ns() < renewal_ns &&
+           place.target == cluster_role_address(observer->cluster, self->node)) {
         uint64_t round_ns = monotonic_now_ns();
         ping_on_request(self);
         if (!may_skip(self, round_ns))

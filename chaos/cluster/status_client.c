@@ -87,8 +87,9 @@ int status_client_query(struct status_client *self, const struct real_cluster *c
     if (!self->client)
         return -ESRCH;
     int code = self->driver->read_status(self->client, deadline_ns, info);
-    /* Client programs keep their own connections, and end with the cluster. */
-    if (code < 0 || cluster_role_programs(cluster))
+    /* Client programs keep their own connections, and end with the cluster. A connection to a
+     * recognized store must not delay its shutdown. */
+    if (code < 0 || cluster->programs || cluster->store_roles.driver)
         status_client_close(self);
     return code;
 }

@@ -77,8 +77,9 @@ static int call_program(struct client *self, json_t *request, uint64_t deadline_
         return programs_call_node(self->endpoint.programs, self->endpoint.node, &self->caller,
                                   request, deadline_ns, response, error);
     if (self->program)
-        return program_call(self->program, &self->caller, request, deadline_ns, response, sent,
-                            error);
+        return program_call(self->program, &self->caller,
+                            programs_shift_key(self->endpoint.programs, request), deadline_ns,
+                            response, sent, error);
     json_decref(request);
     return error->code;
 }

@@ -2,11 +2,14 @@
 
 #include <errno.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/random.h>
 
 #include "chaos/experiment/cluster_type.h"
 #include "chaos/experiment/type.h"
+
+#define STEM "sever"
 
 /* The keys and values of `unique-keys` do not depend on the seed, because a repeated run must not
  * find its old ones. The prefix has only letters and digits, so that it fits any protocol. */
@@ -23,7 +26,7 @@ int key_prefix_draw(struct experiment *experiment, bool is_wrapped, struct error
         return error_set(error, -EIO, "cannot get random bytes: %s", strerror(errno));
     if (has_unique_keys)
         experiment->workload.tag_seed = bits;
-    snprintf(experiment->cluster.prefix, sizeof(experiment->cluster.prefix), "sever%08x",
+    snprintf(experiment->cluster.prefix, sizeof(experiment->cluster.prefix), STEM "%08x",
              (unsigned)(bits >> 32));
     return 0;
 }
@@ -34,4 +37,17 @@ const char *key_prefix_in_use(const struct experiment_cluster *cluster)
         system_type_of(cluster->system)->answers_by_program && !cluster->client.calibrates;
     return has_numeric_keys && !cluster_type_of(cluster->network)->adopts_nodes ? ""
                                                                                 : cluster->prefix;
+}
+
+uint32_t key_prefix_as_offset(const struct experiment *experiment)
+{
+    enum { RANGES = 2000, RANGE_KEYS = 1000000 };
+    enum workload_data data = workload_type_of(experiment->workload.kind)->data;
+    bool has_single_keys = data == WORKLOAD_DATA_REGISTERS || data == WORKLOAD_DATA_STRINGS ||
+                           data == WORKLOAD_DATA_UNIQUE_KEYS;
+    if (!has_single_keys || !experiment->cluster.prefix[0] ||
+        *key_prefix_in_use(&experiment->cluster))
+        return 0;
+    unsigned long bits = strtoul(experiment->cluster.prefix + strlen(STEM), NULL, 16);
+    return (uint32_t)(1 + bits % RANGES) * RANGE_KEYS;
 }

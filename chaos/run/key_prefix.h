@@ -9,5 +9,8 @@
 int key_prefix_draw(struct experiment *experiment, bool is_wrapped, struct error *error);
 /* Returns the prefix, or "" if the client gets numeric keys and may ignore it. */
 const char *key_prefix_in_use(const struct experiment_cluster *cluster);
+/* A client with numeric keys gets an offset in place of the prefix. This derives it from the
+ * prefix, and returns 0 if the workload's keys cannot be moved. The keys still fit into 31 bits. */
+uint32_t key_prefix_as_offset(const struct experiment *experiment);
 
 #endif

@@ -13,6 +13,7 @@
 #include "chaos/cluster/recorded_probe.h"
 #include "chaos/cluster/services.h"
 #include "chaos/driver/direct.h"
+#include "chaos/driver/external/programs.h"
 #include "chaos/experiment/defaults.h"
 #include "chaos/experiment/probes.h"
 #include "chaos/experiment/type.h"
@@ -167,6 +168,21 @@ static int prepare_data(struct run *run, uint64_t deadline_ns, struct error *err
     return code == -ECANCELED && !signals_count() ? check_nodes(run, error) ?: code : code;
 }
 
+/* The data of a wrap on localhost may have the keys of an earlier session. */
+static int prepare_unused_keys(struct run *run, uint64_t deadline_ns, struct error *error)
+{
+    const struct experiment *experiment = &run->context->experiment;
+    bool keeps_data = run->context->options.wrap && experiment->cluster.localhost;
+    uint32_t offset = keeps_data ? key_prefix_as_offset(experiment) : 0;
+    int code = prepare_data(run, deadline_ns, error);
+    if (code != -EEXIST || !offset)
+        return code;
+    programs_set_key_offset(run->driver_setup.programs, offset);
+    event_log_print(&run->context->event_log, monotonic_now_ns(), EVENT_LOG_PLAIN,
+                    "the first keys are in use, so this session's keys begin at %u", offset + 1);
+    return prepare_data(run, deadline_ns, error);
+}
+
 static int add_ports_probe(struct run *run, struct error *error)
 {
     node_set nodes = 0;
@@ -195,7 +211,7 @@ static int prepare_load(struct run *run, uint64_t deadline_ns, struct error *err
             "depend on it");
     code = code ?: services_await_jobs(run->cluster, error);
     if (code == 0 && (has_setup || experiment_workload_has_clients(run->driver_setup.workload)))
-        code = prepare_data(run, monotonic_now_ns() + cluster->ready_within_ns, error);
+        code = prepare_unused_keys(run, monotonic_now_ns() + cluster->ready_within_ns, error);
     run_end_first_writes(run);
     if (code == 0 && defers_leader)
         code = wait_until_ready(run, true, deadline_ns, error);

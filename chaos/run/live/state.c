@@ -58,6 +58,15 @@ static json_t *encode_requests(const struct workload_counts *counts)
                      live_encode_text(counts->reason));
 }
 
+/* A probe may name a node that has no clients. */
+static bool gets_requests(const struct live *live, size_t node)
+{
+    const struct workload_counts *counts = &live->counts[node];
+    bool has_clients = !node_set_has(live->setup.experiment->cluster.clientless, node);
+    uint64_t total = counts->ok + counts->refused + counts->timed_out + counts->unknown;
+    return live->has_counts && (has_clients || total > 0);
+}
+
 static json_t *encode_crashes(const struct live *live, size_t node)
 {
     size_t count, crashes = 0;
@@ -86,7 +95,7 @@ static json_t *encode_node(const struct live *live, size_t node, node_set minori
                   exit ? json_boolean(exited_in_minority(live, exit)) : NULL, "shut_down",
                   exit ? json_boolean(exit->excused) : NULL, "disk",
                   disk.length ? live_encode_text(disk.data) : NULL, "requests",
-                  live->has_counts ? encode_requests(&live->counts[node]) : NULL);
+                  gets_requests(live, node) ? encode_requests(&live->counts[node]) : NULL);
     json_object_set_new(json, "crashes", encode_crashes(live, node));
     char share[UNITS_TEXT_MAX];
     uint32_t share_ppb = external_find_cpu_share(live->setup.nemesis, node);

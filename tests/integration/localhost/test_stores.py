@@ -1,6 +1,7 @@
 """`sever wrap` and `sever init` find the store and the requests of a cluster on localhost."""
 import re
 import shutil
+import subprocess
 from pathlib import Path
 
 import yaml
@@ -70,6 +71,24 @@ def test_only_a_load_writes_and_each_session_has_its_own_keys():
             ctl('restart n1')
             await_writes()
     assert len(prefixes) == 2
+
+
+def test_a_client_with_numeric_keys_avoids_those_that_are_in_use():
+    Path('start.sh').write_text(REDIS)
+    Path('own.yaml').write_text(yaml.safe_dump({
+        'name': 'own', 'duration': '5s', 'expect': ['linearizable'],
+        'cluster': {'network': 'localhost', 'launcher': 'sh start.sh', 'nodes': {'n1': 7001},
+                    'once': 'redis-cli -p 7001 set sever1 77777', 'system': 'client',
+                    'client': {'write': 'redis-cli -e -p {port} set sever{key} {value}',
+                               'read': 'redis-cli -e -p {port} get sever{key}'}},
+        'workload': {'kind': 'register', 'mix': {'read': 50, 'write': 50}, 'clients': 2,
+                     'rate': 30}}))
+    with wrap('--load', 'own.yaml'):
+        await_writes()
+        ctl('restart n1')
+        await_writes()
+        assert subprocess.check_output('redis-cli -p 7001 get sever1'.split()) == b'77777\n'
+    assert "this session's keys begin at" in screen()
 
 
 def test_a_server_that_is_not_confirmed_stays_ready_and_gets_no_client():
