@@ -4,11 +4,12 @@
 
 #include "chaos/workload/workload.h"
 
-/* Returns how much of a refusal to keep. A code such as NOQUORUM is enough, but ERR is not. */
+/* Returns how much of a refusal to keep. A code such as NOQUORUM is enough, but ERR or HTTP is not. */
 static size_t significant_length(const char *reason)
 {
     size_t word = strspn(reason, "ABCDEFGHIJKLMNOPQRSTUVWXYZ");
-    bool code = word > 1 && reason[word] == ' ' && strncmp(reason, "ERR", 3) != 0;
+    bool is_vague = strncmp(reason, "ERR", 3) == 0 || strncmp(reason, "HTTP", 4) == 0;
+    bool code = word > 1 && reason[word] == ' ' && !is_vague;
     return code ? word : strlen(reason);
 }
 
@@ -50,6 +51,7 @@ void workload_count(struct workload_counts *counts, const struct history_operati
         break;
     case HISTORY_UNKNOWN:
         counts->unknown++;
+        counts->errors += !operation->timed_out;
         break;
     }
     if (operation->reason[0] &&

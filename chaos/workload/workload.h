@@ -124,6 +124,8 @@ struct workload_counts { /* the counters of one node, which never decrease */
     uint64_t refused;    /* These certainly did not happen. */
     uint64_t timed_out;  /* These had no effect either, but were not refused. */
     uint64_t unknown;
+    uint64_t
+        errors; /* This many of the unknown ones have ended with an error, and not a timeout. */
     uint64_t unsent; /* the client's program was not running; these are not in the history */
     char reason[64]; /* the reason for the latest refusal or unknown outcome */
 };

@@ -2,6 +2,7 @@
 #include <poll.h>
 #include <stdlib.h>
 
+#include "chaos/experiment/type.h"
 #include "chaos/run/live/internal.h"
 #include "chaos/verdict/verdict.h"
 #include "proxy/base/monotonic.h"
@@ -50,11 +51,16 @@ static bool exited_in_minority(const struct live *live, const struct nemesis_exi
     return false;
 }
 
-static json_t *encode_requests(const struct workload_counts *counts)
+/* `unique-keys` does not classify errors, so its history calls each failed write unknown. The page
+ * shows those as refusals, as `sever try` does. */
+static json_t *encode_requests(const struct live *live, const struct workload_counts *counts)
 {
-    uint64_t unanswered = counts->timed_out + counts->unknown;
+    enum workload_data data = workload_type_of(live->setup.experiment->workload.kind)->data;
+    uint64_t errors = data == WORKLOAD_DATA_UNIQUE_KEYS ? counts->errors : 0;
+    uint64_t refused = counts->refused + errors;
+    uint64_t unanswered = counts->timed_out + counts->unknown - errors;
     return json_pack("{s:I, s:I, s:I, s:o}", "served", (json_int_t)counts->ok, "refused",
-                     (json_int_t)counts->refused, "unanswered", (json_int_t)unanswered, "reason",
+                     (json_int_t)refused, "unanswered", (json_int_t)unanswered, "reason",
                      live_encode_text(counts->reason));
 }
 
@@ -95,7 +101,7 @@ static json_t *encode_node(const struct live *live, size_t node, node_set minori
                   exit ? json_boolean(exited_in_minority(live, exit)) : NULL, "shut_down",
                   exit ? json_boolean(exit->excused) : NULL, "disk",
                   disk.length ? live_encode_text(disk.data) : NULL, "requests",
-                  gets_requests(live, node) ? encode_requests(&live->counts[node]) : NULL);
+                  gets_requests(live, node) ? encode_requests(live, &live->counts[node]) : NULL);
     json_object_set_new(json, "crashes", encode_crashes(live, node));
     char share[UNITS_TEXT_MAX];
     uint32_t share_ppb = external_find_cpu_share(live->setup.nemesis, node);

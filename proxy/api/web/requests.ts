@@ -63,10 +63,10 @@ export class Requests {
     const {now, samples} = this;
     const begin = samples.at(0)?.at ?? now;
     return {
-      labels: this.nodes.map(({name}) => `client at ${name}`),
+      labels: this.nodes.filter(({requests}) => requests).map(({name}) => `client at ${name}`),
       begin, now, end: begin + TIMELINE_MS, moments: samples,
-      responses: samples.flatMap(({at, counts}) =>
-        counts.flatMap((own, lane) => total(own) > 0 ? [{at, lane, fate: fateOf(own)}] : [])),
+      responses: samples.flatMap(({at, counts}) => counts.filter((_, i) => this.nodes[i]?.requests)
+        .flatMap((own, lane) => total(own) > 0 ? [{at, lane, fate: fateOf(own)}] : [])),
     };
   }
 

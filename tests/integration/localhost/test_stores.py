@@ -1,4 +1,5 @@
 """`sever wrap` and `sever init` find the store and the requests of a cluster on localhost."""
+import json
 import re
 import shutil
 import subprocess
@@ -111,6 +112,23 @@ def test_the_test_gets_the_commands_of_a_session_without_a_load():
     assert cluster['client']['write'] == CLIENT[1] and cluster['client']['role'] == 'echo follower'
     assert cluster['minority_exit'] == [3]
     sever(PASS, 'validate', '../out/replay.yaml')
+
+
+def test_a_load_shows_the_refusals_of_a_replica_and_sends_nothing_to_a_helper():
+    def read_nodes():
+        return json.loads(subprocess.check_output(
+            'curl -s --unix-socket ../out/severd.sock localhost/v1/run'.split()))['nodes']
+
+    with wrap('--load', script=f'''{REDIS} --repl-diskless-sync-delay 0 &
+            redis-server --port 7002 --replicaof 127.0.0.1 7001 &
+            python3 -m http.server -b 127.0.0.1 7003'''):
+        await_writes()
+        wait_until(lambda: read_nodes()[1].get('requests', {}).get('refused'))
+        assert 'requests' not in read_nodes()[2]
+        ctl('isolate n2')
+        await_writes()
+        ctl('heal')
+        await_writes()
 
 
 def test_a_load_without_requests_is_refused():
