@@ -20,7 +20,7 @@ static const struct test {
     const char *name, *comment;
     enum try_fault first, last, first_similar, last_similar;
 } tests[] = {
-    {"partitions", "Each node is isolated in turn, and then a minority is split off.", TRY_ISOLATE,
+    {"partitions", "Some nodes are cut off from the others.", TRY_ISOLATE,
      TRY_SPLIT, TRY_ISOLATE, TRY_PAUSE},
     {"disturbances", "The network and single nodes misbehave.", TRY_ONE_WAY, TRY_KILL, TRY_ISOLATE,
      TRY_KILL_ALL},
