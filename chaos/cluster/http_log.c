@@ -176,15 +176,15 @@ static bool cut_body(char *text)
 
 static enum http_omission read_request(char *text, struct http_get *get)
 {
-    char *rest = NULL;
     if (!cut_body(text))
         return HTTP_IS_NOT_PLAIN;
-    char *line = strtok_r(text, "\r\n", &rest) + strlen("GET ");
+    char *line = strsep(&text, "\r\n") + strlen("GET ");
     if (!copy_path(strsep(&line, " "), get->path))
         return HTTP_IS_NOT_PLAIN;
     enum http_omission omission = examine_path(get->path);
-    while (!omission && (line = strtok_r(NULL, "\r\n", &rest)))
-        omission = read_header(line, get);
+    while (!omission && (line = strsep(&text, "\r\n")))
+        if (*line)
+            omission = read_header(line, get);
     return omission;
 }
 

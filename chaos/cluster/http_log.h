@@ -1,4 +1,4 @@
-/* Finds the GET requests that a test may repeat, in the packets of a user's clients. It does no I/O.
+/* Finds the GET requests that a test may repeat, in the packets of clients. It does no I/O.
  *
  * Theory of operation. A response begins at the sequence number that its request has acknowledged.
  * That pairs the two on a keep-alive connection too, without following the stream. The head of a

@@ -1,5 +1,5 @@
-/* Sends the probes that `sever wrap` writes, which have the key `recorded` or `connect`. They run on
- * Sever's own threads. */
+/* Sends the probes that `sever wrap` writes, which have the key `recorded` or `connect`. They run
+ * on Sever's own threads. */
 #ifndef SEVER_CHAOS_CLUSTER_RECORDED_PROBE_H
 #define SEVER_CHAOS_CLUSTER_RECORDED_PROBE_H
 

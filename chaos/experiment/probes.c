@@ -7,6 +7,7 @@
 
 #include "chaos/experiment/expect/type.h"
 #include "chaos/experiment/reader.h"
+#include "chaos/experiment/type.h"
 #include "proxy/base/monotonic.h"
 #include "proxy/base/units.h"
 
@@ -133,8 +134,10 @@ bool experiment_lacks_requests(const struct experiment *experiment)
     for (size_t i = 0; i < experiment->probe_count; i++)
         if (!experiment->probes[i].only_connects)
             return false;
-    return experiment->workload.kind == EXPERIMENT_PROBES && !experiment->cluster.has_system &&
-           !experiment->cluster.leader_line && !expectation_any_examines(experiment, INPUT_CHECKS);
+    bool has_load = experiment_workload_has_clients(&experiment->workload) ||
+                    workload_type_of(experiment->workload.kind)->runs_command;
+    return !has_load && !experiment->cluster.has_system && !experiment->cluster.leader_line &&
+           !expectation_any_examines(experiment, INPUT_CHECKS);
 }
 
 /* ---- the section ----------------------------------------------------------------------------- */

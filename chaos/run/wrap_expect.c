@@ -49,7 +49,7 @@ static node_set sample_senders(struct real_cluster *cluster, const struct silenc
     return senders;
 }
 
-/* Roles may differ in the test, so this returns no node unless all that communicate keep sending. */
+/* Roles may differ in the test, so every node that communicates has to keep sending. */
 static node_set await_heartbeats(struct real_cluster *cluster,
                                  const struct silence_network *network, int abort_fd)
 {
