@@ -1,4 +1,4 @@
-"""A recorded test repeats the user's plain GETs, and fails once the cluster's recovery is broken."""
+"""A recorded test repeats the user's plain GETs, and fails once recovery is broken."""
 import contextlib
 import http.client
 import shutil
