@@ -380,6 +380,9 @@ static void use_system_workload(struct cluster_survey *survey, const char *syste
         json_object_del(usual, "rate");
     }
     json_object_update(workload, usual);
+    const struct experiment_cluster *section = survey->section;
+    if (!section->localhost && !section->is_stack && section->port_count == 1)
+        json_object_set_new(workload, "port", json_string(section->ports[0].name));
     json_decref(usual);
 }
 

@@ -20,7 +20,8 @@ typedef bool handshake_fn(const struct driver_endpoint *endpoint, uint64_t deadl
 handshake_fn handshake_apkv, handshake_etcd, handshake_mongodb, handshake_postgres,
     handshake_raftkv, handshake_redis;
 
-/* Makes the calling thread log in as this user, until it passes NULL. SEVER_USER takes precedence. */
+/* Makes the calling thread log in as this user, until it passes NULL.
+ * SEVER_USER takes precedence. */
 void driver_try_user(const char *name);
 
 #endif

@@ -4,7 +4,7 @@
 
 #include "chaos/workload/workload.h"
 
-/* Returns how much of a refusal to keep. A code such as NOQUORUM is enough, but ERR or HTTP is not. */
+/* Returns how much of a refusal to keep. A code such as NOQUORUM is enough, unlike ERR or HTTP. */
 static size_t significant_length(const char *reason)
 {
     size_t word = strspn(reason, "ABCDEFGHIJKLMNOPQRSTUVWXYZ");

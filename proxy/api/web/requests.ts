@@ -47,8 +47,11 @@ export class Requests {
   replyOf(node: RunNode): Reply | undefined {
     if (!node.requests) return undefined;
     const index = this.nodes.findIndex(({name}) => name === node.name);
-    const counts = this.samples.filter(({at}) => at > this.now - RECENT_MS)
-      .flatMap((sample) => sample.counts[index] ?? []).filter(total).at(-1);
+    const recent = this.samples.filter(({at}) => at > this.now - RECENT_MS)
+      .flatMap((sample) => sample.counts[index] ?? []).filter(total);
+    // A node that serves only reads must not flicker between serving and refusing.
+    const mixed = recent.filter(({served, refused}) => served > 0 && refused > 0);
+    const counts = (mixed.length > 1 && node.state === 'running' ? mixed : recent).at(-1);
     if (!counts) return {fate: 'open', words: 'No recent response'};
     const fate = fateOf(counts);
     const reason = counts.unanswered === 0 ? node.requests.reason : ''; // It may be a timeout's.

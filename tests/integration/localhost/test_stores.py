@@ -95,7 +95,7 @@ def test_a_client_with_numeric_keys_avoids_those_that_are_in_use():
 def test_a_server_that_is_not_confirmed_stays_ready_and_gets_no_client():
     Path('etcd').symlink_to(shutil.which('python3'))
     silent = 'import socket, sys, time; s = socket.create_server(("", int(sys.argv[1])))'
-    with wrap(script=f'''for port in 7002 7003; do ./etcd -c '{silent}; time.sleep(600)' $port & done
+    with wrap(script=f'''for n in 2 3; do ./etcd -c '{silent}; time.sleep(600)' 700$n & done
                          {REDIS} --requirepass secret'''):
         ctl('wait ready')
         wait_until(lambda: 'seems to run' in screen())
@@ -138,7 +138,8 @@ def test_a_load_without_requests_is_refused():
 
 
 def test_a_mistake_in_a_command_is_reported_at_its_option():
-    mistakes = [('--write', 'put {key} {vaule}', *CLIENT[2:]), ('--write', 'put {key}', *CLIENT[2:]),
+    mistakes = [('--write', 'put {key} {vaule}', *CLIENT[2:]),
+                ('--write', 'put {key}', *CLIENT[2:]),
                 ('--write', 'put {value}', *CLIENT[2:]), ('--read', 'get {kye}', *CLIENT[:2]),
                 ('--check', 'curl localhost:{prot}'), ('--minority-exit', '256'), CLIENT[:2]]
     for command in ('try', 'wrap', 'init'):
@@ -168,7 +169,8 @@ def test_init_takes_commands_or_the_template_of_a_client():
     experiment = init(*CLIENT, '--check', 'curl localhost:{port}/', *LAUNCHER)
     assert experiment['cluster']['client']['read'] == CLIENT[3] and 'check' in experiment['probes']
     for kind in ('http', 'shell', 'program'):
-        assert '{port}' in str(init('--nodes', '3', '--client', kind, *LAUNCHER)['cluster']['client'])
+        experiment = init('--nodes', '3', '--client', kind, *LAUNCHER)
+        assert '{port}' in str(experiment['cluster']['client'])
 
 
 def test_init_describes_a_procfile_that_cannot_start():
