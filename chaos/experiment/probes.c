@@ -38,9 +38,9 @@ static int read_nodes(const struct reader *reader, const struct document_node *v
 static int read_request(const struct reader *reader, const struct document_node *map,
                         struct experiment_client *client)
 {
-    static const char *const keys[] = {"shell",   "failed", "nodes",   "every",   "timeout",
-                                       "on_node", "get",    "put",     "post",    "delete",
-                                       "patch",   "body",   "headers", "recorded"};
+    static const char *const keys[] = {"shell",   "failed", "nodes",   "every",    "timeout",
+                                       "on_node", "get",    "put",     "post",     "delete",
+                                       "patch",   "body",   "headers", "recorded", "connect"};
     enum { KEYS = sizeof(keys) / sizeof(keys[0]), SHELL_KEYS = 6 };
     const struct document_node *shell = document_get(map, "shell");
     const struct document_node *failed = document_get(map, "failed");
