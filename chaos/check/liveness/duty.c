@@ -21,12 +21,48 @@ static struct roles find_roles(const struct check_timeline *timeline, uint64_t u
     return roles;
 }
 
+/* Follows a duty that moves between nodes during the baseline. */
+struct succession {
+    size_t failures[EXPERIMENT_NODES_MAX]; /* These count from each node's last success. */
+    node_set overtaken; /* Since their last success, another node had its first. */
+    node_set relieved;  /* Since their last success, another node has ended a series of refusals. */
+};
+
+/* `serving` has the nodes that have served before this request. */
+static void follow_duty(struct succession *succession, node_set serving,
+                        const struct account_request *request)
+{
+    size_t node = request->node;
+    if (!request->is_answered) {
+        succession->failures[node]++;
+        return;
+    }
+    if (!node_set_has(serving, node))
+        succession->overtaken = serving;
+    if (succession->failures[node] >= REFUSALS_MIN)
+        succession->relieved = serving;
+    succession->overtaken &= ~node_set_of(node);
+    succession->relieved &= ~node_set_of(node);
+    succession->failures[node] = 0;
+}
+
+static node_set find_former_servers(const struct succession *succession)
+{
+    node_set former = 0;
+    for (node_set left = succession->overtaken | succession->relieved; left; left &= left - 1) {
+        size_t node = node_set_first(left);
+        size_t needed = node_set_has(succession->overtaken, node) ? 1 : REFUSALS_MIN;
+        node_set_put(&former, node, succession->failures[node] >= needed);
+    }
+    return former;
+}
+
 /* A failure shows that a node refuses the service only once another node has provided it. A fault
  * can take effect just before its period begins, so the last failures show nothing. */
 static void measure(const struct account *account, const struct roles *roles, uint64_t until_ns,
                     struct duty *duty)
 {
-    node_set failing = 0, overtaken = 0; /* Since their last success, another node had its first. */
+    struct succession succession = {0};
     size_t end = account_find(account, until_ns);
     for (size_t i = 0; i < end; i++) {
         const struct account_request *request = &account->requests[i];
@@ -42,25 +78,21 @@ static void measure(const struct account *account, const struct roles *roles, ui
         if (!account_tests(request, duty->kind))
             continue;
         duty->has_timeouts |= request->operation->timed_out;
-        if (request->is_answered && !node_set_has(duty->serving, node))
-            overtaken = duty->serving;
-        overtaken &= ~(request->is_answered ? node_set_of(node) : 0);
-
+        follow_duty(&succession, duty->serving, request);
         if (request->is_answered || node_set_has(duty->serving, node)) {
             duty->serving |= node_set_of(node);
             usual->answered += request->is_answered;
             usual->failed += !request->is_answered;
-            usual->bursts += !request->is_answered && !node_set_has(failing, node);
+            usual->bursts += succession.failures[node] == 1;
         } else if (duty->serving) {
             bool is_follower =
                 node_set_has(roles->followers, node) && duty->serving == roles->leaders;
             node_set_put(&duty->refusing, node,
                          ++duty->refusals[node] >= (is_follower ? 1 : REFUSALS_MIN));
         }
-        node_set_put(&failing, node, !request->is_answered);
     }
     duty->refusing &= ~duty->serving;
-    duty->serving &= ~(failing & overtaken); /* The duty may have moved during the baseline. */
+    duty->serving &= ~find_former_servers(&succession);
     for (node_set left = duty->serving; left; left &= left - 1)
         check_usual_add(&duty->total, &duty->rates[node_set_first(left)]);
 }
