@@ -88,8 +88,12 @@ static void set_deadline(struct audit *audit)
 {
     const struct experiment *experiment = audit->experiment;
     uint64_t within_ns = experiment->audit.within_ns, limit_ns = BRIEF_NS;
-    if (audit->running && (workload_type_of(experiment->workload.kind)->reads_final ||
-                           audit->findings->service_is_expected))
+    /* If a fault came before the first response, a final check may meet a node that is starting. */
+    bool check_needs_start =
+        !audit->has_served && expectation_any_examines(experiment, INPUT_CHECKS);
+    bool needs_service = workload_type_of(experiment->workload.kind)->reads_final ||
+                         audit->findings->service_is_expected || check_needs_start;
+    if (audit->running && needs_service)
         limit_ns = experiment->cluster.ready_within_ns;
     if (audit->crashed && limit_after_crash_ns(audit) < limit_ns)
         limit_ns = limit_after_crash_ns(audit);

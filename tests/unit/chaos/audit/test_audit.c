@@ -39,7 +39,7 @@ struct scenario {
     unsigned ready_s,
         longest_s;     /* These are the limit of `ready`, and the most that the audit takes. */
     const char *error; /* Silent nodes return this. */
-    bool is_leaderless;
+    bool is_leaderless, has_never_served;
     int lag;                /* A lagging node lacks this many writes at first, */
     unsigned fetch_every_s; /* and fetches one at this interval, unless it is 0. */
     unsigned silent_s;
@@ -97,6 +97,9 @@ static struct scenario scenarios[] = {
      .silent_s = NEVER, .ready_s = 15, .longest_s = 10, .outage = "n2 crashed and stayed down"},
     {"node that served reads before", SERVES, .readable = ALL, .silent = N3, .silent_s = NEVER,
      .warning = "of n3", .outage = "n3 had served reads"},
+    {"slow first start before a final check",
+     EXPECTS("checks pass") "timeline: [{at: end, check: {node: n1, command: [test]}}]\n",
+     .has_never_served = true, .silent = ALL, .silent_s = 5},
     {"node that never served", SERVES, .readable = N1 | N2, .silent = N3, .silent_s = NEVER},
     {"former leader that refuses reads", SERVES, .readable = N2, .silent = N2, .silent_s = NEVER},
     {"node that is slow to serve again", SERVES, .readable = ALL, .silent = N3, .silent_s = 8},
@@ -386,8 +389,10 @@ static void audit_scenario(void **state)
     experiment.cluster.ready_within_ns = scenario->ready_s ? scenario->ready_s * NS_PER_S : END_NS;
     if (scenario->limit_s)
         experiment.audit.within_ns = scenario->limit_s * NS_PER_S;
-    record_writes(&history, experiment.workload.kind);
-    history_add(&probes, &(struct history_operation){.key = "up", .node = "n3"});
+    if (!scenario->has_never_served) {
+        record_writes(&history, experiment.workload.kind);
+        history_add(&probes, &(struct history_operation){.key = "up", .node = "n3"});
+    }
     struct check_period periods[] = {period, period, period};
     periods[1] = (struct check_period){
         .begin_ns = 100 * NS_PER_MS, .end_ns = 200 * NS_PER_MS, .faulty = true};
