@@ -105,7 +105,7 @@ class Trial:
         self.check_report(runs)
         self.check_violations()
         sentence = table.EXPECTATIONS[self.cell.expectation].sentence
-        if any(run.find('crash') for run in runs) and sentence not in self.output:
+        if sentence and sentence not in self.output and any(run.find('crash') for run in runs):
             sentence = table.EXPECTATIONS['no-crash'].sentence  # A crash fails every experiment.
         if way in table.WITH_KNOWN_LOG and own == {FAIL} and sentence not in self.output:
             kind = Overloaded if 'overloaded' in self.output else WrongVerdict
