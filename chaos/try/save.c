@@ -20,8 +20,8 @@ static const struct test {
     const char *name, *comment;
     enum try_fault first, last, first_similar, last_similar;
 } tests[] = {
-    {"partitions", "Some nodes are cut off from the others.", TRY_ISOLATE,
-     TRY_SPLIT, TRY_ISOLATE, TRY_PAUSE},
+    {"partitions", "Some nodes are cut off from the others.", TRY_ISOLATE, TRY_SPLIT, TRY_ISOLATE,
+     TRY_PAUSE},
     {"disturbances", "The network and single nodes misbehave.", TRY_ONE_WAY, TRY_KILL, TRY_ISOLATE,
      TRY_KILL_ALL},
     {"kill-all", "All nodes are killed at once, and start again.", TRY_KILL_ALL, TRY_KILL_ALL,
