@@ -124,12 +124,17 @@ static const struct option_row sweep_rows[] = {
     {"--json", NULL, "print a sweep's result as one JSON object", option_read_flag, SWEEP_AT(json)},
     {0}};
 
-/* Turns severctl's "LINK UP [DOWN] | LINK MODEL" into "UP[,DOWN]". */
+/* Turns severctl's "LINK UP [DOWN] | LINK MODEL" into "UP[,DOWN]". An option always needs a
+ * value, so "LINK [PERCENT]" becomes "PERCENT". */
 static void describe_values(const char *arguments, char *out)
 {
     const char *next = arguments + strcspn(arguments, " ");
     size_t length = 0;
     next += *next == ' ';
+    if (*next == '[') {
+        snprintf(out, OPTION_TEXT_MAX, "%.*s", (int)strcspn(next + 1, "]"), next + 1);
+        return;
+    }
     for (; *next && strncmp(next, " |", 2) != 0 && length + 2 < OPTION_TEXT_MAX; next++) {
         bool separates = *next == ' ';
         if (separates && next[1] == '[')
