@@ -289,22 +289,20 @@ static void print_notes(const struct wrap *wrap)
     }
 }
 
-/* A stack has its health checks and its published ports. */
 static void print_requests(const struct wrap *wrap)
 {
     const struct experiment *test = &wrap->hooks.written;
-    bool has_requests = wrap->hooks.test.has_http_probe || test->cluster.is_stack ||
-                        !experiment_lacks_requests(test);
+    bool has_requests = wrap->hooks.test.has_http_probe || !experiment_lacks_requests(test);
     print_notes(wrap);
     if (has_requests)
         wrap_print_line("", "Other requests that you sent by hand are not replayed.");
     else
-        wrap_print_line(
-            "warning: ",
-            "only crashes are checked%s, because the test sends no request. Apart from plain "
-            "GETs, requests that you sent by hand are not replayed. To check responses, add "
-            "--check COMMAND, or --write and --read.",
-            wrap->hooks.test.senders ? " (and traffic between the nodes)" : "");
+        wrap_print_line("warning: ",
+                        "only crashes are checked%s, because the test sends no request for data. "
+                        "Apart from plain GETs, requests that you sent by hand are not replayed. "
+                        "To check responses, add "
+                        "--check COMMAND, or --write and --read.",
+                        experiment_name_other_checks(test, wrap->hooks.test.senders != 0));
 }
 
 static void print_test(const struct wrap *wrap, const char *file)

@@ -1,5 +1,6 @@
 #include "chaos/cluster/http_log.h"
 
+#include <ctype.h>
 #include <curl/curl.h>
 #include <netinet/ip.h>
 #include <netinet/ip6.h>
@@ -14,7 +15,7 @@
 #define DIGITS "0123456789"
 #define ALPHANUMERIC "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz" DIGITS
 #define WORDS(...) ((const char *const[]){__VA_ARGS__, NULL})
-enum { TOKEN_BYTES_MIN = 20, NOT_MODIFIED = 304 };
+enum { TOKEN_BYTES_MIN = 20, PAGE_DIGITS_MAX = 3, NOT_MODIFIED = 304 };
 
 struct segment {
     struct address source, destination;
@@ -34,6 +35,26 @@ static bool equals_any(const char *text, size_t length, const char *const *words
     while (*words && (strlen(*words) != length || strncasecmp(text, *words, length) != 0))
         words++;
     return *words;
+}
+
+/* A word ends at punctuation, and before the capital in a name such as "removeNode". */
+static size_t measure_word(const char *text)
+{
+    size_t length = strspn(text, ALPHANUMERIC);
+    for (size_t i = 1; i < length; i++)
+        if (islower((unsigned char)text[i - 1]) && isupper((unsigned char)text[i]))
+            return i;
+    return length;
+}
+
+/* The key that a store is asked for is data, so its words do not count. */
+static bool has_word(const char *text, const char *const *words)
+{
+    while (*text && !equals_any(text, measure_word(text), words)) {
+        bool is_key = strncmp(text, "key=", strlen("key=")) == 0;
+        text += is_key ? strcspn(text, "&;") : measure_word(text) ?: 1;
+    }
+    return *text;
 }
 
 /* ---- what must not be repeated --------------------------------------------------------------- */
@@ -60,18 +81,55 @@ static bool has_token(const char *text)
     return false;
 }
 
-/* Stores call their data's key `key`, and some APIs their secret. Only the former is short. */
+static bool has_uuid(const char *text)
+{
+    static const char form[] = "xxxxxxxx-xxxx-xxxx-xxxx-xxxxxxxxxxxx";
+    for (; *text; text++) {
+        size_t i = 0;
+        while (form[i] && (form[i] == '-' ? text[i] == '-' : isxdigit((unsigned char)text[i])))
+            i++;
+        if (!form[i])
+            return true;
+    }
+    return false;
+}
+
+/* Stores call their data's key `key`, and some APIs their secret. */
+static bool is_data_key(const char *route, const char *value)
+{
+    bool is_store = has_word(route, WORDS("get", "read", "set", "put", "write", "kv", "kvs", "key",
+                                          "keys", "value", "store", "cache", "db"));
+    return is_store || strlen(value) < SECRET_BYTES_MIN ||
+           (strchr(value, ':') && strlen(value) < TOKEN_BYTES_MIN);
+}
+
+static bool is_secret_parameter(const char *route, const char *name, const char *value)
+{
+    if (strcmp(name, "key") == 0)
+        return !is_data_key(route, value);
+    if (strcasecmp(name, "p") == 0) /* This is a password or a page number. */
+        return strlen(value) > PAGE_DIGITS_MAX || value[strspn(value, DIGITS)];
+    return names_secret(name);
+}
+
+/* In most routes, a UUID only identifies a record. */
+static bool has_secret_uuid(const char *path)
+{
+    bool grants_access = contains_any(
+        path, WORDS("hook", "token", "auth/", "secret", "session", "invite", "share", "verify"));
+    return has_uuid(grants_access ? path : path + strcspn(path, "?;"));
+}
+
 static bool has_secret_parameter(char *path)
 {
-    strsep(&path, "?;");
+    const char *route = strsep(&path, "?;");
     while (path) {
         char *value = strsep(&path, "&;?,");
         const char *name = strsep(&value, "=:");
         if (!value)
             continue;
-        bool is_data_key = strcmp(name, "key") == 0 && strlen(value) < SECRET_BYTES_MIN;
         bool has_login = strstr(value, "://") && strchr(value, '@');
-        if (has_login || (names_secret(name) && !is_data_key))
+        if (has_login || is_secret_parameter(route, name, value))
             return true;
     }
     return false;
@@ -80,7 +138,7 @@ static bool has_secret_parameter(char *path)
 static bool has_secret(const char *path)
 {
     char *decoded = memory_must(curl_easy_unescape(NULL, path, 0, NULL));
-    bool is_secret = has_token(decoded);
+    bool is_secret = has_token(decoded) || has_secret_uuid(decoded);
     for (size_t i = 0; secret_get_masked(i); i++)
         is_secret |= strstr(decoded, secret_get_masked(i)) != NULL;
     is_secret |= has_secret_parameter(decoded);
@@ -91,15 +149,18 @@ static bool has_secret(const char *path)
 /* Small servers often take their administrative commands with GET. */
 static bool is_command(const char *path)
 {
-    while (*path == '/') {
-        size_t length = strcspn(++path, "/?");
-        if (equals_any(path, length,
-                       WORDS("shutdown", "quit", "exit", "stop", "kill", "crash", "restart",
-                             "reset", "join", "leave", "remove", "delete", "stepdown", "promote")))
-            return true;
-        path += length;
-    }
-    return false;
+    char *decoded = memory_must(curl_easy_unescape(NULL, path, 0, NULL));
+    bool has_command =
+        contains_any(decoded,
+                     WORDS("step-down", "step_down", "stepdown", "shut-down", "shut_down")) ||
+        has_word(decoded,
+                 WORDS("shutdown", "quit", "exit", "stop", "halt", "terminate", "kill", "crash",
+                       "restart", "reboot", "pause", "reset", "join", "leave", "promote", "demote",
+                       "failover", "drain", "remove", "delete", "del", "drop", "destroy", "clear",
+                       "purge", "wipe", "truncate", "flush", "flushall", "flushdb", "incr", "decr",
+                       "increment", "decrement", "pop"));
+    curl_free(decoded);
+    return has_command;
 }
 
 static enum http_omission examine_path(const char *path)
@@ -262,16 +323,35 @@ static void note_success(struct http_log *log, const struct http_pending *pendin
     get->latest_ns = at_ns;
 }
 
+static long read_status(const char *response)
+{
+    return strtol(response + strcspn(response, " "), NULL, 10);
+}
+
+/* Returns what follows any informational responses, such as 103 Early Hints. */
+static char *skip_informational(char *text)
+{
+    char *end;
+    while (read_status(text) / 100 == 1 && (end = strstr(text, "\r\n\r\n")))
+        text = end + strlen("\r\n\r\n");
+    return text;
+}
+
 static void note_response(struct http_log *log, struct segment *segment, uint64_t at_ns)
 {
     struct http_pending *pending =
         find_pending(log, &segment->destination, &segment->source, segment->tcp.seq);
     if (!pending)
         return;
-    long status = strtol(segment->text + strcspn(segment->text, " "), NULL, 10);
+    char *response = skip_informational(segment->text);
+    if (!*response) {
+        pending->sequence = htonl(ntohl(pending->sequence) + (uint32_t)(response - segment->text));
+        return;
+    }
+    long status = read_status(response);
     struct http_get *known = find_get(log, &pending->get);
-    cut_body(segment->text);
-    if (strcasestr(segment->text, "text/event-stream"))
+    cut_body(response);
+    if (strcasestr(response, "text/event-stream"))
         pending->omission = HTTP_IS_NOT_PLAIN;
     if (status / 100 == 2 || status == NOT_MODIFIED)
         note_success(log, pending, at_ns);

@@ -20,7 +20,7 @@ enum { POLL_MS = 50, READS_MAX = 64 };
 
 /* Applications often accept only the host names that a user of the published port would type. */
 #define HOST "localhost"
-#define HEADERS "Host: %s\r\nUser-Agent: sever\r\nAccept: %s\r\nConnection: close\r\n\r\n"
+#define HEADERS "Host: " HOST "\r\nUser-Agent: sever\r\nAccept: */*\r\nConnection: close\r\n\r\n"
 
 void http_request_abandon(struct http_request *request)
 {
@@ -66,9 +66,7 @@ int http_request_advance(struct http_request *request)
 {
     char bytes[16 * 1024];
     if (!request->is_sent && (request->length || monotonic_now_ns() >= request->send_ns)) {
-        snprintf(bytes, sizeof(bytes), "GET %s HTTP/1.1\r\n" HEADERS, request->path,
-                 request->headers.host[0] ? request->headers.host : HOST,
-                 request->headers.accept[0] ? request->headers.accept : "*/*");
+        snprintf(bytes, sizeof(bytes), "GET %s HTTP/1.1\r\n" HEADERS, request->path);
         request->is_sent = send(request->fd, bytes, strlen(bytes), MSG_NOSIGNAL) > 0;
         if (!request->is_sent && errno != EAGAIN)
             return end(request, -errno);
@@ -88,18 +86,8 @@ int http_request_advance(struct http_request *request)
 int http_request_begin(struct http_request *request, const struct address *target, const char *path,
                        uint64_t delay_ns, uint64_t deadline_ns)
 {
-    return http_request_begin_with_headers(request, target, path, &(struct http_headers){0},
-                                           delay_ns, deadline_ns);
-}
-
-int http_request_begin_with_headers(struct http_request *request, const struct address *target,
-                                    const char *path, const struct http_headers *headers,
-                                    uint64_t delay_ns, uint64_t deadline_ns)
-{
-    *request = (struct http_request){.headers = *headers,
-                                     .send_ns = monotonic_now_ns() + delay_ns,
-                                     .deadline_ns = deadline_ns,
-                                     .target = *target};
+    *request = (struct http_request){
+        .send_ns = monotonic_now_ns() + delay_ns, .deadline_ns = deadline_ns, .target = *target};
     snprintf(request->path, sizeof(request->path), "%s", path);
     request->fd = socket(target->storage.ss_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
     if (request->fd < 0 ||

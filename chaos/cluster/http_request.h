@@ -18,7 +18,6 @@ struct http_headers { /* An empty value selects the default. */
 struct http_request {
     struct address target;
     char path[HTTP_PATH_MAX];
-    struct http_headers headers;
     int fd; /* This is -1 once the request has ended. */
     uint64_t send_ns, deadline_ns;
     bool is_sent;
@@ -33,9 +32,6 @@ struct http_request {
  * http_request_advance. */
 int http_request_begin(struct http_request *request, const struct address *target, const char *path,
                        uint64_t delay_ns, uint64_t deadline_ns);
-int http_request_begin_with_headers(struct http_request *request, const struct address *target,
-                                    const char *path, const struct http_headers *headers,
-                                    uint64_t delay_ns, uint64_t deadline_ns);
 /* Returns -EINPROGRESS until the request has ended, and then 0 if it has a status. -EPROTO means
  * that the server has sent something other than HTTP. */
 int http_request_advance(struct http_request *request);

@@ -63,18 +63,29 @@ static bool has_other_protocol(uint16_t port)
     return false;
 }
 
-int published_ask(struct real_cluster *cluster, size_t node, uint16_t port, const char *path,
-                  const struct http_headers *headers)
+int published_ask(struct real_cluster *cluster, size_t node, uint16_t port)
 {
     struct address target = locate(cluster, node, port);
     struct http_request request;
     if (has_other_protocol(port) || cluster_go_to_node(cluster, node, NULL) < 0)
         return 0;
-    int code = http_request_begin_with_headers(&request, &target, path, headers, GREETING_NS,
-                                               monotonic_now_ns() + LEAST_TIMEOUT_NS);
+    int code = http_request_begin(&request, &target, "/", GREETING_NS,
+                                  monotonic_now_ns() + LEAST_TIMEOUT_NS);
     if (code == -EINPROGRESS)
         code = http_request_finish(&request, cluster->abort_fd);
     return code == 0 ? request.status : 0;
+}
+
+bool published_has_http_port(struct real_cluster *cluster)
+{
+    const struct experiment_cluster *section = &cluster->experiment->cluster;
+    for (size_t node = 0; node < cluster->node_count; node++) {
+        const struct service_state *service = &cluster->nodes[node].service;
+        for (size_t i = 0; i < section->port_count && !service->is_store; i++)
+            if (service->published >> i & 1 && published_ask(cluster, node, section->ports[i].port))
+                return true;
+    }
+    return false;
 }
 
 /* A check belongs to the services in which it runs, and to those that its command names. */

@@ -35,9 +35,10 @@ int published_check_omitted(struct real_cluster *cluster, size_t node, struct er
 void published_warn_of_omissions(const struct real_cluster *cluster, struct text *warnings);
 void published_warn_of_errors(const struct real_cluster *cluster, struct text *warnings);
 
-/* Sends one GET, and returns the status. Returns 0 if the port does not speak HTTP. */
-int published_ask(struct real_cluster *cluster, size_t node, uint16_t port, const char *path,
-                  const struct http_headers *headers);
+/* Sends "GET /", and returns the status. Returns 0 if no HTTP response arrives soon. */
+int published_ask(struct real_cluster *cluster, size_t node, uint16_t port);
+/* Returns whether any published port answers with HTTP now. */
+bool published_has_http_port(struct real_cluster *cluster);
 /* Returns whether a response with the status `now` is as good as one with `before`. */
 bool published_is_as_good(int now, int before);
 

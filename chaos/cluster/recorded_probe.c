@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "chaos/cluster/http_fetch.h"
 #include "chaos/cluster/internal.h"
 #include "chaos/driver/driver.h"
 #include "chaos/driver/resp.h"
@@ -14,7 +15,7 @@
 /* A cluster may reject requests until it has a leader, and fail them for even longer. */
 #define REJECTION_WAIT_NS (4 * NS_PER_S)
 #define FAILURE_WAIT_NS (20 * NS_PER_S)
-enum { PAUSE_MS = 200, SUCCESSES_NEEDED = 2 };
+enum { PAUSE_MS = 200, SUCCESSES_NEEDED = 2, TOO_MANY_REQUESTS = 429 };
 
 struct prober {
     const struct experiment_probe *probe;
@@ -57,12 +58,8 @@ static struct prober make_prober(const struct real_cluster *cluster,
 /* Returns the status, or a negative errno. */
 static int send_get(const struct prober *prober, uint64_t deadline_ns)
 {
-    struct http_request request;
-    int code = http_request_begin_with_headers(&request, &prober->target, prober->path,
-                                               &prober->headers, 0, deadline_ns);
-    if (code == -EINPROGRESS)
-        code = http_request_finish(&request, prober->abort_fd);
-    return code ?: request.status;
+    return http_fetch(&prober->target, prober->path, &prober->headers, deadline_ns,
+                      prober->abort_fd);
 }
 
 static int send_empty_line(const struct prober *prober, uint64_t deadline_ns)
@@ -78,50 +75,67 @@ static int send_empty_line(const struct prober *prober, uint64_t deadline_ns)
 }
 
 /* A node that redirects to its leader does not show that the leader serves. */
-static bool is_success(const struct experiment_probe *probe, int status)
+bool recorded_probe_accepts(int recorded_status, int result)
 {
-    bool is_new_redirect = status / 100 == 3 && probe->recorded_status / 100 == 2;
-    return status > 0 && !is_new_redirect && published_is_as_good(status, probe->recorded_status);
+    if (result == TOO_MANY_REQUESTS)
+        return result == recorded_status;
+    return result / 100 >= 2 && result / 100 <= recorded_status / 100;
+}
+
+static void describe_result(int result, char reason[HISTORY_REASON_MAX])
+{
+    if (result > 0)
+        snprintf(reason, HISTORY_REASON_MAX, "HTTP %d", result);
+    else
+        snprintf(reason, HISTORY_REASON_MAX, "%s",
+                 result == -EBADMSG ? "the response was incomplete or malformed"
+                                    : strerror(-result));
 }
 
 /* ---- before the faults ----------------------------------------------------------------------- */
 
-struct responses { /* those of all nodes to one request */
-    bool has_success, has_failure;
-    int rejection; /* a status of 3xx or 4xx, or 0 */
-};
-
-static struct responses ask_nodes(struct real_cluster *cluster,
-                                  const struct experiment_probe *probe)
+static bool is_redirect(int result)
 {
-    struct responses responses = {0};
-    for (size_t node = 0; node < cluster->node_count && !responses.has_success; node++) {
+    return result / 100 == 3;
+}
+
+static bool is_rejection(int result)
+{
+    return result / 100 == 4;
+}
+
+int recorded_probe_choose_result(int one, int other)
+{
+    return !one || is_redirect(one) || (is_rejection(one) && !is_redirect(other)) ? other : one;
+}
+
+/* Returns 0 if any node serves the request, and otherwise the result that says most. */
+static int ask_nodes(struct real_cluster *cluster, const struct experiment_probe *probe)
+{
+    int chosen = 0;
+    for (size_t node = 0; node < cluster->node_count; node++) {
         if (node_set_has(probe->workload.skipped_nodes, node) ||
             cluster_go_to_node(cluster, node, NULL) < 0)
             continue;
         struct prober prober =
             make_prober(cluster, probe, node, cluster_private_address(cluster, node));
-        int status = send_get(&prober, monotonic_now_ns() + probe->workload.timeout_ns);
-        if (is_success(probe, status))
-            responses.has_success = true;
-        else if (status / 100 == 3 || status / 100 == 4)
-            responses.rejection = status;
-        else
-            responses.has_failure = true;
+        int result = send_get(&prober, monotonic_now_ns() + probe->workload.timeout_ns);
+        if (recorded_probe_accepts(probe->recorded_status, result))
+            return 0;
+        chosen = recorded_probe_choose_result(chosen, result);
     }
-    return responses;
+    return chosen;
 }
 
 /* One success is not enough, because a request may work only once. */
 static int await_probe(struct real_cluster *cluster, const struct experiment_probe *probe,
-                       uint64_t began_ns, int *rejection, struct error *error)
+                       uint64_t began_ns, int *result, struct error *error)
 {
     int code = 0;
     for (unsigned successes = 0; code == 0 && successes < SUCCESSES_NEEDED;) {
-        struct responses responses = ask_nodes(cluster, probe);
-        uint64_t wait_ns = responses.has_failure ? FAILURE_WAIT_NS : REJECTION_WAIT_NS;
-        *rejection = responses.has_success ? 0 : responses.rejection;
-        if (responses.has_success)
+        *result = ask_nodes(cluster, probe);
+        uint64_t wait_ns = is_rejection(*result) ? REJECTION_WAIT_NS : FAILURE_WAIT_NS;
+        if (*result == 0)
             successes++;
         else if (monotonic_now_ns() >= began_ns + wait_ns)
             break;
@@ -131,29 +145,43 @@ static int await_probe(struct real_cluster *cluster, const struct experiment_pro
     return code == -ETIMEDOUT ? 0 : code;
 }
 
+static void warn_of_result(const struct experiment_probe *probe, int result, struct text *warnings)
+{
+    const char *url = probe->client.requests[EXPERIMENT_REQUEST_READY].url;
+    const char *path = strchrnul(url + strlen(PROBE_URL_PREFIX), '/');
+    char reason[HISTORY_REASON_MAX];
+    describe_result(result, reason);
+    if (is_rejection(result))
+        text_append(warnings,
+                    "the probe %s was dropped, because GET %s got %s before the first fault; a "
+                    "fresh cluster may lack its data, so Sever only opened connections instead; "
+                    "to check the data, record the test with --write and --read\n",
+                    probe->workload.probe, path, reason);
+    else
+        text_append(warnings,
+                    "no node served GET %s before the first fault (%s): %s; if a fresh cluster "
+                    "needs setup or data, add that to its start command, or give the probe %s "
+                    "another URL\n",
+                    path, reason,
+                    is_redirect(result) ? "the nodes may lack a leader, or redirect to a setup page"
+                                        : "look for the cause in the nodes' logs",
+                    probe->workload.probe);
+}
+
 int recorded_probes_await(struct real_cluster *cluster, struct experiment *experiment,
                           struct text *warnings, struct error *error)
 {
     uint64_t began_ns = monotonic_now_ns();
     for (size_t i = 0; i < experiment->probe_count; i++) {
         struct experiment_probe *probe = &experiment->probes[i];
-        int rejection = 0;
+        int result = 0;
         int code =
-            probe->recorded_status ? await_probe(cluster, probe, began_ns, &rejection, error) : 0;
+            probe->recorded_status ? await_probe(cluster, probe, began_ns, &result, error) : 0;
         if (code < 0)
             return code;
-        if (!rejection)
-            continue;
-        probe->only_connects = true;
-        text_append(
-            warnings,
-            "the probe %s was dropped, because GET %s got HTTP %d before the first fault; a "
-            "fresh cluster may lack its data, so Sever only opened connections instead\n",
-            probe->workload.probe,
-            strchrnul(probe->client.requests[EXPERIMENT_REQUEST_READY].url +
-                          strlen(PROBE_URL_PREFIX),
-                      '/'),
-            rejection);
+        if (result)
+            warn_of_result(probe, result, warnings);
+        probe->only_connects |= is_rejection(result);
     }
     return 0;
 }
@@ -179,12 +207,12 @@ static int send_probe(void *client, struct history_operation *operation, uint64_
     char reason[HISTORY_REASON_MAX];
     int result = prober->probe->only_connects ? send_empty_line(prober, deadline_ns)
                                               : send_get(prober, deadline_ns);
-    if (result == 0 || is_success(prober->probe, result)) {
+    if (result == 0 || recorded_probe_accepts(prober->probe->recorded_status, result)) {
         operation->outcome = HISTORY_OK;
         return 0;
     }
-    snprintf(reason, sizeof(reason), "HTTP %d", result);
-    outcome_refuse(operation, result > 0 ? reason : strerror(-result));
+    describe_result(result, reason);
+    outcome_refuse(operation, reason);
     operation->timed_out = result == -ETIMEDOUT;
     return result == -ETIMEDOUT || result == -ECANCELED ? result : 0;
 }

@@ -99,8 +99,8 @@ static int read_recorded(const struct reader *reader, const struct document_node
 {
     int64_t status;
     if (node->kind != DOCUMENT_SCALAR ||
-        units_parse_integer(node->text, 1, 999, "recorded", &status, NULL))
-        return reader_refuse(reader, node, "'recorded' must be an HTTP status, such as 200");
+        units_parse_integer(node->text, 200, 499, "recorded", &status, NULL))
+        return reader_refuse(reader, node, "'recorded' must be an HTTP status from 200 to 499");
     probe->recorded_status = (int)status;
     if (is_plain_get(&probe->client.requests[EXPERIMENT_REQUEST_READY]) &&
         !probe->client.patterns[EXPERIMENT_PATTERN_FAILED])
@@ -129,15 +129,29 @@ static int read_connect(const struct reader *reader, const struct document_node 
     return result ?: experiment_read_on_node(reader, map, &probe->client);
 }
 
+static bool asks_only_for_roles(const struct experiment_client *client)
+{
+    return client->answers[EXPERIMENT_REQUEST_ROLE] && !client->answers[EXPERIMENT_REQUEST_READY];
+}
+
 bool experiment_lacks_requests(const struct experiment *experiment)
 {
     for (size_t i = 0; i < experiment->probe_count; i++)
-        if (!experiment->probes[i].only_connects)
+        if (!experiment->probes[i].only_connects &&
+            experiment->probes[i].recorded_status / 100 != 4)
             return false;
     bool has_load = experiment_workload_has_clients(&experiment->workload) ||
                     workload_type_of(experiment->workload.kind)->runs_command;
-    return !has_load && !experiment->cluster.has_system && !experiment->cluster.leader_line &&
-           !expectation_any_examines(experiment, INPUT_CHECKS);
+    bool asks_system =
+        experiment->cluster.has_system && !asks_only_for_roles(&experiment->cluster.client);
+    return !has_load && !asks_system && !expectation_any_examines(experiment, INPUT_CHECKS);
+}
+
+const char *experiment_name_other_checks(const struct experiment *experiment, bool checks_traffic)
+{
+    if (expectation_any_examines(experiment, INPUT_ROLES))
+        return checks_traffic ? " (and the nodes' roles and traffic)" : " (and the nodes' roles)";
+    return checks_traffic ? " (and traffic between the nodes)" : "";
 }
 
 /* ---- the section ----------------------------------------------------------------------------- */

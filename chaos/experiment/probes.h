@@ -23,7 +23,10 @@ void experiment_add_ports_probe(struct experiment *experiment, node_set nodes, u
 #define PROBE_URL_PREFIX "http://{address}:"
 enum { PROBE_TEXT_MAX = 200 }; /* The path and the headers of a recorded probe are shorter. */
 
-/* Returns whether the experiment sends no request, although its probes may open connections. */
+/* Returns whether the experiment sends no request for data. It may still open connections, ask
+ * for roles, or expect a 4xx. */
 bool experiment_lacks_requests(const struct experiment *experiment);
+/* Returns what such an experiment checks besides crashes, in parentheses, or an empty string. */
+const char *experiment_name_other_checks(const struct experiment *experiment, bool checks_traffic);
 
 #endif

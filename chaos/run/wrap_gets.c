@@ -1,7 +1,8 @@
 /* Chooses which of the user's GET requests a recorded test repeats.
  *
  * One probe stands for the same path on all nodes. It also goes to the replicas that the user did
- * not ask, because only the leader may answer it, and another node may lead in the test. */
+ * not ask, because only the leader may answer it, and another node may lead in the test.
+ * A GET can change real data, so this file never sends one of the user's requests. */
 #include <ctype.h>
 #include <inttypes.h>
 #include <stdlib.h>
@@ -14,7 +15,7 @@
 #include "chaos/run/wrap.h"
 #include "proxy/base/monotonic.h"
 
-enum { GETS_MAX = 6, NAME_BYTES_MAX = 30, NOT_FOUND = 404 };
+enum { GETS_MAX = 6, NAME_BYTES_MAX = 30 };
 enum { LEAST_TIMEOUT_S = 2, SLOWDOWN_MAX = 4, LEAST_INTERVAL_MS = 200 };
 
 struct choice {
@@ -22,7 +23,7 @@ struct choice {
     size_t node;  /* the node that answered `get` */
     size_t index; /* that of its port among the node's ports on localhost, and otherwise 0 */
     node_set nodes;
-    uint64_t successes;
+    uint64_t successes, latest_ns;
     bool has_failed, is_taken, resembles_taken;
 };
 
@@ -79,61 +80,85 @@ static bool may_be_replica(const struct chooser *self, const struct choice *choi
     return false;
 }
 
-/* Returns the status with which the node answers now, or 0. */
-static int ask(struct chooser *self, const struct choice *choice, size_t node)
+static bool may_speak_http(struct chooser *self, const struct choice *choice, size_t node)
 {
-    if (node_set_has(self->silent, node) ||
+    uint16_t port = find_port(self, choice, node);
+    if (port == address_port(&choice->get->server) ||
         cluster_node_state(self->cluster, node) != CLUSTER_RUNNING)
-        return 0;
-    int status = published_ask(self->cluster, node, find_port(self, choice, node),
-                               choice->get->path, &choice->get->headers);
-    node_set_put(&self->silent, node, status == 0);
-    return status;
+        return true;
+    if (!node_set_has(self->silent, node))
+        node_set_put(&self->silent, node, published_ask(self->cluster, node, port) == 0);
+    return !node_set_has(self->silent, node);
 }
 
-/* Returns the length of the program and its script, which come before any option or number. */
+static bool is_part_of_program(const char *word)
+{
+    return !strchr("-:0123456789", *word) || strncmp(word, "-m ", strlen("-m ")) == 0 ||
+           strncmp(word, "-jar ", strlen("-jar ")) == 0;
+}
+
+/* Returns the length of the program and its script, which come before other options and numbers. */
 static size_t measure_program(const char *command)
 {
     size_t length = strcspn(command, " ");
-    while (command[length] && !strchr("-:0123456789", command[length + 1]))
+    while (command[length] && is_part_of_program(command + length + 1))
         length += 1 + strcspn(command + length + 1, " ");
     return length;
 }
 
-static bool run_same_program(const struct chooser *self, size_t one, size_t other)
+/* Replicas often differ only in a number, as in "server node1.conf" or "web-1". */
+static bool have_same_start(const char *one, const char *other, size_t length)
 {
-    if (!self->section->localhost)
-        return !self->section->is_stack;
-    const char *command = discovery_command(self->cluster, one);
-    return strncmp(command, discovery_command(self->cluster, other), measure_program(command)) == 0;
+    for (size_t i = 0; i < length; i++)
+        if (one[i] != other[i] &&
+            !(isdigit((unsigned char)one[i]) && isdigit((unsigned char)other[i])))
+            return false;
+    return true;
 }
 
-/* A 404 may come from a follower or from another service. Replicas exchange heartbeats. */
+static bool run_same_program(const struct chooser *self, size_t one, size_t other)
+{
+    const char *name = cluster_node_name(self->cluster, one);
+    if (!self->section->localhost)
+        return !self->section->is_stack ||
+               have_same_start(name, cluster_node_name(self->cluster, other), strlen(name) + 1);
+    const char *command = discovery_command(self->cluster, one);
+    return have_same_start(command, discovery_command(self->cluster, other),
+                           measure_program(command));
+}
+
+/* Replicas run the same program, or exchange heartbeats. */
 static void add_replicas(struct chooser *self, struct choice *choice)
 {
     for (node_set left = self->eligible & ~choice->nodes; left; left &= left - 1) {
         size_t node = node_set_first(left);
         if (!may_be_replica(self, choice, node))
             continue;
-        int status = ask(self, choice, node);
-        bool is_alike = run_same_program(self, choice->node, node) ||
-                        node_set_has(self->context->options.wrap->test.senders, node);
-        bool is_unclear =
-            status == NOT_FOUND || cluster_node_state(self->cluster, node) != CLUSTER_RUNNING;
-        node_set_put(&choice->nodes, node, is_unclear ? is_alike : status != 0);
+        bool is_sender = node_set_has(self->context->options.wrap->test.senders, node);
+        node_set_put(&choice->nodes, node,
+                     run_same_program(self, choice->node, node) ||
+                         (is_sender && may_speak_http(self, choice, node)));
     }
 }
 
-/* The session has not shown that such a request works at the end of the timeline. */
-static bool needs_stopped_node(struct chooser *self, const struct choice *choice)
+/* A request should work at the end of the timeline if it has succeeded without the nodes that are
+ * down, or if they are a minority of its replicas. */
+static bool needs_stopped_node(const struct chooser *self, const struct choice *choice)
 {
-    bool has_stopped_node = false;
+    const struct observations *observed = &self->context->report.observed;
+    node_set stopped = 0;
     for (size_t i = 0; i < self->section->node_count; i++)
-        has_stopped_node |= cluster_node_state(self->cluster, i) != CLUSTER_RUNNING;
-    for (node_set left = choice->nodes; has_stopped_node && left; left &= left - 1)
-        if (ask(self, choice, node_set_first(left)) / 100 == 2)
-            return false;
-    return has_stopped_node && !self->context->report.observed.exit_count;
+        node_set_put(&stopped, i, cluster_node_state(self->cluster, i) != CLUSTER_RUNNING);
+    bool is_minority =
+        !(stopped & ~choice->nodes) && 2 * node_set_count(stopped) < node_set_count(choice->nodes);
+    if (is_minority || observed->exit_count)
+        return false;
+    for (size_t i = 0; i < observed->periods->count; i++) {
+        const struct check_period *period = &observed->periods->items[i];
+        if ((period->alive & stopped) && period->end_ns > choice->latest_ns)
+            return true;
+    }
+    return !(choice->nodes & ~stopped);
 }
 
 /* ---- the choice ------------------------------------------------------------------------------ */
@@ -156,6 +181,8 @@ static void add_choice(struct chooser *self, const struct http_get *get)
         self->choices[self->count++] = added;
     same->nodes |= added.nodes;
     same->successes += get->successes;
+    if (get->latest_ns > same->latest_ns)
+        same->latest_ns = get->latest_ns;
     same->has_failed |= get->failures > 0;
 }
 
@@ -293,6 +320,10 @@ void wrap_test_add_gets(struct run_context *context, struct real_cluster *cluste
         else
             add_probe(&self, choice);
     }
+    if (test->probe_count)
+        text_append(&test->notes,
+                    "A probe checks the status, not the content, and is dropped if a "
+                    "fresh cluster lacks its data. To check data, add --write and --read.\n");
     if (choice || log->omitted[HTTP_EXCEEDS_LIMIT])
         text_append(&test->notes, "You requested more URLs, but a test repeats at most %d.\n",
                     GETS_MAX);

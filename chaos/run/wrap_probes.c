@@ -122,7 +122,8 @@ void wrap_test_add_probe(struct run_context *context, const char *name, const ch
     test->probed |= nodes;
 }
 
-/* A status of 0 means that the port has another protocol than HTTP. */
+/* A status of 0 means that the port has another protocol than HTTP. A 4xx shows only that the
+ * server responds, and a 5xx is nothing that a test could expect. */
 static void add_generic_probe(struct run_context *context, unsigned port, int status,
                               node_set nodes)
 {
@@ -130,14 +131,16 @@ static void add_generic_probe(struct run_context *context, unsigned port, int st
     char name[RULESET_NAME_MAX];
     struct text keys = {0};
     snprintf(name, sizeof(name), "port-%u", port);
-    if (status)
+    bool serves = status / 100 == 2 || status / 100 == 3;
+    bool sends_get = serves || status / 100 == 4;
+    if (sends_get)
         text_append(&keys, "get: \"" PROBE_URL_PREFIX "%u/\", recorded: %d", port, status);
     else
         text_append(&keys, "connect: %u", port);
     wrap_test_add_probe(context, name, keys.data, nodes);
-    test->has_http_probe |= status != 0;
+    test->has_http_probe |= serves;
     text_append(&test->notes, "To give its faults traffic, the test %s to port %u.\n",
-                status ? "sends GET /" : "connects", port);
+                sends_get ? "sends GET /" : "connects", port);
     text_free(&keys);
 }
 
@@ -162,7 +165,7 @@ static void add_generic_probes(struct run_context *context, struct real_cluster 
         for (size_t i = 0; i < section->node_count; i++)
             node_set_put(&nodes, i, ports[i] == ports[first]);
         left &= ~nodes;
-        int status = published_ask(cluster, first, ports[first], "/", &(struct http_headers){0});
+        int status = published_ask(cluster, first, ports[first]);
         add_generic_probe(context, ports[first], status, nodes);
     }
 }
@@ -192,6 +195,9 @@ void wrap_test_examine(struct run_context *context, struct real_cluster *cluster
         wrap_test_add_gets(context, cluster, unasked);
     if (!wrap->written.probe_count && !wrap->has_load)
         add_generic_probes(context, cluster, unasked);
+    if (wrap->written.cluster.is_stack && experiment_lacks_requests(&wrap->written) &&
+        !wrap->test.has_http_probe)
+        wrap->test.has_http_probe = published_has_http_port(cluster);
     http_tap_close(wrap->test.tap);
     wrap->test.tap = NULL;
 }

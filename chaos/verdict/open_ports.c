@@ -137,7 +137,8 @@ void open_ports_qualify(const struct judge *judge, const struct experiment_expec
 void open_ports_warn(const struct judge *judge)
 {
     const struct experiment *experiment = judge->experiment;
-    bool accepts_ports = experiment->probe_count > 0;
+    bool accepts_ports = experiment->probe_count > 0 || experiment->cluster.is_stack ||
+                         experiment->cluster.leader_line;
     for (size_t i = 0; i < experiment->expectation_count; i++) {
         const struct experiment_expectation *expectation = &experiment->expectations[i];
         accepts_ports |= expectation_is_optional(expectation) &&
@@ -146,10 +147,10 @@ void open_ports_warn(const struct judge *judge)
     if (!accepts_ports || !experiment_lacks_requests(experiment) ||
         expectation_any_examines(experiment, INPUT_LOGS))
         return;
-    text_append(&judge->findings->warnings,
-                "only crashes were checked%s, because the test sent no request: record it with "
-                "sever wrap and --check COMMAND, or --write and --read\n",
-                expectation_any_examines(experiment, INPUT_TRAFFIC)
-                    ? " (and traffic between the nodes)"
-                    : "");
+    text_append(
+        &judge->findings->warnings,
+        "only crashes were checked%s, because the test sent no request for data: record it with "
+        "sever wrap and --check COMMAND, or --write and --read\n",
+        experiment_name_other_checks(experiment,
+                                     expectation_any_examines(experiment, INPUT_TRAFFIC)));
 }

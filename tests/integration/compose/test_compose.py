@@ -142,6 +142,19 @@ def test_wrap_publishes_ports_and_reports_one_that_is_taken():
         assert wrap.returncode == 0
 
 
+def test_a_recorded_stack_without_health_checks_or_http_warns():
+    write_stack(healthcheck={"disable": True}, ports=[{"target": 7000}])
+    with subprocess.Popen(["sever", "wrap", "compose.yaml", "--json", "--out", "out"], text=True,
+                          stdout=subprocess.PIPE, stderr=subprocess.PIPE) as wrap:
+        try:
+            assert wrap.stdout.readline(), wrap.stderr.read()
+            subprocess.run("severctl pause web --for 100ms --wait".split(), check=True)
+        finally:
+            wrap.terminate()
+        assert "only crashes are checked" in wrap.stderr.read()
+    assert "only crashes were checked" in sever(PASS, "run out/replay.yaml")
+
+
 def test_a_failure_is_found_and_replayed_without_revealing_a_secret():
     write_stack("mkdir /lock || exit 9; " + SERVER)
     Path("chaos.yaml").write_text(

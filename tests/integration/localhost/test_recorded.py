@@ -26,6 +26,8 @@ class Handler(http.server.BaseHTTPRequestHandler):
         items.add(self.path)
         self.respond(200)
     def do_GET(self):
+        with open('requests', 'a') as log:
+            print(self.path, file=log)
         if self.path == '/item':
             self.respond(200 if items else 404)
         elif self.path == '/leader':
@@ -78,6 +80,7 @@ def test_plain_gets_become_probes_that_notice_a_broken_restart():
         ctl('kill n3 --for 100ms --wait')
         ctl('wait ready')
     assert 'GET /leader to n1,n2,n3' in screen() and 'credentials' in screen()
+    assert Path('requests').read_text().count('/leader') == 1
     assert subprocess.call(['grep', '-rqs', 'hunter2', '../out']) != 0
     test = Path('../out/replay.yaml').read_text()
     assert test.count('get:') == 2 and '/private' not in test and '/posted' not in test
@@ -95,6 +98,22 @@ def test_a_probe_for_the_data_of_the_session_is_dropped():
     output = run(PASS)
     assert 'GET /item got HTTP 404' in output
     assert 'only crashes were checked' in output and '--check' in output
+
+
+def test_a_role_and_a_rejected_generic_probe_do_not_count_as_requests():
+    role = 'test {port} = 7001 && echo leader || echo follower'
+    with wrap('--nodes', '3', '--role', role, script=SERVERS):
+        ctl('pause n1 --for 100ms --wait')
+    assert 'only crashes are checked' in screen()
+    probe = 'probes: {root: {get: "http://{address}:{port}/", recorded: 400}}\n'
+    assert "only crashes were checked (and the nodes' roles)" in run(PASS, probe)
+
+
+def test_a_replica_is_probed_on_a_port_that_usually_has_another_protocol():
+    with wrap('--nodes', '3', script=SERVERS.replace('7003', '9092')):
+        send(('GET', '/leader', {}))
+        ctl('kill n2')
+    assert 'GET /leader to n1,n2,n3' in screen()
 
 
 def test_an_allowed_shutdown_is_required():

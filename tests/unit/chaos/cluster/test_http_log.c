@@ -12,6 +12,8 @@
 #include "chaos/cluster/http_log.h"
 
 #define OK "HTTP/1.1 200 OK\r\n\r\n"
+#define HINTS "HTTP/1.1 103 Early Hints\r\n\r\n"
+#define UUID "123e4567-e89b-12d3-a456-426614174000"
 #define GET(path, headers) "GET " path " HTTP/1.1\r\n" headers "\r\n"
 
 static struct http_log seen;
@@ -27,8 +29,8 @@ static void note(bool is_request, uint32_t position, const char *text)
     packet.tcp.doff = 5;
     packet.tcp.source = htons(is_request ? 40000 : 80);
     packet.tcp.dest = htons(is_request ? 80 : 40000);
-    packet.tcp.seq = is_request ? 0 : position;
-    packet.tcp.ack_seq = is_request ? position : 0;
+    packet.tcp.seq = is_request ? 0 : htonl(position);
+    packet.tcp.ack_seq = is_request ? htonl(position) : 0;
     snprintf(packet.text, sizeof(packet.text), "%s", text);
     http_log_note(&seen, &(struct http_packet){.bytes = (const uint8_t *)&packet,
                                                .length = 40 + strlen(text),
@@ -63,6 +65,17 @@ static void each_response_of_a_connection_belongs_to_its_own_request(void **stat
     assert_int_equal(seen.gets->failures, 1);
 }
 
+static void the_final_response_decides(void **state)
+{
+    (void)state;
+    exchange(250, GET("/a", ""), HINTS);
+    note(false, 250 + sizeof(HINTS) - 1, OK);
+    exchange(400, GET("/a", ""), HINTS OK);
+    exchange(500, GET("/a", ""), HINTS "HTTP/1.1 500 Error\r\n\r\n");
+    assert_int_equal(seen.gets->successes, 2);
+    assert_int_equal(seen.gets->failures, 1);
+}
+
 static void only_plain_requests_without_credentials_are_kept(void **state)
 {
     static const struct {
@@ -84,6 +97,22 @@ static void only_plain_requests_without_credentials_are_kept(void **state)
         {GET("/app.js?v=1", ""), HTTP_IS_ASSET},
         {GET("/logo", "Sec-Fetch-Dest: image\r\n"), HTTP_IS_ASSET},
         {GET("/admin/shutdown", ""), HTTP_IS_COMMAND},
+        {GET("/incr", ""), HTTP_IS_COMMAND},
+        {GET("/flush", ""), HTTP_IS_COMMAND},
+        {GET("/remove_node", ""), HTTP_IS_COMMAND},
+        {GET("/removeNode", ""), HTTP_IS_COMMAND},
+        {GET("/step-down", ""), HTTP_IS_COMMAND},
+        {GET("/?cmd=shutdown", ""), HTTP_IS_COMMAND},
+        {GET("/?key=a&op=del", ""), HTTP_IS_COMMAND},
+        {GET("/query?u=admin&p=hunter2", ""), HTTP_HAS_CREDENTIALS},
+        {GET("/a?t=" UUID, ""), HTTP_HAS_CREDENTIALS},
+        {GET("/hook/" UUID, ""), HTTP_HAS_CREDENTIALS},
+        {GET("/get?key=" UUID, ""), HTTP_HAS_CREDENTIALS},
+        {GET("/get?key=greeting", ""), HTTP_NOT_OMITTED},
+        {GET("/?key=user:1", ""), HTTP_NOT_OMITTED},
+        {GET("/get?key=stop", ""), HTTP_NOT_OMITTED},
+        {GET("/stops?p=2", ""), HTTP_NOT_OMITTED},
+        {GET("/items/" UUID, ""), HTTP_NOT_OMITTED},
         {GET("/get?key=a&author=me", ""), HTTP_NOT_OMITTED},
     };
     for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
@@ -116,6 +145,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup(each_response_of_a_connection_belongs_to_its_own_request, reset),
+        cmocka_unit_test_setup(the_final_response_decides, reset),
         cmocka_unit_test(only_plain_requests_without_credentials_are_kept),
         cmocka_unit_test_setup(a_loop_over_identifiers_leaves_room_for_other_requests, reset),
     };

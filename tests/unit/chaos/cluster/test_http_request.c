@@ -1,5 +1,6 @@
 #include <errno.h>
 #include <poll.h>
+#include <pthread.h>
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -10,8 +11,10 @@
 
 #include <cmocka.h>
 
+#include "chaos/cluster/http_fetch.h"
 #include "chaos/cluster/http_request.h"
 #include "chaos/cluster/published.h"
+#include "chaos/cluster/recorded_probe.h"
 #include "proxy/base/monotonic.h"
 
 static struct http_request request;
@@ -137,6 +140,68 @@ static void only_a_redirect_to_the_same_server_is_followed(void **state)
     check_redirect(302, "A: b\r\n\r\nLocation: /body\r\n", "");
 }
 
+static void *fetch(void *argument)
+{
+    int *result = argument;
+    uint64_t timeout_ns = *result == -ETIMEDOUT ? NS_PER_S : 60 * NS_PER_S;
+    *result =
+        http_fetch(&address, "/", &(struct http_headers){0}, monotonic_now_ns() + timeout_ns, -1);
+    return NULL;
+}
+
+/* The server keeps the connection open only if a timeout is expected. */
+static void check_fetch(const char *response, int expected)
+{
+    int listener = listen_anywhere(), result = expected;
+    char bytes[200];
+    pthread_t client;
+    assert_int_equal(pthread_create(&client, NULL, fetch, &result), 0);
+    int server = accept(listener, NULL, NULL);
+    assert_true(read(server, bytes, sizeof(bytes)) >= 0);
+    reply(server, response);
+    if (expected != -ETIMEDOUT)
+        shutdown(server, SHUT_WR);
+    pthread_join(client, NULL);
+    close(server);
+    close(listener);
+    assert_int_equal(result, expected);
+}
+
+static void a_recorded_probe_needs_the_whole_final_response(void **state)
+{
+    (void)state;
+    check_fetch("HTTP/1.0 200 OK\r\n\r\nab", 200);
+    check_fetch("HTTP/1.1 103 Early Hints\r\n\r\nHTTP/1.1 500 Error\r\n\r\n", 500);
+    check_fetch("HTTP/1.1 200 OK\r\nContent-Length: 3\r\n\r\nab", -EBADMSG);
+    check_fetch("HTTP/1.1 200 OK\r\nContent-Length: 3\r\n\r\nab", -ETIMEDOUT);
+    check_fetch("HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n2\r\nab\r\n", -EBADMSG);
+    assert_int_equal(http_fetch(&address, "/", &(struct http_headers){0}, UINT64_MAX, -1),
+                     -ECONNREFUSED);
+}
+
+static void a_recorded_status_must_not_get_worse(void **state)
+{
+    (void)state;
+    static const int cases[][3] = {{200, 204, true},  {302, 200, true},  {404, 400, true},
+                                   {200, 103, false}, {200, 307, false}, {200, 404, false},
+                                   {200, 429, false}, {404, 429, false}, {404, 500, false}};
+    for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++)
+        assert_int_equal(recorded_probe_accepts(cases[i][0], cases[i][1]), cases[i][2]);
+}
+
+static void a_follower_does_not_hide_the_result_of_its_leader(void **state)
+{
+    (void)state;
+    static const struct {
+        int leader, follower;
+    } cases[] = {{500, 307}, {500, 404}, {-ETIMEDOUT, 307}, {-ETIMEDOUT, 404}, {404, 307}};
+    for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+        int leader = cases[i].leader, follower = cases[i].follower;
+        assert_int_equal(recorded_probe_choose_result(leader, follower), leader);
+        assert_int_equal(recorded_probe_choose_result(follower, leader), leader);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -146,6 +211,9 @@ int main(void)
         cmocka_unit_test(other_protocols_have_no_status),
         cmocka_unit_test(silence_and_a_closed_port_are_told_apart),
         cmocka_unit_test(an_answer_must_not_get_worse),
+        cmocka_unit_test(a_recorded_probe_needs_the_whole_final_response),
+        cmocka_unit_test(a_recorded_status_must_not_get_worse),
+        cmocka_unit_test(a_follower_does_not_hide_the_result_of_its_leader),
     };
     return cmocka_run_group_tests_name("http_request", tests, NULL, NULL);
 }
