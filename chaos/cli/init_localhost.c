@@ -30,16 +30,24 @@ struct draft {
 
 /* ---- the survey ------------------------------------------------------------------------------ */
 
-static bool names_store(const struct procfile *file)
+/* Returns whether the shell command starts the server of a store, and nothing else. */
+static bool is_store_command(const char *command)
 {
-    bool found = false;
-    for (size_t i = 0; i < file->count && !found; i++) {
-        char *words = memory_copy_text(file->lines[i].value), *rest = words;
-        while (rest && !found)
-            found = recognition_find_program(basename(strsep(&rest, " \t;'\""))) != NULL;
-        free(words);
-    }
-    return found;
+    char *words = memory_copy_text(command), *rest = words;
+    const char *program = strsep(&rest, " \t");
+    while (rest && (!*program || strchr(program, '=') || strcmp(program, "exec") == 0))
+        program = strsep(&rest, " \t");
+    bool is_store = recognition_find_program(basename(program)) != NULL;
+    free(words);
+    return is_store && !strpbrk(command, ";&|`(");
+}
+
+static size_t count_stores(const struct procfile *file)
+{
+    size_t count = 0;
+    for (size_t i = 0; i < file->count; i++)
+        count += is_store_command(file->lines[i].value);
+    return count;
 }
 
 /* The logs are kept only if an error may refer to them. */
@@ -68,8 +76,8 @@ static int start_cluster(struct draft *draft, uint64_t limit_ns, struct error *e
     return code;
 }
 
-/* If the nodes are known, a start can only add a store's client, so it may fail. The jobs of a
- * Procfile may have effects on other machines, so they do not run without a reason. */
+/* If the nodes are known, a start can only add a store's client, so it may fail. Any line of a
+ * Procfile but a store's may write to the host's services, so it does not run without a reason. */
 static int examine(struct draft *draft, struct error *error)
 {
     const struct wrap_options *options = draft->options;
@@ -77,9 +85,16 @@ static int examine(struct draft *draft, struct error *error)
     bool knows_nodes = options->procfile || options->nodes || options->node_count;
     if (!knows_nodes || request_options_are_given(options))
         return start_cluster(draft, 0, error);
-    if (draft->client || options->role || (options->procfile && !names_store(&draft->procfile)))
+    size_t stores = count_stores(&draft->procfile);
+    if (draft->client || options->role || (options->procfile && !stores))
         return 0;
-    if (start_cluster(draft, OPTIONAL_SURVEY_NS, &reason) < 0)
+    if (stores < draft->procfile.count)
+        terminal_print_wrapped(
+            "",
+            "Sever has started nothing, because the Procfile runs more than "
+            "stores. For tests with the store's client, run: sever try --save tests/chaos %s",
+            options->procfile);
+    else if (start_cluster(draft, OPTIONAL_SURVEY_NS, &reason) < 0)
         terminal_print_wrapped("sever: warning: ", "the experiment has no client: %s",
                                reason.message);
     return 0;
@@ -111,6 +126,12 @@ static void choose_sections(struct draft *draft)
                           ?: json_pack("{s:o}", "cluster", wrap_encode_cluster(draft->options));
     if (draft->client)
         remove_client(draft->sections);
+    if (draft->client && outside)
+        terminal_print_wrapped(
+            "sever: warning: ",
+            "a server keeps data in %s, where Sever cannot discard the client's "
+            "writes. Move the data into the project before you run the experiment.",
+            json_text(outside));
     if (!outside || !has_workload(draft))
         return;
     terminal_print_wrapped("sever: warning: ",
@@ -172,10 +193,11 @@ static void append_experiment(const struct draft *draft, struct text *out)
                 EXPERIMENT_FORMAT);
     append_cluster(draft, out);
     append_requests(draft, out);
+    bool may_lose = json_is_true(json_object_get(draft->survey, "is_asynchronous"));
     text_append(out, "expect:\n");
     if (draft->client)
         text_append(out, "  - linearizable\n");
-    else if (has_workload(draft) && survey_must_keep_writes(draft->survey))
+    else if (has_workload(draft) && survey_must_keep_writes(draft->survey) && !may_lose)
         text_append(out, "  - no acknowledged write lost\n");
     if (draft->options->role)
         text_append(out, "  - at most one leader within 2s\n");

@@ -36,8 +36,9 @@ static int examine(struct cluster_survey *survey, struct real_cluster *cluster, 
 {
     bool has_commands = survey->wrap->options.write || survey->wrap->options.check;
     uint64_t limit_ns = has_commands ? OPTIONAL_RECOGNITION_NS : RECOGNITION_NS;
-    limit_ns = survey->options->limit_ns ?: limit_ns;
-    int code = recognition_run(cluster, monotonic_now_ns() + limit_ns, &survey->recognition, error);
+    uint64_t deadline_ns = survey->options->limit_ns ? survey->began_ns + survey->options->limit_ns
+                                                     : monotonic_now_ns() + limit_ns;
+    int code = recognition_run(cluster, deadline_ns, &survey->recognition, error);
     if (code < 0)
         return code;
     for (size_t i = 0; i < cluster_node_count(cluster); i++)
@@ -54,6 +55,7 @@ static int start(struct cluster_survey *survey, const struct run *run, struct er
     uint64_t deadline_ns =
         began_ns + (survey->options->limit_ns ?: survey->section->ready_within_ns);
     int64_t wall_ns = wall_now_ns();
+    survey->began_ns = began_ns;
     int code = cluster_start_nodes(run->cluster, deadline_ns, error)
                    ?: discovery_settle(run->cluster, deadline_ns, &opened_ns, error);
     if (code < 0)

@@ -354,12 +354,12 @@ static json_t *encode_system(const struct cluster_survey *survey,
                              const struct recognized_store *store)
 {
     uint16_t port = survey->recognition.ports[node_set_first(store->nodes)];
-    if (store->user)
-        return json_pack("{s:s, s:[{s:s}]}", "from", store->system, "login", "user", store->user);
-    if (survey->section->localhost)
+    if (survey->section->localhost && !store->user)
         return json_string(store->system);
     json_t *system = json_pack("{s:s}", "from", store->system);
-    if (port)
+    if (store->user)
+        json_object_set_new(system, "login", json_pack("[{s:s}]", "user", store->user));
+    if (port && survey->section->is_stack)
         json_object_set_new(system, "port", json_integer(port));
     return system;
 }
@@ -381,8 +381,11 @@ static void use_system_workload(struct cluster_survey *survey, const char *syste
     }
     json_object_update(workload, usual);
     const struct experiment_cluster *section = survey->section;
-    if (!section->localhost && !section->is_stack && section->port_count == 1)
-        json_object_set_new(workload, "port", json_string(section->ports[0].name));
+    bool names_port = !section->localhost && !section->is_stack;
+    for (size_t i = 0; names_port && i < section->port_count; i++)
+        if (section->port_count == 1 ||
+            experiment_port_of(section, 0, i) == survey->recognition.ports[0])
+            json_object_set_new(workload, "port", json_string(section->ports[i].name));
     json_decref(usual);
 }
 
@@ -517,24 +520,24 @@ static int choose_workload(struct cluster_survey *survey, struct error *error)
         use_only_probes(survey);
         return 0;
     }
-    if (options->role) /* A store's driver would report the store's own roles instead. */
+    if (options->role &&
+        survey->options->needs_no_requests) /* A driver would replace the option. */
         store = NULL;
     if (!store && survey->options->needs_no_requests) {
         text_append(&survey->warnings, "%s", text_get(&survey->recognition.problems));
         json_object_set_new(survey->experiment, "workload", json_object());
         return 0;
     }
-    if (!store && survey->recognition.store_count)
-        return error_set_at(error, -EINVAL, "--role",
-                            "the client of a recognized store reports the roles itself: omit this "
-                            "option, or add --write and --read, or --check");
+    if (store && options->role && !store->is_sharded)
+        text_append(&survey->warnings,
+                    "--role is not used, because the store's client reports the roles itself\n");
     return store ? use_store(survey, store, error) : refuse_unknown(survey, error);
 }
 
 int survey_choose_requests(struct cluster_survey *survey, struct error *error)
 {
     const struct wrap_options *options = &survey->wrap->options;
-    if (!survey->section->localhost)
+    if (!survey->section->localhost && !survey->recognition.store_count)
         find_stores_in_lab(survey);
     int code = choose_workload(survey, error);
     if (code < 0)

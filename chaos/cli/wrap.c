@@ -178,6 +178,14 @@ static void stop_nodes(void *context, struct real_cluster *cluster)
         wrap_stop(wrap);
 }
 
+static void end_load(void *context, struct real_cluster *cluster)
+{
+    struct wrap *wrap = context;
+    wrap_requests_choose_test(wrap);
+    wrap_test_examine(&wrap->run, cluster);
+}
+
+/* A load that ends with an error leaves a test too. */
 static void on_stopped(void *context)
 {
     struct wrap *wrap = context;
@@ -305,12 +313,10 @@ static void print_requests(const struct wrap *wrap)
                         experiment_name_other_checks(test, wrap->hooks.test.senders != 0));
 }
 
-static void print_test(const struct wrap *wrap, const char *file)
+static void print_findings(const struct wrap *wrap)
 {
     const struct run_result *result = &wrap->run.result;
     const struct nemesis_exit *shutdown = find_undeclared_shutdown(&wrap->run.report.observed);
-    struct text word = {0};
-    report_append_shell_word(&word, file);
     printf("\n");
     if (shutdown)
         print_undeclared_shutdown(wrap, shutdown);
@@ -323,6 +329,12 @@ static void print_test(const struct wrap *wrap, const char *file)
     }
     if (result->has_page)
         wrap_print_line("", "The report is in %s/report.html.", wrap->run.directory);
+}
+
+static void print_test(const struct wrap *wrap, const char *file)
+{
+    struct text word = {0};
+    report_append_shell_word(&word, file);
     if (faccessat(wrap->run.directory_fd, "replay.yaml", F_OK, 0) == 0) {
         print_test_command(&word);
         warn_of_gaps(wrap);
@@ -343,16 +355,22 @@ static enum verdict_outcome conclude(struct wrap *wrap, const char *file)
 {
     struct run_context *run = &wrap->run;
     if (wrap->options.load && run->report.observed.history) {
-        print_notes(wrap);
-        return run_publish(run);
+        enum verdict_outcome outcome = run_publish(run);
+        if (run->report.observed.record_count) {
+            printf("\n");
+            print_test(wrap, file);
+        }
+        return outcome;
     }
     bool has_error = run->report.verdicts.run_error[0];
     if (has_error)
         terminal_print_message(run->report.verdicts.run_error);
     if (run->report.observed.history)
         run_publish_files(run);
-    if (run->report.observed.history && run->report.observed.record_count)
+    if (run->report.observed.history && run->report.observed.record_count) {
+        print_findings(wrap);
         print_test(wrap, file);
+    }
     return has_error ? VERDICT_CANNOT_RUN : wrap->has_failed_commands ? VERDICT_FAIL : VERDICT_PASS;
 }
 
@@ -399,7 +417,7 @@ static void open_run(struct wrap *wrap)
                                     .on_created = on_created,
                                     .on_started = on_started,
                                     .on_tick = on_tick,
-                                    .on_end = stop_nodes,
+                                    .on_end = options->load ? end_load : stop_nodes,
                                     .on_leaving = wrap_launcher_end,
                                     .on_stopped = on_stopped};
     bool has_extra = options->file && options->command_count;

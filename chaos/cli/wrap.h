@@ -42,8 +42,8 @@ struct wrap_store {
 
 /* The requests that Sever chooses for a cluster whose experiment has none. */
 struct wrap_requests {
-    char *real_data;          /* A test's writes would reach this directory, unless it is NULL. */
-    struct text without_load; /* the text of the experiment before --load chose its requests */
+    char *real_data;            /* A test's writes would reach this directory, unless it is NULL. */
+    struct text without_writes; /* the text of the experiment without the writes of --load */
     /* If the test has other requests than the session, it takes the place of the hooks' `written`,
      * which is kept here until the run ends. */
     struct experiment test, written;

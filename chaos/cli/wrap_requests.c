@@ -9,6 +9,7 @@
 
 #include "chaos/cli/request_options.h"
 #include "chaos/cli/survey_internal.h"
+#include "chaos/cli/wrap_rehearsal.h"
 #include "chaos/cluster/local/data_survey.h"
 #include "chaos/experiment/expect/optional.h"
 #include "chaos/experiment/expect/type.h"
@@ -24,21 +25,38 @@ static bool has_requests(const struct experiment *experiment)
            workload_type_of(experiment->workload.kind)->runs_command;
 }
 
-/* A fault that the user has ended quickly may meet no write, which must not prevent a verdict.
- * Only a session with a load shows whether asynchronous replicas keep their writes. */
+/* Only a session with a load shows whether asynchronous replicas keep their writes, or whether a
+ * store in a lab survives the faults of its disks. The replicas of a stack only get a warning,
+ * unless the user has given the writes. */
+static bool may_lose_writes(const struct wrap *wrap, const json_t *survey)
+{
+    const struct wrap_options *options = &wrap->options;
+    bool is_asynchronous = json_is_true(json_object_get(survey, "is_asynchronous"));
+    if (options->load)
+        return is_asynchronous && wrap->stack && !options->write;
+    return is_asynchronous || (options->disks && !wrap->run.experiment.cluster.localhost);
+}
+
+/* A fault that the user has ended quickly may meet no write, which must not prevent a verdict. */
 static json_t *list_expectations(const struct wrap *wrap, const struct experiment *original,
                                  const json_t *survey)
 {
-    json_t *list = json_pack("[s, s]", "no node crashes", "serves again");
-    bool may_lose = !wrap->options.load && json_is_true(json_object_get(survey, "is_asynchronous"));
-    if (survey_must_keep_writes(survey) && !may_lose)
+    /* A stack's health checks need no response before the first fault, so its load must not. */
+    const char *no_crash = wrap->stack ? OPTIONAL_PREFIX "no node crashes" : "no node crashes";
+    json_t *list = json_pack("[s, s]", no_crash, "serves again");
+    if (survey_must_keep_writes(survey) && !may_lose_writes(wrap, survey))
         json_array_insert_new(list, 0, json_string(OPTIONAL_PREFIX "no acknowledged write lost"));
     for (size_t i = 0; i < original->expectation_count; i++) {
         const struct experiment_expectation *own = &original->expectations[i];
         const struct expectation_type *type = expectation_type_of(own->kind);
         bool is_listed = type == expectation_type_of(EXPECT_NO_CRASH) ||
                          type == expectation_type_of(EXPECT_SERVES_AGAIN);
-        if (!is_listed && type->input != INPUT_CHECKS)
+        bool is_from_role =
+            type->input == INPUT_ROLES && wrap->options.load && !wrap->hooks.has_own_file;
+        if (is_from_role)
+            json_array_append_new(
+                list, json_sprintf(OPTIONAL_PREFIX "%s", optional_skip_prefix(own->text)));
+        else if (!is_listed && type->input != INPUT_CHECKS)
             json_array_append_new(list, json_string(own->text));
     }
     return list;
@@ -62,6 +80,25 @@ static void append_surveyed(const struct wrap *wrap, const struct experiment *or
     json_decref(file);
 }
 
+/* Does the same with the probes of --check as the only requests. */
+static void append_only_check(const struct wrap *wrap, const struct experiment *original,
+                              const json_t *survey, struct text *out)
+{
+    json_t *experiment = json_deep_copy(json_object_get(survey, "experiment"));
+    json_t *cluster = json_object_get(experiment, "cluster");
+    json_t *role = json_object_get(json_object_get(cluster, "client"), "role");
+    if (role) {
+        json_object_set_new(cluster, "client", json_pack("{s:O}", "role", role));
+    } else {
+        json_object_del(cluster, "system");
+        json_object_del(cluster, "client");
+    }
+    json_object_set_new(experiment, "workload", json_pack("{s:s}", "side", "all"));
+    json_t *reduced = json_pack("{s:o}", "experiment", experiment);
+    append_surveyed(wrap, original, reduced, out);
+    json_decref(reduced);
+}
+
 static void take_findings(struct wrap *wrap, const json_t *survey)
 {
     const json_t *warnings = json_object_get(survey, "warnings");
@@ -81,7 +118,11 @@ static int use_surveyed(struct wrap *wrap, const json_t *survey, struct error *e
     struct text surveyed = {0};
     struct error cause = {0};
     append_surveyed(wrap, &original, survey, &surveyed);
-    wrap->requests.without_load = wrap->text;
+    if (wrap->options.check)
+        append_only_check(wrap, &original, survey, &wrap->requests.without_writes);
+    else
+        text_append(&wrap->requests.without_writes, "%s", text_get(&wrap->text));
+    text_free(&wrap->text);
     wrap->text = surveyed;
     if (run->options.extra == original.arguments.items)
         run->options.extra = NULL;
@@ -100,7 +141,7 @@ static bool is_only_a_store(const json_t *survey)
     return json_object_get(survey, "store") && !json_object_get(cluster, "without_clients");
 }
 
-/* A stack that `has_probes` keeps them, unless it consists of one store. */
+/* A stack that `has_probes` keeps them, unless it consists of one store whose client works. */
 static int choose_load(struct wrap *wrap, bool has_probes, struct error *error)
 {
     struct text directory = {0};
@@ -112,7 +153,13 @@ static int choose_load(struct wrap *wrap, bool has_probes, struct error *error)
     fflush(stdout);
     const struct survey_options options = {.cluster = &wrap->options, .directory = directory.data};
     int code = survey_run(&options, &survey, error);
-    if (has_probes && code != -ECANCELED && !is_only_a_store(survey)) {
+    bool needs_rehearsal = has_probes && is_only_a_store(survey);
+    if (needs_rehearsal)
+        code = wrap_rehearse(wrap, survey, error);
+    bool keeps_probes = has_probes && (!needs_rehearsal || code < 0);
+    if (keeps_probes && code != -ECANCELED) {
+        if (needs_rehearsal)
+            wrap_print_line("warning: ", "--load sends only probes, because %s", error->message);
         code = 0;
     } else if (code == 0) {
         take_findings(wrap, survey);
@@ -201,24 +248,44 @@ static int add_requests_to_test(struct wrap *wrap, struct error *error)
         return code;
     take_findings(wrap, survey);
     wrap_requests_find_data(wrap);
-    append_surveyed(wrap, &wrap->hooks.written, survey, &text);
-    if (would_change_real_data(wrap))
+    if (would_change_real_data(wrap)) {
         warn_of_real_data(wrap);
-    else
+        if (wrap->options.check)
+            append_only_check(wrap, &wrap->hooks.written, survey, &text);
+    } else {
+        append_surveyed(wrap, &wrap->hooks.written, survey, &text);
+    }
+    if (text.length)
         code = use_for_test(wrap, &text, error);
     text_free(&text);
     json_decref(survey);
     return code;
 }
 
+/* In a lab, a client would change which nodes vote, unless all of them form the store. MongoDB
+ * confirms its protocol without a login, so its client may still be refused. */
+static bool test_gets_store_client(const struct wrap *wrap)
+{
+    const struct experiment_cluster *section = &wrap->run.experiment.cluster;
+    const struct recognized_store *store = survey_choose_store(&wrap->store.found, NULL);
+    if (!store)
+        return false;
+    if (section->localhost)
+        return !has_requests(&wrap->hooks.written);
+    bool has_driver = !system_type_of(survey_find_driver(store->system))->answers_by_program;
+    return has_driver && !store->is_sharded && store->nodes == node_set_all(section->node_count);
+}
+
 void wrap_requests_choose_test(struct wrap *wrap)
 {
     struct error error = {0};
-    bool uses_store = wrap->store.nodes && !has_requests(&wrap->hooks.written);
+    bool uses_store = test_gets_store_client(wrap);
     int code = 0;
+    if (wrap->hooks.has_other_requests)
+        return;
     if (wrap->options.load && would_change_real_data(wrap)) {
         warn_of_real_data(wrap);
-        code = use_for_test(wrap, &wrap->requests.without_load, &error);
+        code = use_for_test(wrap, &wrap->requests.without_writes, &error);
     } else if (!wrap->options.load && (uses_store || request_options_are_given(&wrap->options))) {
         code = add_requests_to_test(wrap, &error);
     }
@@ -233,7 +300,7 @@ void wrap_requests_free(struct wrap *wrap)
         experiment_free(&wrap->requests.test);
     }
     wrap->hooks.has_other_requests = false;
-    text_free(&wrap->requests.without_load);
+    text_free(&wrap->requests.without_writes);
     free(wrap->requests.real_data);
     wrap->requests.real_data = NULL;
 }

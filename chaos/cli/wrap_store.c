@@ -5,7 +5,7 @@
 #include "chaos/cli/survey.h"
 #include "chaos/cli/wrap.h"
 #include "chaos/cluster/node_settings.h"
-#include "chaos/driver/driver.h"
+#include "chaos/driver/handshake.h"
 #include "chaos/experiment/type.h"
 #include "chaos/run/roles.h"
 #include "proxy/base/monotonic.h"
@@ -24,12 +24,14 @@ static void ask_for_roles(struct wrap *wrap, const struct recognized_store *stor
 {
     const struct experiment_cluster *section = &wrap->run.experiment.cluster;
     enum experiment_system system = survey_find_driver(store->system);
-    const char *leader_line = has_one_leader(store) ? system_type_of(system)->leader_line : NULL;
-    struct store_roles roles = {.driver = driver_of(system),
-                                .nodes = leader_line ? store->nodes : 0};
+    bool is_mongodb = strcmp(store->system, "mongodb") == 0;
+    const char *usual_line = is_mongodb ? "role:leader" : system_type_of(system)->leader_line;
+    const char *leader_line = has_one_leader(store) ? usual_line : NULL;
+    struct store_roles roles = {.driver = is_mongodb ? &handshake_mongodb_roles : driver_of(system),
+                                .nodes = leader_line || store->is_sharded ? store->nodes : 0};
     struct error error = {0};
     char *user = NULL;
-    if (!leader_line && !section->leader_line)
+    if (!roles.nodes && !leader_line && !section->leader_line)
         return;
     for (size_t i = 0; i < section->node_count; i++) {
         roles.targets[i] = *cluster_private_address(wrap->cluster, i);
@@ -37,7 +39,7 @@ static void ask_for_roles(struct wrap *wrap, const struct recognized_store *stor
     }
     if (store->user) {
         const struct node_settings settings = {section, node_set_first(store->nodes),
-                                               .directory = wrap->localhost.files.directory};
+                                               .directory = wrap->localhost.files.directory ?: "."};
         user = node_settings_find(&settings, store->user);
     }
     if (run_use_store_roles(&wrap->run, &roles, leader_line, user, &error) < 0)
@@ -51,14 +53,15 @@ void wrap_store_begin(struct wrap *wrap)
     const struct experiment_cluster *section = &wrap->run.experiment.cluster;
     struct wrap_store *own = &wrap->store;
     own->changed_ns = monotonic_now_ns();
-    if (!section->localhost || section->has_system || section->leader_line)
+    bool is_supported = section->localhost || (wrap->has_lab && !wrap->hooks.has_own_file);
+    if (!is_supported || section->has_system || section->leader_line)
         return;
     if (wrap->options.load || wrap->options.until_exit)
         return;
     own->recognizer = recognizer_create(wrap->cluster);
     recognizer_poll(own->recognizer, &own->found);
     const struct recognized_store guess = {.system = recognizer_guess(own->recognizer)};
-    if (guess.system)
+    if (guess.system && section->localhost)
         ask_for_roles(wrap, &guess);
 }
 
@@ -105,6 +108,8 @@ void wrap_store_follow(struct wrap *wrap)
     if (own->recognizer && recognizer_poll(own->recognizer, &own->found))
         take_result(wrap);
     wrap_store_print_news(wrap);
+    if (wrap->stack) /* The stores of most stacks have passwords. */
+        return;
     const char *problem = text_get(&own->found.problems);
     if (!*problem || own->has_warned || monotonic_now_ns() < own->changed_ns + WARNING_NS)
         return;

@@ -1,11 +1,13 @@
 #include "chaos/driver/handshake.h"
 
 #include <endian.h>
+#include <errno.h>
 #include <poll.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/socket.h>
 
+#include "proxy/base/memory.h"
 #include "proxy/base/wait.h"
 
 enum { MONGODB_RESPONSE_MAX = 16384 };
@@ -21,6 +23,9 @@ static bool query(const struct driver *driver, const struct driver_endpoint *end
     resp_info_field(text_get(status), status->length, "refused", result->refusal,
                     sizeof(result->refusal));
     result->needs_login = *driver_advise_login(result->refusal) != '\0';
+    result->is_primary = resp_info_has_line(text_get(status), status->length, "role:leader") ||
+                         resp_info_has_line(text_get(status), status->length, "role:master") ||
+                         resp_info_has_line(text_get(status), status->length, "role:primary");
     return code == 0 && strstr(text_get(status), sign);
 }
 
@@ -107,13 +112,14 @@ static bool has_field(const char *message, size_t length, const char *name)
     return memmem(message, length, name, strlen(name) + 1) != NULL;
 }
 
-/* The command isMaster needs no login. Only the names of the response's fields matter. */
+/* The command isMaster needs no login. */
 bool handshake_mongodb(const struct driver_endpoint *endpoint, uint64_t deadline_ns,
                        struct handshake *result)
 {
     static const char request[] = "\x37\0\0\0\1\0\0\0\0\0\0\0\xdd\7\0\0" /* the header of OP_MSG */
                                   "\0\0\0\0\0" /* no flags, and a section with one document */
                                   "\x22\0\0\0\x10isMaster\0\1\0\0\0\2$db\0\6\0\0\0admin\0";
+    static const char primary[] = "\bismaster\0\1"; /* a Boolean field that is true */
     char response[MONGODB_RESPONSE_MAX] = "";
     struct resp_connection connection;
     size_t length = 0;
@@ -124,8 +130,28 @@ bool handshake_mongodb(const struct driver_endpoint *endpoint, uint64_t deadline
         length = receive_message(connection.fd, endpoint->abort_fd, deadline_ns, response,
                                  sizeof(response));
     resp_close(&connection);
+    result->is_primary = memmem(response, length, primary, sizeof(primary) - 1) != NULL;
     result->is_witness = has_field(response, length, "arbiterOnly");
     if (!has_field(response, length, "setName") && !has_field(response, length, "isreplicaset"))
         result->primary_port = address_port(endpoint->target);
     return has_field(response, length, "maxWireVersion");
 }
+
+static void *copy_endpoint(const struct driver_endpoint *endpoint)
+{
+    struct driver_endpoint *copy = memory_allocate_zeroed(1, sizeof(*copy));
+    *copy = *endpoint;
+    return copy;
+}
+
+static int read_mongodb_role(void *client, uint64_t deadline_ns, struct text *out)
+{
+    struct handshake result = {0};
+    if (!handshake_mongodb(client, deadline_ns, &result))
+        return -ENOTCONN;
+    text_append(out, "role:%s\r\n", result.is_primary ? "leader" : "follower");
+    return 0;
+}
+
+const struct driver handshake_mongodb_roles = {
+    .open = copy_endpoint, .close = free, .read_status = read_mongodb_role};

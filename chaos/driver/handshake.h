@@ -8,7 +8,7 @@ struct handshake {
     /* This is the port of the server's primary, which may be the server itself. It tells separate
      * stores apart, and is 0 if it is unknown. */
     uint16_t primary_port;
-    bool is_witness, is_cache, is_sharded;
+    bool is_primary, is_witness, is_cache, is_sharded;
     bool needs_login;  /* The server has refused the login, so another attempt would not help. */
     char refusal[256]; /* the server's error, or "" */
 };
@@ -19,6 +19,9 @@ typedef bool handshake_fn(const struct driver_endpoint *endpoint, uint64_t deadl
 
 handshake_fn handshake_apkv, handshake_etcd, handshake_mongodb, handshake_postgres,
     handshake_raftkv, handshake_redis;
+
+/* This driver only reads the status, which has a MongoDB server's role. */
+extern const struct driver handshake_mongodb_roles;
 
 /* Makes the calling thread log in as this user, until it passes NULL.
  * SEVER_USER takes precedence. */

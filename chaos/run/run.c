@@ -293,8 +293,9 @@ static int play(struct run *run, struct error *error)
     }
     report->observed.stalled_ns = nemesis_periods(run->nemesis)->stalled_ns;
     collect_records(run);
-    if (code == 0 && run->context->options.wrap)
-        wrap_test_examine(run->context, run->cluster);
+    const struct run_wrap *wrap = run->context->options.wrap;
+    if (code == 0 && wrap)
+        wrap->on_end(wrap->context, run->cluster);
     if (run->context->options.hold && !signals_count()) {
         if (code == 0)
             nemesis_check_exits(run->nemesis, NULL);

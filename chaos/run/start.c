@@ -40,6 +40,13 @@ static void print_waiting(void *argument, const struct error *error)
     const char *reason = brief.message;
     uint64_t now_ns = monotonic_now_ns();
     bool same = strcmp(reason, run->waiting) == 0;
+    if (run->is_recovering && *reason && !same) { /* The user has pressed Ctrl-C in a wrap. */
+        event_log_print(&run->context->event_log, now_ns, EVENT_LOG_PLAIN,
+                        "waiting: %s; press Ctrl-C again to skip the final checks", reason);
+        memcpy(run->waiting, reason, strlen(reason) + 1);
+        run->waiting_ns = now_ns;
+        return;
+    }
     if (run->reminder_ns && now_ns >= run->reminder_ns) { /* A log file gets this line too. */
         event_log_print(&run->context->event_log, now_ns, EVENT_LOG_PLAIN, "still waiting: %s",
                         reason);

@@ -193,7 +193,7 @@ void wrap_test_examine(struct run_context *context, struct real_cluster *cluster
         wrap->test.senders = wrap_test_find_senders(context, cluster);
     if (unasked)
         wrap_test_add_gets(context, cluster, unasked);
-    if (!wrap->written.probe_count && !wrap->has_load)
+    if (!wrap->written.probe_count && (!wrap->has_load || wrap->has_other_requests))
         add_generic_probes(context, cluster, unasked);
     if (wrap->written.cluster.is_stack && experiment_lacks_requests(&wrap->written) &&
         !wrap->test.has_http_probe)

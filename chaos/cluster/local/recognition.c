@@ -146,12 +146,23 @@ bool recognition_is_client(const char *system, const char *command)
 
 /* ---- protocols ------------------------------------------------------------------------------- */
 
+static struct experiment_server find_ports(const struct experiment_cluster *section, size_t node)
+{
+    struct experiment_server server = {0};
+    if (section->localhost)
+        return section->localhost->servers[node];
+    for (size_t i = 0; i < section->port_count && server.port_count < SERVER_PORTS_MAX; i++)
+        if (experiment_node_has_port(section, node, i))
+            server.ports[server.port_count++] = experiment_port_of(section, node, i);
+    return server;
+}
+
 static void find_candidate(const struct real_cluster *cluster, size_t node,
                            struct candidate *candidate)
 {
     const struct experiment_cluster *section = &cluster->experiment->cluster;
     const struct node_settings settings = {section, node, .directory = cluster->file_directory};
-    *candidate = (struct candidate){.server = section->localhost->servers[node],
+    *candidate = (struct candidate){.server = find_ports(section, node),
                                     .address = *cluster_private_address(cluster, node)};
     if (candidate->server.port_count)
         candidate->protocol = examine_node(cluster, node);
@@ -230,9 +241,14 @@ static bool belongs_to(const struct recognized_store *store, const struct candid
     const struct candidate *own = &candidates[node];
     if (store->system != own->protocol->system || store->is_sharded != own->handshake.is_sharded)
         return false;
-    for (node_set rest = store->nodes; rest && own->handshake.primary_port; rest &= rest - 1) {
-        uint16_t other = candidates[node_set_first(rest)].handshake.primary_port;
-        if (other && other != own->handshake.primary_port)
+    for (node_set rest = store->nodes; rest; rest &= rest - 1) {
+        const struct candidate *other = &candidates[node_set_first(rest)];
+        uint16_t own_port = own->handshake.primary_port, other_port = other->handshake.primary_port;
+        if (own_port && other_port && own_port != other_port)
+            return false;
+        /* In a lab, unrelated servers have the same port. */
+        bool are_primaries = own->handshake.is_primary && other->handshake.is_primary;
+        if (are_primaries && own->port == other->port && !store->is_sharded)
             return false;
     }
     return true;
@@ -328,26 +344,32 @@ struct recognizer *recognizer_create(const struct real_cluster *cluster)
 static void *ask_candidates(void *context)
 {
     struct recognizer *self = context;
-    if (cluster_go_to_node(self->cluster, 0, NULL) == 0)
-        for (size_t i = 0; i < EXPERIMENT_NODES_MAX; i++)
+    bool is_lab = !self->cluster->experiment->cluster.localhost;
+    for (size_t i = 0; i < EXPERIMENT_NODES_MAX; i++)
+        if (is_undecided(&self->candidates[i]) &&
+            cluster_go_to_node(self->cluster, is_lab ? i : 0, NULL) == 0)
             try_ports(self->stop_fd, i, UINT64_MAX, &self->candidates[i]);
     atomic_store(&self->has_finished_round, true);
     return NULL;
 }
 
-/* Examines the nodes that have new ports. Returns whether any candidate is undecided. */
+/* Examines the nodes that have new ports. In a lab, the ports are known before a script starts the
+ * server, so each round examines the other nodes again. Returns whether any node is undecided. */
 static bool follow_nodes(struct recognizer *self)
 {
+    const struct experiment_cluster *section = &self->cluster->experiment->cluster;
     bool has_undecided = false;
     for (size_t i = 0; i < self->cluster->node_count; i++) {
-        const struct experiment_server *now =
-            &self->cluster->experiment->cluster.localhost->servers[i];
+        const struct experiment_server now = find_ports(section, i);
         struct candidate *candidate = &self->candidates[i];
-        if (memcmp(now->ports, candidate->server.ports, sizeof(now->ports)) != 0) {
+        bool may_start_later = !section->localhost && now.port_count && !candidate->protocol;
+        if (memcmp(now.ports, candidate->server.ports, sizeof(now.ports)) != 0) {
             find_candidate(self->cluster, i, candidate);
             self->changed_ns = self->due_ns = monotonic_now_ns();
+        } else if (may_start_later && monotonic_now_ns() >= self->due_ns) {
+            find_candidate(self->cluster, i, candidate);
         }
-        has_undecided |= is_undecided(candidate);
+        has_undecided |= may_start_later || is_undecided(candidate);
     }
     return has_undecided;
 }

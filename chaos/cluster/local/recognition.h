@@ -1,4 +1,4 @@
-/* Recognizes well-known stores among the running servers of a cluster on localhost.
+/* Recognizes well-known stores among the running servers on localhost or in a lab.
  *
  * A node is a candidate if one of its processes has a name that a system file lists in `detect`.
  * Only candidates get requests, which change no data. A response in the system's protocol confirms

@@ -1,11 +1,14 @@
-"""Runs `sever try` on Compose files."""
+"""Runs `sever try` and `sever wrap` on Compose files."""
 
 import json
+import os
 from pathlib import Path
 
 import oci
+import pytest
 import yaml
-from harness import PASS, sever
+from harness import PASS, sever, wait_until
+from localhost import ctl, screen, wrap
 from test_compose import setup_function, write_stack  # noqa: F401
 
 REQUIRES = ["namespaces", "skopeo", "umoci", "busybox", "redis-server", "curl"]
@@ -41,3 +44,34 @@ def test_a_store_is_recognized_with_its_port_and_password():
     write_redis("--requirepass", "${PASSWORD}")
     result = play()
     assert result["store"] == "Redis" and result["writes_checked"] > 0
+
+
+def prepare_wrap(*options):
+    os.environ["SEVER_URL"] = f"unix:{os.getcwd()}/out/severd.sock"
+    os.mkdir("project")
+    os.rename(".env", "project/.env")
+    os.chdir("project")
+    write_redis("--protected-mode", "no", *options, ports=[{"target": 7000, "published": "8000"}])
+
+
+def has_recorded_client():
+    return "system" in yaml.safe_load(Path("../out/replay.yaml").read_text())["cluster"]
+
+
+@pytest.mark.parametrize("options, works", [([], True), (["--user", "default", "off"], False)])
+def test_a_load_uses_the_client_of_a_store_only_if_it_works(options, works):
+    prepare_wrap(*options)
+    with wrap("--load", "compose.yaml"):
+        ctl("restart db")
+        ctl("wait ready")
+    assert has_recorded_client() == works
+    assert ("--load sends only probes" in screen()) != works
+
+
+def test_the_test_of_a_plain_wrap_gets_the_client_of_a_confirmed_store():
+    prepare_wrap()
+    with wrap("compose.yaml"):
+        wait_until(lambda: "Found Redis in db." in screen())
+        ctl("restart db")
+    assert has_recorded_client()
+    assert "no acknowledged write lost" in sever(PASS, "run", "../out/replay.yaml")

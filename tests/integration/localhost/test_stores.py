@@ -1,12 +1,15 @@
 """`sever wrap` and `sever init` find the store and the requests of a cluster on localhost."""
+import ctypes
 import json
+import os
 import re
 import shutil
 import subprocess
 from pathlib import Path
 
+import pytest
 import yaml
-from harness import CANNOT_RUN, PASS, sever, wait_until
+from harness import CANNOT_RUN, PASS, sever, skip, wait_until
 from localhost import ctl, prepare, screen, wrap
 
 REQUIRES = ['namespaces', 'redis-server', 'etcd', 'curl']
@@ -35,13 +38,13 @@ def read(path='../out/replay.yaml'):
     return yaml.safe_load(Path(path).read_text())
 
 
-def count_writes():
-    return sum(path.read_bytes().count(b'sever') for path in Path().rglob('*.aof'))
+def count_writes(directory='.'):
+    return sum(path.read_bytes().count(b'sever') for path in Path(directory).rglob('*.aof'))
 
 
-def await_writes():
-    before = count_writes()
-    wait_until(lambda: count_writes() >= before + 10)
+def await_writes(directory='.'):
+    before = count_writes(directory)
+    wait_until(lambda: count_writes(directory) >= before + 10)
 
 
 def test_etcd_gets_a_leader_and_its_test_gets_a_client():
@@ -119,7 +122,7 @@ def test_a_load_shows_the_refusals_of_a_replica_and_sends_nothing_to_a_helper():
         return json.loads(subprocess.check_output(
             'curl -s --unix-socket ../out/severd.sock localhost/v1/run'.split()))['nodes']
 
-    with wrap('--load', script=f'''{REDIS} --repl-diskless-sync-delay 0 &
+    with wrap('--load', '--role', 'echo leader', script=f'''{REDIS} --repl-diskless-sync-delay 0 &
             redis-server --port 7002 --replicaof 127.0.0.1 7001 &
             python3 -m http.server -b 127.0.0.1 7003'''):
         await_writes()
@@ -129,6 +132,51 @@ def test_a_load_shows_the_refusals_of_a_replica_and_sends_nothing_to_a_helper():
         await_writes()
         ctl('heal')
         await_writes()
+    assert '--role is not used' in screen()
+    assert 'sever run ../out/replay.yaml' in screen().split('verdict:')[1]
+
+
+@pytest.mark.parametrize('options, is_one_store', [
+    ('$([ {name} = n1 ] || echo --replicaof n1 6379)', True), ('', False)])
+def test_the_test_of_a_lab_gets_a_client_only_for_one_store(options, is_one_store):
+    server = f'exec redis-server --protected-mode no --repl-diskless-sync-delay 0 {options}'
+    with wrap('--nodes', '2', '--port', '80', '--port', '6379', '--', 'sh', '-c', server):
+        wait_until(lambda: ('n1 is the leader.' if is_one_store else 'Found Redis') in screen())
+        ctl('restart n2')
+    assert ('system' in read()['cluster']) == is_one_store
+    sever(PASS, 'run' if is_one_store else 'validate', '../out/replay.yaml')
+
+
+@pytest.fixture
+def server_with_real_data():
+    """Yields a command whose data is outside the private view, in a private /var/lib."""
+    if os.geteuid() != 0:
+        skip('this needs root')
+    new_mounts = 0x20000
+    assert ctypes.CDLL(None).unshare(new_mounts) == 0
+    subprocess.run('mount --make-rprivate / && mount -t tmpfs none /var/lib',
+                   shell=True, check=True)
+    os.mkdir('/var/lib/store')
+    yield f'{REDIS} --dir /var/lib/store'
+    subprocess.run(['umount', '--lazy', '/var/lib'], check=True)
+
+
+def test_real_data_costs_the_test_only_its_writes(server_with_real_data):
+    with wrap('--load', '--write', 'redis-cli -p {port} set {key} {value}',
+              '--read', 'redis-cli -p {port} get {key}', '--check', 'redis-cli -p {port} ping',
+              script=server_with_real_data):
+        await_writes('/var/lib/store')
+        ctl('restart n1')
+        await_writes('/var/lib/store')
+    assert 'check' in read()['probes'] and 'client' not in read()['cluster']
+    sever(PASS, 'validate', '../out/replay.yaml')
+    shutil.rmtree('../out')
+    with wrap('--load', *LAUNCHER):
+        await_writes('/var/lib/store')
+        ctl('restart n1')
+        await_writes('/var/lib/store')
+    assert 'only crashes are checked' in screen()
+    assert '/var/lib/store' in sever(PASS, 'init', '--client', 'shell', *LAUNCHER)
 
 
 def test_a_load_without_requests_is_refused():
@@ -176,3 +224,18 @@ def test_init_takes_commands_or_the_template_of_a_client():
 def test_init_describes_a_procfile_that_cannot_start():
     Path('Procfile').write_text('db: redis-server missing.conf\n')
     assert init('Procfile')['workload'] == {}
+
+
+@pytest.mark.parametrize('lines', [f'db: {REDIS}\nrelease: ./migrate', f'db: ./migrate; {REDIS}',
+                                   'release: ./migrate --user postgres'])
+def test_init_starts_no_procfile_that_runs_more_than_stores(lines):
+    Path('Procfile').write_text(f'{lines}\n')
+    assert 'Starting' not in sever(PASS, 'init', 'Procfile')
+
+
+def test_init_lets_asynchronous_replicas_lose_writes():
+    Path('Procfile').write_text(f'a: {REDIS}\n'
+                                'b: redis-server --port 7002 --replicaof 127.0.0.1 7001\n')
+    experiment = init('Procfile')
+    assert experiment['cluster']['system'] == 'redis'
+    assert experiment['expect'] == ['no node crashes', 'serves again']
