@@ -80,11 +80,14 @@ static bool is_refused(struct session *session)
 
 static int connect_by_default(struct session *session, bool awaits_start)
 {
-    enum { PAUSE_MS = 100, PAUSES = 20 };
+    enum { PAUSE_MS = 100, PAUSES = 20, PAUSES_FOR_WRAP = 1800 };
     struct text urls = {0};
     int code = create_client(session, WIRE_DEFAULT_URL);
     size_t count = code ? 0 : wrap_record_find(&urls);
-    for (int i = 0; awaits_start && !code && !count && i < PAUSES && is_refused(session); i++) {
+    for (int i = 0; awaits_start && !code && !count && is_refused(session); i++) {
+        /* A wrap with --load opens its socket only after it has chosen the workload. */
+        if (i >= (wrap_record_exists() ? PAUSES_FOR_WRAP : PAUSES))
+            break;
         poll(NULL, 0, PAUSE_MS);
         count = wrap_record_find(&urls);
     }

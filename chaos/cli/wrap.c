@@ -382,7 +382,6 @@ static enum verdict_outcome perform(struct wrap *wrap, bool had_directory)
     if (run->experiment.cluster.localhost)
         wrap_localhost_prepare(wrap);
     run_wrap_adapt(run, wrap->options.clients);
-    create_record(wrap);
     if (run->experiment.cluster.localhost)
         wrap_print_line("", "Starting a private localhost. Its files are in %s.", run->directory);
     else
@@ -448,11 +447,14 @@ int cli_wrap(int argc, char **argv)
     signals_catch(code == 0);
     code = code ?: run_images_fetch(&wrap.run.experiment, wrap.options.file, &error);
     code = code ?: make_directory(&wrap, &error);
+    if (code == 0)
+        create_record(&wrap);
     code = code ?: wrap_requests_prepare(&wrap, &error);
     if (code < 0)
         terminal_print_error(&error);
     else
         outcome = perform(&wrap, had_directory);
+    wrap_record_remove(&wrap.record);
     kernel_close(&wrap.output_fd);
     signals_close();
     run_context_free(&wrap.run);

@@ -680,7 +680,7 @@ void cluster_find_role(struct real_cluster *cluster, struct observer *observer, 
     char reason[CONDITION_TEXT_MAX - 32];
     struct text info = {0};
     condition->role[0] = condition->role_problem[0] = '\0';
-    if (observer && section->leader_line)
+    if (observer && (section->leader_line || cluster->store_roles.nodes))
         observer_read_status(observer, node, &info);
     if (!resp_info_has_line(text_get(&info), info.length, "silent:1"))
         resp_info_field(text_get(&info), info.length, "role", condition->role,

@@ -74,7 +74,8 @@ static bool read_record(int directory_fd, const char *name, struct sockaddr_un *
     return is_live;
 }
 
-/* If `urls` is NULL, this only removes the stale records. */
+/* Also removes the stale records. If `urls` is NULL, the count includes the wraps whose sockets are
+ * not open. */
 static size_t scan(struct text *urls)
 {
     char prefix[PREFIX_MAX];
@@ -86,13 +87,15 @@ static size_t scan(struct text *urls)
     for (const struct dirent *entry; (entry = readdir(directory));) {
         struct sockaddr_un address;
         if (strncmp(entry->d_name, PREFIX, strlen(PREFIX)) != 0 ||
-            !read_record(dirfd(directory), entry->d_name, &address) || !urls ||
+            !read_record(dirfd(directory), entry->d_name, &address) ||
             strncmp(entry->d_name, prefix, strlen(prefix)) != 0 ||
-            !is_served_by_this_user(&address))
+            (urls && !is_served_by_this_user(&address)))
+            continue;
+        count++;
+        if (!urls)
             continue;
         text_append(urls, "unix:%s", address.sun_path);
         text_append_bytes(urls, "", 1);
-        count++;
     }
     closedir(directory);
     return count;
@@ -101,6 +104,11 @@ static size_t scan(struct text *urls)
 size_t wrap_record_find(struct text *urls)
 {
     return scan(urls);
+}
+
+bool wrap_record_exists(void)
+{
+    return scan(NULL) > 0;
 }
 
 bool wrap_record_exists_for_root(void)

@@ -31,6 +31,8 @@ void wrap_record_remove(struct wrap_record *record);
 /* Appends the URL ("unix:PATH") and a NUL for each record that can be trusted, and returns their
  * number. */
 size_t wrap_record_find(struct text *urls);
+/* Returns whether this user runs a wrap, even one that has not opened its socket yet. */
+bool wrap_record_exists(void);
 /* Returns whether an ordinary user sees a record of root in /tmp, where sudo puts it. That user
  * cannot read the record, so it may be stale, and is good only for advice. */
 bool wrap_record_exists_for_root(void);

@@ -179,6 +179,26 @@ def test_real_data_costs_the_test_only_its_writes(server_with_real_data):
     assert '/var/lib/store' in sever(PASS, 'init', '--client', 'shell', *LAUNCHER)
 
 
+def test_severctl_waits_while_a_load_is_chosen():
+    Path('start.sh').write_text(f'sleep 3; {REDIS}')
+    del os.environ['SEVER_URL']
+    with subprocess.Popen(['sever', 'wrap', '--load', *LAUNCHER],
+                          stdout=subprocess.PIPE) as process:
+        try:
+            assert b'to choose the workload' in process.stdout.readline()
+            ctl('wait ready')
+        finally:
+            process.terminate()
+            process.communicate()
+
+
+def test_each_master_of_a_redis_cluster_has_a_role():
+    with wrap(script='''for port in 7001 7002; do
+            redis-server --port $port --cluster-enabled yes --cluster-config-file $port.conf &
+            done; wait'''):
+        wait_until(lambda: ctl('status').count('master') == 2)
+
+
 def test_a_load_without_requests_is_refused():
     Path('start.sh').write_text(OWN_STORE)
     output = sever(CANNOT_RUN, 'wrap', '--load', *LAUNCHER)
