@@ -147,6 +147,7 @@ static bool on_tick(void *context, struct real_cluster *cluster, const struct ne
         wrap->partitioned_ns = monotonic_now_ns();
     if (wrap->run.experiment.cluster.localhost)
         ends |= wrap_localhost_follow(wrap, nemesis, is_partitioned(nemesis));
+    wrap->has_network_fault = nemesis_rule(nemesis, 0, &(size_t){0}) != NULL;
     wrap_store_follow(wrap);
     wrap_inspect(wrap);
     if (monotonic_now_ns() >= wrap->reaped_ns + NS_PER_S) {

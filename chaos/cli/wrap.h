@@ -64,6 +64,7 @@ struct wrap {
     struct wrap_requests requests;
     uint64_t partitioned_ns;  /* when the first partition began, or 0 */
     uint64_t reaped_ns;       /* when exited helpers were last reaped */
+    bool has_network_fault;   /* One was active at the last tick. */
     bool has_lab;             /* Otherwise the cluster runs on routes. */
     bool has_failed_commands; /* All nodes have exited, and one of them with an error. */
 };

@@ -41,9 +41,11 @@ static bool may_lose_writes(const struct wrap *wrap, const json_t *survey)
 static json_t *list_expectations(const struct wrap *wrap, const struct experiment *original,
                                  const json_t *survey)
 {
-    /* A stack's health checks need no response before the first fault, so its load must not. */
-    const char *no_crash = wrap->stack ? OPTIONAL_PREFIX "no node crashes" : "no node crashes";
-    json_t *list = json_pack("[s, s]", no_crash, "serves again");
+    /* Requests that the user has not asked for must not make a verdict unknown, as they would if
+     * none is answered before the first fault, or if a node is left down. */
+    bool is_unasked = !wrap->options.load && !request_options_are_given(&wrap->options);
+    json_t *list = json_pack("[s+, s+]", wrap->options.load && wrap->stack ? OPTIONAL_PREFIX : "",
+                             "no node crashes", is_unasked ? OPTIONAL_PREFIX : "", "serves again");
     if (survey_must_keep_writes(survey) && !may_lose_writes(wrap, survey))
         json_array_insert_new(list, 0, json_string(OPTIONAL_PREFIX "no acknowledged write lost"));
     for (size_t i = 0; i < original->expectation_count; i++) {
@@ -262,13 +264,24 @@ static int add_requests_to_test(struct wrap *wrap, struct error *error)
     return code;
 }
 
+/* A test with a client needs responses after its last fault to reach a verdict. */
+static bool may_end_without_service(const struct wrap *wrap, node_set nodes)
+{
+    node_set running = 0;
+    for (size_t i = 0; i < cluster_node_count(wrap->cluster); i++)
+        node_set_put(&running, i, cluster_node_state(wrap->cluster, i) == CLUSTER_RUNNING);
+    if (wrap->run.experiment.cluster.localhost)
+        return 2 * node_set_count(nodes & running) <= node_set_count(nodes);
+    return wrap->has_network_fault || (nodes & ~running);
+}
+
 /* In a lab, a client would change which nodes vote, unless all of them form the store. MongoDB
  * confirms its protocol without a login, so its client may still be refused. */
 static bool test_gets_store_client(const struct wrap *wrap)
 {
     const struct experiment_cluster *section = &wrap->run.experiment.cluster;
     const struct recognized_store *store = survey_choose_store(&wrap->store.found, NULL);
-    if (!store)
+    if (!store || may_end_without_service(wrap, store->nodes))
         return false;
     if (section->localhost)
         return !has_requests(&wrap->hooks.written);

@@ -147,6 +147,16 @@ def test_the_test_of_a_lab_gets_a_client_only_for_one_store(options, is_one_stor
     sever(PASS, 'run' if is_one_store else 'validate', '../out/replay.yaml')
 
 
+@pytest.mark.parametrize('words', [
+    LAUNCHER, ('--nodes', '1', '--port', '6379', '--', 'redis-server', '--protected-mode', 'no')])
+def test_a_store_that_is_left_down_gets_no_client(words):
+    Path('start.sh').write_text(REDIS)
+    with wrap(*words):
+        wait_until(lambda: 'Found Redis' in screen())
+        ctl('kill n1')
+    assert 'system' not in read()['cluster']
+
+
 @pytest.fixture
 def server_with_real_data():
     """Yields a command whose data is outside the private view, in a private /var/lib."""
