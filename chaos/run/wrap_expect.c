@@ -113,20 +113,40 @@ static bool have_all_come_back(const struct periods *periods, size_t node_count)
     return restarted && periods->items[periods->count - 1].alive == node_set_all(node_count);
 }
 
+/* ---- the audit ------------------------------------------------------------------------------- */
+
 /* On localhost, the default limit allows for a slow start, which a test without restarts lacks. */
-static void limit_audit(const struct run_context *context, const struct experiment *replay)
+static bool has_recovered_quickly(const struct run_context *context,
+                                  const struct experiment *replay)
 {
     const struct observations *observed = &context->report.observed;
-    struct wrap_test *test = &context->options.wrap->test;
-    if (!replay->cluster.localhost || !replay->workload.is_absent || !test->served_ns ||
-        bound_recovery_s(observed, replay) >= QUICK_RECOVERY_S)
-        return;
+    uint64_t served_ns = context->options.wrap->test.served_ns;
+    if (bound_recovery_s(observed, replay) >= QUICK_RECOVERY_S)
+        return false;
     for (size_t i = 0; i < observed->periods->count; i++) {
         const struct check_period *period = &observed->periods->items[i];
-        if (period->restarting || (period->faulty && period->end_ns > test->served_ns))
-            return;
+        if (period->restarting || (period->faulty && period->end_ns > served_ns))
+            return false;
     }
-    text_append(&test->expectations, "audit: {within: %ds}\n", DEADLINE_FACTOR * QUICK_RECOVERY_S);
+    return true;
+}
+
+/* A front end may hide a dependency that it has given up on behind an empty success. Only the
+ * silent link then shows the defect, which the strict audit looks for. */
+static void choose_audit(const struct run_context *context, const struct experiment *replay)
+{
+    struct wrap_test *test = &context->options.wrap->test;
+    if (!replay->cluster.localhost || !replay->workload.is_absent || !test->served_ns)
+        return;
+    bool has_back_ends = test->probed != node_set_all(replay->cluster.node_count);
+    bool is_strict = has_back_ends && !test->senders && !replay->cluster.leader_line;
+    bool is_quick = has_recovered_quickly(context, replay);
+    if (is_strict || is_quick)
+        text_append(&test->expectations, "audit:\n");
+    if (is_strict)
+        text_append(&test->expectations, "  strict: true\n");
+    if (is_quick)
+        text_append(&test->expectations, "  within: %ds\n", DEADLINE_FACTOR * QUICK_RECOVERY_S);
 }
 
 /* ---- the shutdown of a minority -------------------------------------------------------------- */
@@ -252,5 +272,5 @@ void wrap_test_expect(const struct run_context *context, struct experiment *repl
         !experiment_expects(replay, EXPECT_COME_BACK))
         text_append(&wrap->test.expectations, "  - " OPTIONAL_PREFIX "all nodes come back\n");
     expect_traffic(context, replay);
-    limit_audit(context, replay);
+    choose_audit(context, replay);
 }

@@ -49,6 +49,26 @@ while SHUTS_DOWN and PORT == 7001:
     time.sleep(0.2)
 threading.Event().wait()
 '''
+FRONT = '''
+import http.server, urllib.request
+GIVES_UP = False
+state = 'new'
+
+class Handler(http.server.BaseHTTPRequestHandler):
+    def do_GET(self):
+        global state
+        try:
+            if state != 'given up':
+                urllib.request.urlopen('http://127.0.0.1:7002/').read()
+                state = 'connected'
+        except OSError:
+            if GIVES_UP and state == 'connected':
+                state = 'given up'
+        self.send_response(200)
+        self.end_headers()
+
+http.server.HTTPServer(('127.0.0.1', 7001), Handler).serve_forever()
+'''
 
 
 def setup_function():
@@ -114,6 +134,20 @@ def test_a_replica_is_probed_on_a_port_that_usually_has_another_protocol():
         send(('GET', '/leader', {}))
         ctl('kill n2')
     assert 'GET /leader to n1,n2,n3' in screen()
+
+
+def test_a_front_end_that_gives_up_on_its_back_end_fails_despite_its_status():
+    Path('front.py').write_text(FRONT)
+    with wrap('--nodes', '2', script='python3 -m http.server 7002 & python3 front.py; wait'):
+        send(('GET', '/orders', {}))
+        ctl('kill :7002 --for 2s --wait')
+        ctl('wait ready')
+        send(('GET', '/orders', {}))
+    run(PASS)
+    Path('front.py').write_text(FRONT.replace('GIVES_UP = False', 'GIVES_UP = True'))
+    test = Path('../out/replay.yaml')
+    test.write_text(test.read_text().replace('strict: true', 'strict: true\n  within: 12s'))
+    assert 'FAIL if tested, serves again' in run(FAIL)
 
 
 def test_an_allowed_shutdown_is_required():
