@@ -282,7 +282,8 @@ int calibrate_client(const struct calibrate_setup *setup, struct calibrate_resul
     const struct calibrate_write *fastest = find_fastest_stored(&self);
     if (code == 0 && fastest) {
         calibrate_report_success(&self);
-        *result = (struct calibrate_result){self.learned->clientless, fastest->latency_ns};
+        *result = (struct calibrate_result){self.learned->clientless, fastest->latency_ns,
+                                            fastest->response.cpu_ns};
     }
     for (size_t i = 0; i < self.node_count; i++)
         close_node(&self.nodes[i]);

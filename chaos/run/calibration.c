@@ -5,6 +5,7 @@
 #include "chaos/driver/external/write_first.h"
 #include "chaos/experiment/type.h"
 #include "chaos/run/timeline.h"
+#include "chaos/run/workers.h"
 #include "proxy/base/monotonic.h"
 
 static void find_ports(void *context, size_t node, struct port_search *ports)
@@ -40,6 +41,21 @@ static void allow_latency(struct experiment_workload *workload, uint64_t latency
         (double)latency_ns / (double)NS_PER_S, (unsigned long long)seconds);
 }
 
+/* A command that starts an interpreter could use up the processors, and so cause its own timeouts.
+ * The clients get at most half of them. */
+static void limit_rate(struct experiment_workload *workload, uint64_t cpu_ns, struct text *warnings)
+{
+    uint64_t budget_ns = workers_count() * NS_PER_S / 2;
+    if (workload->rate_per_s == 1 || cpu_ns * workload->rate_per_s <= budget_ns)
+        return;
+    workload->rate_per_s = (unsigned)(budget_ns / cpu_ns) ?: 1;
+    text_append(
+        warnings,
+        "the write command takes %.2f s of processor time, so the rate was lowered to %u per "
+        "second; a lighter client, such as curl, checks more writes\n",
+        (double)cpu_ns / (double)NS_PER_S, workload->rate_per_s);
+}
+
 int run_calibrate_client(struct run *run, struct error *error)
 {
     struct experiment *experiment = &run->context->experiment;
@@ -54,6 +70,8 @@ int run_calibrate_client(struct run *run, struct error *error)
     if (result.clientless)
         experiment->cluster.clientless |= result.clientless;
     allow_latency(&experiment->workload, result.latency_ns, setup.warnings);
+    if (!experiment->virtual.enabled)
+        limit_rate(&experiment->workload, result.cpu_ns, setup.warnings);
     return code;
 }
 

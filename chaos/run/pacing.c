@@ -8,6 +8,7 @@
 #include "chaos/run/timeline.h"
 #include "proxy/base/monotonic.h"
 
+#define FIRST_SERVICE_NS (20 * NS_PER_S) /* After this, the verdict reports the missing baseline. */
 #define POLL_NS (100 * NS_PER_MS)
 /* The others must serve for this long, so that hanging requests show and reads become stale. */
 #define SERVICE_NS (2500 * NS_PER_MS)
@@ -244,11 +245,30 @@ static int take_turn(struct pacing *pacing, uint64_t *next_ns, struct error *err
     return code;
 }
 
+/* If the cluster did not serve before a fault, that fault would get the blame. */
+static int await_first_service(struct pacing *pacing, struct error *error)
+{
+    struct run *run = pacing->run;
+    uint64_t deadline_ns = monotonic_now_ns() + FIRST_SERVICE_NS;
+    int code = 0;
+    nemesis_halt(run->nemesis, true);
+    for (bool serves = false; code == 0 && !serves && monotonic_now_ns() < deadline_ns;) {
+        code = watch(pacing, error);
+        struct effect_scope scope =
+            episode_select_requests(run, &pacing->history, 0, monotonic_now_ns());
+        serves = effect_count_serving(&scope) > 0;
+    }
+    nemesis_halt(run->nemesis, false);
+    return code;
+}
+
 int pacing_play(struct run *run, struct error *error)
 {
     struct pacing pacing = {.run = run, .entries = json_array()};
     uint64_t next_ns = 0;
-    int code = take_turn(&pacing, &next_ns, error);
+    bool audits = run->context->experiment.audit.follows_each_fault;
+    int code = audits ? await_first_service(&pacing, error) : 0;
+    code = code ?: take_turn(&pacing, &next_ns, error);
     while (code == 0 && next_ns && !run->stops)
         code =
             nemesis_await_turn(run->nemesis, next_ns, error) ?: take_turn(&pacing, &next_ns, error);
