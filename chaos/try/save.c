@@ -22,7 +22,9 @@ static const struct test {
 } tests[] = {
     {"partitions", "Some nodes are cut off from the others.", TRY_ISOLATE, TRY_SPLIT, TRY_ISOLATE,
      TRY_PAUSE},
-    {"disturbances", "The network and single nodes misbehave.", TRY_ONE_WAY, TRY_KILL, TRY_ISOLATE,
+    {"disturbances", "The network and single nodes misbehave.", TRY_ONE_WAY, TRY_PAUSE, TRY_ISOLATE,
+     TRY_PAUSE},
+    {"kill-one", "A single node is killed, and starts again.", TRY_KILL, TRY_KILL, TRY_ISOLATE,
      TRY_KILL_ALL},
     {"kill-all", "All nodes are killed at once, and start again.", TRY_KILL_ALL, TRY_KILL_ALL,
      TRY_KILL, TRY_KILL_ALL},

@@ -48,7 +48,9 @@ def test_a_healthy_store_gets_a_table_and_keeps_its_files():
 
 def test_a_loss_is_a_finding_that_its_command_repeats():
     write_project('forgets')
-    pause, kill = run_try(FAIL, '--json', rows=['pause', 'kill all'])['rows']
+    pause, kill = run_try(FAIL, '--json', '--save', 'saved', rows=['pause', 'kill all'])['rows']
+    assert f'may fail {LOSS}' in Path('saved/kill-all.yaml').read_text()
+    assert 'may fail' not in Path('saved/disturbances.yaml').read_text()
     assert pause['result'] == 'pass'
     assert list(kill['findings']) == [LOSS] and kill['writes_lost'] > 0
     assert f'FAIL     {LOSS}' in sever(FAIL, kill['again'].removeprefix('sever '))
