@@ -174,8 +174,10 @@ void checker_apply_audit(const struct checker *checker, struct check_result *res
         check_result_append(result, "; see the warning");
     if (!audit || audit->lost_only_ports || result->cause > CAUSE_NO_SERVICE)
         return;
+    /* An outage must prevent the run's pass, unless another expectation does that already. */
+    bool run_fails = audit->service_is_expected || audit->has_failed_early;
     if (audit->service == CHECK_SERVICE_LOST &&
-        (!audit->service_is_expected || expectation_concerns_final_data(checker->expectation)))
+        (!run_fails || expectation_concerns_final_data(checker->expectation)))
         check_result_set(result, CAUSE_NO_SERVICE,
                          "not tested: the cluster has stopped serving: %s", audit->outage);
 }

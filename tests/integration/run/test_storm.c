@@ -3,19 +3,20 @@
  * tests/unit/chaos/workload/test_retry.c shows in virtual time that backoff lets it recover. */
 #include "tests/integration/lib/sever.h"
 
-static const char storm[] = "name: a short storm\n"
-                            "duration: 8s\n"
-                            "cluster:\n"
-                            "  nodes: [db]\n"
-                            "  command: [raftkv, --id, '{name}', --bind, '{address}', -p,\n"
-                            "            '{port.client}', --data, '{dir}', --work, 4ms]\n"
-                            "  ports: {client: 6379}\n"
-                            "  leader: 'role:leader'\n"
-                            "  ready: {within: 30s}\n"
-                            "workload: {kind: register, clients: 1000, rate: 200, timeout: 500ms,\n"
-                            "           retry: every 500ms}\n"
-                            "timeline: [{at: 1s, kill: db}, {at: 3s, restart: db}]\n"
-                            "expect: [recovers within 2s]\n";
+static const char storm[] =
+    "name: a short storm\n"
+    "duration: 8s\n"
+    "cluster:\n"
+    "  nodes: [db]\n"
+    "  command: [raftkv, --id, '{name}', --bind, '{address}', -p,\n"
+    "            '{port.client}', --data, '{dir}', --work, 4ms]\n"
+    "  ports: {client: 6379}\n"
+    "  leader: 'role:leader'\n"
+    "  ready: {within: 30s}\n"
+    "workload: {kind: register, clients: 1000, rate: 200, timeout: 500ms,\n"
+    "           retry: every 500ms}\n"
+    "timeline: [{at: 1s, kill: db}, {at: 3s, restart: db}]\n"
+    "expect: [recovers within 2s, availability before faults at least 1%]\n";
 
 static void a_retry_storm_keeps_the_database_down(void **state)
 {
@@ -35,9 +36,9 @@ static void a_retry_storm_keeps_the_database_down(void **state)
                          NULL};
     expect_code(child_run(run, NULL, "", &output), FAIL, &output);
     assert_non_null(strstr(text_get(&output), "FAIL     recovers within 2s"));
+    assert_non_null(strstr(text_get(&output), "PASS     availability before faults"));
     text_free(&output);
     char *history = read_file("storm", "history.jsonl");
-    assert_non_null(strstr(history, "\"type\":\"ok\""));
     assert_null(strstr(history, "Too many open files"));
     free(history);
     char *page = read_file("storm", "report.html");
