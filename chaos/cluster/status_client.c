@@ -36,6 +36,7 @@ static void *open_store_client(const struct real_cluster *cluster, size_t node)
                                     .node = node};
     if (!node_set_has(roles->nodes, node) || cluster_go_to_node(cluster, node, NULL) < 0)
         return NULL;
+    /* cppcheck-suppress returnDanglingLifetime ; the client has its own copy of the endpoint. */
     return roles->driver->open(&place);
 }
 
