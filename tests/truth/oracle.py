@@ -283,7 +283,15 @@ def judge(run, name):
             return ANY  # Sever may not have received the garbage.
     if EXPECTATIONS[name].subject == 'data' and lacks_data_for_good(run):
         return NO_PASS if run.shows('two-masters') else VIOLATED
+    if name == 'serves-again' and run.fault.random and has_declined_transfer(run):
+        verdicts = RULES[name](run)
+        return verdicts | {UNKNOWN} if PASS in verdicts else verdicts
     return RULES[name](run)
+
+
+def has_declined_transfer(run):
+    """That looks like a refusal to serve, and a short baseline may not show that it is normal."""
+    return any(each.name == 'transfer' and not each.wrote for each in run.answered)
 
 
 def lacks_data_for_good(run):
