@@ -56,7 +56,7 @@ cluster:
   command: [sh, -c, "echo >file; while sleep 0.05; do cat file; touch file; done"]
 workload: {}
 timeline:
-  - {at: 0s, cpu: n1 10%, for: 1s}
+  - {at: 0s, cpu: n1 10%, for: 1020ms}  # The tenth time slice must be complete.
   - {at: 1500ms, restart: n1 --new-address}
   - {at: 3s, disk: n1 read-error 50%, for: 900ms}
   - {at: 4s, disk: n1 read-only, for: 500ms}
