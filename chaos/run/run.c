@@ -12,6 +12,7 @@
  * down and the first report is written, a signal ends the program as usual, because nothing is left
  * to clean up and a check can take long. */
 #include <errno.h>
+#include <poll.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -164,9 +165,27 @@ static void end_stalls(struct run *run)
         run->context->report.observed.thread_stalls = stalls_end();
 }
 
+/* A script may inject its fault as soon as a wrap has started. The workload that Sever has chosen
+ * needs a response before that, or else the session gets no verdict. */
+static void await_first_response(const struct run *run)
+{
+    enum { PAUSE_MS = 50, PAUSES_MAX = 100 };
+    struct pollfd interruption = {.fd = run->context->abort_fd, .events = POLLIN};
+    struct history requests = {0};
+    bool has_response = false;
+    for (int i = 0; i < PAUSES_MAX && !has_response && poll(&interruption, 1, PAUSE_MS) == 0; i++) {
+        load_copy_requests(&run->load, &requests);
+        for (size_t k = 0; k < requests.count; k++)
+            has_response |= history_is_answered(&requests.operations[k]);
+    }
+    history_free(&requests);
+}
+
 static int accept_steps(struct run *run, struct error *error)
 {
     const struct run_wrap *wrap = run->context->options.wrap;
+    if (wrap && !wrap->has_own_file && run->load.clients)
+        await_first_response(run);
     if (run_is_supervised(run))
         run->live = live_create(&(struct live_setup){
             &run->context->experiment, &run->control, run->nemesis, &run->page,
