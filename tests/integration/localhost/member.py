@@ -59,11 +59,12 @@ def serve(port):
     global PORT
     server = Server((os.environ.get('HOST', '::'), port), Handler)
     PORT = server.server_port
-    threading.Thread(target=server.serve_forever, daemon=True).start()
     for peer in os.environ.get('PEERS', '').split():
         threading.Thread(target=greet, args=(int(peer),), daemon=True).start()
     datagrams = socket.socket(socket.AF_INET6, socket.SOCK_DGRAM)
     datagrams.bind(server.server_address)
+    # Tests take the first response to mean that both ports are open.
+    threading.Thread(target=server.serve_forever, daemon=True).start()
     print('serving', PORT, flush=True)
     while True:
         datagrams.sendto(b'%d' % PORT, datagrams.recvfrom(99)[1])

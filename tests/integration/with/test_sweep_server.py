@@ -68,12 +68,13 @@ FEW_RUNS = ('--faults', 'late-request')
 def shop(server, *options):
     """Starts the bank, and yields the command line of a sweep."""
     shutil.copytree(EXAMPLE, '.', dirs_exist_ok=True, copy_function=shutil.copyfile)
-    with socket.create_server(('127.0.0.1', 0)) as probe:
-        port = probe.getsockname()[1]
     with subprocess.Popen([sys.executable, 'bank.py', '0'], stdout=subprocess.PIPE,
                           text=True) as bank:
         try:
-            yield ['sever', 'with', '--port', f'bank={bank.stdout.readline().split()[-1]}',
+            bank_port = bank.stdout.readline().split()[-1]
+            with socket.create_server(('127.0.0.1', 0)) as probe:
+                port = probe.getsockname()[1]
+            yield ['sever', 'with', '--port', f'bank={bank_port}',
                    '--sweep', '--server', f'PORT={port} BANK_PORT={{port.bank}} {server}',
                    '--setup', ': >ledger', '--check', 'sh check.sh', *options,
                    '--', 'curl', '-fsS', '--noproxy', '*', f'127.0.0.1:{port}/checkout']
