@@ -5,6 +5,7 @@ running. A file's `setup_function` runs in that process too.
 
 A file's list REQUIRES says what all of its cases need. They are skipped on a machine that lacks
 `namespaces`, `fuse` or `root`. Any other word is a program that must be installed."""
+import faulthandler
 import inspect
 import os
 import pickle
@@ -102,6 +103,7 @@ def run_in_child(item, directory, reports):
     """Writes the serialized reports of the case to a file, and never returns."""
     try:
         signal.signal(signal.SIGTERM, signal.SIG_DFL)
+        faulthandler.register(signal.SIGTERM, file=2, chain=True)  # It shows where a case hangs.
         os.environ['TMPDIR'] = tempfile.tempdir = directory
         os.mkdir(f'{directory}/case')
         os.chdir(f'{directory}/case')

@@ -31,7 +31,8 @@ class Summary:
 
     def add_failure(self, job, outcome):
         self.failed += len(outcome.failed) or 1
-        headline = f'  FAIL  {job.name} (exit {job.status})'
+        ending = 'timed out' if job.stopped else f'exit {job.status}'
+        headline = f'  FAIL  {job.name} ({ending})'
         print(headline)
         self.failures.append(f'{headline}\n{outcome.describe_failure()}')
         self.add_result(job, 'fail', self.failures[-1])

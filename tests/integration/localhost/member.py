@@ -1,6 +1,7 @@
 """member.py PORT is a server whose TCP and UDP port evaluate what a test sends."""
 import http.server
 import os
+import select
 import socket
 import sys
 import threading
@@ -67,7 +68,9 @@ def serve(port):
     threading.Thread(target=server.serve_forever, daemon=True).start()
     print('serving', PORT, flush=True)
     while True:
-        datagrams.sendto(b'%d' % PORT, datagrams.recvfrom(99)[1])
+        # If a signal arrives just before a wait, Python runs its handler only after that wait.
+        if select.select([datagrams], [], [], 0.5)[0]:
+            datagrams.sendto(b'%d' % PORT, datagrams.recvfrom(99)[1])
 
 
 if __name__ == '__main__':
