@@ -17,6 +17,7 @@
 /* Elections and the backoff of TCP can take this long after the faults of a default nemesis. */
 #define SLOW_RECOVERY_NS (8 * NS_PER_S)
 #define FIRST_START_NS (60 * NS_PER_S)
+#define TRAFFIC_MARGIN_NS (10 * NS_PER_S)
 #define AUDIT_BASE_NS (30 * NS_PER_S)
 #define SPARE_QUIET_NS (2 * NS_PER_S)
 
@@ -75,13 +76,17 @@ uint64_t defaults_begin_first_start(struct experiment *experiment)
 static void shorten_audit(struct experiment *experiment, uint64_t starts_ns)
 {
     struct experiment_audit *audit = &experiment->audit;
-    uint64_t needed_ns = starts_ns;
-    for (size_t i = 0; i < experiment->expectation_count; i++)
-        if (experiment->expectations[i].within_ns > needed_ns)
-            needed_ns = experiment->expectations[i].within_ns;
-    audit->is_measured = AUDIT_BASE_NS + needed_ns < audit->within_ns;
+    uint64_t needed_ns = AUDIT_BASE_NS + starts_ns;
+    for (size_t i = 0; i < experiment->expectation_count; i++) {
+        const struct experiment_expectation *expectation = &experiment->expectations[i];
+        bool has_own_wait = expectation_type_of(expectation->kind)->input == INPUT_TRAFFIC;
+        uint64_t margin_ns = has_own_wait ? TRAFFIC_MARGIN_NS : AUDIT_BASE_NS;
+        if (expectation->within_ns + margin_ns > needed_ns)
+            needed_ns = expectation->within_ns + margin_ns;
+    }
+    audit->is_measured = needed_ns < audit->within_ns;
     if (audit->is_measured)
-        audit->within_ns = AUDIT_BASE_NS + needed_ns;
+        audit->within_ns = needed_ns;
     if (audit->has_default_limits && audit->within_ns < audit->catch_up_ns)
         audit->catch_up_ns = audit->within_ns;
 }
