@@ -19,6 +19,7 @@
 #include "chaos/cluster/local/image_warnings.h"
 #include "chaos/experiment/expect/type.h"
 #include "chaos/experiment/probes.h"
+#include "chaos/experiment/type.h"
 #include "chaos/nemesis/nemesis.h"
 #include "chaos/process/proc.h"
 #include "chaos/run/directory.h"
@@ -298,6 +299,15 @@ static void print_notes(const struct wrap *wrap)
     }
 }
 
+static void warn_of_writes(void)
+{
+    wrap_print_line("warning: ", "the test does not repeat your writes, so it passes even if the "
+                                 "cluster loses data. To check that, give your commands to sever "
+                                 "wrap or sever try, in this form:");
+    wrap_print_line("  ", "--write 'curl -d {value} localhost:{port}/kv/{key}'");
+    wrap_print_line("  ", "--read 'curl localhost:{port}/kv/{key}'");
+}
+
 static void print_requests(const struct wrap *wrap)
 {
     const struct experiment *test = &wrap->hooks.written;
@@ -312,6 +322,8 @@ static void print_requests(const struct wrap *wrap)
                         "To check responses, add "
                         "--check COMMAND, or --write and --read.",
                         experiment_name_other_checks(test, wrap->hooks.test.senders != 0));
+    if (wrap->hooks.test.has_write && !experiment_workload_has_clients(&test->workload))
+        warn_of_writes();
 }
 
 static void print_findings(const struct wrap *wrap)

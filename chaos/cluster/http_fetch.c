@@ -62,6 +62,15 @@ static int await_response(CURLM *multi, uint64_t deadline_ns, int abort_fd)
     return -ECANCELED;
 }
 
+static bool is_stream(CURL *easy)
+{
+    long status = 0;
+    curl_off_t length = 0;
+    curl_easy_getinfo(easy, CURLINFO_RESPONSE_CODE, &status);
+    curl_easy_getinfo(easy, CURLINFO_CONTENT_LENGTH_DOWNLOAD_T, &length);
+    return status / 100 == 2 && length < 0;
+}
+
 int http_fetch(const struct address *target, const char *path, const struct http_headers *headers,
                uint64_t deadline_ns, int abort_fd)
 {
@@ -82,6 +91,8 @@ int http_fetch(const struct address *target, const char *path, const struct http
     curl_easy_setopt(easy, CURLOPT_CLOSESOCKETFUNCTION, close_after_server);
     curl_multi_add_handle(multi, easy);
     int result = await_response(multi, deadline_ns, abort_fd);
+    if (result == -ETIMEDOUT && is_stream(easy))
+        result = -EINPROGRESS;
     curl_multi_remove_handle(multi, easy);
     curl_easy_cleanup(easy);
     curl_multi_cleanup(multi);

@@ -6,7 +6,8 @@
 #include "chaos/cluster/http_request.h"
 
 /* Connects from the calling thread's network namespace. Returns the final status, or a negative
- * errno: -EBADMSG if the body is cut short, and -ECANCELED once `abort_fd` is readable. */
+ * errno: -EBADMSG if the body is cut short, -EINPROGRESS if a successful response of unknown length
+ * has not ended by the deadline, and -ECANCELED once `abort_fd` is readable. */
 int http_fetch(const struct address *target, const char *path, const struct http_headers *headers,
                uint64_t deadline_ns, int abort_fd);
 

@@ -269,6 +269,7 @@ static void note_request(struct http_log *log, struct segment *segment, uint64_t
     *pending = (struct http_pending){
         .client = segment->source, .sequence = segment->tcp.ack_seq, .sent_ns = at_ns};
     pending->omission = read_request(segment->text, &pending->get);
+    log->has_write |= pending->omission == HTTP_IS_COMMAND;
     if (pending->omission)
         pending->get = (struct http_get){0};
     pending->get.server = segment->destination;
@@ -316,6 +317,7 @@ static void note_success(struct http_log *log, const struct http_pending *pendin
     if (!get) {
         get = &log->gets[log->count++];
         *get = pending->get;
+        get->follows_write = log->has_write;
     }
     if (!get->successes || at_ns - pending->sent_ns < get->fastest_ns)
         get->fastest_ns = at_ns - pending->sent_ns;
@@ -394,6 +396,11 @@ static bool is_from_user(const struct http_packet *packet, const char *text)
                                                             "User-Agent: HTTPie/")));
 }
 
+static bool is_write(const char *request)
+{
+    return equals_any(request, strcspn(request, " "), WORDS("POST", "PUT", "PATCH", "DELETE"));
+}
+
 void http_log_note(struct http_log *log, const struct http_packet *packet)
 {
     struct segment segment;
@@ -404,4 +411,6 @@ void http_log_note(struct http_log *log, const struct http_packet *packet)
     else if (strncmp(segment.text, "GET ", strlen("GET ")) == 0 &&
              is_from_user(packet, segment.text))
         note_request(log, &segment, packet->at_ns);
+    else if (is_write(segment.text) && is_from_user(packet, segment.text))
+        log->has_write = true;
 }

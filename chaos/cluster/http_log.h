@@ -28,12 +28,14 @@ struct http_get {
     uint64_t successes, failures;
     uint64_t latest_ns;  /* when it last succeeded */
     uint64_t fastest_ns; /* the shortest time until a successful response */
+    bool follows_write;  /* Its first success came after a write. */
 };
 
 struct http_log {                       /* It begins zeroed. */
     struct http_get gets[HTTP_LOG_MAX]; /* Each has succeeded, and has its own server and path. */
     size_t count;
     uint64_t omitted[HTTP_OMISSIONS];
+    bool has_write; /* The user has sent a POST, PUT, PATCH or DELETE, or a GET with a command. */
     struct http_pending {
         struct http_get get;
         struct address client;

@@ -38,7 +38,9 @@ struct http_tap {
 /* libpcap's language cannot address the payload of TCP over IPv6, so this is written by hand. */
 static int attach_filter(int fd)
 {
-    enum { GET = 0x47455420, HTTP = 0x48545450, IPV6_BIT = 0x20, DATA_OFFSET_AT = 12 };
+    enum { GET = 0x47455420, HTTP = 0x48545450 };
+    enum { POST = 0x504f5354, PUT = 0x50555420, PATCH = 0x50415443, DELETE = 0x44454c45 };
+    enum { IPV6_BIT = 0x20, DATA_OFFSET_AT = 12 };
     struct sock_filter code[] = {
         /* X becomes the length of the IP header. */
         BPF_STMT(BPF_LDX | BPF_B | BPF_MSH, 0),
@@ -53,6 +55,10 @@ static int attach_filter(int fd)
         BPF_STMT(BPF_MISC | BPF_TAX, 0),
         /* The first four bytes of the payload decide. */
         BPF_STMT(BPF_LD | BPF_W | BPF_IND, 0),
+        BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, POST, 5, 0),
+        BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, PUT, 4, 0),
+        BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, PATCH, 3, 0),
+        BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, DELETE, 2, 0),
         BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, GET, 1, 0),
         BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, HTTP, 0, 1),
         BPF_STMT(BPF_RET | BPF_K, HTTP_LOG_PACKET_MAX),

@@ -15,7 +15,7 @@
 /* A cluster may reject requests until it has a leader, and fail them for even longer. */
 #define REJECTION_WAIT_NS (4 * NS_PER_S)
 #define FAILURE_WAIT_NS (20 * NS_PER_S)
-enum { PAUSE_MS = 200, SUCCESSES_NEEDED = 2, TOO_MANY_REQUESTS = 429 };
+enum { PAUSE_MS = 200, SUCCESSES_NEEDED = 2, TOO_MANY_REQUESTS = 429, INTERNAL_ERROR = 500 };
 
 struct prober {
     const struct experiment_probe *probe;
@@ -86,6 +86,8 @@ static void describe_result(int result, char reason[HISTORY_REASON_MAX])
 {
     if (result > 0)
         snprintf(reason, HISTORY_REASON_MAX, "HTTP %d", result);
+    else if (result == -EINPROGRESS)
+        snprintf(reason, HISTORY_REASON_MAX, "the response did not end");
     else
         snprintf(reason, HISTORY_REASON_MAX, "%s",
                  result == -EBADMSG ? "the response was incomplete or malformed"
@@ -109,10 +111,22 @@ int recorded_probe_choose_result(int one, int other)
     return !one || is_redirect(one) || (is_rejection(one) && !is_redirect(other)) ? other : one;
 }
 
-/* Returns 0 if any node serves the request, and otherwise the result that says most. */
-static int ask_nodes(struct real_cluster *cluster, const struct experiment_probe *probe)
+/* Many servers throw an exception for a missing key. A 503 or a timeout is an outage instead. */
+bool recorded_probe_may_lack_data(int result)
 {
-    int chosen = 0;
+    return is_redirect(result) || is_rejection(result) || result == INTERNAL_ERROR ||
+           result == -ECONNRESET;
+}
+
+/* Both members are 0 if a node serves the request. */
+struct refusal {
+    int result;       /* the result that says most about the cluster */
+    int missing_data; /* a result that missing data explains, or 0 */
+};
+
+static struct refusal ask_nodes(struct real_cluster *cluster, const struct experiment_probe *probe)
+{
+    struct refusal refusal = {0};
     for (size_t node = 0; node < cluster->node_count; node++) {
         if (node_set_has(probe->workload.skipped_nodes, node) ||
             cluster_go_to_node(cluster, node, NULL) < 0)
@@ -121,21 +135,26 @@ static int ask_nodes(struct real_cluster *cluster, const struct experiment_probe
             make_prober(cluster, probe, node, cluster_private_address(cluster, node));
         int result = send_get(&prober, monotonic_now_ns() + probe->workload.timeout_ns);
         if (recorded_probe_accepts(probe->recorded_status, result))
-            return 0;
-        chosen = recorded_probe_choose_result(chosen, result);
+            return (struct refusal){0};
+        refusal.result = recorded_probe_choose_result(refusal.result, result);
+        if (probe->follows_write && recorded_probe_may_lack_data(result))
+            refusal.missing_data = recorded_probe_choose_result(refusal.missing_data, result);
     }
-    return chosen;
+    if (is_rejection(refusal.result))
+        refusal.missing_data = refusal.result;
+    return refusal;
 }
 
 /* One success is not enough, because a request may work only once. */
 static int await_probe(struct real_cluster *cluster, const struct experiment_probe *probe,
-                       uint64_t began_ns, int *result, struct error *error)
+                       uint64_t began_ns, struct refusal *refusal, struct error *error)
 {
     int code = 0;
     for (unsigned successes = 0; code == 0 && successes < SUCCESSES_NEEDED;) {
-        *result = ask_nodes(cluster, probe);
-        uint64_t wait_ns = is_rejection(*result) ? REJECTION_WAIT_NS : FAILURE_WAIT_NS;
-        if (*result == 0)
+        *refusal = ask_nodes(cluster, probe);
+        bool has_answered = is_rejection(refusal->result) || refusal->result == -EINPROGRESS;
+        uint64_t wait_ns = has_answered ? REJECTION_WAIT_NS : FAILURE_WAIT_NS;
+        if (refusal->result == 0)
             successes++;
         else if (monotonic_now_ns() >= began_ns + wait_ns)
             break;
@@ -145,26 +164,33 @@ static int await_probe(struct real_cluster *cluster, const struct experiment_pro
     return code == -ETIMEDOUT ? 0 : code;
 }
 
-static void warn_of_result(const struct experiment_probe *probe, int result, struct text *warnings)
+static void warn_of_refusal(const struct experiment_probe *probe, struct refusal refusal,
+                            struct text *warnings)
 {
     const char *url = probe->client.requests[EXPERIMENT_REQUEST_READY].url;
     const char *path = strchrnul(url + strlen(PROBE_URL_PREFIX), '/');
     char reason[HISTORY_REASON_MAX];
-    describe_result(result, reason);
-    if (is_rejection(result))
+    describe_result(refusal.missing_data ?: refusal.result, reason);
+    if (refusal.missing_data)
         text_append(warnings,
                     "the probe %s was dropped, because GET %s got %s before the first fault; a "
                     "fresh cluster may lack its data, so Sever only opened connections instead; "
                     "to check the data, record the test with --write and --read\n",
-                    probe->workload.probe, path, reason);
+                    probe->workload.probe, path, refusal.missing_data > 0 ? reason : "no response");
+    else if (refusal.result == -EINPROGRESS)
+        text_append(warnings,
+                    "the probe %s was dropped, because the response to GET %s did not end even "
+                    "before the first fault; unless it is a stream, raise the probe's timeout\n",
+                    probe->workload.probe, path);
     else
         text_append(warnings,
                     "no node served GET %s before the first fault (%s): %s; if a fresh cluster "
                     "needs setup or data, add that to its start command, or give the probe %s "
                     "another URL\n",
                     path, reason,
-                    is_redirect(result) ? "the nodes may lack a leader, or redirect to a setup page"
-                                        : "look for the cause in the nodes' logs",
+                    is_redirect(refusal.result)
+                        ? "the nodes may lack a leader, or redirect to a setup page"
+                        : "look for the cause in the nodes' logs",
                     probe->workload.probe);
 }
 
@@ -174,14 +200,14 @@ int recorded_probes_await(struct real_cluster *cluster, struct experiment *exper
     uint64_t began_ns = monotonic_now_ns();
     for (size_t i = 0; i < experiment->probe_count; i++) {
         struct experiment_probe *probe = &experiment->probes[i];
-        int result = 0;
+        struct refusal refusal = {0};
         int code =
-            probe->recorded_status ? await_probe(cluster, probe, began_ns, &result, error) : 0;
+            probe->recorded_status ? await_probe(cluster, probe, began_ns, &refusal, error) : 0;
         if (code < 0)
             return code;
-        if (result)
-            warn_of_result(probe, result, warnings);
-        probe->only_connects |= is_rejection(result);
+        if (refusal.result)
+            warn_of_refusal(probe, refusal, warnings);
+        probe->only_connects |= refusal.missing_data || refusal.result == -EINPROGRESS;
     }
     return 0;
 }
@@ -207,14 +233,19 @@ static int send_probe(void *client, struct history_operation *operation, uint64_
     char reason[HISTORY_REASON_MAX];
     int result = prober->probe->only_connects ? send_empty_line(prober, deadline_ns)
                                               : send_get(prober, deadline_ns);
-    if (result == 0 || recorded_probe_accepts(prober->probe->recorded_status, result)) {
+    /* Sever has chosen the rate of these requests, so a rate limit is not the cluster's defect. */
+    operation->is_throttled = result == TOO_MANY_REQUESTS;
+    if (result == 0 || operation->is_throttled ||
+        recorded_probe_accepts(prober->probe->recorded_status, result)) {
         operation->outcome = HISTORY_OK;
         return 0;
     }
     describe_result(result, reason);
     outcome_refuse(operation, reason);
-    operation->timed_out = result == -ETIMEDOUT;
-    return result == -ETIMEDOUT || result == -ECANCELED ? result : 0;
+    operation->timed_out = result == -ETIMEDOUT || result == -EINPROGRESS;
+    if (operation->timed_out)
+        return -ETIMEDOUT;
+    return result == -ECANCELED ? result : 0;
 }
 
 const struct driver recorded_probe_driver = {

@@ -38,9 +38,9 @@ static int read_nodes(const struct reader *reader, const struct document_node *v
 static int read_request(const struct reader *reader, const struct document_node *map,
                         struct experiment_client *client)
 {
-    static const char *const keys[] = {"shell",   "failed", "nodes",   "every",    "timeout",
-                                       "on_node", "get",    "put",     "post",     "delete",
-                                       "patch",   "body",   "headers", "recorded", "connect"};
+    static const char *const keys[] = {
+        "shell", "failed", "nodes", "every", "timeout", "on_node",  "get",     "put",
+        "post",  "delete", "patch", "body",  "headers", "recorded", "connect", "after_write"};
     enum { KEYS = sizeof(keys) / sizeof(keys[0]), SHELL_KEYS = 6 };
     const struct document_node *shell = document_get(map, "shell");
     const struct document_node *failed = document_get(map, "failed");
@@ -109,6 +109,14 @@ static int read_recorded(const struct reader *reader, const struct document_node
                          "remove 'recorded', which allows only a GET of " PROBE_URL_PREFIX
                          "PORT/PATH and the headers Host and Accept, each below %d bytes",
                          PROBE_TEXT_MAX);
+}
+
+static int read_after_write(const struct reader *reader, const struct document_node *node,
+                            struct experiment_probe *probe)
+{
+    if (!probe->recorded_status)
+        return reader_refuse(reader, node, "remove 'after_write', which needs 'recorded'");
+    return reader_flag(reader, node, "after_write", &probe->follows_write);
 }
 
 static int read_connect(const struct reader *reader, const struct document_node *map,
@@ -187,6 +195,8 @@ static int read_probe(const struct reader *reader, const struct document_node *n
                                               : read_request(reader, map, &probe->client);
     if (!result && (node = document_get(map, "recorded")))
         result = read_recorded(reader, node, probe);
+    if (!result && (node = document_get(map, "after_write")))
+        result = read_after_write(reader, node, probe);
     if (!result && (node = document_get(map, "every")))
         result = reader_duration(reader, node, "every", NS_PER_MS, HOUR_NS, &workload->interval_ns);
     if (!result && (node = document_get(map, "timeout")))

@@ -88,6 +88,7 @@ struct experiment_probe {
     /* With either of these, Sever sends it itself. Its URL then begins with PROBE_URL_PREFIX. */
     bool only_connects;  /* It has the key `connect`, or the run has dropped its request. */
     int recorded_status; /* the value of the key `recorded`, or 0 */
+    bool follows_write;  /* the value of the key `after_write` */
 };
 
 /* Returns the nodes to which the clients are assigned round-robin. */

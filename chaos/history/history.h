@@ -93,6 +93,7 @@ struct history_operation {
     uint64_t resent_ns;   /* when the last attempt began if the write was sent again, or 0 */
     bool timed_out;       /* No response came by the deadline. */
     bool is_garbage;      /* The response made no sense, and `reason` quotes it. */
+    bool is_throttled;    /* A recorded probe has taken HTTP 429 for a response. */
     bool quotes_success;  /* `reason` quotes an acknowledgement, so the file omits it. */
     bool replaces_write;  /* The client read in place of a write (chaos/workload/read_back.h). */
     uint8_t asked_node;   /* After a redirect, this is the index of the first node plus 1. */

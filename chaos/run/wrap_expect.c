@@ -10,7 +10,6 @@
 
 #define SLACK_NS (2 * NS_PER_S)
 enum { DEADLINE_FACTOR = 3, SHUTDOWN_MARGIN_S = 3, TRAFFIC_MARGIN_S = 15, BACKOFF_MAX_S = 120 };
-enum { QUICK_RECOVERY_S = 10 };
 enum { PAUSE_MS = 400, QUIET_PAUSES_MAX = 3, BURSTS_NEEDED = 3, SENDERS_MAX = 16 };
 
 /* ---- traffic between the nodes --------------------------------------------------------------- */
@@ -115,38 +114,16 @@ static bool have_all_come_back(const struct periods *periods, size_t node_count)
 
 /* ---- the audit ------------------------------------------------------------------------------- */
 
-/* On localhost, the default limit allows for a slow start, which a test without restarts lacks. */
-static bool has_recovered_quickly(const struct run_context *context,
-                                  const struct experiment *replay)
-{
-    const struct observations *observed = &context->report.observed;
-    uint64_t served_ns = context->options.wrap->test.served_ns;
-    if (bound_recovery_s(observed, replay) >= QUICK_RECOVERY_S)
-        return false;
-    for (size_t i = 0; i < observed->periods->count; i++) {
-        const struct check_period *period = &observed->periods->items[i];
-        if (period->restarting || (period->faulty && period->end_ns > served_ns))
-            return false;
-    }
-    return true;
-}
-
 /* A front end may hide a dependency that it has given up on behind an empty success. Only the
  * silent link then shows the defect, which the strict audit looks for. */
 static void choose_audit(const struct run_context *context, const struct experiment *replay)
 {
     struct wrap_test *test = &context->options.wrap->test;
-    if (!replay->cluster.localhost || !replay->workload.is_absent || !test->served_ns)
+    if (!replay->cluster.localhost || !replay->workload.is_absent || !test->repeats_gets)
         return;
     bool has_back_ends = test->probed != node_set_all(replay->cluster.node_count);
-    bool is_strict = has_back_ends && !test->senders && !replay->cluster.leader_line;
-    bool is_quick = has_recovered_quickly(context, replay);
-    if (is_strict || is_quick)
-        text_append(&test->expectations, "audit:\n");
-    if (is_strict)
-        text_append(&test->expectations, "  strict: true\n");
-    if (is_quick)
-        text_append(&test->expectations, "  within: %ds\n", DEADLINE_FACTOR * QUICK_RECOVERY_S);
+    if (has_back_ends && !test->senders && !replay->cluster.leader_line)
+        text_append(&test->expectations, "audit:\n  strict: true\n");
 }
 
 /* ---- the shutdown of a minority -------------------------------------------------------------- */

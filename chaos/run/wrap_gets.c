@@ -14,6 +14,7 @@
 #include "chaos/experiment/probes.h"
 #include "chaos/run/wrap.h"
 #include "proxy/base/monotonic.h"
+#include "proxy/wire/lab.h"
 
 enum { GETS_MAX = 6, NAME_BYTES_MAX = 30 };
 enum { LEAST_TIMEOUT_S = 2, SLOWDOWN_MAX = 4, LEAST_INTERVAL_MS = 200 };
@@ -24,7 +25,7 @@ struct choice {
     size_t index; /* that of its port among the node's ports on localhost, and otherwise 0 */
     node_set nodes;
     uint64_t successes, latest_ns;
-    bool has_failed, is_taken, resembles_taken;
+    bool has_failed, follows_write, is_taken, resembles_taken;
 };
 
 struct chooser {
@@ -172,7 +173,7 @@ static bool is_same_request(const struct chooser *self, const struct choice *one
 
 static void add_choice(struct chooser *self, const struct http_get *get)
 {
-    struct choice added = {.get = get}, *same = self->choices;
+    struct choice added = {.get = get, .follows_write = get->follows_write}, *same = self->choices;
     if (!locate(self, &added))
         return;
     while (same < self->choices + self->count && !is_same_request(self, same, &added))
@@ -184,6 +185,27 @@ static void add_choice(struct chooser *self, const struct http_get *get)
     if (get->latest_ns > same->latest_ns)
         same->latest_ns = get->latest_ns;
     same->has_failed |= get->failures > 0;
+}
+
+/* Sever cannot read other protocols, so whatever the user has sent to a node that answered none of
+ * the GETs, such as a database, may have been a write. */
+static bool has_used_other_node(const struct chooser *self)
+{
+    json_t *links = wrap_test_count_bytes(self->cluster), *bytes;
+    node_set used = 0;
+    const char *name;
+    json_object_foreach(links, name, bytes)
+    {
+        struct ruleset_link link;
+        if (json_integer_value(bytes) &&
+            ruleset_parse_link(name, &link, &(bool){false}, NULL) == 0 &&
+            strcmp(link.from, WIRE_LAB_GATEWAY) == 0)
+            used |= experiment_find_nodes(self->section, link.to);
+    }
+    json_decref(links);
+    for (size_t i = 0; i < self->count; i++)
+        used &= ~self->choices[i].nodes;
+    return used != 0;
 }
 
 /* A request that has also failed has probably met a fault. */
@@ -274,15 +296,15 @@ static void add_probe(const struct chooser *self, const struct choice *choice)
     append_headers(self, choice, &keys);
     text_append(&keys, ", recorded: 200, every: %" PRIu64 "ms, timeout: %" PRIu64 "s",
                 LEAST_INTERVAL_MS * (1 + slow_ms / 1000), LEAST_TIMEOUT_S + slow_ms / 1000);
+    if (choice->follows_write)
+        text_append(&keys, ", after_write: true");
     if (!test->probe_count)
         text_append(&test->notes, "The test repeats these requests of yours as probes:\n");
     text_append(&test->notes, "  GET %s to ", choice->get->path);
     nemesis_append_names(self->section, choice->nodes, &test->notes);
     text_append(&test->notes, "\n");
     wrap_test_add_probe(self->context, name.data, keys.data, choice->nodes);
-    test->has_http_probe = true;
-    if (!test->served_ns || choice->get->latest_ns < test->served_ns)
-        test->served_ns = choice->get->latest_ns;
+    test->has_http_probe = test->repeats_gets = true;
     text_free(&name);
     text_free(&url);
     text_free(&keys);
@@ -315,15 +337,16 @@ void wrap_test_add_gets(struct run_context *context, struct real_cluster *cluste
     struct choice *choice = take_best(&self);
     for (size_t i = 0; choice && i < GETS_MAX; i++, choice = take_best(&self)) {
         add_replicas(&self, choice);
+        choice->follows_write |= has_used_other_node(&self);
         if (needs_stopped_node(&self, choice))
             lacks_node = true;
         else
             add_probe(&self, choice);
     }
+    test->has_write = log->has_write;
     if (test->probe_count)
-        text_append(&test->notes,
-                    "A probe checks the status, not the content, and is dropped if a "
-                    "fresh cluster lacks its data. To check data, add --write and --read.\n");
+        text_append(&test->notes, "A probe checks the status, not the content, and is dropped if a "
+                                  "fresh cluster lacks its data.\n");
     if (choice || log->omitted[HTTP_EXCEEDS_LIMIT])
         text_append(&test->notes, "You requested more URLs, but a test repeats at most %d.\n",
                     GETS_MAX);

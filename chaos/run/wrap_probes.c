@@ -134,7 +134,8 @@ static void add_generic_probe(struct run_context *context, unsigned port, int st
     bool serves = status / 100 == 2 || status / 100 == 3;
     bool sends_get = serves || status / 100 == 4;
     if (sends_get)
-        text_append(&keys, "get: \"" PROBE_URL_PREFIX "%u/\", recorded: %d", port, status);
+        text_append(&keys, "get: \"" PROBE_URL_PREFIX "%u/\", recorded: %d%s", port, status,
+                    test->has_write ? ", after_write: true" : "");
     else
         text_append(&keys, "connect: %u", port);
     wrap_test_add_probe(context, name, keys.data, nodes);

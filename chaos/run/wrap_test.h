@@ -12,9 +12,9 @@ struct wrap_test { /* It begins zeroed. */
     struct text expectations, probes; /* This YAML follows the file's own expectations. */
     struct text notes;                /* These lines tell the user what the test sends. */
     size_t probe_count;
-    bool has_http_probe;
+    bool has_http_probe, repeats_gets;
+    bool has_write;         /* The user has sent an HTTP request that changes data. */
     uint64_t open_fault_ns; /* A fault that was never ended has to last this long. */
-    uint64_t served_ns;     /* Every repeated GET has succeeded since this time, unless it is 0. */
     node_set probed;
     node_set senders; /* These nodes kept sending to others without any request. */
 };

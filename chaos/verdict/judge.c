@@ -538,6 +538,7 @@ void judge_run(const struct judge *judge, const struct check_settings *settings)
     warn_of_power_losses(judge);
     warn_of_data(judge);
     open_ports_warn(judge);
+    probe_verdicts_warn_of_throttling(judge);
     warn_of_empty_keys(judge, &input.timeline);
     warn_of_freezes(judge);
     warn_of_silence(judge);

@@ -134,3 +134,17 @@ void probe_verdicts_evaluate(const struct judge *judge,
     finding->accepted_frozen = accepted_frozen;
     text_free(&summary);
 }
+
+void probe_verdicts_warn_of_throttling(const struct judge *judge)
+{
+    const struct history *probes = judge->observed->probes;
+    size_t count = 0;
+    for (size_t i = 0; probes && i < probes->count; i++)
+        count += probes->operations[i].is_throttled;
+    if (count)
+        text_append(&judge->findings->warnings,
+                    "%zu of the probes' %zu requests got HTTP 429, which shows only that a node "
+                    "responds; raise the rate limit or the probes' 'every', or remove 'recorded' "
+                    "to count a 429 as a failure\n",
+                    count, probes->count);
+}

@@ -11,5 +11,6 @@ void probe_verdicts_evaluate(const struct judge *judge,
                              const struct experiment_expectation *expectation,
                              const struct check_timeline *timeline,
                              const struct check_settings *settings, struct check_result *finding);
+void probe_verdicts_warn_of_throttling(const struct judge *judge);
 
 #endif

@@ -3,6 +3,7 @@ import contextlib
 import http.client
 import shutil
 import subprocess
+import urllib.request
 from pathlib import Path
 
 from harness import FAIL, PASS, also_as_nobody, sever, wait_until
@@ -13,6 +14,7 @@ SERVERS = 'for port in 7001 7002 7003; do python3 server.py $port & done; wait'
 SERVER = '''
 import http.server, os, socket, sys, threading, time
 PORT, LEADER, RECOVERS, SHUTS_DOWN = int(sys.argv[1]), 7001, True, False
+MISSING = 404
 is_broken, items = not RECOVERS and os.path.exists(f'started-{PORT}'), set()
 open(f'started-{PORT}', 'w').close()
 
@@ -29,7 +31,13 @@ class Handler(http.server.BaseHTTPRequestHandler):
         with open('requests', 'a') as log:
             print(self.path, file=log)
         if self.path == '/item':
-            self.respond(200 if items else 404)
+            self.respond(200 if items else MISSING)
+        elif self.path == '/limited':
+            self.respond(429 if is_broken else 200)
+        elif self.path == '/stream':
+            self.send_response(200)
+            self.end_headers()
+            threading.Event().wait()
         elif self.path == '/leader':
             self.respond(200 if PORT == LEADER else 404)
         else:
@@ -118,6 +126,29 @@ def test_a_probe_for_the_data_of_the_session_is_dropped():
     output = run(PASS)
     assert 'GET /item got HTTP 404' in output
     assert 'only crashes were checked' in output and '--check' in output
+
+
+def test_after_a_write_an_exception_may_mean_missing_data():
+    change_server('MISSING = 404', 'MISSING = 500')
+    with wrap('--nodes', '1', script='python3 server.py 7001'):
+        send(('GET', '/health', {}), ('POST', '/item', {}), ('GET', '/item', {}))
+        ctl('pause n1 --for 100ms --wait')
+    assert 'does not repeat your writes' in screen()
+    lines = Path('../out/replay.yaml').read_text().splitlines()
+    assert ['/item' in line for line in lines if 'after_write: true' in line] == [True]
+    assert 'dropped, because GET /item got HTTP 500' in run(PASS)
+
+
+def test_a_stream_is_dropped_and_a_rate_limit_only_warns():
+    with wrap('--nodes', '1', script='python3 server.py 7001'):
+        send(('GET', '/limited', {}))
+        urllib.request.urlopen('http://127.0.0.1:7001/stream', timeout=60).close()
+        ctl('kill n1 --for 100ms --wait')
+        ctl('wait ready')
+    assert 'after_write' not in Path('../out/replay.yaml').read_text()
+    change_server('True, False', 'False, False')
+    output = run(PASS)
+    assert 'GET /stream did not end' in output and 'requests got HTTP 429' in output
 
 
 def test_a_role_and_a_rejected_generic_probe_do_not_count_as_requests():

@@ -202,6 +202,16 @@ static void a_follower_does_not_hide_the_result_of_its_leader(void **state)
     }
 }
 
+static void an_outage_is_not_taken_for_missing_data(void **state)
+{
+    (void)state;
+    static const int cases[][2] = {{302, true},         {404, true},           {500, true},
+                                   {-ECONNRESET, true}, {502, false},          {503, false},
+                                   {-ETIMEDOUT, false}, {-ECONNREFUSED, false}};
+    for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++)
+        assert_int_equal(recorded_probe_may_lack_data(cases[i][0]), cases[i][1]);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -212,6 +222,7 @@ int main(void)
         cmocka_unit_test(silence_and_a_closed_port_are_told_apart),
         cmocka_unit_test(an_answer_must_not_get_worse),
         cmocka_unit_test(a_recorded_probe_needs_the_whole_final_response),
+        cmocka_unit_test(an_outage_is_not_taken_for_missing_data),
         cmocka_unit_test(a_recorded_status_must_not_get_worse),
         cmocka_unit_test(a_follower_does_not_hide_the_result_of_its_leader),
     };
