@@ -149,8 +149,10 @@ static struct refusal ask_nodes(struct real_cluster *cluster, const struct exper
 static int await_probe(struct real_cluster *cluster, const struct experiment_probe *probe,
                        uint64_t began_ns, struct refusal *refusal, struct error *error)
 {
+    struct cluster_wait wait = {.what = "waiting for a node to serve the recorded requests"};
     int code = 0;
     for (unsigned successes = 0; code == 0 && successes < SUCCESSES_NEEDED;) {
+        cluster_report_wait(cluster, &wait);
         *refusal = ask_nodes(cluster, probe);
         bool has_answered = is_rejection(refusal->result) || refusal->result == -EINPROGRESS;
         uint64_t wait_ns = has_answered ? REJECTION_WAIT_NS : FAILURE_WAIT_NS;
