@@ -71,6 +71,7 @@ struct nemesis_takeover {
         followed_ns; /* The origin includes the present halt up to this time, unless it is 0. */
     uint64_t poll_ns;
     bool is_halted_by_caller; /* See nemesis_halt. */
+    uint64_t held_from_ns;    /* See nemesis_hold_steps. */
 };
 
 struct nemesis {

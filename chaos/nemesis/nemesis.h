@@ -54,6 +54,9 @@ void nemesis_destroy(struct nemesis *nemesis);
 void nemesis_add(struct nemesis *nemesis, struct experiment_step *step);
 /* Halts the timeline, or lets it go on. The nemesis keeps watching the nodes meanwhile. */
 void nemesis_halt(struct nemesis *nemesis, bool halts);
+/* No step begins from this time on, until the caller passes 0. A caller that means to halt the
+ * timeline at that time can then still do so after a stall. */
+void nemesis_hold_steps(struct nemesis *nemesis, uint64_t from_ns);
 /* Returns the present moment as an `at`. It goes back when the timeline is postponed. */
 uint64_t nemesis_timeline_ns(const struct nemesis *nemesis);
 

@@ -366,7 +366,9 @@ static int begin_steps(struct nemesis *nemesis, uint64_t *next_ns, struct error 
 {
     int code;
     takeover_follow(nemesis, next_ns);
-    if (takeover_halts(nemesis))
+    uint64_t held_from_ns = nemesis->takeover.held_from_ns;
+    bool is_held = held_from_ns && nemesis_now(nemesis) >= held_from_ns;
+    if (is_held || takeover_halts(nemesis))
         return 0;
     while ((code = begin_first(nemesis, next_ns, error)) == 0)
         continue;

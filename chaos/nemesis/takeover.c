@@ -105,6 +105,11 @@ void takeover_follow(struct nemesis *nemesis, uint64_t *next_ns)
         *next_ns = takeover->poll_ns;
 }
 
+void nemesis_hold_steps(struct nemesis *nemesis, uint64_t from_ns)
+{
+    nemesis->takeover.held_from_ns = from_ns;
+}
+
 void nemesis_halt(struct nemesis *nemesis, bool halts)
 {
     struct nemesis_takeover *takeover = &nemesis->takeover;

@@ -20,6 +20,7 @@ struct pacing {
     struct episode episode;
     struct history history; /* a copy of the requests so far */
     size_t prolonged;       /* The records before this one have had their `until`. */
+    uint64_t halt_ns;       /* when the next `until` has to halt the timeline, or 0 */
     uint64_t first_fault_ns, checked_ns;
     json_t *entries;
 };
@@ -120,8 +121,11 @@ static int prolong_fault(struct pacing *pacing, struct error *error)
         if (!step->awaits_service || external_has_ended(pacing->run->nemesis, pacing->prolonged))
             continue;
         uint64_t rest_ns = step->for_ns / 2 < LEAD_NS ? step->for_ns / 2 : LEAD_NS;
-        if (monotonic_now_ns() + rest_ns < record->done_ns + step->for_ns)
+        uint64_t halt_ns = record->done_ns + step->for_ns - rest_ns;
+        if (monotonic_now_ns() < halt_ns) {
+            pacing->halt_ns = halt_ns;
             return 0;
+        }
         pacing->prolonged++;
         return await_others(pacing, record->done_ns + step->limit_ns - rest_ns, error);
     }
@@ -233,7 +237,11 @@ static void begin_next_episode(struct pacing *pacing)
 
 static int take_turn(struct pacing *pacing, uint64_t *next_ns, struct error *error)
 {
-    int code = nemesis_advance(pacing->run->nemesis, next_ns, error);
+    struct nemesis *nemesis = pacing->run->nemesis;
+    nemesis_hold_steps(nemesis, pacing->halt_ns);
+    int code = nemesis_advance(nemesis, next_ns, error);
+    nemesis_hold_steps(nemesis, 0);
+    pacing->halt_ns = 0;
     if (code < 0)
         return code;
     follow_episode(pacing);

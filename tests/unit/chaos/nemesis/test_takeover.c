@@ -109,7 +109,7 @@ static int parse(struct fake *fake, const char *faults)
     return code;
 }
 
-static void play(struct fake *fake, const char *faults)
+static void start(struct fake *fake, const char *faults)
 {
     static const struct cluster_operations operations = {.now = now,
                                                          .wait = wait_until,
@@ -127,6 +127,11 @@ static void play(struct fake *fake, const char *faults)
         .seed = fake->seed,
         .start_ns = now(fake),
         .events = {.context = fake, .on_step = note_step}});
+}
+
+static void play(struct fake *fake, const char *faults)
+{
+    start(fake, faults);
     assert_int_equal(nemesis_play(fake->nemesis, &fake->error), 0);
     text_append(&fake->steps, "%u end", (unsigned)fake->now_ms);
     assert_compare(fake->now_ms * NS_PER_MS, <=,
@@ -158,6 +163,29 @@ static void the_whole_timeline_waits_for_the_new_leader(void **state)
     expect_steps((struct fake){.takeover_ms = 4000},
                  "timeline: [{at: 1s, kill: leader, until: new leader}]",
                  "1000 kill; 6000 restart; 23000 end");
+}
+
+static void advance_to(struct fake *fake, uint64_t now_ms)
+{
+    fake->now_ms = now_ms;
+    assert_int_equal(nemesis_advance(fake->nemesis, &(uint64_t){0}, &fake->error), 0);
+}
+
+static void a_stall_does_not_end_a_fault_before_a_planned_halt(void **state)
+{
+    struct fake fake = {0};
+    (void)state;
+    start(&fake, "timeline: [{at: 1s, isolate: n1, for: 2s}]");
+    nemesis_hold_steps(fake.nemesis, now(&fake) + 2500 * NS_PER_MS);
+    advance_to(&fake, 1000);
+    advance_to(&fake, 4000);
+    nemesis_hold_steps(fake.nemesis, 0);
+    nemesis_halt(fake.nemesis, true);
+    advance_to(&fake, 9000);
+    nemesis_halt(fake.nemesis, false);
+    advance_to(&fake, 9000);
+    assert_string_equal(text_get(&fake.steps), "1000 isolate; 9000 heal; ");
+    forget(&fake);
 }
 
 static void the_limit_ends_a_fault_without_a_failover(void **state)
@@ -271,6 +299,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(the_whole_timeline_waits_for_the_new_leader),
+        cmocka_unit_test(a_stall_does_not_end_a_fault_before_a_planned_halt),
         cmocka_unit_test(the_limit_ends_a_fault_without_a_failover),
         cmocka_unit_test(the_fault_outlasts_a_bound_unless_the_leader_resigns),
         cmocka_unit_test(a_fault_that_cannot_cause_a_failover_does_not_wait),
