@@ -1,6 +1,7 @@
 """usage: store.py PORT [BEHAVIOUR...]
 
 A key-value store for `sever try`. Port 7001 leads, and the others forward each request to it."""
+import contextlib
 import http.server
 import os
 import socket
@@ -66,10 +67,17 @@ class Handler(http.server.BaseHTTPRequestHandler):
         self.reply(get(self.path))
 
     def do_POST(self):
-        self.reply(put(self.path, self.rfile.read(int(self.headers['Content-Length'])).decode()))
+        length = int(self.headers['Content-Length'])
+        body = self.rfile.read(length)
+        if len(body) == length:  # A follower may be killed between its headers and its body.
+            self.reply(put(self.path, body.decode()))
 
     def log_message(self, *_):
         pass
+
+
+class Server(http.server.ThreadingHTTPServer):
+    request_queue_size = 512  # With a full queue, a stalled server would seem to be cut off.
 
 
 def await_leader():
@@ -77,9 +85,17 @@ def await_leader():
         time.sleep(0.1)
 
 
+def reaches_leader():
+    """Only three seconds of silence count, and not a slow leader or a few lost packets."""
+    for _ in range(6):
+        with contextlib.suppress(OSError), socket.create_connection(('127.0.0.1', PORTS[0]), 0.5):
+            return True
+    return False
+
+
 def watch_leader():
     await_leader()
-    while ask(PORTS[0], '/ping', timeout=3):
+    while reaches_leader():
         time.sleep(0.1)
     if 'exits' in behaviours:
         os._exit(70)
@@ -95,4 +111,4 @@ if 'joins' in behaviours:
     peers = socket.create_server(('127.0.0.1', port + 1000))
     if port == PORTS[-1] and not is_restart:
         time.sleep(4)
-http.server.ThreadingHTTPServer(('127.0.0.1', port), Handler).serve_forever()
+Server(('127.0.0.1', port), Handler).serve_forever()
