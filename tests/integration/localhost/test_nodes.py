@@ -99,8 +99,11 @@ def test_a_launcher_that_listens_is_no_node():
         child.wait()''')
     os.mkfifo('../go')
     with wrap(script='python3 boss.py'):
+        wait_until(lambda: ask(7001))
         name_of(7001)
         Path('../go').write_text('')
+        # If the launcher stalls while it tests a port, that port is printed as its own at first.
+        wait_until(lambda: 'member.py 7002' in screen())
         assert (name_of(7002), name_of(7001)) == ('n2', 'n1')
         ctl('isolate n1')
         assert is_cut(7001, 7002)

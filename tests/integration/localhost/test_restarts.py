@@ -40,7 +40,8 @@ def write_server_with_workers():
 
 
 def start_next(port):
-    Path('../go').write_text('\n')
+    # After a line, the launcher could open the FIFO again in time to see its end as well.
+    Path('../go').write_text('')
     wait_until(lambda: f':{port} ' in screen())
 
 
@@ -76,7 +77,7 @@ def test_a_supervisor_may_listen_before_it_becomes_a_daemon():
             open('../go').read()
             os.system('python3 member.py 7001 & python3 member.py 7002')"'''):
         start_next(7002)
-        wait_until(lambda: ':9001 has moved' in screen())
+        wait_until(lambda: ':9001 has moved' in screen() and ':7001 ' in screen())
         ctl('kill :7001')
         assert ask(7002)
         socket.create_connection(('127.0.0.1', 9001)).close()
