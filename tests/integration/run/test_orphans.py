@@ -18,7 +18,7 @@ exit 70
 '''
 
 
-def run(status, version, cleanup=':', within='2s', steps=()):
+def run(status, version, cleanup=':', within='1s', steps=()):
     Path('server.sh').write_text(SERVER % cleanup)
     Path('e.yaml').write_text(json.dumps({
         'name': 'e', 'format': version, 'duration': '6s',
