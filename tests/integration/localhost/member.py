@@ -64,9 +64,9 @@ def serve(port):
         threading.Thread(target=greet, args=(int(peer),), daemon=True).start()
     datagrams = socket.socket(socket.AF_INET6, socket.SOCK_DGRAM)
     datagrams.bind(server.server_address)
+    print('serving', PORT, flush=True)
     # Tests take the first response to mean that both ports are open.
     threading.Thread(target=server.serve_forever, daemon=True).start()
-    print('serving', PORT, flush=True)
     while True:
         # If a signal arrives just before a wait, Python runs its handler only after that wait.
         if select.select([datagrams], [], [], 0.5)[0]:
