@@ -69,6 +69,25 @@ static void evaluate_probe(const struct judge *judge, size_t probe,
     history_free(&own);
 }
 
+/* Returns whether the probe leaves out every node that was ever in a minority, while another probe
+ * asks all of them. */
+static bool leaves_minority_to_other(const struct judge *judge,
+                                     const struct experiment_probe *probe)
+{
+    const struct periods *periods = judge->observed->periods;
+    node_set minority = 0;
+    for (size_t i = 0; periods && i < periods->count; i++)
+        minority |= periods->items[i].minority;
+    if (!minority || (minority & ~probe->workload.skipped_nodes))
+        return false;
+    for (size_t i = 0; i < judge->experiment->probe_count; i++) {
+        const struct experiment_probe *other = &judge->experiment->probes[i];
+        if (!other->is_ports && !(minority & other->workload.skipped_nodes))
+            return true;
+    }
+    return false;
+}
+
 /* The user has not asked for the probe of the published ports, so few expectations use it. An
  * expectation about one node ignores the probes that leave out that node. */
 static bool applies(const struct judge *judge, size_t index,
@@ -85,6 +104,8 @@ static bool applies(const struct judge *judge, size_t index,
         return audit && audit->service == CHECK_SERVICE_RESUMED;
     if (probe->is_ports)
         return demand == DEMAND_RECOVERY && experiment->stack.has_default_recovery;
+    if (expectation_is_about_minority(expectation) && leaves_minority_to_other(judge, probe))
+        return false;
     return expectation->side != EXPERIMENT_SIDE_NODE || (nodes & ~probe->workload.skipped_nodes);
 }
 

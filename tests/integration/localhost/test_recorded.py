@@ -1,6 +1,7 @@
 """A recorded test repeats the user's plain GETs, and fails once recovery is broken."""
 import contextlib
 import http.client
+import re
 import shutil
 import subprocess
 import urllib.request
@@ -189,9 +190,13 @@ def test_an_allowed_shutdown_is_required():
         ctl('heal')
         ctl('restart n1')
         ctl('wait ready')
+    test = Path('../out/replay.yaml')
+    test.write_text(test.read_text().replace('if tested, minority', 'minority'))
     run(PASS)
     change_server('True, True', 'True, False')
-    assert 'FAIL if tested, minority shuts down' in run(FAIL)
+    # The deadline is far shorter than the partition, so that no stall can excuse the node.
+    test.write_text(re.sub(r'shuts down within \d+s', 'shuts down within 1s', test.read_text()))
+    assert 'FAIL minority shuts down' in run(FAIL)
 
 
 def test_the_commands_of_the_user_take_the_place_of_gets():
