@@ -78,10 +78,11 @@ int disk_aim_set_class(struct disk_aim *aim, const char *value, struct error *er
 static int set_path(struct disk_fault *fault, const char *value, struct error *error)
 {
     if (!is_plain_pattern(value))
-        return error_set(error, -EINVAL,
-                         "the path must be relative to the node's directory, and have 1 to %d "
-                         "ASCII characters other than \", \\ and {: write a pattern such as *.wal",
-                         DISK_PATTERN_MAX - 1);
+        return error_set(
+            error, -EINVAL,
+            "the path must be relative to the node's directory, and have 1 to %d "
+            "ASCII characters other than \", \\ and {: write a pattern such as \"*.wal\"",
+            DISK_PATTERN_MAX - 1);
     memcpy(fault->path, value, strlen(value) + 1);
     return 0;
 }

@@ -99,9 +99,10 @@ static int refuse_structure(const struct reader *reader, const struct document_n
                             struct experiment_step *step)
 {
     (void)step;
-    return reader_refuse(reader, value,
-                         "this fault takes the words of its severctl command, as in flap: n1 n2 2s "
-                         "500ms; for a map, write fault: {type: flap, link: n1->n2, ...}");
+    return reader_refuse(
+        reader, value,
+        "this fault takes the words of its severctl command, as in flap: n1 n2 2s "
+        "500ms; for a map, write fault: {type: flap, link: n1->n2, up: 2s, down: 500ms}");
 }
 
 static const struct action *find_word(const struct timeline *timeline, const char *word)
