@@ -1,6 +1,10 @@
 #include "chaos/verdict/failover.h"
 
 #include "chaos/nemesis/observations.h"
+#include "proxy/base/monotonic.h"
+
+/* A step that kills all nodes kills one after another, within this time. */
+#define KILL_ALL_NS NS_PER_S
 
 /* The roles that the nodes have reported up to some moment. */
 struct roles {
@@ -36,12 +40,21 @@ static bool provokes(const struct check_period *period, const struct roles *role
            (roles->followers & ~roles->latest & period->alive);
 }
 
+static bool are_all_going_down(const struct periods *periods, size_t index)
+{
+    uint64_t until_ns = periods->items[index].begin_ns + KILL_ALL_NS;
+    for (size_t i = index; i < periods->count && periods->items[i].begin_ns < until_ns; i++)
+        if (!periods->items[i].alive)
+            return true;
+    return false;
+}
+
 enum failover failover_find(const struct experiment_cluster *cluster,
                             const struct observations *observed)
 {
     const struct periods *periods = observed->periods;
     struct roles roles = {0};
-    bool had_fault = false, was_provoked = false;
+    bool had_fault = false, was_provoked = false, is_cold_start = false;
     if (!cluster->leader_line || !periods)
         return FAILOVER_UNPROVOKED;
     for (size_t i = 0; i < periods->count; i++) {
@@ -51,7 +64,10 @@ enum failover failover_find(const struct experiment_cluster *cluster,
         had_fault |= period->faulty;
         /* With a fault at the very start, the first roles arrive only during the period. */
         advance(&roles, cluster, observed, period->end_ns);
-        was_provoked |= provokes(period, &roles);
+        /* After all nodes were down, it is chance whether a follower responds before the leader. */
+        is_cold_start = !period->alive || (is_cold_start && (period->restarting & roles.latest));
+        was_provoked |=
+            !is_cold_start && provokes(period, &roles) && !are_all_going_down(periods, i);
     }
     if (had_fault && roles.has_moved)
         return FAILOVER_TESTED;

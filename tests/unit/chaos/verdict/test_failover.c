@@ -10,7 +10,8 @@ enum { N1 = 1, N2 = 2, N3 = 4, ALL = 7 };
 
 /* Each character of `roles` is one moment, and the fault lasts from moment 5 to moment 10. A, B and
  * C make the first, second or third node a leader, and a, b and c make it a follower. */
-static enum failover find(const char *roles, struct check_period fault)
+static enum failover find_with_ending(const char *roles, struct check_period fault,
+                                      struct check_period ending)
 {
     static char leader_line[] = "role:master";
     static const struct experiment_cluster cluster = {.node_count = 3, .leader_line = leader_line};
@@ -18,7 +19,9 @@ static enum failover find(const char *roles, struct check_period fault)
     fault.begin_ns = 5;
     fault.end_ns = 10;
     fault.faulty = true;
-    struct check_period items[] = {{0, 5, .alive = ALL}, fault, {10, 16, .alive = ALL}};
+    ending.begin_ns = 10;
+    ending.end_ns = 16;
+    struct check_period items[] = {{0, 5, .alive = ALL}, fault, ending};
     struct periods periods = {.items = items, .count = 3};
     struct observations observed = {.periods = &periods, .roles = changes};
     for (size_t at = 0; roles[at]; at++) {
@@ -29,6 +32,11 @@ static enum failover find(const char *roles, struct check_period fault)
             changes[observed.role_count++] = change;
     }
     return failover_find(&cluster, &observed);
+}
+
+static enum failover find(const char *roles, struct check_period fault)
+{
+    return find_with_ending(roles, fault, (struct check_period){.alive = ALL});
 }
 
 static const struct check_period isolated = {.alive = ALL, .cut_off = N1};
@@ -64,12 +72,25 @@ static void no_warning_is_due_if_nobody_had_to_take_over(void **state)
     assert_null(failover_warning(FAILOVER_UNPROVOKED));
 }
 
+static void the_order_does_not_matter_when_all_nodes_are_killed(void **state)
+{
+    (void)state;
+    const struct check_period all_down = {.alive = 0}, all_up = {.alive = ALL};
+    const struct check_period starts = {.alive = N2 | N3, .faulty = true, .restarting = N1};
+    const struct check_period stays_down = {.alive = N2 | N3, .faulty = true};
+    assert_int_equal(find_with_ending("Abc", stays_down, all_down), FAILOVER_UNPROVOKED);
+    assert_int_equal(find_with_ending("Abc", all_down, starts), FAILOVER_UNPROVOKED);
+    assert_int_equal(find_with_ending("Abc", all_down, stays_down), FAILOVER_UNTESTED);
+    assert_int_equal(find_with_ending("Abc", all_up, starts), FAILOVER_UNTESTED);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_leader_that_nobody_replaces_gives_a_warning),
         cmocka_unit_test(a_takeover_counts_even_after_the_fault),
         cmocka_unit_test(no_warning_is_due_if_nobody_had_to_take_over),
+        cmocka_unit_test(the_order_does_not_matter_when_all_nodes_are_killed),
     };
     return cmocka_run_group_tests_name("failover", tests, NULL, NULL);
 }
