@@ -324,7 +324,8 @@ void published_warn_of_errors(const struct real_cluster *cluster, struct text *w
         if (best >= CLIENT_ERROR && best < SERVER_ERROR)
             text_append(warnings,
                         "%s answered GET / with HTTP %d before the faults, which it can probably "
-                        "do without its stores: add a probe for a page that needs them\n",
+                        "do without its stores: add a probe for a page that needs them, "
+                        "or give sever try a --check\n",
                         cluster_node_name(cluster, node), best);
         for (size_t i = 0; i < ports->count; i++)
             if (ports->items[i].status >= SERVER_ERROR)

@@ -133,6 +133,26 @@ static void append_next_step(const struct trial *trial, struct text *out)
     }
 }
 
+/* The messages of a run suggest keys of an experiment, but the user may have written none. */
+static void append_settings_hint(const struct trial *trial, struct text *out)
+{
+    struct text path = {0};
+    bool may_need_settings = false;
+    for (size_t i = 0; i < trial->row_count; i++) {
+        const struct try_row *row = &trial->rows[i];
+        may_need_settings |= row->state == TRY_UNKNOWN || row->state == TRY_CANNOT_RUN ||
+                             row->findings[TRY_OUTAGE].length || row->findings[TRY_CRASH].length;
+    }
+    if (!may_need_settings)
+        return;
+    text_append(&path, "%s/run-1.yaml", trial->directory);
+    text_append(out, "To set a key of 'audit' or 'cluster', edit the experiment that Sever wrote, "
+                     "and try that:\n  sever try ");
+    report_append_shell_word(out, text_get(&path));
+    text_append(out, "\n\n");
+    text_free(&path);
+}
+
 static void append_ending(const struct trial *trial, struct text *out)
 {
     struct text conclusion = {0};
@@ -143,6 +163,7 @@ static void append_ending(const struct trial *trial, struct text *out)
     for (size_t i = 0; i < trial->row_count; i++)
         if (trial->rows[i].state == TRY_FAIL)
             append_findings(&trial->rows[i], out);
+    append_settings_hint(trial, out);
     json_object_foreach(trial->warnings, warning, unused)
     {
         terminal_append_wrapped(out, "warning: ", "%s", warning);

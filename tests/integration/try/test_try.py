@@ -65,7 +65,8 @@ def test_a_power_loss_takes_only_unsynced_writes():
 
 def test_a_dead_cluster_is_not_accused_of_a_loss():
     write_project('breaks')
-    row, = run_try(FAIL, '--json', rows=['kill all'])['rows']
+    assert 'sever try out/run-1.yaml' in run_try(FAIL, '--out', 'out', rows=['kill all'])
+    row, = json.loads(Path('out/try.json').read_text())['rows']
     assert list(row['findings']) == ['serves again'] and row['writes_lost'] is None
 
 
