@@ -105,6 +105,7 @@ static void write_expectation(const struct moment *moment,
     sim_json_string(out, "expectation", expectation->text);
     sim_json_string(out, "verdict", open ? "open" : check_verdict_name(finding.verdict));
     sim_json_string(out, "summary", open ? "" : finding.summary);
+    sim_json_string(out, "headline", open ? "" : finding.headline);
     sim_json_string(out, "why", finding.explained ? text_get(&finding.reason) : "");
     sim_json_open(out, "evidence", '[');
     for (size_t i = 0; i < finding.evidence_count && !open; i++)

@@ -5,6 +5,10 @@ import {createSocket} from 'node:dgram';
 import {once} from 'node:events';
 import {readFileSync, writeFileSync} from 'node:fs';
 import {join} from 'node:path';
+import {roleOf} from 'proxy/api/web/card';
+import {Requests} from 'proxy/api/web/requests';
+import type {RunNode} from 'proxy/api/web/run';
+import type {Snapshot} from 'proxy/api/web/snapshot';
 import {across, cable, card, choose, download, drag, outward, press, sees, seesCuts, server}
   from 'tests/browser/hands';
 import {freePort, withChild, withShutdown} from 'tests/browser/live';
@@ -251,6 +255,21 @@ for (const network of ['routes', 'lab']) {
     assert.equal(spawnSync('grep', ['-rqFe', token, out]).status, 1);
   });
 }
+
+test('a node that serves only reads keeps its role, unless it is in the minority', () => {
+  const badge = (served: number, minority: boolean) => {
+    const requests = new Requests();
+    const nodeAt = (second: number) => ({name: 'n1', state: 'running', role: 'replica', minority,
+      requests: {served: served * second, refused: 2 * second, unanswered: 0}}) as RunNode;
+    for (const second of [1, 2, 3]) requests.add(1000 * second, [nodeAt(second)], false);
+    const snapshot = {run: {nodes: [nodeAt(3)]}, processes: new Map(),
+      nodes: [{name: 'n1', addresses: ['127.0.0.1']}]} as Snapshot;
+    return roleOf(snapshot.nodes[0], snapshot, [], requests.replyOf(nodeAt(3))).badge;
+  };
+  assert.equal(badge(1, false), 'replica');
+  assert.equal(badge(1, true), 'refuses');
+  assert.equal(badge(0, false), 'refuses');
+});
 
 test('a search has no live page', () => {
   const {status, stderr} = spawnSync(program('sever'),

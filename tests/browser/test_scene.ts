@@ -129,6 +129,26 @@ test('refusals show their cause, and dead servers do not count as a majority', a
     ['1 of 5 running: minority', '2 of 5: minority']);
 });
 
+test('no card covers the label of a side', async () => {
+  const page = await openScene('', {laptop: true});
+  const names = ['n1', 'n2', 'n3', 'n4', 'n5', 'n6'];
+  for (const name of ['n2', 'n5']) { // These two are nearest to the cards.
+    const rest = names.filter((other) => other !== name).join('.');
+    await follow(page, `nodes=6&at=2000&steps=1000:kill:${name},1000:cut:${name}:${rest}`);
+    await sees(page, `${server(name)}.down`);
+    await page.waitForFunction(() => {
+      const [label, ring] = ['.side.minority text', '.ring']
+        .map((selector) => document.querySelector(selector)?.getBoundingClientRect());
+      return label && ring && label.left >= ring.left && label.right <= ring.right;
+    });
+  }
+});
+
+test('a lack of availability is stated briefly', async () => {
+  const page = await openScene('lesson=wish&at=12000');
+  await sees(page, 'p.quiet', /^\d+% answered \(\d+% required\)$/);
+});
+
 test('each entry of the menus takes effect, as in a terminal', async () => {
   const page = await openScene('');
   const entries = [

@@ -27,6 +27,14 @@ function opener(heading: string, rows: () => Choices[]): SVGElement {
   return element;
 }
 
+/** Shifts a centred label sideways, so that the cards beside the ring do not cover it. */
+function keepWithin(label: SVGTextElement, width: number): void {
+  const x = Number(label.getAttribute('x'));
+  const margin = label.getComputedTextLength() / 2 + 4;
+  const shift = Math.max(margin, Math.min(x, width - margin)) - x;
+  label.setAttribute('transform', `translate(${shift})`);
+}
+
 export class Picture<S extends Server> {
   private layers = {
     stalks: svg('path', {class: 'stalks'}), sides: svg('g'), servers: svg('g'), cables: svg('g'),
@@ -116,6 +124,7 @@ export class Picture<S extends Server> {
     }));
     update(layers.sides, groups.length > 1 ? groups : [],
       (all) => all.map((side) => drawSide(side, voters.length, ring.centre, ring.disc)));
+    for (const label of layers.sides.querySelectorAll('text')) keepWithin(label, box.width);
     update(layers.suggestion, view.suggested && !this.dragged ? [this.place(view.suggested)] : [],
       (places) => places.flatMap((place) => drawSuggestion(place, ring.centre)));
     this.fly(this.dots);

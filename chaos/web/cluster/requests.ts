@@ -10,6 +10,8 @@ export interface Reply {
   words: string;
   /** The server's error message. */
   reason?: string;
+  /** The server has recently served some requests, as a read-only replica does. */
+  servesSome?: boolean;
   at?: number;
   /** Another client has written since. */
   past?: boolean;

@@ -7,6 +7,8 @@ export interface Finding {
   expectation: string;
   verdict: Verdict;
   summary: string;
+  /** The short form of the summary, which then appears only as a tooltip. */
+  headline?: string;
   /** An explanation of the evidence, which replaces the summary. */
   why?: string;
 }
@@ -46,5 +48,5 @@ export function drawFinding(finding: Finding, over: boolean, evidence: Child[] =
     html('p', {}, html('b', {class: verdict}, `${SIGNS[verdict]} ${word}:`), ` “${plain}”`),
     ...evidence,
     ...verdict === 'fail' || word === 'Unknown'
-      ? [html('p', {class: 'quiet'}, why || summary)] : []);
+      ? [html('p', {class: 'quiet'}, why || finding.headline || summary)] : []);
 }

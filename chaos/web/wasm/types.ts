@@ -124,6 +124,8 @@ export interface Finding {
   /** During the run, "pass" is provisional, and "open" means that it is decided at the end. */
   verdict: 'pass' | 'fail' | 'unknown' | 'open';
   summary: string;
+  /** The short form of the summary, or "" if it has none. */
+  headline: string;
   /** The few operations that show a failure. */
   evidence: Operation[];
   /** For `linearizable`, this explains why no valid order exists. Otherwise it is "". */

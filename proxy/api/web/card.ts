@@ -62,7 +62,9 @@ export function roleOf(node: Node, snapshot: Snapshot, cuts: Link[], reply?: Rep
   if (own ? own.state === 'paused' : process?.paused)
     return {look: 'paused', badge: 'paused', words: 'Is frozen. Its messages are queued.'};
   if (own?.leader ?? process?.leader) return {look: 'leader', badge: 'leader', words};
-  if (reply?.fate === 'refused') return {look: 'refusing', badge: 'refuses', words};
+  const mayBeReplica = reply?.servesSome && !own?.minority;
+  if (reply?.fate === 'refused' && !mayBeReplica)
+    return {look: 'refusing', badge: 'refuses', words};
   if (own?.ready === false) return {look: 'refusing', badge: 'not ready', words};
   const address = own?.port ? `:${own.port}` : node.addresses[0] ?? 'member';
   return {look: 'plain', badge: own?.role ?? address, words};

@@ -7,8 +7,8 @@ import type {RunNode, RunVerdict} from './run';
 
 function findingsOf({expectations}: RunVerdict): Finding[] {
   return expectations.map(
-    ({text, result, summary, headline: why}) =>
-      ({expectation: text, verdict: result, summary, why}));
+    ({text, result, summary, headline}) =>
+      ({expectation: text, verdict: result, summary, headline}));
 }
 
 /** A run can have another result than its expectations suggest, for example after a crash. */

@@ -59,7 +59,7 @@ export class Requests {
     const words = counts.served > 0 ? `Serves ${counts.served} of ${total(counts)} requests`
       : fate === 'unknown' ? 'Requests get no response'
         : node.state === 'down' || !reason ? 'Requests are refused' : `Refuses: ${reason}`;
-    return {fate, words, reason};
+    return {fate, words, reason, servesSome: recent.some(({served}) => served > 0)};
   }
 
   timeline(): Timeline {
