@@ -187,11 +187,18 @@ static void end_load(void *context, struct real_cluster *cluster)
     wrap_test_examine(&wrap->run, cluster);
 }
 
-/* A load that ends with an error leaves a test too. */
+/* The recognizer must end before the cluster, also after an error. */
+static void on_leaving(void *context)
+{
+    wrap_store_end(context);
+    wrap_launcher_end(context);
+}
+
+/* A load that ends with an error leaves a test too, which must not write to real data. */
 static void on_stopped(void *context)
 {
     struct wrap *wrap = context;
-    if (wrap->options.load)
+    if (wrap->options.load && !wrap->requests.sends_only_probes)
         wrap_requests_choose_test(wrap);
     wrap_localhost_finish(wrap);
 }
@@ -430,7 +437,7 @@ static void open_run(struct wrap *wrap)
                                     .on_started = on_started,
                                     .on_tick = on_tick,
                                     .on_end = options->load ? end_load : stop_nodes,
-                                    .on_leaving = wrap_launcher_end,
+                                    .on_leaving = on_leaving,
                                     .on_stopped = on_stopped};
     bool has_extra = options->file && options->command_count;
     run_context_open(&wrap->run,

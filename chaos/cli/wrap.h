@@ -42,6 +42,7 @@ struct wrap_store {
 
 /* The requests that Sever chooses for a cluster whose experiment has none. */
 struct wrap_requests {
+    bool sends_only_probes;     /* The load of this stack has no client. */
     char *real_data;            /* A test's writes would reach this directory, unless it is NULL. */
     struct text without_writes; /* the text of the experiment without the writes of --load */
     /* If the test has other requests than the session, it takes the place of the hooks' `written`,

@@ -2,14 +2,16 @@
  *
  * A load needs its nodes and clients before the cluster is created, so the survey comes first, and
  * the wrap then runs the surveyed experiment. Without a load, only the recorded test gets requests.
- * They are chosen at the end, from what the session has recognized. */
+ * They are chosen at the end, from what the session has recognized.
+ *
+ * A stack that has probes is treated in the second way, and its load consists of those probes. Only
+ * a wait could tell a slow store from one whose client will never work. */
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "chaos/cli/request_options.h"
 #include "chaos/cli/survey_internal.h"
-#include "chaos/cli/wrap_rehearsal.h"
 #include "chaos/cluster/local/data_survey.h"
 #include "chaos/experiment/expect/optional.h"
 #include "chaos/experiment/expect/type.h"
@@ -25,6 +27,11 @@ static bool has_requests(const struct experiment *experiment)
            workload_type_of(experiment->workload.kind)->runs_command;
 }
 
+static bool has_chosen_load(const struct wrap *wrap)
+{
+    return wrap->options.load && !wrap->requests.sends_only_probes;
+}
+
 /* Only a session with a load shows whether asynchronous replicas keep their writes, or whether a
  * store in a lab survives the faults of its disks. The replicas of a stack only get a warning,
  * unless the user has given the writes. */
@@ -32,7 +39,7 @@ static bool may_lose_writes(const struct wrap *wrap, const json_t *survey)
 {
     const struct wrap_options *options = &wrap->options;
     bool is_asynchronous = json_is_true(json_object_get(survey, "is_asynchronous"));
-    if (options->load)
+    if (has_chosen_load(wrap))
         return is_asynchronous && wrap->stack && !options->write;
     return is_asynchronous || (options->disks && !wrap->run.experiment.cluster.localhost);
 }
@@ -43,9 +50,10 @@ static json_t *list_expectations(const struct wrap *wrap, const struct experimen
 {
     /* Requests that the user has not asked for must not make a verdict unknown, as they would if
      * none is answered before the first fault, or if a node is left down. */
-    bool is_unasked = !wrap->options.load && !request_options_are_given(&wrap->options);
-    json_t *list = json_pack("[s+, s+]", wrap->options.load && wrap->stack ? OPTIONAL_PREFIX : "",
-                             "no node crashes", is_unasked ? OPTIONAL_PREFIX : "", "serves again");
+    bool is_unasked = !has_chosen_load(wrap) && !request_options_are_given(&wrap->options);
+    json_t *list =
+        json_pack("[s+, s+]", has_chosen_load(wrap) && wrap->stack ? OPTIONAL_PREFIX : "",
+                  "no node crashes", is_unasked ? OPTIONAL_PREFIX : "", "serves again");
     if (survey_must_keep_writes(survey) && !may_lose_writes(wrap, survey))
         json_array_insert_new(list, 0, json_string(OPTIONAL_PREFIX "no acknowledged write lost"));
     for (size_t i = 0; i < original->expectation_count; i++) {
@@ -137,14 +145,7 @@ static int use_surveyed(struct wrap *wrap, const json_t *survey, struct error *e
     return run_images_fetch(&run->experiment, wrap->options.file, error);
 }
 
-static bool is_only_a_store(const json_t *survey)
-{
-    const json_t *cluster = json_object_get(json_object_get(survey, "experiment"), "cluster");
-    return json_object_get(survey, "store") && !json_object_get(cluster, "without_clients");
-}
-
-/* A stack that `has_probes` keeps them, unless it consists of one store whose client works. */
-static int choose_load(struct wrap *wrap, bool has_probes, struct error *error)
+static int choose_load(struct wrap *wrap, struct error *error)
 {
     struct text directory = {0};
     json_t *survey = NULL;
@@ -155,15 +156,7 @@ static int choose_load(struct wrap *wrap, bool has_probes, struct error *error)
     fflush(stdout);
     const struct survey_options options = {.cluster = &wrap->options, .directory = directory.data};
     int code = survey_run(&options, &survey, error);
-    bool needs_rehearsal = has_probes && is_only_a_store(survey);
-    if (needs_rehearsal)
-        code = wrap_rehearse(wrap, survey, error);
-    bool keeps_probes = has_probes && (!needs_rehearsal || code < 0);
-    if (keeps_probes && code != -ECANCELED) {
-        if (needs_rehearsal)
-            wrap_print_line("warning: ", "--load sends only probes, because %s", error->message);
-        code = 0;
-    } else if (code == 0) {
+    if (code == 0) {
         take_findings(wrap, survey);
         text_append(&wrap->store.news, "%s", json_text_at(survey, "found"));
         code = use_surveyed(wrap, survey, error);
@@ -184,9 +177,10 @@ int wrap_requests_prepare(struct wrap *wrap, struct error *error)
             "the file has its own workload or probes: omit this option, or remove them");
     bool has_ports = json_array_size(json_object_get(wrap->stack, "published")) > 0;
     bool has_load = !has_commands && (has_requests(experiment) || has_ports);
-    if (!wrap->options.load || (has_load && wrap->hooks.has_own_file))
+    if (!wrap->options.load)
         return 0;
-    return choose_load(wrap, has_load, error);
+    wrap->requests.sends_only_probes = has_load && !wrap->hooks.has_own_file;
+    return has_load ? 0 : choose_load(wrap, error);
 }
 
 void wrap_requests_print(const struct wrap *wrap)
@@ -281,7 +275,7 @@ static bool test_gets_store_client(const struct wrap *wrap)
 {
     const struct experiment_cluster *section = &wrap->run.experiment.cluster;
     const struct recognized_store *store = survey_choose_store(&wrap->store.found, NULL);
-    if (!store || may_end_without_service(wrap, store->nodes))
+    if (!store || store->is_read_only || may_end_without_service(wrap, store->nodes))
         return false;
     if (section->localhost)
         return !has_requests(&wrap->hooks.written);
@@ -299,7 +293,8 @@ void wrap_requests_choose_test(struct wrap *wrap)
     if (wrap->options.load && would_change_real_data(wrap)) {
         warn_of_real_data(wrap);
         code = use_for_test(wrap, &wrap->requests.without_writes, &error);
-    } else if (!wrap->options.load && (uses_store || request_options_are_given(&wrap->options))) {
+    } else if (!has_chosen_load(wrap) &&
+               (uses_store || request_options_are_given(&wrap->options))) {
         code = add_requests_to_test(wrap, &error);
     }
     if (code < 0)

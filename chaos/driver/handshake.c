@@ -63,6 +63,7 @@ bool handshake_postgres(const struct driver_endpoint *endpoint, uint64_t deadlin
     bool is_confirmed = query(&driver_postgres, endpoint, deadline_ns, "role:", &status, result);
     if (resp_info_has_line(text_get(&status), status.length, "role:primary"))
         result->primary_port = address_port(endpoint->target);
+    result->is_read_only = !result->is_primary;
     result->needs_login |= strstr(result->refusal, "does not exist") != NULL;
     text_free(&status);
     return is_confirmed;
@@ -79,6 +80,7 @@ bool handshake_redis(const struct driver_endpoint *endpoint, uint64_t deadline_n
     const char *info = text_get(&status);
     result->is_witness = strstr(info, "sentinel_masters:") != NULL;
     result->is_sharded = resp_info_has_line(info, status.length, "cluster_enabled:1");
+    result->is_read_only = !result->is_primary;
     result->is_cache = !resp_info_has_line(info, status.length, "aof_enabled:1");
     if (result->is_witness || result->is_sharded)
         result->primary_port = 0;

@@ -9,6 +9,7 @@ struct handshake {
      * stores apart, and is 0 if it is unknown. */
     uint16_t primary_port;
     bool is_primary, is_witness, is_cache, is_sharded;
+    bool is_read_only; /* It is a replica that neither forwards writes nor takes over by itself. */
     bool needs_login;  /* The server has refused the login, so another attempt would not help. */
     char refusal[256]; /* the server's error, or "" */
 };

@@ -27,6 +27,15 @@ int run_use_store_roles(struct run_context *context, const struct store_roles *r
     return code;
 }
 
+void run_forget_store_roles(struct run_context *context)
+{
+    const struct run *run = context->state;
+    const struct store_roles none = {.driver = cluster_role_driver(run->cluster)};
+    bool began_with_roles = run->driver_setup.leader_line != NULL;
+    if (context->experiment.cluster.leader_line && !began_with_roles)
+        run_use_store_roles(context, &none, NULL, NULL, &(struct error){0});
+}
+
 const char *run_find_leader(const struct run_context *context)
 {
     const struct run *run = context->state;

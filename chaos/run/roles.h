@@ -9,6 +9,8 @@
  * name for the login, or NULL. Call it only while the wrap accepts steps. */
 int run_use_store_roles(struct run_context *context, const struct store_roles *roles,
                         const char *leader_line, const char *user, struct error *error);
+/* Call this before the audit, which must not demand a leader that the start did not wait for. */
+void run_forget_store_roles(struct run_context *context);
 /* Returns the name of a node that has last reported to lead, or NULL. */
 const char *run_find_leader(const struct run_context *context);
 

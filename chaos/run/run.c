@@ -39,6 +39,7 @@
 #include "chaos/run/pacing.h"
 #include "chaos/run/pod/kubernetes.h"
 #include "chaos/run/publish.h"
+#include "chaos/run/roles.h"
 #include "chaos/run/start.h"
 #include "chaos/run/timeline.h"
 #include "chaos/run/wrap.h"
@@ -200,6 +201,8 @@ static int accept_steps(struct run *run, struct error *error)
 static void end_timeline(struct run *run)
 {
     struct observations *observed = &run->context->report.observed;
+    if (run->context->options.wrap && !run_lacks_load(run))
+        run_forget_store_roles(run->context);
     live_end(run->live);
     if (run->context->options.wrap)
         run->context->experiment.duration_ns = monotonic_now_ns() - observed->start_ns;

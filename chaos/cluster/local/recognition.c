@@ -265,9 +265,11 @@ static void add_node(struct recognition *result, const struct candidate *candida
             (struct recognized_store){.system = own->protocol->system,
                                       .user = own->user,
                                       .is_cache = true,
+                                      .is_read_only = true,
                                       .is_sharded = own->handshake.is_sharded};
     result->stores[index].nodes |= node_set_of(node);
     result->stores[index].is_cache &= own->handshake.is_cache;
+    result->stores[index].is_read_only &= own->handshake.is_read_only;
 }
 
 /* A witness most likely watches the store that has the most replicas. */

@@ -17,6 +17,7 @@ struct recognized_store {
     node_set nodes;     /* These nodes hold the data. */
     node_set witnesses; /* These nodes only vote, as Redis Sentinels and MongoDB's arbiters do. */
     bool is_cache;      /* No node is configured to be durable. */
+    bool is_read_only;  /* No node accepted writes when it was confirmed. */
     bool is_sharded;    /* It runs in Redis's cluster mode, which the driver does not support. */
 };
 

@@ -58,14 +58,35 @@ def has_recorded_client():
     return "system" in yaml.safe_load(Path("../out/replay.yaml").read_text())["cluster"]
 
 
-@pytest.mark.parametrize("options, works", [([], True), (["--user", "default", "off"], False)])
-def test_a_load_uses_the_client_of_a_store_only_if_it_works(options, works):
-    prepare_wrap(*options)
+def test_a_refused_login_costs_a_load_no_second_start():
+    prepare_wrap("--user", "default", "off")
     with wrap("--load", "compose.yaml"):
         ctl("restart db")
         ctl("wait ready")
-    assert has_recorded_client() == works
-    assert ("--load sends only probes" in screen()) != works
+    assert len(list(Path("../out").glob("**/db/log"))) == 1
+    assert not has_recorded_client()
+
+
+def test_a_load_passes_if_a_recognized_store_never_has_a_leader():
+    prepare_wrap("--replicaof", "127.0.0.1", "7001")
+    stack = json.loads(Path("compose.yaml").read_text())
+    stack["services"]["db2"] = {**stack["services"]["db"], "ports": [], "expose": ["7000"]}
+    Path("compose.yaml").write_text(json.dumps(stack))
+    with wrap("--load", "compose.yaml"):
+        wait_until(lambda: "Found Redis in db and db2." in screen())
+        ctl("restart db")
+        ctl("wait ready")
+    assert not has_recorded_client()
+
+
+def test_the_test_of_a_load_gets_the_client_of_a_confirmed_store():
+    prepare_wrap()
+    with wrap("--load", "compose.yaml"):
+        wait_until(lambda: "--load sends only the stack's probes" in screen())
+        ctl("restart db")
+        ctl("wait ready")
+    assert has_recorded_client()
+    sever(PASS, "validate", "../out/replay.yaml")
 
 
 def test_the_test_of_a_plain_wrap_gets_the_client_of_a_confirmed_store():
