@@ -9,7 +9,6 @@
 #include "chaos/cli/init_workers.h"
 #include "chaos/cli/request_options.h"
 #include "chaos/cli/survey.h"
-#include "chaos/cluster/local/recognition.h"
 #include "chaos/terminal/signals.h"
 #include "chaos/terminal/terminal.h"
 #include "chaos/try/try.h"
@@ -18,7 +17,7 @@
 #include "proxy/base/monotonic.h"
 
 #define EXPERIMENT_FILE "chaos.yaml"
-#define OPTIONAL_SURVEY_NS (15 * NS_PER_S)
+#define OPTIONAL_SURVEY_NS (30 * NS_PER_S) /* A worker without a port may use half of this. */
 
 struct draft {
     const struct wrap_options *options;
@@ -30,41 +29,23 @@ struct draft {
 
 /* ---- the survey ------------------------------------------------------------------------------ */
 
-/* Returns whether the shell command starts the server of a store, and nothing else. */
-static bool is_store_command(const char *command)
-{
-    char *words = memory_copy_text(command), *rest = words;
-    const char *program = strsep(&rest, " \t");
-    while (rest && (!*program || strchr(program, '=') || strcmp(program, "exec") == 0))
-        program = strsep(&rest, " \t");
-    bool is_store = recognition_find_program(basename(program)) != NULL;
-    free(words);
-    return is_store && !strpbrk(command, ";&|`(");
-}
-
-static size_t count_stores(const struct procfile *file)
-{
-    size_t count = 0;
-    for (size_t i = 0; i < file->count; i++)
-        count += is_store_command(file->lines[i].value);
-    return count;
-}
-
 /* The logs are kept only if an error may refer to them. */
-static int start_cluster(struct draft *draft, uint64_t limit_ns, struct error *error)
+static int start_cluster(struct draft *draft, bool is_optional, struct error *error)
 {
     struct text directory = {0};
     text_append(&directory, "%s/sever-init-XXXXXX", getenv("TMPDIR") ?: "/tmp");
     const struct survey_options options = {.cluster = draft->options,
                                            .needs_no_requests = true,
-                                           .limit_ns = limit_ns,
+                                           .is_offline = is_optional,
+                                           .limit_ns = is_optional ? OPTIONAL_SURVEY_NS : 0,
                                            .directory = directory.data};
     int code = signals_open(error);
     if (code >= 0 && !mkdtemp(directory.data))
         code =
             error_set_at(error, -errno, directory.data, "cannot be created: %s", strerror(errno));
     if (code >= 0) {
-        fprintf(stderr, "Starting the cluster on a copy of your files, to find its nodes.\n");
+        fprintf(stderr, "Starting the cluster %son a copy of your files, to find its %s.\n",
+                is_optional ? "offline and " : "", is_optional ? "store" : "nodes");
         signals_catch(true);
         code = survey_run(&options, &draft->survey, error);
         signals_catch(false);
@@ -76,27 +57,35 @@ static int start_cluster(struct draft *draft, uint64_t limit_ns, struct error *e
     return code;
 }
 
-/* If the nodes are known, a start can only add a store's client, so it may fail. Any line of a
- * Procfile but a store's may write to the host's services, so it does not run without a reason. */
+static void print_warnings(const json_t *survey)
+{
+    const json_t *warnings = json_object_get(survey, "warnings");
+    for (size_t i = 0; i < json_array_size(warnings); i++)
+        terminal_print_line(stderr, "sever: warning: %s", json_text(json_array_get(warnings, i)));
+}
+
+/* If the nodes are known, a start can only add a store's client, so it may fail. It is offline,
+ * because a migration or a worker might otherwise change a real database. */
 static int examine(struct draft *draft, struct error *error)
 {
     const struct wrap_options *options = draft->options;
     struct error reason = {0};
     bool knows_nodes = options->procfile || options->nodes || options->node_count;
     if (!knows_nodes || request_options_are_given(options))
-        return start_cluster(draft, 0, error);
-    size_t stores = count_stores(&draft->procfile);
-    if (draft->client || options->role || (options->procfile && !stores))
+        return start_cluster(draft, false, error);
+    if (draft->client || options->role)
         return 0;
-    if (stores < draft->procfile.count)
-        terminal_print_wrapped(
-            "",
-            "Sever has started nothing, because the Procfile runs more than "
-            "stores. For tests with the store's client, run: sever try --save tests/chaos %s",
-            options->procfile);
-    else if (start_cluster(draft, OPTIONAL_SURVEY_NS, &reason) < 0)
+    if (start_cluster(draft, true, &reason) < 0) {
         terminal_print_wrapped("sever: warning: ", "the experiment has no client: %s",
                                reason.message);
+        terminal_print_wrapped(
+            "", "If the cluster needs the network or more time, use sever try --save.");
+    } else if (options->procfile && !json_object_get(draft->survey, "store")) {
+        /* A file that lists no ports stays valid when the Procfile changes. */
+        print_warnings(draft->survey);
+        json_decref(draft->survey);
+        draft->survey = NULL;
+    }
     return 0;
 }
 
@@ -119,11 +108,24 @@ static bool has_requests(const struct draft *draft)
     return draft->client || has_workload(draft) || json_object_get(draft->sections, "probes");
 }
 
+/* Random faults require traffic in a cluster that has a leader or replicas. A single server must
+ * not be described in that way, because the application beside it may be idle. */
+static bool has_single_server_store(const struct draft *draft)
+{
+    const json_t *nodes = json_object_get(draft->survey, "nodes");
+    size_t count = 0;
+    for (size_t i = 0; i < json_array_size(nodes); i++)
+        count += json_is_true(json_object_get(json_array_get(nodes, i), "votes"));
+    return count == 1 && json_object_get(draft->survey, "store") && !draft->options->role;
+}
+
 static void choose_sections(struct draft *draft)
 {
     const json_t *outside = json_array_get(json_object_get(draft->survey, "outside"), 0);
     draft->sections = json_incref(json_object_get(draft->survey, "experiment"))
                           ?: json_pack("{s:o}", "cluster", wrap_encode_cluster(draft->options));
+    if (has_single_server_store(draft))
+        json_object_del(json_object_get(draft->sections, "cluster"), "leader");
     if (draft->client)
         remove_client(draft->sections);
     if (draft->client && outside)
@@ -161,7 +163,50 @@ static void append_cluster(const struct draft *draft, struct text *out)
             "  # without_clients: {proxy: non-voting}\n");
 }
 
-/* Beside a line `web`, the other servers are usually stores, which do not speak HTTP. */
+/* Returns the server that most likely speaks HTTP, or NULL. Beside a line `web`, the other servers
+ * are usually stores. */
+static const char *find_application(const struct draft *draft)
+{
+    const json_t *nodes = json_object_get(draft->survey, "nodes");
+    const json_t *ports = json_object_get(json_object_get(draft->sections, "cluster"), "nodes");
+    if (procfile_find_node(&draft->procfile, "web"))
+        return "web";
+    for (size_t i = 0; json_object_get(draft->survey, "store") && i < json_array_size(nodes); i++) {
+        const json_t *node = json_array_get(nodes, i);
+        const json_t *own = json_object_get(ports, json_text_at(node, "name"));
+        bool has_port = json_is_integer(own) || json_array_size(own) > 0;
+        if (has_port && json_is_false(json_object_get(node, "votes")))
+            return json_text_at(node, "name");
+    }
+    return NULL;
+}
+
+/* The client of a store does not show whether the application beside it serves. */
+static bool needs_probe(const struct draft *draft)
+{
+    return !has_requests(draft) ||
+           (json_object_get(draft->survey, "store") && find_application(draft));
+}
+
+static bool lacks_clients(const struct draft *draft, const char *node)
+{
+    const json_t *cluster = json_object_get(draft->sections, "cluster");
+    return json_object_get(json_object_get(cluster, "without_clients"), node) != NULL;
+}
+
+static void suggest_probe(const struct draft *draft, struct text *out)
+{
+    const char *node = find_application(draft);
+    text_append(out,
+                "# A probe shows whether a node serves. {port} is each node's own first port.\n"
+                "# probes:\n"
+                "#   health: {get: \"http://localhost:{port}/\"");
+    if (node)
+        text_append(out, ", nodes: [%s]%s", node,
+                    lacks_clients(draft, node) ? ", on_node: true" : "");
+    text_append(out, "}\n");
+}
+
 static void append_requests(const struct draft *draft, struct text *out)
 {
     json_t *probes = json_object_get(draft->sections, "probes");
@@ -176,12 +221,8 @@ static void append_requests(const struct draft *draft, struct text *out)
     if (probes) {
         text_append(out, "probes:\n");
         try_append_entries(probes, 2, out);
-    } else if (!has_requests(draft)) {
-        text_append(out,
-                    "# A probe shows whether a node serves. {port} is each node's own first port.\n"
-                    "# probes:\n"
-                    "#   health: {get: \"http://localhost:{port}/\"%s}\n",
-                    procfile_find_node(&draft->procfile, "web") ? ", nodes: [web]" : "");
+    } else if (needs_probe(draft)) {
+        suggest_probe(draft, out);
     }
 }
 
@@ -192,6 +233,8 @@ static void append_experiment(const struct draft *draft, struct text *out)
                 "format: %d\nname: localhost\nduration: 30s\n",
                 EXPERIMENT_FORMAT);
     append_cluster(draft, out);
+    if (has_single_server_store(draft) && has_workload(draft))
+        text_append(out, "audit: {replicated: false}\n");
     append_requests(draft, out);
     bool may_lose = json_is_true(json_object_get(draft->survey, "is_asynchronous"));
     text_append(out, "expect:\n");
@@ -207,12 +250,10 @@ static void append_experiment(const struct draft *draft, struct text *out)
 
 static void print_result(const struct draft *draft, const struct init_file *program)
 {
-    const json_t *warnings = json_object_get(draft->survey, "warnings");
     const char *advice = has_requests(draft) ? "Run" : "Add a probe, and run";
-    for (char *rest = draft->procfile.warnings.data; !draft->survey && rest && *rest;)
+    for (char *rest = draft->procfile.warnings.data; rest && *rest;)
         terminal_print_line(stderr, "sever: warning: %s", strsep(&rest, "\n"));
-    for (size_t i = 0; i < json_array_size(warnings); i++)
-        terminal_print_line(stderr, "sever: warning: %s", json_text(json_array_get(warnings, i)));
+    print_warnings(draft->survey);
     if (json_object_get(draft->survey, "found"))
         terminal_print_line(stderr, "%s", json_text_at(draft->survey, "found"));
     printf(EXPERIMENT_FILE "\n");
@@ -222,13 +263,18 @@ static void print_result(const struct draft *draft, const struct init_file *prog
            draft->client ? "Adapt its client, and run" : advice);
 }
 
-static int write_files(const struct draft *draft, const struct experiment *parsed,
+static int write_files(const struct draft *draft, struct experiment *parsed,
                        const struct init_file *program, struct error *error)
 {
     struct text text = {0};
+    for (size_t i = 0; i < parsed->cluster.node_count; i++)
+        node_set_put(&parsed->cluster.clientless, i,
+                     lacks_clients(draft, parsed->cluster.nodes[i]));
     node_set workers = init_workers_of_procfile(parsed, &draft->procfile);
+    if (json_object_get(draft->survey, "store")) /* A store's script may look like a worker. */
+        workers &= parsed->cluster.clientless;
     append_experiment(draft, &text);
-    bool has_probes = !has_requests(draft) || json_object_get(draft->sections, "probes");
+    bool has_probes = needs_probe(draft) || json_object_get(draft->sections, "probes");
     init_workers_suggest(parsed, workers, has_probes, &text);
     int code =
         init_write_file(AT_FDCWD, &(struct init_file){EXPERIMENT_FILE, text.data, false}, error);

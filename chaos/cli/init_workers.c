@@ -72,7 +72,8 @@ void init_workers_suggest(const struct experiment *experiment, node_set workers,
         "#   job: {shell: \"./submit-and-await-job {name}\", nodes: [",
         has_probes ? "" : "# probes:\n");
     append_names(experiment, workers, &out);
-    text_append(&out, "], every: 2s, timeout: 10s}%s", expect);
+    text_append(&out, "]%s, every: 2s, timeout: 10s}%s",
+                workers & experiment->cluster.clientless ? ", on_node: true" : "", expect);
     text_append(&out, "  # Traffic proves less than a job, because a heartbeat is traffic too.\n");
     for (size_t i = 0; i < experiment->cluster.node_count; i++)
         if (node_set_has(workers, i))

@@ -13,7 +13,8 @@ struct wrap;
 struct survey_options {
     const struct wrap_options *cluster; /* For a launcher, `localhost` must be set. */
     bool needs_no_requests; /* An unknown cluster gets an empty workload instead of an error. */
-    uint64_t limit_ns;      /* Unless it is 0, this limits the start and recognition together. */
+    bool is_offline;        /* A cluster on localhost reaches no service outside itself. */
+    uint64_t limit_ns;      /* Unless it is 0, this limits the start. */
     const char *directory;  /* a new directory for the logs */
     void (*show_progress)(void *context, const char *what); /* It is called often, if it is set. */
     void *context;

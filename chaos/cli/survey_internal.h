@@ -16,7 +16,6 @@ struct cluster_survey {
     json_t *nodes[EXPERIMENT_NODES_MAX];
     struct recognition recognition;
     node_set requested; /* These nodes get requests. */
-    uint64_t began_ns;  /* when the cluster was started */
     struct text warnings;
 };
 

@@ -36,8 +36,7 @@ static int examine(struct cluster_survey *survey, struct real_cluster *cluster, 
 {
     bool has_commands = survey->wrap->options.write || survey->wrap->options.check;
     uint64_t limit_ns = has_commands ? OPTIONAL_RECOGNITION_NS : RECOGNITION_NS;
-    uint64_t deadline_ns = survey->options->limit_ns ? survey->began_ns + survey->options->limit_ns
-                                                     : monotonic_now_ns() + limit_ns;
+    uint64_t deadline_ns = monotonic_now_ns() + limit_ns;
     int code = recognition_run(cluster, deadline_ns, &survey->recognition, error);
     if (code < 0)
         return code;
@@ -55,7 +54,6 @@ static int start(struct cluster_survey *survey, const struct run *run, struct er
     uint64_t deadline_ns =
         began_ns + (survey->options->limit_ns ?: survey->section->ready_within_ns);
     int64_t wall_ns = wall_now_ns();
-    survey->began_ns = began_ns;
     int code = cluster_start_nodes(run->cluster, deadline_ns, error)
                    ?: discovery_settle(run->cluster, deadline_ns, &opened_ns, error);
     if (code < 0)
@@ -91,11 +89,13 @@ int survey_localhost(struct cluster_survey *survey, struct error *error)
     signals_catch(true);
     if (has_unknown_nodes(&survey->wrap->options))
         survey->section->node_count = 0;
+    if (survey->options->limit_ns) /* Older formats wait longer for a worker to open a port. */
+        context->experiment.format = EXPERIMENT_FORMAT;
     survey->section->has_disks = false;
     run_wrap_adapt(context, 1);
     context->options.wrap = NULL; /* A wrap would stay in the real project. */
-    int code =
-        run_enter_guarded_project(&run, error) ?: cluster_create(&setup, &run.cluster, error);
+    int code = run_enter_guarded_project(&run, survey->options->is_offline, error)
+                   ?: cluster_create(&setup, &run.cluster, error);
     if (code == 0) {
         code = start(survey, &run, error) ?: examine(survey, run.cluster, error);
         cluster_end_nodes(run.cluster);

@@ -523,6 +523,11 @@ static int choose_workload(struct cluster_survey *survey, struct error *error)
     if (options->role &&
         survey->options->needs_no_requests) /* A driver would replace the option. */
         store = NULL;
+    if (store && store->is_read_only && survey->options->needs_no_requests) {
+        text_append(&survey->warnings, "the experiment has no client, because %s is read-only\n",
+                    survey->section->nodes[node_set_first(store->nodes)]);
+        store = NULL;
+    }
     if (!store && survey->options->needs_no_requests) {
         text_append(&survey->warnings, "%s", text_get(&survey->recognition.problems));
         json_object_set_new(survey->experiment, "workload", json_object());

@@ -19,6 +19,7 @@
 #include <sys/xattr.h>
 #include <unistd.h>
 
+#include "chaos/process/offline.h"
 #include "chaos/process/outside_links.h"
 #include "chaos/process/tree_copy.h"
 #include "chaos/process/write_limit.h"
@@ -404,12 +405,12 @@ static int cover(struct private_view *view)
         int bound = staged[i] < 0 ? staged[i] : bind_at(staged[i], view->roots[i].path, 0);
         if (bound == 0)
             note_covered(&view->roots[i], i);
-        if (bound == 0)
-            share_channels(view, &view->roots[i], originals[i]);
         else if (view->roots[i].is_project)
             code = bound;
         else
             make_read_only(view->roots[i].path);
+        if (bound == 0 && !view->is_offline)
+            share_channels(view, &view->roots[i], originals[i]);
         kernel_close(&staged[i]);
         kernel_close(&originals[i]);
     }
@@ -495,6 +496,8 @@ int private_view_enter(struct private_view *view, const char *scratch, const cha
     /* The results may lie in the project, where the user's tools would find the staged copies. */
     if (code == 0 && mounts && mount("tmpfs", scratch, "tmpfs", 0, "mode=755") < 0)
         code = -errno;
+    if (code == 0 && mounts && view->is_offline)
+        code = offline_enter();
     if (mounts && geteuid() != 0)
         drop_capabilities();
     char *moved = code == 0 ? private_view_locate(view, work) : NULL;

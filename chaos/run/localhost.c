@@ -41,12 +41,15 @@ static int remove_entry(int root, const char *path)
     return code == -ENOENT ? 0 : code;
 }
 
-static int enter_view(const struct run *run, bool guards_system_data, struct error *error)
+enum protection { PROTECT_USER_FILES, PROTECT_SYSTEM_DATA, PROTECT_SERVICES }; /* They add up. */
+
+static int enter_view(const struct run *run, enum protection protection, struct error *error)
 {
     const struct run_context *context = run->context;
     struct private_view view = {.results = context->absolute,
                                 .replaces_sockets = true,
-                                .guards_system_data = guards_system_data};
+                                .guards_system_data = protection >= PROTECT_SYSTEM_DATA,
+                                .is_offline = protection == PROTECT_SERVICES};
     struct text scratch = {0};
     char *project = project_find_top(&context->experiment, context->options.file);
     text_append(&scratch, "%s/" RUN_VIEW_DIRECTORY, context->absolute);
@@ -85,7 +88,7 @@ int run_enter_fresh_project(const struct run *run, struct error *error)
         return 0;
     bool is_private = cluster_mode_of(run->context->options.mode)->runs_in_guest ||
                       private_view_covers(run->file_directory);
-    int code = is_private ? 0 : enter_view(run, false, error);
+    int code = is_private ? 0 : enter_view(run, PROTECT_USER_FILES, error);
     int root = open(run->file_directory, O_PATH | O_DIRECTORY | O_CLOEXEC);
     for (size_t i = 0; code == 0 && own && i < own->fresh.count; i++)
         if ((code = remove_entry(root, own->fresh.items[i])) < 0)
@@ -95,9 +98,10 @@ int run_enter_fresh_project(const struct run *run, struct error *error)
     return code;
 }
 
-int run_enter_guarded_project(const struct run *run, struct error *error)
+int run_enter_guarded_project(const struct run *run, bool is_offline, struct error *error)
 {
-    return enter_view(run, true, error) ?: run_enter_fresh_project(run, error);
+    return enter_view(run, is_offline ? PROTECT_SERVICES : PROTECT_SYSTEM_DATA, error)
+               ?: run_enter_fresh_project(run, error);
 }
 
 /* Returns false for an empty or binary file, such as a write-ahead log. */

@@ -2,6 +2,7 @@
 #ifndef SEVER_CHAOS_RUN_LOCALHOST_H
 #define SEVER_CHAOS_RUN_LOCALHOST_H
 
+#include <stdbool.h>
 #include <stdint.h>
 
 #include "proxy/base/error.h"
@@ -16,8 +17,9 @@ struct run;
  * With `protects_files`, this applies to a lab too. */
 int run_enter_fresh_project(const struct run *run, struct error *error);
 /* Does the same for a survey, whose cluster must be on localhost. Its view also covers directories
- * such as those in /var/lib, because nobody knows yet where the servers write. */
-int run_enter_guarded_project(const struct run *run, struct error *error);
+ * such as those in /var/lib, because nobody knows yet where the servers write. With `is_offline`,
+ * they cannot reach the host's services or other machines either. */
+int run_enter_guarded_project(const struct run *run, bool is_offline, struct error *error);
 /* Call this after a failed start. It copies the log files that the project has got since this
  * time of the wall clock, which would vanish with the view, and names the copy in the error. */
 void run_save_server_logs(const struct run *run, int64_t since_ns, struct error *error);

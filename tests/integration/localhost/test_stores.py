@@ -3,7 +3,9 @@ import ctypes
 import json
 import os
 import re
+import select
 import shutil
+import socket
 import subprocess
 from pathlib import Path
 
@@ -256,11 +258,40 @@ def test_init_describes_a_procfile_that_cannot_start():
     assert init('Procfile')['workload'] == {}
 
 
-@pytest.mark.parametrize('lines', [f'db: {REDIS}\nrelease: ./migrate', f'db: ./migrate; {REDIS}',
-                                   'release: ./migrate --user postgres'])
-def test_init_starts_no_procfile_that_runs_more_than_stores(lines):
-    Path('Procfile').write_text(f'{lines}\n')
-    assert 'Starting' not in sever(PASS, 'init', 'Procfile')
+def test_init_finds_a_store_behind_a_script_and_beside_an_application():
+    Path('db.sh').write_text(REDIS)
+    Path('Procfile').write_text('db: sh db.sh\napi: python3 member.py 7002\n'
+                                'worker: sleep 600\nrelease: touch migrated\n')
+    before = set(Path().iterdir())
+    cluster = init('Procfile')['cluster']
+    assert cluster['system'] == 'redis' and cluster['jobs'] == ['release']
+    assert 'leader' not in cluster and read('chaos.yaml')['audit'] == {'replicated': False}
+    assert set(cluster['without_clients']) == {'api', 'worker', 'release'}
+    file = Path('chaos.yaml')
+    assert set(Path().iterdir()) - before == {file}
+    file.write_text(re.sub('# (probes:|  health:|  job:)', r'\1', file.read_text()))
+    assert [probe['nodes'] for probe in read(file)['probes'].values()] == [['api'], ['worker']]
+    sever(PASS, 'validate', 'chaos.yaml')
+
+
+def test_init_lets_no_migration_reach_a_service_of_the_host():
+    Path('migrate.py').write_text('''if 1:
+        import socket
+        assert socket.socket().connect_ex(('127.0.0.1', 7100))
+        assert socket.socket(socket.AF_UNIX).connect_ex('real.sock')''')
+    Path('Procfile').write_text(f'db: {REDIS}\nrelease: python3 migrate.py\n')
+    with (socket.create_server(('127.0.0.1', 7100)) as tcp,
+          socket.create_server(os.path.abspath('real.sock'), family=socket.AF_UNIX) as unix):
+        assert init('Procfile')['cluster']['jobs'] == ['release']
+        assert select.select([tcp, unix], [], [], 0)[0] == []
+
+
+def test_a_read_only_store_gets_no_client():
+    Path('Procfile').write_text(f'db: {REDIS} --replicaof 127.0.0.1 7002\n')
+    assert 'system' not in init('Procfile')['cluster']
+    with wrap('Procfile'):
+        wait_until(lambda: 'Found Redis' in screen())
+    assert 'system' not in read()['cluster']
 
 
 def test_init_lets_asynchronous_replicas_lose_writes():

@@ -1,0 +1,9 @@
+/* Keeps a process and its descendants from reaching the host's services and other machines. */
+#ifndef SEVER_CHAOS_PROCESS_OFFLINE_H
+#define SEVER_CHAOS_PROCESS_OFFLINE_H
+
+/* Hides the host's Unix sockets, and enters an empty network namespace. The caller is entering a
+ * private view, and may still mount. Returns 0 or a negative errno. */
+int offline_enter(void);
+
+#endif
