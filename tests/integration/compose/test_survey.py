@@ -5,7 +5,6 @@ import os
 from pathlib import Path
 
 import oci
-import pytest
 import yaml
 from harness import PASS, sever, wait_until
 from localhost import ctl, screen, wrap
