@@ -8,6 +8,7 @@
 
 #include "chaos/audit/internal.h"
 #include "chaos/experiment/expect/type.h"
+#include "chaos/experiment/format.h"
 #include "chaos/experiment/type.h"
 
 #define WARNING_NS (2 * NS_PER_S) /* the time to wait if the result is only a warning */
@@ -255,11 +256,24 @@ static void await_services(struct audit *audit, const struct audit_service *serv
     free(watches);
 }
 
-/* Without a load, and in a stack, each node has to respond as it must after a start. */
+/* Without a load, and in a stack, each node has to respond as it must after a start. So do the
+ * lines of a Procfile about which the clients of its store show nothing. */
+static node_set find_awaited(const struct experiment *experiment)
+{
+    const struct experiment_cluster *cluster = &experiment->cluster;
+    if (experiment->workload.is_absent || cluster->is_stack)
+        return node_set_all(cluster->node_count);
+    bool has_store =
+        experiment_has_procfile(cluster) && experiment_workload_has_clients(&experiment->workload);
+    if (!has_store || !format_has(experiment, FORMAT_AWAITS_APPLICATION))
+        return 0;
+    return cluster->non_voters & ~cluster->localhost->jobs;
+}
+
 static void await_responses(struct audit *audit)
 {
     struct text reason = {0};
-    node_set silent = audit_find_obliged(audit);
+    node_set silent = find_awaited(audit->experiment);
     while (audit->findings->service == CHECK_SERVICE_RESUMED) {
         struct history_operation example = {0}, other;
         silent &= audit_find_obliged(audit);
@@ -322,8 +336,7 @@ static void compare(struct audit *audit)
     bool has_ports = count && experiment->probes[count - 1].is_ports;
     if (experiment->workload.is_absent && !audit->up)
         audit_report_outage(audit, "");
-    if ((experiment->workload.is_absent || experiment->cluster.is_stack) &&
-        audit->setup.operations->responds)
+    if (audit->setup.operations->responds)
         await_responses(audit);
     await_services(audit, audit->services, AUDIT_PROBES + count - has_ports);
     if (findings->baseline.has_leader)

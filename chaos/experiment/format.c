@@ -41,6 +41,7 @@ static const struct {
     [FORMAT_CONFIRMS_RAFTKV] = {11, "any server with its protocol counts as raftkv"},
     [FORMAT_JUDGES_LIFE_CYCLE] = {11, "restarts and handovers count only without other faults"},
     [FORMAT_MEASURES_AUDIT_LIMIT] = {11, "the audit waits as long as the startup may take"},
+    [FORMAT_AWAITS_APPLICATION] = {11, "the audit skips a Procfile's lines without clients"},
 };
 
 bool format_has(const struct experiment *experiment, enum format_rule rule)

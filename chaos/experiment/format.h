@@ -48,6 +48,7 @@ enum format_rule {
     FORMAT_SYNCS_LAUNCH,           /* On localhost, what the launcher has written is durable. */
     FORMAT_CONFIRMS_RAFTKV,        /* Without a `system`, the nodes must identify as raftkv. */
     FORMAT_KEEPS_EMPTY_KEYS,       /* With a bound on staleness, no write hides an emptied key. */
+    FORMAT_AWAITS_APPLICATION,     /* A Procfile's lines without clients must respond again. */
     FORMAT_RULES,
 };
 

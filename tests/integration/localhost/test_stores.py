@@ -11,7 +11,7 @@ from pathlib import Path
 
 import pytest
 import yaml
-from harness import CANNOT_RUN, PASS, sever, skip, wait_until
+from harness import CANNOT_RUN, FAIL, PASS, sever, skip, wait_until
 from localhost import ctl, prepare, screen, wrap
 
 REQUIRES = ['namespaces', 'redis-server', 'etcd', 'curl']
@@ -272,6 +272,17 @@ def test_init_finds_a_store_behind_a_script_and_beside_an_application():
     file.write_text(re.sub('# (probes:|  health:|  job:)', r'\1', file.read_text()))
     assert [probe['nodes'] for probe in read(file)['probes'].values()] == [['api'], ['worker']]
     sever(PASS, 'validate', 'chaos.yaml')
+
+
+def test_the_client_of_a_store_does_not_hide_an_application_that_stays_down():
+    Path('Procfile').write_text(f'db: {REDIS}\n'
+                                'web: mkdir once || sleep 600; python3 member.py 7002\n')
+    experiment = init('Procfile')
+    del experiment['nemesis']
+    experiment.update(duration='3s', timeline=[{'at': '1s', 'restart': 'web'}],
+                      audit={'within': '3s'}, expect=['serves again'])
+    Path('chaos.yaml').write_text(yaml.safe_dump(experiment, sort_keys=False))
+    assert 'web had responded before the faults' in sever(FAIL, 'run', 'chaos.yaml')
 
 
 def test_init_lets_no_migration_reach_a_service_of_the_host():
