@@ -377,6 +377,23 @@ static void make_read_only(const char *path)
         mount(NULL, path, NULL, MS_REMOUNT | MS_BIND | MS_RDONLY, NULL);
 }
 
+/* The private roots are mounted on top afterwards, and are then the only places for lasting data. */
+static void make_all_read_only(void)
+{
+    static const char *const transient[] = {"/dev", "/proc", "/run", "/sys"};
+    glob_t found = {0};
+    glob("{/*,/run/media}", GLOB_BRACE, NULL, &found);
+    for (size_t i = 0; i < found.gl_pathc; i++) {
+        struct stat status;
+        bool may_hold_data = lstat(found.gl_pathv[i], &status) == 0 && !S_ISLNK(status.st_mode);
+        for (size_t k = 0; k < sizeof(transient) / sizeof(transient[0]); k++)
+            may_hold_data &= strcmp(found.gl_pathv[i], transient[k]) != 0;
+        if (may_hold_data)
+            make_read_only(found.gl_pathv[i]);
+    }
+    globfree(&found);
+}
+
 static void note_covered(const struct private_root *root, size_t index)
 {
     char upper[NAME_BYTES];
@@ -401,6 +418,8 @@ static int cover(struct private_view *view)
         originals[i] = open(view->roots[i].path, O_PATH | O_DIRECTORY | O_CLOEXEC);
         staged[i] = stage(view, i, has_layers);
     }
+    if (view->is_offline)
+        make_all_read_only();
     for (size_t i = 0; i < count; i++) {
         int bound = staged[i] < 0 ? staged[i] : bind_at(staged[i], view->roots[i].path, 0);
         if (bound == 0)

@@ -33,7 +33,9 @@ struct private_view {
     bool replaces_sockets; /* It sets this if servers may remove their stale Unix sockets. */
     /* It sets this to cover the writable directories in places such as /var/lib too. */
     bool guards_system_data;
-    bool is_offline; /* It sets this to hide the host's services (offline.h), which needs mounts. */
+    /* It sets this to hide the host's services (offline.h), and to make the files outside the view
+     * read-only. That needs mounts. */
+    bool is_offline;
     struct private_root {
         char *path;
         bool is_project, is_system_data;

@@ -297,6 +297,16 @@ def test_init_lets_no_migration_reach_a_service_of_the_host():
         assert select.select([tcp, unix], [], [], 0)[0] == []
 
 
+def test_init_lets_no_migration_change_a_file_outside_the_copy():
+    Path('migrate.py').write_text('''if 1:
+        import os
+        assert all(os.statvfs(path).f_flag & os.ST_RDONLY for path in ('/etc', '/usr', '/var/log'))
+        open('migrated', 'w')''')
+    Path('Procfile').write_text(f'db: {REDIS}\nrelease: python3 migrate.py\n')
+    assert init('Procfile')['cluster']['jobs'] == ['release']
+    assert not Path('migrated').exists()
+
+
 def test_a_read_only_store_gets_no_client():
     Path('Procfile').write_text(f'db: {REDIS} --replicaof 127.0.0.1 7002\n')
     assert 'system' not in init('Procfile')['cluster']
