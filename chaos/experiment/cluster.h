@@ -126,6 +126,7 @@ struct experiment_cluster {
     struct experiment_pair *environment; /* values are templates */
     size_t environment_count;
     char *leader_line;                        /* If NULL, the timeline cannot use `leader`. */
+    bool has_recognized_leader;               /* A wrap has set that line, for only some nodes. */
     bool minority_exits[EXPERIMENT_STATUSES]; /* the exit statuses that the file lists */
     struct restart_policy restart;
     uint64_t ready_within_ns;

@@ -124,7 +124,8 @@ bool nemesis_excuses_status(const struct experiment_cluster *cluster, size_t nod
 {
     if (exit_status < 0)
         return false;
-    bool has_quorum = !cluster->is_stack || cluster->leader_line;
+    bool has_quorum =
+        !cluster->is_stack || (cluster->leader_line && !cluster->has_recognized_leader);
     return (exit_status == 0 && has_quorum) || cluster->minority_exits[exit_status] ||
            restart_policy_expects(experiment_restart_of(cluster, node), exit_status) ||
            (has_quorum && exit_status == system_type_of(cluster->system)->leaves_with);

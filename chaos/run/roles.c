@@ -20,6 +20,7 @@ int run_use_store_roles(struct run_context *context, const struct store_roles *r
         driver_set_login(user, NULL, NULL);
     free(section->leader_line);
     section->leader_line = leader_line ? memory_copy_text(leader_line) : NULL;
+    section->has_recognized_leader = leader_line != NULL;
     cluster_set_store_roles(run->cluster, roles);
     int code =
         run->observer ? observer_resume(run->observer, error) : run_start_observing(run, error);
@@ -31,8 +32,7 @@ void run_forget_store_roles(struct run_context *context)
 {
     const struct run *run = context->state;
     const struct store_roles none = {.driver = cluster_role_driver(run->cluster)};
-    bool began_with_roles = run->driver_setup.leader_line != NULL;
-    if (context->experiment.cluster.leader_line && !began_with_roles)
+    if (context->experiment.cluster.has_recognized_leader)
         run_use_store_roles(context, &none, NULL, NULL, &(struct error){0});
 }
 
