@@ -111,11 +111,11 @@ int recorded_probe_choose_result(int one, int other)
     return !one || is_redirect(one) || (is_rejection(one) && !is_redirect(other)) ? other : one;
 }
 
-/* Many servers throw an exception for a missing key. A 503 or a timeout is an outage instead. */
+/* Many servers throw an exception for a missing key. A 503 or a timeout is an outage instead. A
+ * redirect may point to a node with an outage, so it counts only if every node sends one. */
 bool recorded_probe_may_lack_data(int result)
 {
-    return is_redirect(result) || is_rejection(result) || result == INTERNAL_ERROR ||
-           result == -ECONNRESET;
+    return is_rejection(result) || result == INTERNAL_ERROR || result == -ECONNRESET;
 }
 
 /* Both members are 0 if a node serves the request. */
@@ -140,7 +140,7 @@ static struct refusal ask_nodes(struct real_cluster *cluster, const struct exper
         if (probe->follows_write && recorded_probe_may_lack_data(result))
             refusal.missing_data = recorded_probe_choose_result(refusal.missing_data, result);
     }
-    if (is_rejection(refusal.result))
+    if (is_rejection(refusal.result) || (probe->follows_write && is_redirect(refusal.result)))
         refusal.missing_data = refusal.result;
     return refusal;
 }

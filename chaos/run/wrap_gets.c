@@ -187,8 +187,8 @@ static void add_choice(struct chooser *self, const struct http_get *get)
     same->has_failed |= get->failures > 0;
 }
 
-/* Sever cannot read other protocols, so whatever the user has sent to a node that answered none of
- * the GETs, such as a database, may have been a write. */
+/* Sever cannot read other protocols, so whatever the user has sent to a program that answered none
+ * of the GETs, such as a database, may have been a write. */
 static bool has_used_other_node(const struct chooser *self)
 {
     json_t *links = wrap_test_count_bytes(self->cluster), *bytes;
@@ -204,7 +204,10 @@ static bool has_used_other_node(const struct chooser *self)
     }
     json_decref(links);
     for (size_t i = 0; i < self->count; i++)
-        used &= ~self->choices[i].nodes;
+        for (size_t node = 0; node < self->section->node_count; node++)
+            if (node_set_has(self->choices[i].nodes, node) ||
+                run_same_program(self, self->choices[i].node, node))
+                used &= ~node_set_of(node);
     return used != 0;
 }
 

@@ -42,6 +42,25 @@ static struct check_period *hide_nodes(const struct experiment_expectation *expe
     return periods;
 }
 
+/* Returns whether all responses after the last fault came from a rate limit. */
+static bool ends_throttled(const struct history *history, const struct check_timeline *timeline)
+{
+    uint64_t calm_ns = 0;
+    bool is_throttled = false;
+    for (size_t i = 0; i + 1 < timeline->count; i++)
+        if (timeline->periods[i].faulty)
+            calm_ns = timeline->periods[i].end_ns;
+    for (size_t i = 0; i < history->count; i++) {
+        const struct history_operation *operation = &history->operations[i];
+        if (operation->outcome != HISTORY_OK || operation->invoke_ns < calm_ns)
+            continue;
+        if (!operation->is_throttled)
+            return false;
+        is_throttled = true;
+    }
+    return is_throttled;
+}
+
 static void evaluate_probe(const struct judge *judge, size_t probe,
                            const struct experiment_expectation *expectation,
                            struct check_timeline timeline, const struct check_settings *settings,
@@ -60,6 +79,9 @@ static void evaluate_probe(const struct judge *judge, size_t probe,
     check_evaluate(expectation, &run,
                    judge->observed->periods ? CHECK_RUN_COMPLETE : CHECK_RUN_ABORTED, settings,
                    finding);
+    if (finding->verdict == CHECK_PASS && ends_throttled(&own, &timeline))
+        check_result_set(finding, CAUSE_EXPERIMENT,
+                         "not tested: every response after the last fault was HTTP 429");
     if (judge->observed->probes != judge->observed->history)
         finding->evidence_count = 0;
     for (size_t i = 0; i < finding->evidence_count; i++)

@@ -140,7 +140,7 @@ def test_after_a_write_an_exception_may_mean_missing_data():
     assert 'dropped, because GET /item got HTTP 500' in run(PASS)
 
 
-def test_a_stream_is_dropped_and_a_rate_limit_only_warns():
+def test_a_stream_is_dropped_and_a_rate_limit_proves_nothing():
     with wrap('--nodes', '1', script='python3 server.py 7001'):
         send(('GET', '/limited', {}))
         urllib.request.urlopen('http://127.0.0.1:7001/stream', timeout=60).close()
@@ -150,6 +150,7 @@ def test_a_stream_is_dropped_and_a_rate_limit_only_warns():
     change_server('True, False', 'False, False')
     output = run(PASS)
     assert 'GET /stream did not end' in output and 'requests got HTTP 429' in output
+    assert 'serves again: not tested' in output
 
 
 def test_a_role_and_a_rejected_generic_probe_do_not_count_as_requests():

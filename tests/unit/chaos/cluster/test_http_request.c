@@ -205,7 +205,7 @@ static void a_follower_does_not_hide_the_result_of_its_leader(void **state)
 static void an_outage_is_not_taken_for_missing_data(void **state)
 {
     (void)state;
-    static const int cases[][2] = {{302, true},         {404, true},           {500, true},
+    static const int cases[][2] = {{302, false},        {404, true},           {500, true},
                                    {-ECONNRESET, true}, {502, false},          {503, false},
                                    {-ETIMEDOUT, false}, {-ECONNREFUSED, false}};
     for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++)
