@@ -523,9 +523,9 @@ static int choose_workload(struct cluster_survey *survey, struct error *error)
     if (options->role &&
         survey->options->needs_no_requests) /* A driver would replace the option. */
         store = NULL;
-    if (store && store->is_read_only && survey->options->needs_no_requests) {
-        text_append(&survey->warnings, "the experiment has no client, because %s is read-only\n",
-                    survey->section->nodes[node_set_first(store->nodes)]);
+    if (store && store->obstacle && survey->options->needs_no_requests) {
+        text_append(&survey->warnings, "the experiment has no client, because %s %s\n",
+                    survey->section->nodes[store->obstacle_node], store->obstacle);
         store = NULL;
     }
     if (!store && survey->options->needs_no_requests) {

@@ -269,13 +269,12 @@ static bool may_end_without_service(const struct wrap *wrap, node_set nodes)
     return wrap->has_network_fault || (nodes & ~running);
 }
 
-/* In a lab, a client would change which nodes vote, unless all of them form the store. MongoDB
- * confirms its protocol without a login, so its client may still be refused. */
-static bool test_gets_store_client(const struct wrap *wrap)
+/* In a lab, a client would change which nodes vote, unless all of them form the store. The
+ * handshake cannot check the login that MongoDB's client takes from an image's settings. */
+static bool test_suits_store_client(const struct wrap *wrap, const struct recognized_store *store)
 {
     const struct experiment_cluster *section = &wrap->run.experiment.cluster;
-    const struct recognized_store *store = survey_choose_store(&wrap->store.found, NULL);
-    if (!store || store->is_read_only || may_end_without_service(wrap, store->nodes))
+    if (may_end_without_service(wrap, store->nodes))
         return false;
     if (section->localhost)
         return !has_requests(&wrap->hooks.written);
@@ -286,13 +285,17 @@ static bool test_gets_store_client(const struct wrap *wrap)
 void wrap_requests_choose_test(struct wrap *wrap)
 {
     struct error error = {0};
-    bool uses_store = test_gets_store_client(wrap);
+    const struct recognized_store *store = survey_choose_store(&wrap->store.found, NULL);
+    bool uses_store = store && test_suits_store_client(wrap, store);
     int code = 0;
     if (wrap->hooks.has_other_requests)
         return;
     if (wrap->options.load && would_change_real_data(wrap)) {
         warn_of_real_data(wrap);
         code = use_for_test(wrap, &wrap->requests.without_writes, &error);
+    } else if (uses_store && store->obstacle && !request_options_are_given(&wrap->options)) {
+        wrap_print_line("warning: ", "the test has no client, because %s %s.",
+                        cluster_node_name(wrap->cluster, store->obstacle_node), store->obstacle);
     } else if (!has_chosen_load(wrap) &&
                (uses_store || request_options_are_given(&wrap->options))) {
         code = add_requests_to_test(wrap, &error);

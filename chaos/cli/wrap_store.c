@@ -116,7 +116,9 @@ void wrap_store_follow(struct wrap *wrap)
     if (wrap->stack) /* The stores of most stacks have passwords. */
         return;
     const char *problem = text_get(&own->found.problems);
-    if (!*problem || own->has_warned || monotonic_now_ns() < own->changed_ns + WARNING_NS)
+    bool may_be_starting =
+        !own->found.needs_login && monotonic_now_ns() < own->changed_ns + WARNING_NS;
+    if (!*problem || own->has_warned || may_be_starting)
         return;
     own->has_warned = true;
     wrap_print_line("", "%.*s. Faults work all the same.", (int)strcspn(problem, "\n"), problem);

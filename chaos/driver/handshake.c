@@ -7,8 +7,14 @@
 #include <string.h>
 #include <sys/socket.h>
 
+#include "chaos/driver/resp_client.h"
 #include "proxy/base/memory.h"
 #include "proxy/base/wait.h"
+
+#define UNUSED_KEY "sever00000000k0" /* It resembles the keys of a test. */
+#define READ_ONLY "is read-only"
+#define NOT_PERMITTED "denies access: set SEVER_USER and SEVER_PASSWORD to a user who may write"
+#define NOT_INITIALIZED "was not initialized at startup: initialize the cluster in your script"
 
 enum { MONGODB_RESPONSE_MAX = 16384 };
 
@@ -50,10 +56,30 @@ bool handshake_raftkv(const struct driver_endpoint *endpoint, uint64_t deadline_
     return has_sign(&driver_raftkv, endpoint, deadline_ns, "raftkv_version:", result);
 }
 
+/* etcd checks the permission to write even if the comparison fails, as it does for a missing key.
+ * Without a password, a read is enough to show whether authentication is enabled. */
+static const char *find_etcd_obstacle(const struct driver_endpoint *endpoint, uint64_t deadline_ns)
+{
+    struct history_operation operation = {.function =
+                                              driver_password() ? HISTORY_CAS : HISTORY_READ,
+                                          .key = UNUSED_KEY,
+                                          .expected = 1,
+                                          .value = 1};
+    void *client = driver_etcd.open(endpoint);
+    driver_etcd.operate(client, &operation, deadline_ns);
+    driver_etcd.close(client);
+    if (strstr(operation.reason, "permission denied"))
+        return NOT_PERMITTED;
+    return *driver_advise_login(operation.reason) ? HANDSHAKE_NEEDS_LOGIN : NULL;
+}
+
 bool handshake_etcd(const struct driver_endpoint *endpoint, uint64_t deadline_ns,
                     struct handshake *result)
 {
-    return has_sign(&driver_etcd, endpoint, deadline_ns, "role:", result);
+    if (!has_sign(&driver_etcd, endpoint, deadline_ns, "role:", result))
+        return false;
+    result->obstacle = find_etcd_obstacle(endpoint, deadline_ns);
+    return true;
 }
 
 bool handshake_postgres(const struct driver_endpoint *endpoint, uint64_t deadline_ns,
@@ -63,10 +89,45 @@ bool handshake_postgres(const struct driver_endpoint *endpoint, uint64_t deadlin
     bool is_confirmed = query(&driver_postgres, endpoint, deadline_ns, "role:", &status, result);
     if (resp_info_has_line(text_get(&status), status.length, "role:primary"))
         result->primary_port = address_port(endpoint->target);
-    result->is_read_only = !result->is_primary;
+    if (!result->is_primary)
+        result->obstacle = READ_ONLY;
+    else if (driver_postgres_may_create(endpoint, deadline_ns) == 0)
+        result->obstacle = NOT_PERMITTED;
     result->needs_login |= strstr(result->refusal, "does not exist") != NULL;
     text_free(&status);
     return is_confirmed;
+}
+
+/* Returns whether the server has responded. NX and XX exclude each other, so this SET never writes,
+ * but Redis checks the permission before the syntax. */
+static bool find_redis_obstacle(const struct driver_endpoint *endpoint, uint64_t deadline_ns,
+                                struct handshake *result)
+{
+    static const struct {
+        const char *words[5];
+        size_t count;
+    } requests[] = {{{"GET", UNUSED_KEY}, 2},
+                    {{"SET", UNUSED_KEY, "1", "NX", "XX"}, 5},
+                    {{"CLUSTER", "INFO"}, 2}};
+    size_t count = result->is_sharded ? 3 : 2;
+    struct resp_client *client = resp_client_open(endpoint);
+    struct text replies = {0};
+    bool has_responded = true;
+    for (size_t i = 0; has_responded && i < count; i++) {
+        int code =
+            resp_client_query(client, requests[i].words, requests[i].count, deadline_ns, &replies);
+        has_responded = code == 0 || code == -EPROTO;
+    }
+    const char *text = text_get(&replies);
+    if (strstr(text, "NOPERM") || strstr(text, "unknown command"))
+        result->obstacle = NOT_PERMITTED;
+    else if (strstr(text, "cluster_slots_assigned:0"))
+        result->obstacle = NOT_INITIALIZED;
+    else if (result->is_sharded && driver_password() && !getenv("REDISCLI_AUTH"))
+        result->obstacle = "requires a password from redis-cli: set REDISCLI_AUTH";
+    text_free(&replies);
+    resp_client_close(client);
+    return has_responded;
 }
 
 /* raftkv's driver returns all sections of INFO, whereas Redis's own returns only one. */
@@ -80,7 +141,11 @@ bool handshake_redis(const struct driver_endpoint *endpoint, uint64_t deadline_n
     const char *info = text_get(&status);
     result->is_witness = strstr(info, "sentinel_masters:") != NULL;
     result->is_sharded = resp_info_has_line(info, status.length, "cluster_enabled:1");
-    result->is_read_only = !result->is_primary;
+    result->needs_login |= strstr(result->refusal, "NOPERM") != NULL;
+    if (is_confirmed && result->is_primary)
+        is_confirmed = find_redis_obstacle(endpoint, deadline_ns, result);
+    else
+        result->obstacle = READ_ONLY;
     result->is_cache = !resp_info_has_line(info, status.length, "aof_enabled:1");
     if (result->is_witness || result->is_sharded)
         result->primary_port = 0;
@@ -114,29 +179,60 @@ static bool has_field(const char *message, size_t length, const char *name)
     return memmem(message, length, name, strlen(name) + 1) != NULL;
 }
 
+/* Returns the length of the response. */
+static size_t call_mongodb(const struct driver_endpoint *endpoint, uint64_t deadline_ns,
+                           const char *request, size_t size, char response[MONGODB_RESPONSE_MAX])
+{
+    struct resp_connection connection;
+    size_t length = 0;
+    resp_init(&connection);
+    int code =
+        resp_connect(&connection, endpoint->target, NULL, deadline_ns, endpoint->abort_fd, NULL);
+    if (code == 0 && send(connection.fd, request, size, MSG_NOSIGNAL) > 0)
+        length = receive_message(connection.fd, endpoint->abort_fd, deadline_ns, response,
+                                 MONGODB_RESPONSE_MAX);
+    resp_close(&connection);
+    return length;
+}
+
 /* The command isMaster needs no login. */
-bool handshake_mongodb(const struct driver_endpoint *endpoint, uint64_t deadline_ns,
-                       struct handshake *result)
+static bool read_mongodb_state(const struct driver_endpoint *endpoint, uint64_t deadline_ns,
+                               struct handshake *result)
 {
     static const char request[] = "\x37\0\0\0\1\0\0\0\0\0\0\0\xdd\7\0\0" /* the header of OP_MSG */
                                   "\0\0\0\0\0" /* no flags, and a section with one document */
                                   "\x22\0\0\0\x10isMaster\0\1\0\0\0\2$db\0\6\0\0\0admin\0";
     static const char primary[] = "\bismaster\0\1"; /* a Boolean field that is true */
     char response[MONGODB_RESPONSE_MAX] = "";
-    struct resp_connection connection;
-    size_t length = 0;
-    resp_init(&connection);
-    int code =
-        resp_connect(&connection, endpoint->target, NULL, deadline_ns, endpoint->abort_fd, NULL);
-    if (code == 0 && send(connection.fd, request, sizeof(request), MSG_NOSIGNAL) > 0)
-        length = receive_message(connection.fd, endpoint->abort_fd, deadline_ns, response,
-                                 sizeof(response));
-    resp_close(&connection);
+    size_t length = call_mongodb(endpoint, deadline_ns, request, sizeof(request), response);
     result->is_primary = memmem(response, length, primary, sizeof(primary) - 1) != NULL;
     result->is_witness = has_field(response, length, "arbiterOnly");
-    if (!has_field(response, length, "setName") && !has_field(response, length, "isreplicaset"))
+    if (has_field(response, length, "isreplicaset"))
+        result->obstacle = NOT_INITIALIZED;
+    else if (!has_field(response, length, "setName"))
         result->primary_port = address_port(endpoint->target);
     return has_field(response, length, "maxWireVersion");
+}
+
+static bool mongodb_requires_login(const struct driver_endpoint *endpoint, uint64_t deadline_ns)
+{
+    static const char request[] = "\x39\0\0\0\1\0\0\0\0\0\0\0\xdd\7\0\0" /* the header of OP_MSG */
+                                  "\0\0\0\0\0" /* no flags, and a section with one document */
+                                  "\x24\0\0\0\2find\0\6\0\0\0sever\0\2$db\0\6\0\0\0sever\0";
+    char response[MONGODB_RESPONSE_MAX] = "";
+    size_t length = call_mongodb(endpoint, deadline_ns, request, sizeof(request), response);
+    return has_field(response, length, "Unauthorized");
+}
+
+/* Only the client program can log in, so a login that the user has given is trusted. */
+bool handshake_mongodb(const struct driver_endpoint *endpoint, uint64_t deadline_ns,
+                       struct handshake *result)
+{
+    if (!read_mongodb_state(endpoint, deadline_ns, result))
+        return false;
+    if (!driver_user() && mongodb_requires_login(endpoint, deadline_ns))
+        result->obstacle = HANDSHAKE_NEEDS_LOGIN;
+    return true;
 }
 
 static void *copy_endpoint(const struct driver_endpoint *endpoint)
@@ -149,7 +245,7 @@ static void *copy_endpoint(const struct driver_endpoint *endpoint)
 static int read_mongodb_role(void *client, uint64_t deadline_ns, struct text *out)
 {
     struct handshake result = {0};
-    if (!handshake_mongodb(client, deadline_ns, &result))
+    if (!read_mongodb_state(client, deadline_ns, &result))
         return -ENOTCONN;
     text_append(out, "role:%s\r\n", result.is_primary ? "leader" : "follower");
     return 0;

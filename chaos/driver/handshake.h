@@ -4,12 +4,15 @@
 
 #include "chaos/driver/driver.h"
 
+#define HANDSHAKE_NEEDS_LOGIN "requires a login: set SEVER_USER and SEVER_PASSWORD"
+
 struct handshake {
     /* This is the port of the server's primary, which may be the server itself. It tells separate
      * stores apart, and is 0 if it is unknown. */
     uint16_t primary_port;
     bool is_primary, is_witness, is_cache, is_sharded;
-    bool is_read_only; /* It is a replica that neither forwards writes nor takes over by itself. */
+    /* This says why Sever's client cannot write here, or is NULL. It follows the node's name. */
+    const char *obstacle;
     bool needs_login;  /* The server has refused the login, so another attempt would not help. */
     char refusal[256]; /* the server's error, or "" */
 };
@@ -23,6 +26,9 @@ handshake_fn handshake_apkv, handshake_etcd, handshake_mongodb, handshake_postgr
 
 /* This driver only reads the status, which has a MongoDB server's role. */
 extern const struct driver handshake_mongodb_roles;
+
+/* Returns 1 if the user may create tables, 0 if not, or a negative errno. */
+int driver_postgres_may_create(const struct driver_endpoint *endpoint, uint64_t deadline_ns);
 
 /* Makes the calling thread log in as this user, until it passes NULL.
  * SEVER_USER takes precedence. */

@@ -22,6 +22,7 @@
 #include <unistd.h>
 
 #include "chaos/driver/driver.h"
+#include "chaos/driver/handshake.h"
 #include "chaos/experiment/type.h"
 #include "chaos/history/history.h"
 #include "proxy/base/monotonic.h"
@@ -509,6 +510,19 @@ static bool ping(void *client, uint64_t deadline_ns)
     bool answers = query(client, "SELECT 1", deadline_ns, &result) == 0;
     PQclear(result);
     return answers;
+}
+
+int driver_postgres_may_create(const struct driver_endpoint *endpoint, uint64_t deadline_ns)
+{
+    static const char statement[] = "SELECT has_schema_privilege(current_schema(), 'CREATE') AND "
+                                    "current_setting('transaction_read_only') = 'off'";
+    struct postgres_client *self = open_client(endpoint);
+    PGresult *result;
+    int code = query(self, statement, deadline_ns, &result);
+    bool is_allowed = code == 0 && PQntuples(result) > 0 && PQgetvalue(result, 0, 0)[0] == 't';
+    PQclear(result);
+    close_client(self);
+    return code < 0 ? code : is_allowed;
 }
 
 static int prepare(void *client, unsigned keys, const char *node, uint64_t deadline_ns,

@@ -17,6 +17,9 @@
 #include "proxy/base/text_file.h"
 
 #define REQUEST_TIMEOUT_NS NS_PER_S
+#define UPDATE_NS (2 * NS_PER_S) /* Obstacles are updated at least this often during startup. */
+#define IDLE_NS (NS_PER_S / 2)   /* A launcher may look idle between two of its commands. */
+#define SETUP_NS (15 * NS_PER_S) /* A launcher that stays busy for longer is doing other work. */
 enum { PAUSE_MS = 100, CLIENT_WORDS = 2, USERS = 2 };
 
 static const struct protocol {
@@ -39,6 +42,7 @@ enum { PROTOCOLS = sizeof(protocols) / sizeof(protocols[0]) };
 struct candidate {
     const struct protocol *protocol; /* This is NULL if the node is no candidate. */
     const char *user;
+    size_t user_index;
     struct handshake handshake;
     uint16_t port; /* This is 0 until the node is confirmed. */
     /* These copies let another thread send the requests while the cluster changes. */
@@ -183,6 +187,7 @@ static bool try_other_users(const struct driver_endpoint *endpoint, struct candi
         if (candidate->users[i][0] &&
             protocol->shake_hands(endpoint, monotonic_now_ns() + REQUEST_TIMEOUT_NS, &handshake)) {
             candidate->user = protocol->users[i];
+            candidate->user_index = i;
             candidate->handshake = handshake;
         }
     }
@@ -214,6 +219,25 @@ static void try_ports(int abort_fd, size_t node, uint64_t deadline_ns, struct ca
         if (is_confirmed)
             candidate->port = server->ports[i];
     }
+}
+
+/* A server that does not respond keeps its last result. */
+static void update_obstacle(int abort_fd, size_t node, struct candidate *candidate)
+{
+    struct handshake handshake = {0};
+    struct address target = candidate->address;
+    const struct driver_endpoint endpoint = {
+        .target = &target, .abort_fd = abort_fd, .node_count = 1, .node = node};
+    address_set_port(&target, candidate->port);
+    driver_try_user(candidate->user ? candidate->users[candidate->user_index] : NULL);
+    uint64_t deadline_ns = monotonic_now_ns() + REQUEST_TIMEOUT_NS;
+    bool is_confirmed = candidate->protocol->shake_hands(&endpoint, deadline_ns, &handshake);
+    bool has_timed_out = monotonic_now_ns() + PAUSE_MS * NS_PER_MS >= deadline_ns;
+    driver_try_user(NULL);
+    if (is_confirmed && !has_timed_out)
+        candidate->handshake.obstacle = handshake.obstacle;
+    else if (handshake.needs_login)
+        candidate->handshake.obstacle = HANDSHAKE_NEEDS_LOGIN;
 }
 
 static int confirm(struct real_cluster *cluster, uint64_t deadline_ns, struct candidate *candidates,
@@ -265,11 +289,18 @@ static void add_node(struct recognition *result, const struct candidate *candida
             (struct recognized_store){.system = own->protocol->system,
                                       .user = own->user,
                                       .is_cache = true,
-                                      .is_read_only = true,
+                                      .obstacle = own->handshake.obstacle,
+                                      .obstacle_node = node,
                                       .is_sharded = own->handshake.is_sharded};
-    result->stores[index].nodes |= node_set_of(node);
-    result->stores[index].is_cache &= own->handshake.is_cache;
-    result->stores[index].is_read_only &= own->handshake.is_read_only;
+    struct recognized_store *store = &result->stores[index];
+    store->nodes |= node_set_of(node);
+    store->is_cache &= own->handshake.is_cache;
+    if (!own->handshake.obstacle) {
+        store->obstacle = NULL;
+    } else if (store->obstacle && own->handshake.is_primary) {
+        store->obstacle = own->handshake.obstacle;
+        store->obstacle_node = node;
+    }
 }
 
 /* A witness most likely watches the store that has the most replicas. */
@@ -301,6 +332,7 @@ static void collect(const struct real_cluster *cluster, const struct candidate *
     for (size_t i = 0; i < cluster->node_count; i++) {
         const struct candidate *candidate = &candidates[i];
         result->ports[i] = candidate->port;
+        result->needs_login |= candidate->handshake.needs_login;
         if (candidate->protocol && !candidate->port)
             append_problem(cluster_node_name(cluster, i), candidate, &result->problems);
         else if (candidate->protocol && !candidate->handshake.is_witness)
@@ -326,13 +358,16 @@ int recognition_run(struct real_cluster *cluster, uint64_t deadline_ns, struct r
 
 struct recognizer {
     const struct real_cluster *cluster;
-    /* During a round, only the thread may use their `user`, `handshake` and `port`. */
+    /* During a round, only the thread may use their user, handshake and port. */
     struct candidate candidates[EXPERIMENT_NODES_MAX];
     pthread_t thread;
     bool is_in_round;
     atomic_bool has_finished_round;
     int stop_fd;
     uint64_t changed_ns, due_ns; /* when the nodes last changed, and when the next round begins */
+    uint64_t busy_ns;       /* when the launcher was last seen at work, or 0 once it has finished */
+    bool has_undecided;     /* The round may confirm a candidate. */
+    bool updates_obstacles; /* The round also asks the confirmed candidates. */
 };
 
 struct recognizer *recognizer_create(const struct real_cluster *cluster)
@@ -347,10 +382,16 @@ static void *ask_candidates(void *context)
 {
     struct recognizer *self = context;
     bool is_lab = !self->cluster->experiment->cluster.localhost;
-    for (size_t i = 0; i < EXPERIMENT_NODES_MAX; i++)
-        if (is_undecided(&self->candidates[i]) &&
-            cluster_go_to_node(self->cluster, is_lab ? i : 0, NULL) == 0)
-            try_ports(self->stop_fd, i, UINT64_MAX, &self->candidates[i]);
+    for (size_t i = 0; i < EXPERIMENT_NODES_MAX; i++) {
+        struct candidate *candidate = &self->candidates[i];
+        bool is_due = candidate->port ? self->updates_obstacles : is_undecided(candidate);
+        if (!is_due || cluster_go_to_node(self->cluster, is_lab ? i : 0, NULL) != 0)
+            continue;
+        if (candidate->port)
+            update_obstacle(self->stop_fd, i, candidate);
+        else
+            try_ports(self->stop_fd, i, UINT64_MAX, candidate);
+    }
     atomic_store(&self->has_finished_round, true);
     return NULL;
 }
@@ -376,10 +417,48 @@ static bool follow_nodes(struct recognizer *self)
     return has_undecided;
 }
 
+/* In a shell, all commands before the first fault count as the launcher's. */
+static bool launcher_is_busy(const struct recognizer *self, uint64_t now_ns)
+{
+    const struct localhost *localhost = localhost_of(self->cluster);
+    if (localhost->section->localhost->is_shell)
+        return localhost->pinned_steps == 0;
+    return now_ns < self->changed_ns + SETUP_NS && census_is_busy(localhost->census);
+}
+
+/* A test repeats what the launcher does to a store, but not what the user does by hand. The
+ * obstacles are therefore updated only until the launcher has finished. Returns whether they need
+ * an update. */
+static bool follow_launcher(struct recognizer *self)
+{
+    uint64_t now_ns = monotonic_now_ns();
+    bool has_candidate = false;
+    for (size_t i = 0; i < self->cluster->node_count; i++)
+        has_candidate |= self->candidates[i].protocol != NULL;
+    bool may_be_busy = self->busy_ns || now_ns < self->changed_ns + IDLE_NS;
+    if (!self->cluster->experiment->cluster.localhost || !has_candidate || !may_be_busy)
+        return false;
+    if (launcher_is_busy(self, now_ns)) {
+        if (self->due_ns > now_ns + UPDATE_NS)
+            self->due_ns = now_ns + UPDATE_NS;
+        self->busy_ns = now_ns;
+        return true;
+    }
+    if (!self->busy_ns)
+        return false;
+    self->due_ns = now_ns;
+    if (now_ns >= self->busy_ns + IDLE_NS)
+        self->busy_ns = 0;
+    return true;
+}
+
 bool recognizer_poll(struct recognizer *self, struct recognition *result)
 {
     if (!self->is_in_round) {
-        if (self->stop_fd >= 0 && follow_nodes(self) && monotonic_now_ns() >= self->due_ns)
+        self->has_undecided = follow_nodes(self);
+        self->updates_obstacles = follow_launcher(self);
+        bool has_requests = self->has_undecided || self->updates_obstacles;
+        if (self->stop_fd >= 0 && has_requests && monotonic_now_ns() >= self->due_ns)
             self->is_in_round = pthread_create(&self->thread, NULL, ask_candidates, self) == 0;
         return false;
     }
@@ -392,7 +471,7 @@ bool recognizer_poll(struct recognizer *self, struct recognition *result)
     text_free(&result->problems);
     *result = (struct recognition){0};
     collect(self->cluster, self->candidates, result);
-    return true;
+    return self->has_undecided;
 }
 
 const char *recognizer_guess(const struct recognizer *self)

@@ -17,8 +17,11 @@ struct recognized_store {
     node_set nodes;     /* These nodes hold the data. */
     node_set witnesses; /* These nodes only vote, as Redis Sentinels and MongoDB's arbiters do. */
     bool is_cache;      /* No node is configured to be durable. */
-    bool is_read_only;  /* No node accepted writes when it was confirmed. */
     bool is_sharded;    /* It runs in Redis's cluster mode, which the driver does not support. */
+    /* If no node would accept the client's writes after startup, this says why one of them would
+     * not. Otherwise it is NULL. */
+    const char *obstacle;
+    size_t obstacle_node;
 };
 
 struct recognition {
@@ -26,6 +29,7 @@ struct recognition {
     size_t store_count;
     uint16_t ports[EXPERIMENT_NODES_MAX]; /* the client port of each node of a store */
     struct text problems;                 /* Each line says why a candidate was not confirmed. */
+    bool needs_login;                     /* A candidate has refused the login. */
 };
 
 /* Fills the zeroed result, whose `problems` the caller frees. It asks each candidate again until
@@ -37,8 +41,8 @@ int recognition_run(struct real_cluster *cluster, uint64_t deadline_ns, struct r
  * unconfirmed candidate less and less often. The cluster must outlive it. */
 struct recognizer;
 struct recognizer *recognizer_create(const struct real_cluster *cluster);
-/* Call this often. It never waits. After each round of requests, it replaces the result and returns
- * true. */
+/* Call this often. It never waits. After each round of requests, it replaces the result. It returns
+ * true if that round may have confirmed a node. */
 bool recognizer_poll(struct recognizer *recognizer, struct recognition *result);
 /* Returns the system of which several nodes are candidates, or NULL. */
 const char *recognizer_guess(const struct recognizer *recognizer);

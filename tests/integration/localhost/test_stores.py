@@ -315,6 +315,16 @@ def test_a_read_only_store_gets_no_client():
     assert 'system' not in read()['cluster']
 
 
+@pytest.mark.parametrize('options, reason', [
+    ("--user default on nopass '~*' +@all -@write", 'denies access'),
+    ('--cluster-enabled yes', 'was not initialized')])
+def test_a_store_that_would_refuse_the_client_gets_none(options, reason):
+    with wrap(script=f'{REDIS} {options}'):
+        wait_until(lambda: 'Found Redis' in screen())
+    assert f'the test has no client, because n1 {reason}' in screen()
+    assert 'system' not in read()['cluster']
+
+
 def test_init_lets_asynchronous_replicas_lose_writes():
     Path('Procfile').write_text(f'a: {REDIS}\n'
                                 'b: redis-server --port 7002 --replicaof 127.0.0.1 7001\n')
