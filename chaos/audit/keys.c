@@ -152,6 +152,7 @@ static enum ending search_after_agreement(struct inquiry *inquiry)
     struct audit *audit = search->audit;
     uint64_t began_ns = audit_now_ns(audit);
     keys_await_agreement(search, later(QUIET_NS, audit->experiment->audit.catch_up_ns));
+    keys_await_replicas(search);
     if (search->compared)
         audit->deadline_ns += audit_now_ns(audit) - began_ns;
     for (size_t i = 0; i < search->count; i++)
@@ -275,10 +276,7 @@ static void report_other_findings(const struct keys_search *search)
     const struct audit *audit = search->audit;
     struct check_audit *findings = audit->findings;
     const struct check_keys *keys = &findings->keys;
-    if (search->stale)
-        snprintf(findings->warning, sizeof(findings->warning),
-                 "at the end, %s still returned values that had been overwritten",
-                 audit_node_name(audit, node_set_first(search->stale)));
+    keys_report_replicas(search);
     if (experiment_expects(audit->experiment, EXPECT_LOST) || findings->found_garbage)
         return;
     if (keys->lost && expectation_any_examines(audit->experiment, INPUT_VALUES))

@@ -32,6 +32,7 @@ struct keys_search {
     size_t reader, writer; /* These nodes have succeeded last, and are asked first. */
     node_set compared;     /* These have returned a hot key in the latest comparison. */
     node_set stale;        /* These have returned an older version than another node. */
+    node_set updated;      /* These have returned a version that the audit has written. */
     node_set serving;      /* These have returned any value. */
     struct keys_node {
         unsigned timeouts; /* in a row */
@@ -60,6 +61,10 @@ bool keys_retry(struct keys_search *search, uint64_t deadline_ns, const char *re
 
 /* Waits until the nodes return the same versions of the hot keys, and sets `stale`. */
 void keys_await_agreement(struct keys_search *search, uint64_t limit_ns);
+/* Waits longer if a replica that has to come back has not received any new version. */
+void keys_await_replicas(struct keys_search *search);
+/* Reports such replicas, or warns of the stale nodes. */
+void keys_report_replicas(const struct keys_search *search);
 /* Looks for each pending write once, from `next` on, for at most about `limit_ns`. */
 void keys_read_pending(struct keys_search *search, uint64_t limit_ns);
 /* Returns whether this many new keys, up to KEYS_CANARIES, can all be written and read.

@@ -224,6 +224,8 @@ static node_set compare_key(struct keys_search *search, unsigned key)
             continue;
         answered |= node_set_of(node);
         values[node] = read.value;
+        if (unique_keys_version(read.value) > UNIQUE_KEYS_LAST_VERSION)
+            search->updated |= node_set_of(node);
         newest = read.value > newest ? read.value : newest;
         audit->readable_keys[node] = audit->readable_key = key;
     }

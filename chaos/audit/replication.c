@@ -205,7 +205,7 @@ void audit_replication(struct audit *audit)
     bool expects_return = experiment_expects(audit->experiment, EXPECT_COME_BACK);
     bool expects_service =
         findings->service_is_expected && findings->service == CHECK_SERVICE_RESUMED;
-    if (!expects_return && !expects_service)
+    if (findings->stale_replica.reason[0] || (!expects_return && !expects_service))
         return;
     if (!can_test_replicas(audit) || !progress_find_faults(&audit->timeline).exist)
         return;

@@ -56,6 +56,8 @@ static json_t *list_expectations(const struct wrap *wrap, const struct experimen
                   "no node crashes", is_unasked ? OPTIONAL_PREFIX : "", "serves again");
     if (survey_must_keep_writes(survey) && !may_lose_writes(wrap, survey))
         json_array_insert_new(list, 0, json_string(OPTIONAL_PREFIX "no acknowledged write lost"));
+    if (has_chosen_load(wrap) && wrap->options.write && !wrap->hooks.has_own_file)
+        json_array_append_new(list, json_string(OPTIONAL_PREFIX "all nodes come back"));
     for (size_t i = 0; i < original->expectation_count; i++) {
         const struct experiment_expectation *own = &original->expectations[i];
         const struct expectation_type *type = expectation_type_of(own->kind);

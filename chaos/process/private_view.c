@@ -377,7 +377,7 @@ static void make_read_only(const char *path)
         mount(NULL, path, NULL, MS_REMOUNT | MS_BIND | MS_RDONLY, NULL);
 }
 
-/* The private roots are mounted on top afterwards, and are then the only places for lasting data. */
+/* The private roots are mounted on top afterwards, so they stay writable. */
 static void make_all_read_only(void)
 {
     static const char *const transient[] = {"/dev", "/proc", "/run", "/sys"};

@@ -24,6 +24,7 @@ enum behaviour {
     HEALTHY,
     LATE_VISIBILITY,
     STUCK_REPLICA,
+    LATE_REPLICA,
     SLOW_REPLAY,
     SILENT_REPLAY,
     LATE_SHARD,
@@ -169,7 +170,8 @@ static int64_t look_up(const struct store *store, size_t node, unsigned key)
     int64_t old = hash_table_get(&store->old_values, key, HISTORY_NIL);
     if (is_deposed(store, node)) /* It lacks the writes that the others accepted meanwhile. */
         return hash_table_get(&store->deposed_values, key, key % 5 == 4 ? HISTORY_NIL : old);
-    if (shows(store, STUCK_REPLICA) && node == NODES - 1)
+    bool is_late = shows(store, LATE_REPLICA) && store->elapsed_ns < 3 * store->delay_ns;
+    if ((is_late || shows(store, STUCK_REPLICA)) && node == NODES - 1)
         return key < store->writes / 2 ? old : HISTORY_NIL;
     uint64_t lag_ns = node == LEADER ? 0 : store->lag_ns;
     if (shows(store, LATE_VISIBILITY))
@@ -381,6 +383,45 @@ static void audit_family(void **state)
     assert_compare(verdicts[family->verdict], >=, 2 * SEEDS / 3);
 }
 
+/* Before the fault, the last node returns this many new versions, which `writer` has accepted. */
+static unsigned count_blamed_replicas(enum behaviour behaviour, size_t writer, unsigned versions)
+{
+    const struct family family = {.name = "replica", .behaviour = behaviour};
+    unsigned blamed = 0;
+    for (unsigned seed = 1; seed <= SEEDS; seed++) {
+        struct store store;
+        struct check_audit findings;
+        struct audit_setup setup = create(&store, &family, seed);
+        store.experiment.expectations[1].kind = EXPECT_COME_BACK;
+        store.only_leader_reads = false;
+        for (size_t i = 0; i < store.history.count; i++)
+            snprintf(store.history.operations[i].node, HISTORY_NODE_MAX, "n2");
+        for (unsigned i = 0; i < versions; i++) {
+            struct history_operation operation = {0};
+            unique_keys_set_write(&store.experiment.workload, 1, 2 + i, &operation);
+            record(&store, operation, writer);
+            operation.function = HISTORY_READ;
+            record(&store, operation, NODES - 1);
+        }
+        assert_int_equal(audit_run(&setup, &findings, &(struct error){0}), 0);
+        blamed += findings.stale_replica.reason[0] != '\0';
+        history_free(&findings.requests);
+        destroy(&store);
+    }
+    return blamed;
+}
+
+static void only_a_replica_that_has_stopped_does_not_come_back(void **state)
+{
+    (void)state;
+    assert_int_equal(count_blamed_replicas(STUCK_REPLICA, LEADER, 2), SEEDS);
+    assert_int_equal(count_blamed_replicas(STUCK_REPLICA, LEADER, 1), 0);    /* a cache */
+    assert_int_equal(count_blamed_replicas(STUCK_REPLICA, NODES - 1, 2), 0); /* a former master */
+    assert_int_equal(count_blamed_replicas(LATE_REPLICA, LEADER, 2), 0);
+    assert_int_equal(count_blamed_replicas(LATE_VISIBILITY, LEADER, 2), 0);
+    assert_int_equal(count_blamed_replicas(HEALTHY, LEADER, 2), 0);
+}
+
 static void a_spot_check_reads_recent_writes_and_a_sample(void **state)
 {
     (void)state;
@@ -416,11 +457,12 @@ static void a_spot_check_gives_up_soon(void **state)
 int main(void)
 {
     enum { COUNT = sizeof(families) / sizeof(families[0]) };
-    struct CMUnitTest tests[COUNT + 2] = {
+    struct CMUnitTest tests[COUNT + 3] = {
+        cmocka_unit_test(only_a_replica_that_has_stopped_does_not_come_back),
         cmocka_unit_test(a_spot_check_reads_recent_writes_and_a_sample),
         cmocka_unit_test(a_spot_check_gives_up_soon)};
     for (size_t i = 0; i < COUNT; i++)
-        tests[i + 2] = (struct CMUnitTest){
+        tests[i + 3] = (struct CMUnitTest){
             .name = families[i].name, .test_func = audit_family, .initial_state = &families[i]};
     return cmocka_run_group_tests_name("audit of unique keys", tests, NULL, NULL);
 }
