@@ -91,10 +91,13 @@ static uint64_t bound_recovery_s(const struct observations *observed,
     return (observed->end_ns - observed->start_ns - replay->steps->at_ns) / NS_PER_S;
 }
 
+/* The senders were found without a load, under which a node may omit its heartbeats. */
 static void expect_traffic(const struct run_context *context, const struct experiment *replay)
 {
     struct wrap_test *test = &context->options.wrap->test;
     uint64_t backoff_s = bound_recovery_s(&context->report.observed, replay);
+    if (!replay->workload.is_absent)
+        return;
     for (node_set left = test->senders; left; left &= left - 1)
         text_append(&test->expectations,
                     "  - " OPTIONAL_PREFIX "traffic resumes from %s within %" PRIu64 "s\n",
@@ -104,12 +107,15 @@ static void expect_traffic(const struct run_context *context, const struct exper
 
 /* ---- restarts -------------------------------------------------------------------------------- */
 
-static bool have_all_come_back(const struct periods *periods, size_t node_count)
+/* With the user's writes, a replica has to come back after a partition too. */
+static bool have_all_come_back(const struct periods *periods,
+                               const struct experiment_cluster *section)
 {
-    node_set restarted = 0;
+    bool is_tested = section->client.calibrates;
     for (size_t i = 0; i < periods->count; i++)
-        restarted |= periods->items[i].restarting;
-    return restarted && periods->items[periods->count - 1].alive == node_set_all(node_count);
+        is_tested |= periods->items[i].restarting != 0;
+    return is_tested &&
+           periods->items[periods->count - 1].alive == node_set_all(section->node_count);
 }
 
 /* ---- the audit ------------------------------------------------------------------------------- */
@@ -245,7 +251,7 @@ void wrap_test_expect(const struct run_context *context, struct experiment *repl
     }
     if (wrap->has_own_file || !observed->periods || !replay->step_count)
         return;
-    if (have_all_come_back(observed->periods, replay->cluster.node_count) &&
+    if (have_all_come_back(observed->periods, &wrap->written.cluster) &&
         !experiment_expects(replay, EXPECT_COME_BACK))
         text_append(&wrap->test.expectations, "  - " OPTIONAL_PREFIX "all nodes come back\n");
     expect_traffic(context, replay);

@@ -209,3 +209,11 @@ def test_the_commands_of_the_user_take_the_place_of_gets():
             ctl('pause n1 --for 100ms --wait')
         test = Path('../out/replay.yaml').read_text()
         assert options[1] in test and '/leader' not in test and 'write lost' not in test
+        assert ('all nodes come back' in test) == ('--write' in options)
+
+
+def test_heartbeats_are_not_expected_under_a_load_that_may_replace_them():
+    pair = 'PEERS=7002 python3 member.py 7001 & PEERS=7001 python3 member.py 7002 & wait'
+    with wrap('--nodes', '2', '--check', 'true', script=pair):
+        ctl('pause n1 --for 100ms --wait')
+    assert 'traffic resumes' not in Path('../out/replay.yaml').read_text()
