@@ -76,11 +76,20 @@ static bool reads_something(const struct history *history,
            (txns && txns->operations[txns->txns[operation->value].operation].length != TXN_WRITES);
 }
 
+/* A cluster may recover only after the load. The audit's responses then show its survival. */
+static bool has_served_audit(const struct checker *checker)
+{
+    const struct check_audit *audit = checker->timeline->audit;
+    return audit && audit->service_is_expected && audit->service == CHECK_SERVICE_RESUMED &&
+           expectation_type_of(checker->expectation->kind)->input == INPUT_PROCESSES;
+}
+
 static struct answers count_answers(const struct coverage *coverage, const struct fault *fault)
 {
     const struct history *history = coverage->checker.history;
     bool has_reads = experiment_workload_has_reads(coverage->workload);
-    struct answers answers = {.observing = history->final.read};
+    struct answers answers = {.observing =
+                                  history->final.read + has_served_audit(&coverage->checker)};
     for (size_t i = 0; i < history->count; i++) {
         const struct history_operation *operation = &history->operations[i];
         answers.pending +=

@@ -209,6 +209,16 @@ static void linearizable_needs_answers_that_could_have_been_wrong(void **state)
     assert_run(RAFTKV REGISTER "expect: [linearizable]\n", CHECK_PASS, "the run had no fault");
 }
 
+static void a_recovery_during_the_audit_shows_survival_but_not_consistency(void **state)
+{
+    (void)state;
+    const struct selection from_fault_on = {NULL, ALL, 0.9, 1000};
+    assert_changed_run(RAFTKV REGISTER SPLIT "expect: [no node crashes, serves again]\n", time_out,
+                       from_fault_on, CHECK_PASS, "");
+    assert_changed_run(RAFTKV REGISTER SPLIT "expect: [linearizable, serves again]\n", time_out,
+                       from_fault_on, CHECK_UNKNOWN, "");
+}
+
 static void convergence_must_be_read_where_the_partition_was(void **state)
 {
     (void)state;
@@ -699,6 +709,7 @@ int main(void)
         cmocka_unit_test(a_cluster_that_had_not_served_yet_proves_nothing),
         cmocka_unit_test(a_write_must_be_acknowledged_before_it_can_be_lost),
         cmocka_unit_test(linearizable_needs_answers_that_could_have_been_wrong),
+        cmocka_unit_test(a_recovery_during_the_audit_shows_survival_but_not_consistency),
         cmocka_unit_test(convergence_must_be_read_where_the_partition_was),
         cmocka_unit_test(the_members_at_the_end_of_the_run_must_be_read),
         cmocka_unit_test(an_availability_percentage_needs_enough_operations),
