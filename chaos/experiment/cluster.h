@@ -99,8 +99,9 @@ struct experiment_named_groups {
 
 struct experiment_cluster {
     enum experiment_system system;
-    bool has_system;         /* Without a system, only open ports show that a node is up. */
-    bool has_default_system; /* The file needs a system but names none, which means raftkv. */
+    bool has_system;            /* Without a system, only open ports show that a node is up. */
+    bool has_default_system;    /* The file needs a system but names none, which means raftkv. */
+    bool has_recognized_leader; /* A wrap has set `leader_line`, for only some nodes. */
     enum experiment_network network;
     char (*nodes)[RULESET_NAME_MAX];
     size_t node_count;                  /* 0 while the nodes await adoption */
@@ -126,7 +127,6 @@ struct experiment_cluster {
     struct experiment_pair *environment; /* values are templates */
     size_t environment_count;
     char *leader_line;                        /* If NULL, the timeline cannot use `leader`. */
-    bool has_recognized_leader;               /* A wrap has set that line, for only some nodes. */
     bool minority_exits[EXPERIMENT_STATUSES]; /* the exit statuses that the file lists */
     struct restart_policy restart;
     uint64_t ready_within_ns;

@@ -111,6 +111,7 @@ void private_view_free(struct private_view *view)
         free(view->roots[i].copy);
         tree_snapshot_free(&view->roots[i].snapshot);
     }
+    text_free(&view->removable);
     text_free(&view->targets);
     view->count = 0;
 }
@@ -344,6 +345,24 @@ static bool is_bound(const struct private_root *root, const char *name)
     return is;
 }
 
+void private_view_allow_removal(struct private_view *view, char *const *paths, size_t count)
+{
+    for (size_t i = 0; i < count; i++)
+        text_append(&view->removable, "/%s/%c", paths[i], '\0');
+}
+
+static bool must_be_removable(const struct private_view *view, const char *path)
+{
+    const struct text *list = &view->removable;
+    struct text enclosed = {0};
+    bool is_listed = false;
+    text_append(&enclosed, "/%s/", path);
+    for (size_t at = 0; at < list->length; at += strlen(list->data + at) + 1)
+        is_listed |= strstr(text_get(&enclosed), list->data + at) != NULL;
+    text_free(&enclosed);
+    return is_listed;
+}
+
 /* A socket or a FIFO holds no data, and works only if it is the original one. */
 static void share_channels(const struct private_view *view, const struct private_root *root,
                            int original_fd)
@@ -353,7 +372,9 @@ static void share_channels(const struct private_view *view, const struct private
         bool is_channel =
             (S_ISSOCK(entry->mode) && (!view->replaces_sockets || is_bound(root, entry->path))) ||
             S_ISFIFO(entry->mode);
-        int fd = is_channel ? file_tree_open(original_fd, entry->path, 0) : -1;
+        if (!is_channel || (root->is_project && must_be_removable(view, entry->path)))
+            continue;
+        int fd = file_tree_open(original_fd, entry->path, 0);
         if (fd < 0)
             continue;
         struct text path = {0};

@@ -43,12 +43,16 @@ struct private_view {
         char *copy; /* This is set if the process has to use another path. */
     } roots[PRIVATE_VIEW_ROOTS];
     size_t count;
-    struct text targets; /* See outside_links_find. */
-    bool is_inexact;     /* After entering, it says that the files may not be as they were. */
+    struct text removable; /* the paths of private_view_allow_removal, each as "/PATH/\0" */
+    struct text targets;   /* See outside_links_find. */
+    bool is_inexact;       /* After entering, it says that the files may not be as they were. */
 };
 
 /* Takes snapshots of the project, the working directory, and the temporary and home directories. */
 void private_view_prepare(struct private_view *view, const char *project, const char *work);
+/* Keeps the sockets and FIFOs at or below these relative paths of the project private. They would
+ * otherwise be mount points, which cannot be removed. */
+void private_view_allow_removal(struct private_view *view, char *const *paths, size_t count);
 /* Moves the calling process, which has no other threads, into the view for good. `scratch` is a new
  * directory below the results, which the parent removes afterwards. `commands` is the text from
  * which the user's programs are started. After an error, the process must run none of them. */

@@ -55,6 +55,9 @@ static int enter_view(const struct run *run, enum protection protection, struct 
     text_append(&scratch, "%s/" RUN_VIEW_DIRECTORY, context->absolute);
     view.needs_users = experiment_has_images(&context->experiment.cluster);
     view.cache = view.needs_users ? image_cache_directory() : NULL;
+    const struct experiment_localhost *own = context->experiment.cluster.localhost;
+    if (own)
+        private_view_allow_removal(&view, own->fresh.items, own->fresh.count);
     private_view_prepare(&view, project, run->file_directory);
     int code = private_view_enter(&view, scratch.data, "", error);
     if (code == 0 && !private_view_covers(run->file_directory))

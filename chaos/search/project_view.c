@@ -32,7 +32,10 @@ void project_view_prepare(const struct experiment *experiment, const char *text,
     char *project = project_find_top(experiment, options->file);
     char *work = realpath(experiment->program_directory ?: ".", NULL);
     view->results = options->results;
-    view->replaces_sockets = experiment->cluster.localhost != NULL;
+    const struct experiment_localhost *localhost = experiment->cluster.localhost;
+    view->replaces_sockets = localhost != NULL;
+    if (localhost)
+        private_view_allow_removal(view, localhost->fresh.items, localhost->fresh.count);
     view->needs_users = experiment_has_images(&experiment->cluster);
     view->cache = *image_cache_directory() ? image_cache_directory() : NULL;
     if (may_use_project(experiment, text, project))

@@ -217,3 +217,12 @@ def test_heartbeats_are_not_expected_under_a_load_that_may_replace_them():
     with wrap('--nodes', '2', '--check', 'true', script=pair):
         ctl('pause n1 --for 100ms --wait')
     assert 'traffic resumes' not in Path('../out/replay.yaml').read_text()
+
+
+@also_as_nobody
+def test_the_fifos_of_a_supervisor_are_left_out():
+    with wrap('--nodes', '1', script='mkdir run && mkfifo run/control && date >run/pid && '
+                                     'python3 server.py 7001'):
+        ctl('pause n1 --for 100ms --wait')
+    run(PASS)
+    assert Path('run/control').is_fifo()
