@@ -98,24 +98,27 @@ bool handshake_postgres(const struct driver_endpoint *endpoint, uint64_t deadlin
     return is_confirmed;
 }
 
-/* Returns whether the server has responded. NX and XX exclude each other, so this SET never writes,
- * but Redis checks the permission before the syntax. */
+/* Returns whether the server has responded. Redis checks the permission when it queues the SET,
+ * which is never executed. If MULTI is refused, the contradiction of NX and XX prevents a write. */
 static bool find_redis_obstacle(const struct driver_endpoint *endpoint, uint64_t deadline_ns,
                                 struct handshake *result)
 {
     static const struct {
         const char *words[5];
         size_t count;
-    } requests[] = {{{"GET", UNUSED_KEY}, 2},
-                    {{"SET", UNUSED_KEY, "1", "NX", "XX"}, 5},
-                    {{"CLUSTER", "INFO"}, 2}};
-    size_t count = result->is_sharded ? 3 : 2;
+        bool shows_obstacle;
+    } requests[] = {{{"GET", UNUSED_KEY}, 2, true},
+                    {{"MULTI"}, 1, false},
+                    {{"SET", UNUSED_KEY, "1", "NX", "XX"}, 5, true},
+                    {{"DISCARD"}, 1, false},
+                    {{"CLUSTER", "INFO"}, 2, true}};
+    size_t count = result->is_sharded ? 5 : 4;
     struct resp_client *client = resp_client_open(endpoint);
-    struct text replies = {0};
+    struct text replies = {0}, ignored = {0};
     bool has_responded = true;
     for (size_t i = 0; has_responded && i < count; i++) {
-        int code =
-            resp_client_query(client, requests[i].words, requests[i].count, deadline_ns, &replies);
+        int code = resp_client_query(client, requests[i].words, requests[i].count, deadline_ns,
+                                     requests[i].shows_obstacle ? &replies : &ignored);
         has_responded = code == 0 || code == -EPROTO;
     }
     const char *text = text_get(&replies);
@@ -126,6 +129,7 @@ static bool find_redis_obstacle(const struct driver_endpoint *endpoint, uint64_t
     else if (result->is_sharded && driver_password() && !getenv("REDISCLI_AUTH"))
         result->obstacle = "requires a password from redis-cli: set REDISCLI_AUTH";
     text_free(&replies);
+    text_free(&ignored);
     resp_client_close(client);
     return has_responded;
 }

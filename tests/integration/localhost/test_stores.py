@@ -64,6 +64,8 @@ def test_etcd_gets_a_leader_and_its_test_gets_a_client():
 def test_only_a_load_writes_and_each_session_has_its_own_keys():
     with wrap(script=REDIS):
         wait_until(lambda: 'Found Redis in n1.' in screen())
+        statistics = subprocess.check_output('redis-cli -p 7001 info commandstats'.split())
+        assert b'cmdstat_info' in statistics and b'cmdstat_set' not in statistics
     assert count_writes() == 0
     Path('own.yaml').write_text(yaml.safe_dump({
         'name': 'own', 'duration': '5s', 'cluster': read()['cluster'],
