@@ -20,11 +20,11 @@ int workload_check_commands(const struct history *history, struct error *error)
         const char *command, *part; /* the command, and its name in the mix */
         const char *mix;            /* a mix that avoids the command */
     } words[HISTORY_FUNCTIONS] = {
-        [HISTORY_READ] = {"GET", "read", "..."},
-        [HISTORY_WRITE] = {"SET", "write", "..."},
+        [HISTORY_READ] = {"GET", "read", "write: 100"},
+        [HISTORY_WRITE] = {"SET", "write", "read: 100"},
         [HISTORY_CAS] = {"CAS", "cas", "read: 60, write: 40"},
-        [HISTORY_GET] = {"GET", "read", "..."},
-        [HISTORY_PUT] = {"SET", "write", "..."},
+        [HISTORY_GET] = {"GET", "read", "write: 100"},
+        [HISTORY_PUT] = {"SET", "write", "read: 100"},
         [HISTORY_APPEND] = {"APPEND", "append", "read: 60, write: 40"},
     };
     static const char unknown[] = "ERR unknown command";

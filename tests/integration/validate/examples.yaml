@@ -25,7 +25,7 @@ experiment:
     [deployment/api, statefulset/db, app=db, zone/a]
   "cluster: {kubernetes: app=db}\nworkload: {}\ntimeline: [{at: 1s, cut: app=db->@}]": [service/db, 10.0.0.0/8]
   "cluster: {kubernetes: app=db}\nworkload: {}\ntimeline: [{at: 1s, @}]":
-    ['split: deployment/api / statefulset/db']
+    ['split: deployment/api / statefulset/db', 'cut: "rest<->%s"']
   "cluster: {nodes: 3, command: ./server, @}\nworkload: {}": ['ports: {http: 8080}', 'ports: {%s: 6379}']
   'probes: {a: @}': ['{get: "http://{address}:8080/"}']
   'probes: {a: {get: "http://{address}:@/"}}': ['{port.client}']
@@ -34,6 +34,7 @@ experiment:
   'workload: {kind: counter, clients: 2, resend: with sessions, @}': ['retry: every 100ms']
   "cluster: {nodes: 3, command: ./server, system: etcd, ports: {client: 1}}\nworkload: {kind: lock, clients: 3, @}":
     ['lease: 2s']
+  'workload: {kind: register, clients: 2, @}': ['mix: {%s}']
   'expect: [recovers within @]': [2s]
   'expect: [availability during faults at least @]': [80%]
   "workload: {kind: list-append, clients: 2}\nexpect: [transactions fit @]": [serializable]
@@ -127,19 +128,23 @@ sever:
   'sever wrap --node @ zzzzzz/Procfile': ['db1=5432,8008']
   'sever wrap --data @ zzzzzz/Procfile': [n1=data/1]
 
-# These are not parsed here, for the reason in each key.
-unparsed:
-  The command would run at once:
-    - sever with --port 6379 -- npm test
-    - --add db=32768
-    - --bin ./node
-    - --bin python3 -- /path/node.py
-    - "--write 'curl -d {value} localhost:{port}/kv/{key}' --read 'curl localhost:{port}/kv/{key}'"
-  Only a run reads it: ['"follower 7"', '"12,"', 'web: ./server --port 8000', PORT=8000]
-  Only the API of a running severd reads it: ['"12"', '["web", "db=4711"]']
-  It needs Kubernetes: ['adopt app=db,role=primary --name primary', '{selector: app=db}', '{name: db-0}']
-  It is completed from the user's file: ['cut: "rest<->%s"', 'mix: {%s}']
-  It is no input of Sever's:
+# Only a running program reads these. Each key belongs to a case of test_examples_at_run_time.py.
+run time:
+  with: [sever with --port 6379 -- npm test]
+  inside with: [--add db=32768]
+  maelstrom: [--bin ./node, --bin python3 -- /path/node.py]
+  client: ["--write 'curl -d {value} localhost:{port}/kv/{key}' --read 'curl localhost:{port}/kv/{key}'"]
+  role: ['"follower 7"']
+  history: ['"12,"']
+  Procfile: ['web: ./server --port 8000']
+  .env: [PORT=8000]
+  If-Match: ['"12"']
+  targets: ['["web", "db=4711"]']
+  severctl --kube: ['adopt app=db,role=primary --name primary']
+  spec.pods: ['{selector: app=db}', '{name: db-0}']
+
+prose:
+  These words follow "such as" or the like in a message, but are not input for Sever:
     [in that shell, a test suite, a leak, a lock, a stock or a quota, the path, Maelstrom, curl, sudo, /tmp, /shutdown,
      '`sever wrap`', '-f, --foreground or --daemonize no', seed-N of a search, '!!str', docker exec, latency or loss,
      "'kill' with 'for'"]

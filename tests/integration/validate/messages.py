@@ -38,3 +38,9 @@ def find_advice() -> set[str]:
     table = code.split('advice_rows[] = {')[1].split('};')[0]
     rows = [strings_in(row) for row in table.split('},\n')]
     return {strings[-1] for strings in rows if strings}
+
+
+def find_mixes() -> set[str]:
+    """Returns the mixes that Sever suggests if a store lacks a command."""
+    code = (SOURCE / 'chaos/workload/commands.c').read_text()
+    return {strings_in(row)[-1] for row in re.findall(r'\[HISTORY_\w+\] = \{".*', code)}

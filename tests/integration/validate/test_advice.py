@@ -7,10 +7,11 @@ from pathlib import Path
 import pytest
 import yaml
 
-from messages import find_advice, find_examples
+from messages import find_advice, find_examples, find_mixes
 
 EXAMPLES = yaml.safe_load(Path(__file__).with_name('examples.yaml').read_text())
-PLACEHOLDERS = {'%s': 'db', '%d': '1', '%u': '8080', '%.60s': 'name',
+PLACEHOLDERS = {'mix: {%s}': 'mix: {read: 100}', '<->%s': '<->service/db',
+                '%s': 'db', '%d': '1', '%u': '8080', '%.60s': 'name',
                 ', ...]': ']', '[...]': '[./server]'}
 CLUSTER = {'network': 'lab', 'nodes': '3', 'command': 'sleep 60', 'ports': '{client: 1}'}
 MORE_ALTERNATIVES = re.compile(r'(, [^ ,]+)* or ')
@@ -120,6 +121,14 @@ def test_every_row_of_advice_has_a_valid_example(programs: None) -> None:
             errors[example] = validate_experiment(example)
     assert len(errors) > 30
     assert not any(errors.values()), '\n'.join(f'{k}: {v}' for k, v in errors.items() if v)
+
+
+def test_every_suggested_mix_is_valid() -> None:
+    mixes = find_mixes()
+    assert mixes
+    for kind in 'register', 'kv':
+        for mix in mixes:
+            assert not validate(workload=f'{{kind: {kind}, clients: 2, mix: {{{mix}}}}}')
 
 
 @pytest.mark.parametrize('kind', VALIDATORS)
