@@ -40,6 +40,7 @@ struct program {
     bool is_guest; /* It has the node's links and clock, but is not one of its processes. */
     bool serves, is_launcher, is_shared, has_been_part;
     bool has_used_network; /* It has created an IP socket. */
+    bool is_cancelled;     /* It was told to exit while it was parked, and so must never serve. */
     bool is_followed;      /* outputs_follow has examined it. */
     ino_t output;          /* a pipe that leads to the launcher's log, or 0 */
     struct clock_page *page;

@@ -5,7 +5,8 @@
  *
  * A launcher may repeat a server's command while a step wants it to stay down, or after Sever has
  * restarted it. That process is parked: it is stopped before its first instruction, and serves for
- * the node's next start. With any other command, it is held when it opens the port (holds.c). */
+ * the node's next start. With any other command, it is held when it opens the port (holds.c).
+ * If the launcher tells a parked process to exit, the running server gets the signal (stops.c). */
 #include <errno.h>
 #include <poll.h>
 #include <signal.h>
@@ -192,6 +193,10 @@ static bool unpark(struct census_node *node, struct part *part)
     part->parked = NULL;
     if (!program || program_of(node->census, program->pid) != program)
         return false;
+    if (program->is_cancelled) {
+        kill(program->pid, SIGKILL);
+        return false;
+    }
     begin_life(node, part, program, program->pid);
     restarts_forget(&part->restart);
     program->serves = true;

@@ -69,13 +69,36 @@ static bool is_shutting_down(const struct part *part)
     return monotonic_now_ns() < part->stop.until_ns;
 }
 
+/* The launcher takes its parked process for the server that Sever has restarted, so a signal for
+ * the former is meant for the latter. Process IDs are comparable only within one watch. */
+static bool is_for_parked(struct census *census, const struct part *part, const struct call *call)
+{
+    struct program *parked = part->parked;
+    if (!parked || part->life != PART_RUNS || part->signal)
+        return false;
+    return program_descends(parked, call->watch->root) &&
+           program_of(census, parked->pid) == parked && is_recipient(call, parked->pid);
+}
+
+static void forward_signal(const struct census_node *node, const struct part *part,
+                           const struct call *call)
+{
+    pid_t server = holders_find(node, part, PROCESS_WITH_PORT) ?: part->pid;
+    part->parked->is_cancelled = true;
+    if (server > 0)
+        kill(server, (int)call->notice.data.args[1]);
+}
+
 /* A signal handler may send the signal again, so the first sender decides. */
 void stops_note_signal(struct census *census, const struct call *call)
 {
     for (size_t i = 0; i < census->node_count; i++) {
         struct census_node *node = &census->nodes[i];
         for (struct part *part = node->parts; part < node->parts + node->part_count; part++) {
-            if (!is_shutting_down(part) && is_recipient(call, part->pid))
+            bool is_forwarded = is_for_parked(census, part, call);
+            if (is_forwarded)
+                forward_signal(node, part, call);
+            if (!is_shutting_down(part) && (is_forwarded || is_recipient(call, part->pid)))
                 part->stop = (struct stop_request){monotonic_now_ns() + SHUTDOWN_NS,
                                                    is_deliberate(node, call->program)};
         }

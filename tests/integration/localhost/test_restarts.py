@@ -260,6 +260,32 @@ def test_the_launchers_restart_replaces_one_that_waits_for_a_message():
     assert 'by itself' not in screen()
 
 
+def test_a_supervisor_can_stop_a_server_that_sever_has_restarted_first():
+    Path('boss.py').write_text('''if 1:
+        import os, signal, subprocess, time
+        def await_file(path):
+            while not os.path.exists(path):
+                time.sleep(0.01)
+        command = ['python3', 'member.py', '7001']
+        subprocess.call(command)
+        await_file('../restart')
+        child = os.fork() or os.execvp(command[0], command)
+        os.waitpid(child, os.WUNTRACED)
+        os.kill(child, signal.SIGTERM)
+        os.waitpid(child, 0)
+        await_file('../up')
+        subprocess.call(command)''')
+    with wrap(script='python3 boss.py'):
+        restart(7001)
+        ctl('wait ready')
+        Path('../restart').touch()
+        wait_until(lambda: 'down' in ctl('status'))
+        assert ask(7001) is None
+        Path('../up').touch()
+        wait_until(lambda: ask(7001))
+    assert 'by itself' not in screen()
+
+
 def test_a_restart_that_gets_no_response_from_its_parent_is_reported():
     if not shutil.which('node'):
         skip('node is not installed')
