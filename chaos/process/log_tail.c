@@ -73,6 +73,15 @@ static struct text read_since(const char *path, off_t from)
     return content;
 }
 
+static void append_line(const char *line, struct text *message)
+{
+    struct text clean = {0};
+    log_line_clean(line, strlen(line), &clean);
+    text_append(message, ": ");
+    plain_append(message, text_get(&clean), clean.length, PLAIN_LINE);
+    text_free(&clean);
+}
+
 void process_append_last_error(const char *path, struct text *message)
 {
     struct text log = read_since(path, 0);
@@ -88,15 +97,40 @@ void process_append_last_error(const char *path, struct text *message)
     }
     /* pytest's summary cuts the error short. */
     found = found && marked && strcmp(found + strlen(found) - 3, "...") == 0 ? marked : found ?: indented;
-    if (found) {
-        struct text clean = {0};
-        log_line_clean(found, strlen(found), &clean);
-        text_append(message, ": ");
-        plain_append(message, text_get(&clean), clean.length, PLAIN_LINE);
-        text_free(&clean);
-    } else {
+    if (found)
+        append_line(found, message);
+    else
         process_append_log_tail(path, message);
+    text_free(&log);
+}
+
+/* These are the words with which dash, bash and programs such as env end the line. */
+static bool reports_failed_exec(const char *line)
+{
+    static const char *const endings[] = {": not found", ": command not found",
+                                          ": No such file or directory", ": Permission denied"};
+    const char *ending = strrchr(line, ':');
+    for (size_t i = 0; ending && i < sizeof(endings) / sizeof(endings[0]); i++)
+        if (strcmp(ending, endings[i]) == 0)
+            return true;
+    return false;
+}
+
+void process_append_start_failure(const char *path, struct text *message)
+{
+    struct text log = read_since(path, 0);
+    const char *found = NULL, *last = NULL;
+    for (char *rest = log.data, *line; (line = strsep(&rest, "\r\n"));) {
+        if (reports_failed_exec(line))
+            found = line;
+        if (line[0])
+            last = line;
     }
+    if (found && found != last) {
+        append_line(found, message);
+        text_append(message, "; the last line is");
+    }
+    process_append_log_tail(path, message);
     text_free(&log);
 }
 

@@ -12,6 +12,8 @@
 void process_append_log_tail(const char *path, struct text *message);
 /* Does the same with the last line that mentions an error or an exception, if there is one. */
 void process_append_last_error(const char *path, struct text *message);
+/* Appends the last line, after any earlier report that a program could not be executed. */
+void process_append_start_failure(const char *path, struct text *message);
 /* Appends the last line of an open log, and does not change its offset. */
 void process_append_open_log_tail(int fd, struct text *message);
 /* Appends ": " and the panic, assertion or exception in a log. Returns false if there is none. */

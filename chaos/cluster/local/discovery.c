@@ -13,6 +13,7 @@
 #include "chaos/cluster/local/localhost_internal.h"
 #include "chaos/cluster/local/procfile_nodes.h"
 #include "chaos/localhost/launcher.h"
+#include "chaos/process/log_tail.h"
 
 /* Servers that open their ports within the first of these times are numbered together. A launcher
  * that is still at work gets one of the other two after its latest server. */
@@ -229,7 +230,7 @@ static int report_absence(const struct real_cluster *cluster, int launcher_statu
     bool has_command = node < cluster->node_count && cluster->nodes[node].arguments;
     const char *log = has_command ? cluster->nodes[node].log_path : self->log_path.data;
     struct text why = {0};
-    char status[64];
+    char status[64], own_path[PATH_MAX];
     if (launcher_status)
         text_append(&why, "the launcher has failed with %s",
                     process_describe_status(launcher_status, status, sizeof(status)));
@@ -249,7 +250,7 @@ static int report_absence(const struct real_cluster *cluster, int launcher_statu
                     self->view.others[i].server.ports[0]);
     error_set(error, -ECHILD, "%s", why.data);
     text_clear(&why);
-    cluster_append_log_tail(cluster, log, &why);
+    process_append_start_failure(cluster_own_path(cluster, log, own_path), &why);
     error_append_details(error, " (its log: %s)%s", log, text_get(&why));
     text_free(&why);
     return -ECHILD;

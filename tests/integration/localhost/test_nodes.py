@@ -249,6 +249,9 @@ def test_a_launcher_that_restarts_its_server_is_not_taken_for_foreman():
 def test_a_start_without_servers_is_explained():
     assert 'exit status 7' in sever(2, 'wrap', '--localhost', '--', 'sh', '-c', 'exit 7')
     assert 'no server has opened' in sever(2, 'wrap', '--localhost', '--', 'true')
+    for shell in 'sh', 'bash':
+        output = sever(2, 'wrap', '--localhost', '--', shell, '-c', './unbuilt; echo joining')
+        assert './unbuilt: ' in output and 'the last line is: joining' in ' '.join(output.split())
     assert 'was not found' in sever(2, 'wrap', '--localhost', '--', 'missing-program')
     assert 'do not apply on localhost' in sever(2, 'wrap', '--localhost', '--port', '1')
     Path('Procfile').write_text('no label\n')
