@@ -214,6 +214,7 @@ void words_append_conclusion(const struct trial *trial, struct text *out)
     if (minority.majority_stops)
         text_append(out, " In %zu partition%s, the other nodes did not fully serve.",
                     minority.majority_stops, minority.majority_stops == 1 ? "" : "s");
-    text_append(out,
-                " Even a clean table is no proof, because a few fixed faults rarely hit a race.");
+    if (rows_decide(trial) == VERDICT_PASS)
+        text_append(
+            out, " Even a clean table is no proof, because a few fixed faults rarely hit a race.");
 }

@@ -73,7 +73,7 @@ def test_a_dead_cluster_is_not_accused_of_a_loss():
 def test_an_undeclared_shutdown_is_a_crash_that_spoils_no_later_row():
     write_project('exits')
     output = run_try(FAIL, '--for', '7s', '--out', 'out', rows=['isolate n2', 'delay'])
-    assert '--minority-exit 70' in output
+    assert '--minority-exit 70' in output and 'clean table' not in ' '.join(output.split())
     rows = json.loads(Path('out/try.json').read_text())['rows']
     assert [row['result'] for row in rows] == ['fail', 'pass']
 
