@@ -108,7 +108,7 @@ int report_rebuild_html(int directory_fd, const char *directory, struct error *e
 void report_append_shell_word(struct text *out, const char *word);
 
 /* Summarizes each side's responses between two readings of the counters, as in "minority n1,n4: 0
- * ok, 38 refused (NOQUORUM); majority n2,n3,n5: 120 ok". Without sides, it prints "all nodes: 400
+ * ok, 38 failed (NOQUORUM); majority n2,n3,n5: 120 ok". Without sides, it prints "all nodes: 400
  * ok". */
 void report_append_sides(const char (*nodes)[RULESET_NAME_MAX], size_t count, const uint8_t *side,
                          const struct workload_counts *before, const struct workload_counts *now,

@@ -91,7 +91,7 @@ static void append_side(const char (*nodes)[RULESET_NAME_MAX], size_t count, con
     }
     text_append(out, ": %llu ok", (unsigned long long)sum.ok);
     if (sum.refused)
-        text_append(out, ", %llu refused", (unsigned long long)sum.refused);
+        text_append(out, ", %llu failed", (unsigned long long)sum.refused);
     if (sum.unknown)
         text_append(out, ", %llu unknown", (unsigned long long)sum.unknown);
     if (sum.reason[0])

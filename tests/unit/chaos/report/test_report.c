@@ -348,11 +348,11 @@ static void responses_are_summed_for_each_partition_side(void **state)
     struct text out = {0};
     const char(*nodes)[RULESET_NAME_MAX] = (const char(*)[RULESET_NAME_MAX])names;
     report_append_sides(nodes, 3, side, before, now, &out);
-    assert_string_equal(text_get(&out), "minority n1: 0 ok, 38 refused (NOQUORUM); "
+    assert_string_equal(text_get(&out), "minority n1: 0 ok, 38 failed (NOQUORUM); "
                                         "majority n2,n3: 120 ok, 2 unknown (timed out)");
     text_clear(&out);
     report_append_sides(nodes, 3, none, before, now, &out);
-    assert_string_equal(text_get(&out), "all nodes: 120 ok, 38 refused, 2 unknown (NOQUORUM)");
+    assert_string_equal(text_get(&out), "all nodes: 120 ok, 38 failed, 2 unknown (NOQUORUM)");
     text_free(&out);
 }
 

@@ -86,7 +86,7 @@ static void events_are_printed_in_chronological_order(void **state)
                      "   0.600s  n2 is the leader in term 2\n"
                      "   0.610s  n1 stepped down: its role is follower in term 1\n"
                      "   0.900s  heal brain\n"
-                     "   0.900s  minority n1: 0 ok, 1 refused (NOQUORUM); majority n2,n3: 1 ok\n");
+                     "   0.900s  minority n1: 0 ok, 1 failed (NOQUORUM); majority n2,n3: 1 ok\n");
 }
 
 static void roles_are_printed_even_if_the_workload_never_started(void **state)
