@@ -64,6 +64,8 @@ const struct advice advice_rows[] = {
     {CLIENT, "leader status", "role", CLIENT_WITH("role: {get: \"http://{address}:8000/role\"}")},
     {CLIENT, "env", "environment", CLIENT_WITH("environment: {LANG: C}")},
     {ADVICE_EXPECTATION, "brain split-brain", "at most one leader", "expect: [at most one leader]"},
+    {ADVICE_EXPECTATION, "outage outages downtime", "availability during faults at least 80%",
+     "expect: [availability during faults at least 80%]"},
     {ADVICE_EXPECTATION, "loss durable durability", "no acknowledged write lost",
      "expect: [no acknowledged write lost]"},
     {NULL, NULL, NULL, NULL},

@@ -134,6 +134,9 @@ static const struct refusal bad[] = {
      "regular expression in quotes there"},
     {"- no acknowledged write lost", "- logs never match \"a\" twice",
      "23:5: 'logs never match \"a\" twice' must end with a regular expression between two quotes"},
+    {"- no acknowledged write lost", "- no outage longer than 3s",
+     "23:5: unknown expectation 'no outage longer than 3s': did you mean 'availability during "
+     "faults at least 80%'?"},
     {"- no acknowledged write lost", "- no nodes crash",
      "23:5: 'nodes' in 'no nodes crash' is not understood: write 'node crashes' there"},
     {"at least 5", "at least five",
