@@ -478,6 +478,16 @@ static void use_only_probes(struct cluster_survey *survey)
     json_object_set_new(survey->experiment, "workload", workload);
 }
 
+/* As in a wrap, --write and --read take the place of the requests that were sent by hand. */
+static bool keeps_own_probes(const struct cluster_survey *survey)
+{
+    const struct experiment *experiment = &survey->wrap->run.experiment;
+    bool are_recorded = true;
+    for (size_t i = 0; i < experiment->probe_count; i++)
+        are_recorded &= experiment->probes[i].recorded_status != 0;
+    return json_object_get(survey->original, "probes") && !(are_recorded && survey->wrap->options.write);
+}
+
 static void use_own_probes(struct cluster_survey *survey)
 {
     const struct experiment *experiment = &survey->wrap->run.experiment;
@@ -551,7 +561,7 @@ int survey_choose_requests(struct cluster_survey *survey, struct error *error)
         name_store(survey);
     if (options->check)
         code = survey_add_check(survey, find_addressees(survey, options->check), error);
-    else if (json_object_get(survey->original, "probes"))
+    else if (keeps_own_probes(survey))
         use_own_probes(survey);
     if (survey->section->localhost)
         record_localhost(survey);

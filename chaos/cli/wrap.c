@@ -14,6 +14,7 @@
 #include <unistd.h>
 
 #include "chaos/cli/commands.h"
+#include "chaos/cli/wrap_fresh_start.h"
 #include "chaos/cluster/http_tap.h"
 #include "chaos/cluster/local/discovery.h"
 #include "chaos/cluster/local/image_warnings.h"
@@ -297,29 +298,38 @@ static void print_undeclared_shutdown(const struct wrap *wrap, const struct neme
                     exit->shell_status, exit->shell_status);
 }
 
-static void print_notes(const struct wrap *wrap)
+static void print_notes(const struct text *notes)
 {
-    for (const char *at = text_get(&wrap->hooks.test.notes), *end; (end = strchr(at, '\n'));
-         at = end + 1) {
+    for (const char *at = text_get(notes), *end; (end = strchr(at, '\n')); at = end + 1) {
         const char *words = at + strspn(at, " ");
         wrap_print_line(words > at ? "  " : "", "%.*s", (int)(end - words), words);
     }
 }
 
-static void warn_of_writes(void)
+/* The commands contain no single quote. Their lines are not wrapped, so that they can be copied. */
+static void warn_of_writes(const struct wrap_test *test, const char *file_word)
 {
-    wrap_print_line("warning: ", "the test does not repeat your writes, so it passes even if the "
-                                 "cluster loses data. To check that, give your commands to sever "
-                                 "wrap or sever try, in this form:");
-    wrap_print_line("  ", "--write 'curl -d {value} localhost:{port}/kv/{key}'");
-    wrap_print_line("  ", "--read 'curl localhost:{port}/kv/{key}'");
+    wrap_print_line("warning: ",
+                    "the test does not repeat your writes, so it passes even if the cluster loses "
+                    "data. %s",
+                    test->write.length
+                        ? "This command sends writes like yours, and saves tests that check them:"
+                        : "To check that, put your own requests into this command:");
+    terminal_print_line(stdout, "  sever try --save tests/chaos %s \\", file_word);
+    terminal_print_line(stdout, "    --write '%s' \\",
+                        test->write.length ? test->write.data
+                                           : "curl -d {value} {address}:{port}/kv/{key}");
+    terminal_print_line(stdout, "    --read '%s'",
+                        test->read.length ? test->read.data : "curl {address}:{port}/kv/{key}");
+    wrap_print_line("", "For faults of your own, give those two options to sever wrap --load.");
 }
 
-static void print_requests(const struct wrap *wrap)
+static void print_requests(const struct wrap *wrap, const char *file_word)
 {
     const struct experiment *test = &wrap->hooks.written;
     bool has_requests = wrap->hooks.test.has_http_probe || !experiment_lacks_requests(test);
-    print_notes(wrap);
+    print_notes(&wrap->hooks.test.notes);
+    print_notes(&wrap->hooks.test.expectation_notes);
     if (has_requests)
         wrap_print_line("", "Other requests that you sent by hand are not replayed.");
     else
@@ -329,8 +339,12 @@ static void print_requests(const struct wrap *wrap)
                         "To check responses, add "
                         "--check COMMAND, or --write and --read.",
                         experiment_name_other_checks(test, wrap->hooks.test.senders != 0));
+    if (wrap_test_has_excused_probe(&wrap->hooks.test))
+        wrap_print_line("warning: ",
+                        "the probes with 'after_write' may need your writes, so an HTTP 500 before "
+                        "the first fault only drops them. Remove that key if they need none.");
     if (wrap->hooks.test.has_write && !experiment_workload_has_clients(&test->workload))
-        warn_of_writes();
+        warn_of_writes(&wrap->hooks.test, file_word);
 }
 
 static void print_findings(const struct wrap *wrap)
@@ -351,11 +365,12 @@ static void print_findings(const struct wrap *wrap)
         wrap_print_line("", "The report is in %s/report.html.", wrap->run.directory);
 }
 
-static void print_test(const struct wrap *wrap, const char *file)
+static void print_test(struct wrap *wrap, const char *file)
 {
     struct text word = {0};
     report_append_shell_word(&word, file);
     if (faccessat(wrap->run.directory_fd, "replay.yaml", F_OK, 0) == 0) {
+        wrap_fresh_start_refine_test(wrap, file);
         print_test_command(&word);
         warn_of_gaps(wrap);
         if (wrap_launcher_warn_of_test(wrap))
@@ -363,7 +378,7 @@ static void print_test(const struct wrap *wrap, const char *file)
                             "Check that file for secrets before you copy it into your project.");
         else
             wrap_print_line("", "You can copy that file into your project, and commit it.");
-        print_requests(wrap);
+        print_requests(wrap, text_get(&word));
     } else if (!wrap->options.until_exit) {
         wrap_print_line("", "There is no test, because %s could not be written.", file);
     }

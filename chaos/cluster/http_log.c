@@ -146,6 +146,11 @@ static bool has_secret(const char *path)
     return is_secret;
 }
 
+bool http_field_is_secret(const char *name, const char *value)
+{
+    return is_secret_parameter("", name, value) || has_secret(value) || has_uuid(value);
+}
+
 /* Small servers often take their administrative commands with GET. */
 static bool is_command(const char *path)
 {
@@ -362,6 +367,63 @@ static void note_response(struct http_log *log, struct segment *segment, uint64_
     *pending = (struct http_pending){0};
 }
 
+/* ---- writes ---------------------------------------------------------------------------------- */
+
+static bool read_write_header(char *line, struct http_write *write)
+{
+    const char *name = strsep(&line, ":");
+    if (!line)
+        return false;
+    if (strcasecmp(name, "Content-Type") == 0)
+        return copy_value(line + strspn(line, " \t"), write->type);
+    if (strcasecmp(name, "Content-Length") == 0)
+        write->body_length = strtoul(line, NULL, 10);
+    return !names_secret(name) && strcasecmp(name, "Transfer-Encoding") != 0;
+}
+
+static void take_body(struct http_write *write, const char *body)
+{
+    if (write && strlen(body) == write->body_length && write->body_length < HTTP_LOG_BODY_MAX)
+        memcpy(write->body, body, write->body_length + 1);
+}
+
+static void note_write(struct http_log *log, struct segment *segment)
+{
+    struct http_write write = {.client = segment->source, .sequence = segment->tcp.ack_seq};
+    char *head = segment->text;
+    log->has_write = true;
+    if (!cut_body(head))
+        return;
+    const char *body = head + strlen(head) + strlen("\r\n\r\n");
+    char *line = strsep(&head, "\r\n");
+    const char *method = strsep(&line, " ");
+    if (!equals_any(method, strlen(method), WORDS("POST", "PUT")) || !line ||
+        !copy_path(strsep(&line, " "), write.path) || examine_path(write.path))
+        return;
+    while ((line = strsep(&head, "\r\n")))
+        if (*line && !read_write_header(line, &write))
+            return;
+    snprintf(write.method, sizeof(write.method), "%s", method);
+    take_body(&write, body);
+    log->writes[log->next_write++ % HTTP_LOG_WRITES_MAX] = write;
+}
+
+static struct http_write *find_write(struct http_log *log, const struct address *client,
+                                     uint32_t sequence)
+{
+    for (size_t i = 0; i < HTTP_LOG_WRITES_MAX; i++)
+        if (log->writes[i].sequence == sequence && address_equals(&log->writes[i].client, client))
+            return &log->writes[i];
+    return NULL;
+}
+
+static void note_write_response(struct http_log *log, const struct segment *segment)
+{
+    struct http_write *write = find_write(log, &segment->destination, segment->tcp.seq);
+    if (write && read_status(segment->text) / 100 == 2)
+        write->has_succeeded = strlen(write->body) == write->body_length;
+}
+
 /* ---- packets --------------------------------------------------------------------------------- */
 
 static bool read_segment(const uint8_t *bytes, size_t length, struct segment *segment)
@@ -406,11 +468,15 @@ void http_log_note(struct http_log *log, const struct http_packet *packet)
     struct segment segment;
     if (!read_segment(packet->bytes, packet->length, &segment))
         return;
-    if (strncmp(segment.text, "HTTP/1.", strlen("HTTP/1.")) == 0)
+    if (strncmp(segment.text, "HTTP/1.", strlen("HTTP/1.")) == 0) {
+        note_write_response(log, &segment);
         note_response(log, &segment, packet->at_ns);
-    else if (strncmp(segment.text, "GET ", strlen("GET ")) == 0 &&
-             is_from_user(packet, segment.text))
-        note_request(log, &segment, packet->at_ns);
-    else if (is_write(segment.text) && is_from_user(packet, segment.text))
-        log->has_write = true;
+    } else if (segment.text[0] == '{') {
+        take_body(find_write(log, &segment.source, segment.tcp.ack_seq), segment.text);
+    } else if (is_from_user(packet, segment.text)) {
+        if (strncmp(segment.text, "GET ", strlen("GET ")) == 0)
+            note_request(log, &segment, packet->at_ns);
+        else if (is_write(segment.text))
+            note_write(log, &segment);
+    }
 }

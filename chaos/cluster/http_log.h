@@ -3,13 +3,16 @@
  * Theory of operation. A response begins at the sequence number that its request has acknowledged.
  * That pairs the two on a keep-alive connection too, without following the stream. The head of a
  * request must be in one packet, because an unseen part could have credentials. Only the path and
- * the headers Host and Accept are kept. A request that is left out is only counted. */
+ * the headers Host and Accept are kept. A request that is left out is only counted.
+ *
+ * The latest small writes are kept too, for http_commands.h. They never reach a file. */
 #ifndef SEVER_CHAOS_CLUSTER_HTTP_LOG_H
 #define SEVER_CHAOS_CLUSTER_HTTP_LOG_H
 
 #include "chaos/cluster/http_request.h"
 
 enum { HTTP_LOG_MAX = 256, HTTP_LOG_PENDING_MAX = 128, HTTP_LOG_PACKET_MAX = 4096 };
+enum { HTTP_LOG_WRITES_MAX = 64, HTTP_LOG_BODY_MAX = 512 };
 
 enum http_omission {
     HTTP_NOT_OMITTED,
@@ -31,6 +34,15 @@ struct http_get {
     bool follows_write;  /* Its first success came after a write. */
 };
 
+struct http_write { /* This is a POST or a PUT without credentials in its head. */
+    char method[sizeof("POST")], path[HTTP_PATH_MAX], type[HTTP_VALUE_MAX];
+    char body[HTTP_LOG_BODY_MAX];
+    size_t body_length; /* as the head states it */
+    struct address client;
+    uint32_t sequence;  /* that of the response */
+    bool has_succeeded; /* Its body is then complete. */
+};
+
 struct http_log {                       /* It begins zeroed. */
     struct http_get gets[HTTP_LOG_MAX]; /* Each has succeeded, and has its own server and path. */
     size_t count;
@@ -44,6 +56,8 @@ struct http_log {                       /* It begins zeroed. */
         enum http_omission omission;
     } pending[HTTP_LOG_PENDING_MAX];
     size_t next_pending;
+    struct http_write writes[HTTP_LOG_WRITES_MAX];
+    size_t next_write;
 };
 
 struct http_packet {
@@ -56,6 +70,8 @@ struct http_packet {
 
 /* Returns whether two paths differ only in their digits or their query. */
 bool http_paths_are_similar(const char *one, const char *other);
+/* Returns whether a decoded parameter or a member of JSON may be a credential. */
+bool http_field_is_secret(const char *name, const char *value);
 void http_log_note(struct http_log *log, const struct http_packet *packet);
 
 #endif

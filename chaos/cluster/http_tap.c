@@ -55,12 +55,15 @@ static int attach_filter(int fd)
         BPF_STMT(BPF_MISC | BPF_TAX, 0),
         /* The first four bytes of the payload decide. */
         BPF_STMT(BPF_LD | BPF_W | BPF_IND, 0),
-        BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, POST, 5, 0),
-        BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, PUT, 4, 0),
-        BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, PATCH, 3, 0),
-        BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, DELETE, 2, 0),
-        BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, GET, 1, 0),
-        BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, HTTP, 0, 1),
+        BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, POST, 7, 0),
+        BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, PUT, 6, 0),
+        BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, PATCH, 5, 0),
+        BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, DELETE, 4, 0),
+        BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, GET, 3, 0),
+        BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, HTTP, 2, 0),
+        /* Many libraries send a body of JSON in a segment of its own. */
+        BPF_STMT(BPF_ALU | BPF_RSH | BPF_K, 24),
+        BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, '{', 0, 1),
         BPF_STMT(BPF_RET | BPF_K, HTTP_LOG_PACKET_MAX),
         BPF_STMT(BPF_RET | BPF_K, 0),
     };

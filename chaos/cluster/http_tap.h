@@ -1,7 +1,7 @@
 /* Watches the HTTP requests that the user sends to a wrapped cluster.
  *
  * Theory of operation. The gateway and each idle client have a packet socket, whose filter passes
- * only segments that begin like a GET, a write or a response. The wrap reads a bounded number of
+ * only segments that begin like a request, a response or JSON. The wrap reads a bounded number of
  * them at each tick. The kernel drops the copies that do not fit, so no traffic waits for it. */
 #ifndef SEVER_CHAOS_CLUSTER_HTTP_TAP_H
 #define SEVER_CHAOS_CLUSTER_HTTP_TAP_H

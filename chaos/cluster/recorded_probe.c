@@ -145,23 +145,46 @@ static struct refusal ask_nodes(struct real_cluster *cluster, const struct exper
     return refusal;
 }
 
+struct attempts {
+    struct refusal refusal; /* that of the latest attempt */
+    unsigned successes;
+    bool is_settled;
+};
+
 /* One success is not enough, because a request may work only once. */
-static int await_probe(struct real_cluster *cluster, const struct experiment_probe *probe,
-                       uint64_t began_ns, struct refusal *refusal, struct error *error)
+static void try_probe(struct real_cluster *cluster, struct experiment_probe *probe,
+                      uint64_t began_ns, struct attempts *attempts)
+{
+    do
+        attempts->refusal = ask_nodes(cluster, probe);
+    while (attempts->refusal.result == 0 && ++attempts->successes < SUCCESSES_NEEDED);
+    int result = attempts->refusal.result;
+    bool has_answered = is_rejection(result) || result == -EINPROGRESS;
+    uint64_t wait_ns = has_answered ? REJECTION_WAIT_NS : FAILURE_WAIT_NS;
+    attempts->is_settled = result == 0 || monotonic_now_ns() >= began_ns + wait_ns;
+    if (attempts->is_settled && (result == 0 || has_answered))
+        probe->follows_write = false;
+}
+
+/* The probes take turns, so that one that fails does not hold up the others. */
+static int settle_probes(struct real_cluster *cluster, struct experiment *experiment,
+                         struct attempts *attempts, struct error *error)
 {
     struct cluster_wait wait = {.what = "waiting for a node to serve the recorded requests"};
+    uint64_t began_ns = monotonic_now_ns();
     int code = 0;
-    for (unsigned successes = 0; code == 0 && successes < SUCCESSES_NEEDED;) {
-        cluster_report_wait(cluster, &wait);
-        *refusal = ask_nodes(cluster, probe);
-        bool has_answered = is_rejection(refusal->result) || refusal->result == -EINPROGRESS;
-        uint64_t wait_ns = has_answered ? REJECTION_WAIT_NS : FAILURE_WAIT_NS;
-        if (refusal->result == 0)
-            successes++;
-        else if (monotonic_now_ns() >= began_ns + wait_ns)
+    while (code == 0) {
+        bool are_settled = true;
+        for (size_t i = 0; i < experiment->probe_count; i++) {
+            if (!experiment->probes[i].recorded_status || attempts[i].is_settled)
+                continue;
+            cluster_report_wait(cluster, &wait);
+            try_probe(cluster, &experiment->probes[i], began_ns, &attempts[i]);
+            are_settled &= attempts[i].is_settled;
+        }
+        if (are_settled)
             break;
-        else
-            code = services_pause(cluster, PAUSE_MS, error);
+        code = services_pause(cluster, PAUSE_MS, error);
     }
     return code == -ETIMEDOUT ? 0 : code;
 }
@@ -199,19 +222,18 @@ static void warn_of_refusal(const struct experiment_probe *probe, struct refusal
 int recorded_probes_await(struct real_cluster *cluster, struct experiment *experiment,
                           struct text *warnings, struct error *error)
 {
-    uint64_t began_ns = monotonic_now_ns();
-    for (size_t i = 0; i < experiment->probe_count; i++) {
+    struct attempts *attempts =
+        memory_allocate_zeroed(experiment->probe_count + 1, sizeof(*attempts));
+    int code = settle_probes(cluster, experiment, attempts, error);
+    for (size_t i = 0; code == 0 && i < experiment->probe_count; i++) {
         struct experiment_probe *probe = &experiment->probes[i];
-        struct refusal refusal = {0};
-        int code =
-            probe->recorded_status ? await_probe(cluster, probe, began_ns, &refusal, error) : 0;
-        if (code < 0)
-            return code;
+        struct refusal refusal = attempts[i].refusal;
         if (refusal.result)
             warn_of_refusal(probe, refusal, warnings);
         probe->only_connects |= refusal.missing_data || refusal.result == -EINPROGRESS;
     }
-    return 0;
+    free(attempts);
+    return code;
 }
 
 /* ---- the driver ------------------------------------------------------------------------------ */

@@ -16,7 +16,7 @@ struct run;
  * of `fresh`. A wrap stays in the real project.
  * With `protects_files`, this applies to a lab too. */
 int run_enter_fresh_project(const struct run *run, struct error *error);
-/* Does the same for a survey, whose cluster must be on localhost. Its view also covers directories
+/* Does the same for a start that the user has not asked for. Its view also covers directories
  * such as those in /var/lib, because nobody knows yet where the servers write. With `is_offline`,
  * they cannot reach the host's services or other machines either. */
 int run_enter_guarded_project(const struct run *run, bool is_offline, struct error *error);

@@ -63,9 +63,10 @@ int replay_file_write(const struct run_context *context, struct error *error)
         edits[count++] = (struct experiment_edit){"cluster", "leader", replay.cluster.leader_line};
     int code = experiment_write(text_get(&context->text), context->text.length, &replay, edits,
                                 count, &text, error);
-    if (context->options.wrap)
-        text_append(&text, "%s%s", text_get(&context->options.wrap->test.expectations),
-                    text_get(&context->options.wrap->test.probes));
+    if (context->options.wrap) {
+        text_append(&text, "%s", text_get(&context->options.wrap->test.expectations));
+        wrap_test_append_probes(&context->options.wrap->test, &text);
+    }
     if (code == 0)
         code = report_write_file(report, "replay.yaml", &text, error);
     text_free(&text);

@@ -281,7 +281,7 @@ static void keep_expectations(struct run_wrap *wrap, struct experiment *replay)
     for (size_t i = 0; i < wrap->written.expectation_count; i++) {
         const struct experiment_expectation *expectation = &wrap->written.expectations[i];
         if (is_undemonstrated(wrap, expectation))
-            text_append(&wrap->test.notes,
+            text_append(&wrap->test.expectation_notes,
                         "The test does not expect '%s', because the session did not check that. "
                         "Add it to the file, or wrap with --load.\n",
                         optional_skip_prefix(expectation->text));
@@ -310,6 +310,7 @@ void run_wrap_make_test(const struct run_context *context, struct experiment *re
     replay->workload = written->workload;
     replay->probes = written->probes;
     replay->probe_count = written->probe_count;
+    text_clear(&context->options.wrap->test.expectation_notes);
     keep_expectations(context->options.wrap, replay);
     if (!replay->expectation_count) /* The run has one instead. */
         ARRAY_APPEND(replay->expectations, replay->expectation_count,

@@ -206,8 +206,8 @@ static void expect_shutdown(const struct run_context *context, struct experiment
     struct wrap_test *test = &context->options.wrap->test;
     text_append(&test->expectations,
                 "  - " OPTIONAL_PREFIX "minority shuts down within %" PRIu64 "s\n", deadline_s);
-    text_append(&test->notes, "The test expects that a minority shuts down within %" PRIu64 " s.\n",
-                deadline_s);
+    text_append(&test->expectation_notes,
+                "The test expects that a minority shuts down within %" PRIu64 " s.\n", deadline_s);
     test->open_fault_ns = deadline_s * NS_PER_S + SLACK_NS;
     for (size_t i = observed->exit_count; i-- > 0;) {
         const struct nemesis_exit *exit = &observed->exits[i];

@@ -8,6 +8,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "chaos/cluster/http_commands.h"
 #include "chaos/cluster/http_tap.h"
 #include "chaos/cluster/local/discovery.h"
 #include "chaos/cluster/published.h"
@@ -299,14 +300,14 @@ static void add_probe(const struct chooser *self, const struct choice *choice)
     append_headers(self, choice, &keys);
     text_append(&keys, ", recorded: 200, every: %" PRIu64 "ms, timeout: %" PRIu64 "s",
                 LEAST_INTERVAL_MS * (1 + slow_ms / 1000), LEAST_TIMEOUT_S + slow_ms / 1000);
-    if (choice->follows_write)
-        text_append(&keys, ", after_write: true");
     if (!test->probe_count)
         text_append(&test->notes, "The test repeats these requests of yours as probes:\n");
     text_append(&test->notes, "  GET %s to ", choice->get->path);
     nemesis_append_names(self->section, choice->nodes, &test->notes);
     text_append(&test->notes, "\n");
-    wrap_test_add_probe(self->context, name.data, keys.data, choice->nodes);
+    struct wrap_probe *probe =
+        wrap_test_add_probe(self->context, name.data, keys.data, choice->nodes);
+    probe->follows_write = choice->follows_write;
     test->has_http_probe = test->repeats_gets = true;
     text_free(&name);
     text_free(&url);
@@ -347,6 +348,7 @@ void wrap_test_add_gets(struct run_context *context, struct real_cluster *cluste
             add_probe(&self, choice);
     }
     test->has_write = log->has_write;
+    http_commands_guess(log, &test->write, &test->read);
     if (test->probe_count)
         text_append(&test->notes, "A probe checks the status, not the content, and is dropped if a "
                                   "fresh cluster lacks its data.\n");

@@ -107,19 +107,39 @@ static bool needs_requests(const struct run_context *context, struct real_cluste
     return bursts < 2 && !is_interrupted;
 }
 
-void wrap_test_add_probe(struct run_context *context, const char *name, const char *keys,
-                         node_set nodes)
+struct wrap_probe *wrap_test_add_probe(struct run_context *context, const char *name,
+                                       const char *keys, node_set nodes)
 {
     struct run_wrap *wrap = context->options.wrap;
     struct wrap_test *test = &wrap->test;
     bool lacks_place = nodes & wrap->written.workload.clientless;
-    if (test->probe_count++ == 0)
-        text_append(&test->probes,
-                    "probes: # These take the place of the requests that were sent by hand.\n");
-    text_append(&test->probes, "  %s: {%s, nodes: [", name, keys);
-    nemesis_append_names(&context->experiment.cluster, nodes, &test->probes);
-    text_append(&test->probes, "]%s}\n", lacks_place ? ", on_node: true" : "");
+    struct wrap_probe *probe = &test->probes[test->probe_count++];
+    snprintf(probe->name, sizeof(probe->name), "%s", name);
+    text_append(&probe->keys, "%s, nodes: [", keys);
+    nemesis_append_names(&context->experiment.cluster, nodes, &probe->keys);
+    text_append(&probe->keys, "]%s", lacks_place ? ", on_node: true" : "");
     test->probed |= nodes;
+    return probe;
+}
+
+void wrap_test_append_probes(const struct wrap_test *test, struct text *out)
+{
+    if (test->probe_count)
+        text_append(out,
+                    "probes: # These take the place of the requests that were sent by hand.\n");
+    for (size_t i = 0; i < test->probe_count; i++) {
+        const struct wrap_probe *probe = &test->probes[i];
+        text_append(out, "  %s: {%s%s}\n", probe->name, text_get(&probe->keys),
+                    probe->follows_write ? ", after_write: true" : "");
+    }
+}
+
+bool wrap_test_has_excused_probe(const struct wrap_test *test)
+{
+    for (size_t i = 0; i < test->probe_count; i++)
+        if (test->probes[i].follows_write)
+            return true;
+    return false;
 }
 
 /* A status of 0 means that the port has another protocol than HTTP. A 4xx shows only that the
@@ -134,11 +154,11 @@ static void add_generic_probe(struct run_context *context, unsigned port, int st
     bool serves = status / 100 == 2 || status / 100 == 3;
     bool sends_get = serves || status / 100 == 4;
     if (sends_get)
-        text_append(&keys, "get: \"" PROBE_URL_PREFIX "%u/\", recorded: %d%s", port, status,
-                    test->has_write ? ", after_write: true" : "");
+        text_append(&keys, "get: \"" PROBE_URL_PREFIX "%u/\", recorded: %d", port, status);
     else
         text_append(&keys, "connect: %u", port);
-    wrap_test_add_probe(context, name, keys.data, nodes);
+    struct wrap_probe *probe = wrap_test_add_probe(context, name, keys.data, nodes);
+    probe->follows_write = sends_get && test->has_write;
     test->has_http_probe |= serves;
     text_append(&test->notes, "To give its faults traffic, the test %s to port %u.\n",
                 sends_get ? "sends GET /" : "connects", port);
@@ -207,7 +227,11 @@ void wrap_test_free(struct wrap_test *test)
 {
     http_tap_close(test->tap);
     text_free(&test->expectations);
-    text_free(&test->probes);
+    for (size_t i = 0; i < test->probe_count; i++)
+        text_free(&test->probes[i].keys);
+    text_free(&test->write);
+    text_free(&test->read);
     text_free(&test->notes);
+    text_free(&test->expectation_notes);
     *test = (struct wrap_test){0};
 }

@@ -67,6 +67,11 @@ void signals_allow_finish(void)
     allows_finish = true;
 }
 
+void signals_forbid_finish(void)
+{
+    allows_finish = false;
+}
+
 bool signals_ask_to_finish(void)
 {
     return asks_to_finish;

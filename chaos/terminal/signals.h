@@ -16,6 +16,7 @@ void signals_close(void);
 void signals_catch(bool catch);
 /* Lets the next signal only ask the command to finish its work. It then counts as no signal. */
 void signals_allow_finish(void);
+void signals_forbid_finish(void);
 bool signals_ask_to_finish(void);
 /* Returns a flag that a signal sets. It is for computations that never poll. */
 const atomic_bool *signals_stop(void);

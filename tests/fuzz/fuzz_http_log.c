@@ -2,7 +2,7 @@
 #include <netinet/ip.h>
 #include <netinet/tcp.h>
 
-#include "chaos/cluster/http_log.h"
+#include "chaos/cluster/http_commands.h"
 #include "tests/fuzz/fuzz.h"
 
 static struct http_log seen;
@@ -25,6 +25,22 @@ static void note_payload(const void *bytes, size_t size)
     note_packet(&packet, sizeof(packet.ip) + sizeof(packet.tcp) + size);
 }
 
+/* The input is also the body of a write, so that it need not match a stated length. */
+static void guess_commands(const uint8_t *bytes, size_t size)
+{
+    struct text write = {0}, read = {0};
+    struct http_write *last = &seen.writes[HTTP_LOG_WRITES_MAX - 1];
+    *last = (struct http_write){.method = "PUT", .path = "/kv", .has_succeeded = true};
+    memcpy(last->body, bytes, size < HTTP_LOG_BODY_MAX ? size : HTTP_LOG_BODY_MAX - 1);
+    seen.gets[seen.count++] = (struct http_get){.path = "/kv/a"};
+    if (http_commands_guess(&seen, &write, &read)) {
+        require(strstr(write.data, "{key}") && strstr(write.data, "{value}"));
+        require(!strpbrk(write.data, "'$`\n") && !strpbrk(read.data, "'$`\n"));
+    }
+    text_free(&write);
+    text_free(&read);
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t size)
 {
     static const char response[] = "HTTP/1.1 200 OK\r\n\r\n";
@@ -36,5 +52,6 @@ int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t size)
         require(get->path[0] == '/' && !strpbrk(get->path, " {}\r\n"));
         require(!strpbrk(get->headers.host, "{}\r\n") && !strpbrk(get->headers.accept, "{}\r\n"));
     }
+    guess_commands(bytes, size);
     return 0;
 }

@@ -2,12 +2,14 @@
 import contextlib
 import http.client
 import re
+import shlex
 import shutil
 import subprocess
+import time
 import urllib.request
 from pathlib import Path
 
-from harness import FAIL, PASS, also_as_nobody, sever, wait_until
+from harness import CANNOT_RUN, FAIL, PASS, also_as_nobody, note_omission, sever, wait_until
 from localhost import ctl, prepare, screen, wrap
 
 REQUIRES = ['namespaces']
@@ -78,6 +80,25 @@ class Handler(http.server.BaseHTTPRequestHandler):
 
 http.server.HTTPServer(('127.0.0.1', 7001), Handler).serve_forever()
 '''
+STORE = '''
+import http.server, json, pathlib
+
+class Handler(http.server.BaseHTTPRequestHandler):
+    def respond(self, status, body=b''):
+        self.send_response(status)
+        self.end_headers()
+        self.wfile.write(body)
+    def do_POST(self):
+        entry = json.loads(self.rfile.read(int(self.headers['Content-Length'])))
+        pathlib.Path('data', entry['key']).write_text(entry['value'])
+        self.respond(200)
+    def do_GET(self):
+        file = pathlib.Path('data', self.path.partition('key=')[2])
+        self.respond(*([200, file.read_bytes()] if file.is_file() else [404]))
+
+pathlib.Path('data').mkdir(exist_ok=True)
+http.server.ThreadingHTTPServer(('127.0.0.1', 7001), Handler).serve_forever()
+'''
 
 
 def setup_function():
@@ -138,6 +159,35 @@ def test_after_a_write_an_exception_may_mean_missing_data():
     lines = Path('../out/replay.yaml').read_text().splitlines()
     assert ['/item' in line for line in lines if 'after_write: true' in line] == [True]
     assert 'dropped, because GET /item got HTTP 500' in run(PASS)
+
+
+@also_as_nobody
+def test_a_get_that_needs_no_write_is_not_excused_if_it_fails_from_the_start():
+    with wrap('--nodes', '1', script='python3 server.py 7001'):
+        send(('POST', '/item', {}), ('GET', '/health', {}))
+        ctl('pause n1 --for 100ms --wait')
+        began = time.monotonic()
+    if 'after_write' in screen() and time.monotonic() - began >= 10:
+        note_omission('the fresh start exceeded its limit on a busy machine')
+        return
+    assert 'after_write' not in Path('../out/replay.yaml').read_text() + screen()
+    assert Path('requests').read_text().count('/health') == 1
+    assert not list(Path('../out').glob('.fresh*'))
+    change_server('503 if is_broken', '500 if True')
+    assert 'no node served GET /health before the first fault (HTTP 500)' in run(CANNOT_RUN)
+
+
+def test_the_printed_command_checks_writes_like_those_of_the_user():
+    Path('store.py').write_text(STORE)
+    with wrap('--nodes', '1', script='python3 store.py'):
+        urllib.request.urlopen('http://127.0.0.1:7001/put', b'{"key": "a", "value": "violet"}').close()
+        assert urllib.request.urlopen('http://127.0.0.1:7001/get?key=a').read() == b'violet'
+        ctl('pause n1 --for 100ms --wait')
+    assert subprocess.call(['grep', '-rqs', 'violet', '../out']) != 0
+    command = re.search(r'sever (try --save .*)', screen().replace('\\\n', ''))[1]
+    sever(PASS, *shlex.split(command), '--only', 'kill')
+    assert any('no acknowledged write lost' in test.read_text()
+               for test in Path('tests/chaos').glob('*.yaml'))
 
 
 def test_a_stream_is_dropped_and_a_rate_limit_proves_nothing():

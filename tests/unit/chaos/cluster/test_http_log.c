@@ -9,7 +9,7 @@
 
 #include <cmocka.h>
 
-#include "chaos/cluster/http_log.h"
+#include "chaos/cluster/http_commands.h"
 
 #define OK "HTTP/1.1 200 OK\r\n\r\n"
 #define HINTS "HTTP/1.1 103 Early Hints\r\n\r\n"
@@ -141,6 +141,81 @@ static void a_loop_over_identifiers_leaves_room_for_other_requests(void **state)
     assert_string_equal(last->headers.accept, "a/b");
 }
 
+#define FORM "Content-Type: application/x-www-form-urlencoded\r\n"
+#define JSON "Content-Type: application/json\r\n"
+#define URL(path) "\"{address}:{port}" path "\""
+
+struct guess {
+    const char *start, *headers, *body, *read_path;
+    const char *write, *read; /* These follow "curl -L ". They are NULL if nothing is guessed. */
+};
+
+/* A body of JSON gets a segment of its own, as it does with Python's clients. */
+static void check_guess(const struct guess *guess, const char *response)
+{
+    char request[500];
+    struct text write = {0}, read = {0};
+    bool is_apart = guess->body[0] == '{';
+    reset(NULL);
+    snprintf(request, sizeof(request), "%s HTTP/1.1\r\n%sContent-Length: %zu\r\n\r\n%s",
+             guess->start, guess->headers, strlen(guess->body), is_apart ? "" : guess->body);
+    note(true, 1, request);
+    exchange(1, is_apart ? guess->body : "", response);
+    exchange(2, GET("/status", ""), OK);
+    snprintf(request, sizeof(request), GET("%s", ""), guess->read_path);
+    exchange(3, request, OK);
+    size_t skipped = http_commands_guess(&seen, &write, &read) ? strlen("curl -L ") : 0;
+    assert_string_equal(text_get(&write) + skipped, guess->write ?: "");
+    assert_string_equal(text_get(&read) + skipped, guess->read ?: "");
+    text_free(&write);
+    text_free(&read);
+}
+
+static void a_write_and_a_read_of_one_key_give_commands(void **state)
+{
+    static const struct guess guesses[] = {
+        {"PUT /my-key", FORM, "it's $5", "/my-key", "-X PUT -d \"{value}\" " URL("/{key}"),
+         URL("/{key}")},
+        {"POST /kv/a", FORM, "b", "/kv/a?stale=1", "-X POST -d \"{value}\" " URL("/kv/{key}"),
+         URL("/kv/{key}?stale=1")},
+        {"PUT /v2/keys/a", FORM, "value=b&ttl=9", "/v2/keys/a",
+         "-X PUT -d \"value={value}&ttl=9\" " URL("/v2/keys/{key}"), URL("/v2/keys/{key}")},
+        {"POST /set/a/b", "", "", "/get/a", "-X POST " URL("/set/{key}/{value}"),
+         URL("/get/{key}")},
+        {"POST /set?k=1&v=1", "", "", "/get?k=1", "-X POST " URL("/set?k={key}&v={value}"),
+         URL("/get?k={key}")},
+        {"POST /key", FORM, "{\"a\": \"b\"}", "/key/a",
+         "-X POST -d \"{\\\"{key}\\\": \\\"{value}\\\"}\" " URL("/key"), URL("/key/{key}")},
+        {"POST /put", JSON, "{\"key\":\"u:1\",\"value\":7}", "/get?key=u%3A1",
+         "-X POST -H \"Content-Type: application/json\" "
+         "-d \"{\\\"key\\\":\\\"{key}\\\",\\\"value\\\":\\\"{value}\\\"}\" " URL("/put"),
+         URL("/get?key={key}")},
+    };
+    (void)state;
+    for (size_t i = 0; i < sizeof(guesses) / sizeof(guesses[0]); i++)
+        check_guess(&guesses[i], OK);
+}
+
+static void secrets_collections_and_failed_writes_give_no_commands(void **state)
+{
+    static const struct guess guesses[] = {
+        {"PUT /a", "Authorization: hunter2\r\n", "b", "/a", NULL, NULL},
+        {"PUT /a?token=hunter2", "", "b", "/a", NULL, NULL},
+        {"PUT /a", FORM, "value=b&password=hunter2", "/a", NULL, NULL},
+        {"POST /login", JSON, "{\"user\":\"a\",\"password\":\"hunter2\"}", "/users/a", NULL, NULL},
+        {"POST /items", JSON, "{\"name\":\"a\"}", "/items", NULL, NULL},
+        {"PUT /a", JSON, "{\"value\":{\"b\":1}}", "/a", NULL, NULL},
+        {"PUT /a?note=$(id)", "", "b", "/a", NULL, NULL},
+        {"PUT /a?note='", "", "b", "/a", NULL, NULL},
+        {"PUT /a", FORM, "value=", "/a", NULL, NULL},
+        {"PUT /kv/a", "", "b", "/kv/c", NULL, NULL},
+    };
+    (void)state;
+    for (size_t i = 0; i < sizeof(guesses) / sizeof(guesses[0]); i++)
+        check_guess(&guesses[i], OK);
+    check_guess(&(struct guess){"PUT /a", "", "b", "/a", NULL, NULL}, "HTTP/1.1 405 No\r\n\r\n");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -148,6 +223,8 @@ int main(void)
         cmocka_unit_test_setup(the_final_response_decides, reset),
         cmocka_unit_test(only_plain_requests_without_credentials_are_kept),
         cmocka_unit_test_setup(a_loop_over_identifiers_leaves_room_for_other_requests, reset),
+        cmocka_unit_test(a_write_and_a_read_of_one_key_give_commands),
+        cmocka_unit_test(secrets_collections_and_failed_writes_give_no_commands),
     };
     return cmocka_run_group_tests_name("http_log", tests, NULL, NULL);
 }

@@ -1,0 +1,107 @@
+#include "chaos/cli/wrap_fresh_start.h"
+
+#include <fcntl.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "chaos/cli/wrap.h"
+#include "chaos/run/localhost.h"
+#include "chaos/run/replay_file.h"
+#include "chaos/run/start.h"
+#include "chaos/run/timeline.h"
+#include "chaos/search/children.h"
+#include "chaos/terminal/signals.h"
+#include "chaos/terminal/terminal.h"
+#include "proxy/base/file_tree.h"
+#include "proxy/base/monotonic.h"
+
+#define DIRECTORY ".fresh-start"
+enum { LIMIT_S = 10, CLEANUP_S = 3 };
+
+struct fresh_start {
+    struct wrap_test *test;
+    struct run_options options;
+    struct run_context context; /* Only the child uses it. */
+};
+
+static uint64_t plan(void *context, uint64_t number, size_t running)
+{
+    (void)context;
+    (void)running;
+    return number == 0 ? LIMIT_S * NS_PER_S : 0;
+}
+
+static struct run_result start_cluster(void *argument, uint64_t number)
+{
+    struct fresh_start *start = argument;
+    struct run_context *context = &start->context;
+    struct error error = {0};
+    (void)number;
+    if (run_context_prepare(context, &start->options, &error) < 0 ||
+        !context->experiment.file_directory)
+        return (struct run_result){0};
+    struct run run = {
+        .context = context,
+        .file_directory = context->experiment.file_directory,
+        .printer = {.event_log = &context->event_log, .experiment = &context->experiment},
+        .roles_lock = PTHREAD_MUTEX_INITIALIZER};
+    if (run_enter_guarded_project(&run, true, &error) == 0)
+        run_bring_up(&run, &error);
+    if (run.observer)
+        observer_stop(run.observer);
+    if (run.cluster)
+        cluster_destroy(run.cluster);
+    return (struct run_result){0};
+}
+
+/* The attachment has a line for each probe that needs no excuse. */
+static void attach(void *argument, FILE *out)
+{
+    const struct experiment *experiment = &((struct fresh_start *)argument)->context.experiment;
+    for (size_t i = 0; i < experiment->probe_count; i++)
+        if (!experiment->probes[i].follows_write)
+            fprintf(out, "%s\n", experiment->probes[i].workload.probe);
+}
+
+static bool take(void *argument, struct child_result *child)
+{
+    struct wrap_test *test = ((struct fresh_start *)argument)->test;
+    for (char *rest = child->attachment.data, *name; (name = strsep(&rest, "\n"));)
+        for (size_t i = 0; i < test->probe_count; i++)
+            if (strcmp(test->probes[i].name, name) == 0)
+                test->probes[i].follows_write = false;
+    return true;
+}
+
+void wrap_fresh_start_refine_test(struct wrap *wrap, const char *file)
+{
+    struct run_context *run = &wrap->run;
+    struct text directory = {0};
+    struct error error = {0};
+    if (!wrap_test_has_excused_probe(&wrap->hooks.test) || signals_count())
+        return;
+    signals_forbid_finish();
+    signals_catch(true);
+    wrap_print_line("",
+                    "Starting the cluster on a copy of your files, to see which GETs need your "
+                    "writes. This takes up to %d s, and Ctrl-C skips it.",
+                    LIMIT_S);
+    text_append(&directory, "%s/" DIRECTORY, run->absolute);
+    struct fresh_start start = {
+        .test = &wrap->hooks.test,
+        .options = {.file = file, .out = directory.data, .json = true, .is_child = true}};
+    uint64_t kill_ns = monotonic_now_ns() + (LIMIT_S + CLEANUP_S) * NS_PER_S;
+    children_run(&(struct planner){.context = &start,
+                                   .next = plan,
+                                   .work = start_cluster,
+                                   .attach = attach,
+                                   .take = take,
+                                   .jobs = 1,
+                                   .kill_ns = kill_ns});
+    if (file_tree_empty(run->directory_fd, DIRECTORY) == 0)
+        unlinkat(run->directory_fd, DIRECTORY, AT_REMOVEDIR);
+    if (replay_file_write(run, &error) < 0)
+        terminal_print_error(&error);
+    signals_catch(false);
+    text_free(&directory);
+}
