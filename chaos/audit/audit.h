@@ -93,6 +93,9 @@ int audit_run(const struct audit_setup *setup, struct check_audit *findings, str
 struct audit_spot_check {
     size_t checked, missing;
     node_set lagging; /* These nodes have kept returning old values. */
+    /* With a calibrated client, the replicas are compared. One may lack a write, or all may agree. */
+    node_set lacking;
+    bool has_converged;
 };
 /* Waits up to 30 s until the nodes agree, and then reads back the writes of `unique-keys` that
  * were acknowledged since from_ns, and a sample of older ones. It gives up once no missing write

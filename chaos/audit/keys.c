@@ -299,6 +299,8 @@ void audit_keys(struct audit *audit)
     if (is_decided && (search->serving & ~search->compared) && keys_count(search, KEYS_FOUND))
         ending = search_after_agreement(&inquiry);
     count_writes(&inquiry, ending);
+    if (ending == ENDING_ALL_RETURNED)
+        keys_audit_copies(search, later(QUIET_NS, audit->experiment->audit.catch_up_ns));
     report_other_findings(search);
     findings->read = search->serving;
     findings->found_data = search->serving != 0;
@@ -347,6 +349,12 @@ int audit_spot_check(const struct audit_setup *setup, uint64_t from_ns,
     *result = (struct audit_spot_check){.checked = search.count - unread,
                                         .missing = keys_count_pending(&search) - unread,
                                         .lagging = search.stale};
+    if (!keys_count_pending(&search) && audit.experiment->cluster.client.calibrates) {
+        struct keys_copies copies = keys_compare_copies(
+            &search, (struct keys_sample){KEYS_BRIEF_SAMPLE, from_ns, KEYS_BRIEF_NS});
+        result->has_converged = copies.are_complete;
+        result->lacking = copies.gap ? node_set_of(copies.node) : 0;
+    }
     free(search.writes);
     return audit.is_interrupted ? -ECANCELED : 0;
 }

@@ -1,5 +1,5 @@
 /* The search for the acknowledged writes of the workload `unique-keys`. keys.c draws the
- * conclusions, keys_replicas.c judges stale nodes, and keys_search.c sends the requests. */
+ * conclusions, keys_replicas.c judges stale nodes, keys_copies.c compares the others, and keys_search.c sends the requests. */
 #ifndef SEVER_CHAOS_AUDIT_KEYS_H
 #define SEVER_CHAOS_AUDIT_KEYS_H
 
@@ -59,6 +59,12 @@ bool keys_must_stop(const struct keys_search *search);
  * stop. */
 bool keys_retry(struct keys_search *search, uint64_t deadline_ns, const char *reason);
 
+/* Returns whether the node has returned a value of this key. */
+bool keys_read(struct keys_search *search, size_t node, unsigned key,
+               struct history_operation *read);
+/* Asks one node after another for the key. */
+enum keys_state keys_find(struct keys_search *search, unsigned key);
+
 /* Waits until the nodes return the same versions of the hot keys, and sets `stale`. */
 void keys_await_agreement(struct keys_search *search, uint64_t limit_ns);
 /* Waits longer if a replica that has to come back has not received any new version. */
@@ -73,5 +79,26 @@ bool keys_try_canaries(struct keys_search *search, unsigned count, uint64_t limi
 /* Writes a new value to the key of a missing write until a node returns it or the old one. Returns
  * false if the audit's time is over first. */
 bool keys_rewrite(struct keys_search *search, struct keys_write *write);
+
+/* These limit a comparison of the replicas that decides no verdict. */
+#define KEYS_BRIEF_NS (10 * NS_PER_S)
+enum { KEYS_BRIEF_SAMPLE = 24 };
+
+struct keys_sample {
+    size_t size;
+    uint64_t from_ns;     /* Earlier writes are left out. */
+    uint64_t catch_up_ns; /* A replica may lack a write for this long. The sample then ends too. */
+};
+
+struct keys_copies {
+    bool are_complete;                   /* Every node that serves reads has returned the sample. */
+    const struct history_operation *gap; /* Unless this is NULL, `node` lacks this write. */
+    size_t node;
+};
+
+/* Call the next two once the nodes agree and the writes have been found. */
+struct keys_copies keys_compare_copies(struct keys_search *search, struct keys_sample sample);
+/* Reports a gap as a violation if the store must be replicated, and otherwise warns of it. */
+void keys_audit_copies(struct keys_search *search, uint64_t catch_up_ns);
 
 #endif

@@ -66,9 +66,15 @@ static node_set find_stopped(const struct keys_search *search)
     return stopped;
 }
 
+static bool must_come_back(const struct experiment *experiment)
+{
+    return experiment_expects(experiment, EXPECT_COME_BACK) ||
+           (experiment->audit.is_replicated && experiment_expects(experiment, EXPECT_SERVES_AGAIN));
+}
+
 void keys_await_replicas(struct keys_search *search)
 {
-    if (experiment_expects(search->audit->experiment, EXPECT_COME_BACK) && find_stopped(search))
+    if (must_come_back(search->audit->experiment) && find_stopped(search))
         keys_await_agreement(search, RECONNECTION_NS);
 }
 
@@ -78,7 +84,7 @@ void keys_report_replicas(const struct keys_search *search)
     struct check_audit *findings = audit->findings;
     struct text names = {0};
     node_set stopped = keys_must_stop(search) ? 0 : find_stopped(search);
-    if (stopped && experiment_expects(audit->experiment, EXPECT_COME_BACK)) {
+    if (stopped && must_come_back(audit->experiment)) {
         audit_append_names(audit, stopped, &names);
         findings->stale_replica.node = node_set_first(stopped);
         snprintf(

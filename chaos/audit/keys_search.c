@@ -124,9 +124,8 @@ static bool send_request(struct keys_search *search, size_t node,
     return is_answered;
 }
 
-/* Returns whether the node has returned a value of this key. */
-static bool read_key(struct keys_search *search, size_t node, unsigned key,
-                     struct history_operation *read)
+bool keys_read(struct keys_search *search, size_t node, unsigned key,
+               struct history_operation *read)
 {
     struct audit *audit = search->audit;
     *read = (struct history_operation){0};
@@ -175,7 +174,7 @@ static bool write_key(struct keys_search *search, unsigned key, unsigned version
     return false;
 }
 
-static enum keys_state find_key(struct keys_search *search, unsigned key)
+enum keys_state keys_find(struct keys_search *search, unsigned key)
 {
     const struct audit *audit = search->audit;
     node_set current = audit->running & ~search->stale, stale = audit->running & search->stale;
@@ -185,7 +184,7 @@ static enum keys_state find_key(struct keys_search *search, unsigned key)
     while (current | stale) {
         size_t node = take_node(current ? &current : &stale, search->reader);
         struct history_operation read;
-        if (read_key(search, node, key, &read)) {
+        if (keys_read(search, node, key, &read)) {
             search->reader = node;
             if (unique_keys_version(read.value)) {
                 search->has_read_rewrite = true;
@@ -220,7 +219,7 @@ static node_set compare_key(struct keys_search *search, unsigned key)
     for (node_set left = audit->running; left;) {
         size_t node = take_node(&left, 0);
         struct history_operation read;
-        if (!read_key(search, node, key, &read))
+        if (!keys_read(search, node, key, &read))
             continue;
         answered |= node_set_of(node);
         values[node] = read.value;
@@ -265,7 +264,7 @@ static void read_back(struct keys_search *search, struct keys_write *write)
 {
     uint64_t began_ns = audit_now_ns(search->audit);
     bool is_first_attempt = write->state == KEYS_UNREAD;
-    write->state = find_key(search, history_key_number(write->operation->key));
+    write->state = keys_find(search, history_key_number(write->operation->key));
     if (write->state == KEYS_MISSING)
         write->missed_ns = began_ns;
     if (!is_returned(write->state))
@@ -323,7 +322,7 @@ unsigned audit_take_key(struct audit *audit)
 
 static bool read_canary(struct keys_search *search, unsigned key)
 {
-    if (!is_returned(find_key(search, key)))
+    if (!is_returned(keys_find(search, key)))
         return false;
     search->audit->readable_keys[search->reader] = search->audit->readable_key = key;
     return true;

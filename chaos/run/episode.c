@@ -127,6 +127,8 @@ json_t *episode_encode(const struct run *run, const struct episode *episode,
         json_object_set_new(entry, "writes_checked",
                             json_integer((json_int_t)episode->writes.checked));
     json_object_set_new(entry, "lagging", encode_names(scope.cluster, episode->writes.lagging));
+    json_object_set_new(entry, "lacking", encode_names(scope.cluster, episode->writes.lacking));
+    json_object_set_new(entry, "converged", json_boolean(episode->writes.has_converged));
     json_object_set_new(entry, "ended_well", json_boolean(episode_ended_well(run, episode)));
     return entry;
 }

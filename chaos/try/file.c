@@ -81,6 +81,8 @@ static void append_sections(const struct trial *trial, const struct try_file *fi
     if (json_object_get(sections, "audit"))
         json_object_set_new(json_object_get(sections, "audit"), "each_fault",
                             json_boolean(!file->nemesis));
+    if (file->is_replicated && !json_object_get(json_object_get(sections, "audit"), "replicated"))
+        json_object_set_new(json_object_get(sections, "audit"), "replicated", json_true());
     try_append_entries(sections, 0, out);
     json_decref(sections);
 }

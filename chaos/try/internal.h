@@ -38,7 +38,8 @@ extern const char *const try_expectations[TRY_FINDINGS];
 
 struct try_file {
     const char *name, *comment;
-    bool is_portable; /* It runs in any checkout of the project. */
+    bool is_portable;   /* It runs in any checkout of the project. */
+    bool is_replicated; /* Its replicas have to converge. */
     struct try_timeline timeline;
     const char *nemesis;      /* If set, this replaces the timeline. */
     struct text expectations; /* further lines of `expect` */

@@ -35,7 +35,7 @@ enum { TESTS = sizeof(tests) / sizeof(tests[0]) };
 
 struct observed { /* the longest times in the rows of a test */
     uint64_t failover_ns, exit_ns, recovery_ns, length_ns;
-    bool has_unmeasured_recovery, has_unserved_majority, has_total_outage;
+    bool has_unmeasured_recovery, has_unserved_majority, has_total_outage, may_diverge;
 };
 
 static bool belongs_to(const struct test *test, const struct try_row *row)
@@ -75,6 +75,7 @@ static struct observed observe(const struct trial *trial, const struct test *tes
         raise_to(&observed.recovery_ns, row->effect, "back_after_ns");
         raise_to(&observed.length_ns, row->effect, "length_ns");
         observed.has_unmeasured_recovery |= !json_object_get(row->effect, "back_after_ns");
+        observed.may_diverge |= !json_is_true(json_object_get(row->effect, "converged"));
         enum effect_state others = row_state_of(row, "others", "service");
         if (others == EFFECT_SERVES)
             continue;
@@ -120,6 +121,7 @@ static int save_test(const struct trial *trial, const struct test *test, struct 
     struct observed observed = observe(trial, test);
     note_known_failures(trial, test->first_similar, test->last_similar, &file);
     bool stays_healthy = !file.is_known[TRY_CRASH] && !file.is_known[TRY_OUTAGE];
+    file.is_replicated = stays_healthy && !file.is_known[TRY_LOSS] && !observed.may_diverge;
     if (stays_healthy && plan_leaves_minority(test->first))
         expect_sides(trial, &observed, &file);
     /* After a partition, TCP may pause for as long as that has lasted. */

@@ -148,6 +148,8 @@ void words_append_cell(const struct trial *trial, const struct try_row *row, enu
 void words_append_remark(const struct try_row *row, struct text *out)
 {
     const json_t *lagging = json_object_get(row->effect, "lagging");
+    const char *lacking =
+        json_string_value(json_array_get(json_object_get(row->effect, "lacking"), 0));
     if (row->reason.length) {
         text_append(out, "%s: %s", row->state == TRY_UNKNOWN ? "unknown" : "not tested",
                     text_get(&row->reason));
@@ -157,6 +159,8 @@ void words_append_remark(const struct try_row *row, struct text *out)
         text_append(out, "%s%s", i ? "," : "", json_string_value(json_array_get(lagging, i)));
     if (json_array_size(lagging))
         text_append(out, " had not caught up after 15 s, and still served stale reads");
+    else if (lacking)
+        text_append(out, "after 10 s, %s still lacked a write that another node returned", lacking);
 }
 
 void words_append_findings(const struct try_row *row, struct text *out)

@@ -25,6 +25,8 @@ enum behaviour {
     LATE_VISIBILITY,
     STUCK_REPLICA,
     LATE_REPLICA,
+    LASTING_GAP,
+    REPAIRED_GAP,
     SLOW_REPLAY,
     SILENT_REPLAY,
     LATE_SHARD,
@@ -59,6 +61,8 @@ static struct family {
     {"writes that become visible late", LATE_VISIBILITY, LOSES_NOTHING, CHECK_PASS,
      .service = SERVES},
     {"replica that never catches up", STUCK_REPLICA, LOSES_NOTHING, CHECK_PASS, .service = SERVES},
+    {"replica with a gap", LASTING_GAP, LOSES_NOTHING, CHECK_PASS, .service = SERVES},
+    {"gap that is repaired late", REPAIRED_GAP, LOSES_NOTHING, CHECK_PASS, .service = SERVES},
     {"slow replay of the log", SLOW_REPLAY, LOSES_NOTHING, CHECK_PASS, .service = SERVES},
     {"replay that shows no progress", SILENT_REPLAY, LOSES_NOTHING, CHECK_PASS, .service = SERVES},
     {"shard that returns late", LATE_SHARD, LOSES_NOTHING, CHECK_PASS, .service = SERVES},
@@ -173,6 +177,10 @@ static int64_t look_up(const struct store *store, size_t node, unsigned key)
     bool is_late = shows(store, LATE_REPLICA) && store->elapsed_ns < 3 * store->delay_ns;
     if ((is_late || shows(store, STUCK_REPLICA)) && node == NODES - 1)
         return key < store->writes / 2 ? old : HISTORY_NIL;
+    bool awaits_repair = shows(store, REPAIRED_GAP) && store->elapsed_ns < 2 * store->delay_ns;
+    bool was_missed = key >= FIRST_KEY && old != HISTORY_NIL && key % store->shards == 0;
+    if ((awaits_repair || shows(store, LASTING_GAP)) && node == NODES - 1 && was_missed)
+        return HISTORY_NIL;
     uint64_t lag_ns = node == LEADER ? 0 : store->lag_ns;
     if (shows(store, LATE_VISIBILITY))
         lag_ns = store->delay_ns;
@@ -422,6 +430,47 @@ static void only_a_replica_that_has_stopped_does_not_come_back(void **state)
     assert_int_equal(count_blamed_replicas(HEALTHY, LEADER, 2), 0);
 }
 
+static void check_gaps(const struct family *family, unsigned seed)
+{
+    struct store store;
+    struct check_audit findings;
+    struct audit_setup setup = create(&store, family, seed);
+    store.experiment.audit.is_replicated = true;
+    store.experiment.audit.catch_up_ns = store.experiment.audit.within_ns;
+    assert_int_equal(audit_run(&setup, &findings, &(struct error){0}), 0);
+    bool has_visible_gap = shows(&store, LASTING_GAP) && !store.only_leader_reads;
+    if ((findings.violation[0] != '\0') != has_visible_gap)
+        fail_msg("%s, seed %u: '%s'", family->name, seed, findings.violation);
+    history_free(&findings.requests);
+    destroy(&store);
+}
+
+static void only_a_lasting_gap_fails_a_store_that_must_be_replicated(void **state)
+{
+    (void)state;
+    for (size_t i = 0; i < sizeof(families) / sizeof(families[0]); i++)
+        for (unsigned seed = 0; families[i].verdict == CHECK_PASS && seed < SEEDS; seed++)
+            check_gaps(&families[i], seed);
+}
+
+static void a_spot_check_with_a_calibrated_client_compares_the_replicas(void **state)
+{
+    (void)state;
+    for (unsigned variant = 0; variant < 3; variant++) {
+        const struct family family = {"gap", .behaviour = variant == 1 ? LASTING_GAP : HEALTHY};
+        struct store store;
+        struct audit_spot_check result;
+        struct audit_setup setup = create(&store, &family, 0);
+        store.experiment.cluster.client.calibrates = true;
+        store.only_leader_reads = variant == 2;
+        store.shards = 3;
+        assert_int_equal(audit_spot_check(&setup, 0, &result), 0);
+        assert_int_equal(result.has_converged, variant == 0);
+        assert_int_equal(result.lacking, variant == 1 ? node_set_of(NODES - 1) : 0);
+        destroy(&store);
+    }
+}
+
 static void a_spot_check_reads_recent_writes_and_a_sample(void **state)
 {
     (void)state;
@@ -457,12 +506,14 @@ static void a_spot_check_gives_up_soon(void **state)
 int main(void)
 {
     enum { COUNT = sizeof(families) / sizeof(families[0]) };
-    struct CMUnitTest tests[COUNT + 3] = {
+    struct CMUnitTest tests[COUNT + 5] = {
+        cmocka_unit_test(only_a_lasting_gap_fails_a_store_that_must_be_replicated),
+        cmocka_unit_test(a_spot_check_with_a_calibrated_client_compares_the_replicas),
         cmocka_unit_test(only_a_replica_that_has_stopped_does_not_come_back),
         cmocka_unit_test(a_spot_check_reads_recent_writes_and_a_sample),
         cmocka_unit_test(a_spot_check_gives_up_soon)};
     for (size_t i = 0; i < COUNT; i++)
-        tests[i + 3] = (struct CMUnitTest){
+        tests[i + 5] = (struct CMUnitTest){
             .name = families[i].name, .test_func = audit_family, .initial_state = &families[i]};
     return cmocka_run_group_tests_name("audit of unique keys", tests, NULL, NULL);
 }

@@ -1,0 +1,115 @@
+/* Finds a replica that receives new writes, but never gets those that it has missed in a fault.
+ *
+ * A node counts as a replica if it is not stale and returns all hot keys, which a follower that
+ * refuses reads does not do. Each replica is asked for a sample of the writes that were found. */
+#include <stdio.h>
+
+#include "chaos/audit/keys.h"
+#include "chaos/experiment/type.h"
+
+enum { SAMPLE_MIN = 10 };
+
+static bool returns_hot_keys(struct keys_search *search, size_t node)
+{
+    struct history_operation read;
+    for (size_t i = 0; i < UNIQUE_KEYS_HOT; i++)
+        if (search->hot[i].key && !keys_read(search, node, search->hot[i].key, &read))
+            return false;
+    return true;
+}
+
+static node_set find_replicas(struct keys_search *search)
+{
+    node_set replicas = 0, current = search->compared & ~search->stale;
+    for (node_set left = node_set_count(current) > 1 ? current : 0; left; left &= left - 1)
+        node_set_put(&replicas, node_set_first(left),
+                     returns_hot_keys(search, node_set_first(left)));
+    return replicas;
+}
+
+static bool await_copy(struct keys_search *search, size_t node, unsigned key, uint64_t limit_ns)
+{
+    uint64_t until_ns = audit_now_ns(search->audit) + limit_ns;
+    struct history_operation read;
+    while (!keys_read(search, node, key, &read))
+        if (!keys_retry(search, until_ns, "a replica lacks a write that another node returns"))
+            return false;
+    return true;
+}
+
+/* The node may have stopped serving reads meanwhile, or the key's shard may be down for all. */
+static bool confirm_gap(struct keys_search *search, size_t node, unsigned key)
+{
+    enum { CONFIRMATIONS = 3 };
+    struct history_operation read;
+    for (int i = 0; i < CONFIRMATIONS; i++) {
+        if (!returns_hot_keys(search, node) || keys_find(search, key) != KEYS_FOUND)
+            return false;
+        if (keys_read(search, node, key, &read) || read.timed_out)
+            return false;
+    }
+    return !keys_must_stop(search);
+}
+
+struct keys_copies keys_compare_copies(struct keys_search *search, struct keys_sample sample)
+{
+    uint64_t until_ns = audit_now_ns(search->audit) + sample.catch_up_ns;
+    node_set replicas = find_replicas(search);
+    size_t compared = 0;
+    for (size_t i = 0; node_set_count(replicas) > 1 && i < search->count; i++) {
+        const struct history_operation *write = search->writes[i].operation;
+        if (search->writes[i].state != KEYS_FOUND || write->is_doubtful ||
+            write->settled_ns < sample.from_ns)
+            continue;
+        unsigned key = history_key_number(write->key);
+        for (node_set left = replicas; left; left &= left - 1) {
+            size_t node = node_set_first(left);
+            if (!await_copy(search, node, key, sample.catch_up_ns))
+                return (struct keys_copies){.gap = confirm_gap(search, node, key) ? write : NULL,
+                                            .node = node};
+        }
+        if (++compared == sample.size || audit_now_ns(search->audit) >= until_ns)
+            break;
+    }
+    return (struct keys_copies){.are_complete =
+                                    compared >= SAMPLE_MIN && replicas == search->compared};
+}
+
+/* A built-in driver asks for the state of replication instead (replication.c). */
+static bool must_be_replicated(const struct experiment *experiment)
+{
+    return experiment->audit.is_replicated &&
+           system_type_of(experiment->cluster.system)->answers_by_program;
+}
+
+void keys_audit_copies(struct keys_search *search, uint64_t catch_up_ns)
+{
+    enum { REQUIRED_SAMPLE = 200 };
+    struct audit *audit = search->audit;
+    struct check_audit *findings = audit->findings;
+    bool is_required = must_be_replicated(audit->experiment);
+    uint64_t began_ns = audit_now_ns(audit);
+    if (!is_required && !audit->experiment->cluster.client.calibrates)
+        return;
+    const struct keys_sample sample = {.size = is_required ? REQUIRED_SAMPLE : KEYS_BRIEF_SAMPLE,
+                                       .catch_up_ns = is_required ? catch_up_ns : KEYS_BRIEF_NS};
+    struct keys_copies copies = keys_compare_copies(search, sample);
+    audit->deadline_ns += audit_now_ns(audit) - began_ns;
+    if (!copies.gap)
+        return;
+    uint64_t start_ns = (audit->setup.startup ?: audit->setup.periods)->begin_ns;
+    snprintf(is_required ? findings->violation : findings->warning, CHECK_AUDIT_TEXT_MAX,
+             "the replicas did not converge: after %.0f s, %s still lacked a write that %s had "
+             "acknowledged at %.2f s, although another node returned it; %s",
+             (double)sample.catch_up_ns / (double)NS_PER_S, audit_node_name(audit, copies.node),
+             copies.gap->node,
+             (double)(int64_t)(copies.gap->return_ns - start_ns) / (double)NS_PER_S,
+             is_required ? "'audit: {catch_up: DURATION}' can allow more time"
+                         : "if every node must serve all data, write 'audit: {replicated: true}'");
+    if (!is_required)
+        return;
+    findings->lacking = node_set_of(copies.node);
+    findings->violation_node = copies.node;
+    findings->lost_invoke_ns = copies.gap->invoke_ns;
+    findings->lost_return_ns = copies.gap->return_ns;
+}
