@@ -104,7 +104,10 @@ def test_a_declared_shutdown_is_behaviour():
 
 def test_saved_tests_pass_in_a_copy_until_the_store_gets_worse():
     write_project(directory='first')
-    run_try(PASS, '--save', 'tests/chaos', rows=['kill all'], cwd='first')
+    row, = run_try(PASS, '--json', '--save', 'tests/chaos', rows=['kill all'], cwd='first')['rows']
+    assert row['effect']['lacking'] == []
+    test = Path('first/tests/chaos/kill-all.yaml').read_text()
+    assert ('replicated: true' in test) == row['effect']['converged']
     assert 'exists already' in run_try(CANNOT_RUN, '--save', 'tests/chaos', cwd='first')
     shutil.move('first', 'second')
     sever(PASS, 'validate tests/chaos/random.yaml', cwd='second')
