@@ -93,7 +93,8 @@ int audit_run(const struct audit_setup *setup, struct check_audit *findings, str
 struct audit_spot_check {
     size_t checked, missing;
     node_set lagging; /* These nodes have kept returning old values. */
-    /* With a calibrated client, the replicas are compared. One may lack a write, or all may agree. */
+    /* With a calibrated client, the replicas are compared. One may lack a write, or all may
+     * agree. */
     node_set lacking;
     bool has_converged;
 };

@@ -1,5 +1,6 @@
 /* The search for the acknowledged writes of the workload `unique-keys`. keys.c draws the
- * conclusions, keys_replicas.c judges stale nodes, keys_copies.c compares the others, and keys_search.c sends the requests. */
+ * conclusions, keys_replicas.c judges stale nodes, keys_copies.c compares the others, and
+ * keys_search.c sends the requests. */
 #ifndef SEVER_CHAOS_AUDIT_KEYS_H
 #define SEVER_CHAOS_AUDIT_KEYS_H
 

@@ -485,7 +485,8 @@ static bool keeps_own_probes(const struct cluster_survey *survey)
     bool are_recorded = true;
     for (size_t i = 0; i < experiment->probe_count; i++)
         are_recorded &= experiment->probes[i].recorded_status != 0;
-    return json_object_get(survey->original, "probes") && !(are_recorded && survey->wrap->options.write);
+    return json_object_get(survey->original, "probes") &&
+           !(are_recorded && survey->wrap->options.write);
 }
 
 static void use_own_probes(struct cluster_survey *survey)

@@ -6,8 +6,8 @@
 #include "chaos/cluster/http_log.h"
 #include "proxy/base/text.h"
 
-/* Fills two empty texts with curl commands that have {key}, {value} and {port}. It leaves them empty
- * and returns false if no two requests fit, or if they might reveal a secret. */
+/* Fills two empty texts with curl commands that have {key}, {value} and {port}. It leaves them
+ * empty and returns false if no two requests fit, or if they might reveal a secret. */
 bool http_commands_guess(const struct http_log *log, struct text *write, struct text *read);
 
 #endif
