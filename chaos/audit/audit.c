@@ -240,6 +240,17 @@ static void audit_readiness(struct audit *audit)
     audit_report_outage(audit, "no node had become ready again");
 }
 
+static void run_all_stages(struct audit *audit, bool sends_requests)
+{
+    if (experiment_workload_has_clients(&audit->experiment->workload))
+        audit_workload(audit);
+    audit_probes(audit);
+    if (sends_requests || audit->findings->service_is_expected)
+        audit_compare_with_baseline(audit);
+    audit_traffic(audit);
+    audit_replication(audit);
+}
+
 int audit_run(const struct audit_setup *setup, struct check_audit *findings, struct error *error)
 {
     const struct experiment *experiment = setup->experiment;
@@ -260,13 +271,10 @@ int audit_run(const struct audit_setup *setup, struct check_audit *findings, str
     set_deadline(&audit);
     audit_await_settled_roles(&audit);
     writes_collect(&audit.writes, setup->history);
-    if (experiment_workload_has_clients(&experiment->workload))
-        audit_workload(&audit);
-    audit_probes(&audit);
-    if (sends_requests || findings->service_is_expected)
-        audit_compare_with_baseline(&audit);
-    audit_traffic(&audit);
-    audit_replication(&audit);
+    if (setup->checks_only_keys)
+        audit_keys(&audit);
+    else
+        run_all_stages(&audit, sends_requests);
     findings->ended_ns = audit_now_ns(&audit);
     if (!sends_requests && !findings->service_is_expected)
         audit_readiness(&audit);

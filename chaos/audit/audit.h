@@ -75,8 +75,9 @@ struct audit_setup {
     const struct check_baseline *baseline; /* what was measured before the load, or NULL */
     const struct silence_network *traffic; /* NULL unless it was measured */
     const struct check_silent_links *silent; /* With NULL, only stated links are judged. */
-    node_set leaders; /* These nodes have led at some time during the load. */
-    bool has_stalled; /* The machine was overloaded during the run. */
+    node_set leaders;      /* These nodes have led at some time during the load. */
+    bool checks_only_keys; /* It reads back the writes of `unique-keys`, and omits other stages. */
+    bool has_stalled;      /* The machine was overloaded during the run. */
 };
 
 /* Sends one read to each node before the load, and returns the nodes that have answered. It needs

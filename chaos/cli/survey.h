@@ -37,7 +37,7 @@ struct survey_options {
  *
  * chaos/cluster/local/data_survey.h describes further members. */
 int survey_run(const struct survey_options *options, json_t **survey, struct error *error);
-/* Does the same in this process for a wrap that is ending, and starts nothing. The result does not
+/* Does the same in this process for a wrap that is running, and starts nothing. The result does not
  * describe the nodes' programs or, on localhost, their data. */
 int survey_session(struct wrap *wrap, const struct recognition *found, json_t **survey,
                    struct error *error);
@@ -48,6 +48,8 @@ const struct recognized_store *survey_choose_store(const struct recognition *fou
                                                    const char *command);
 /* Returns the driver of a recognized system. */
 enum experiment_system survey_find_driver(const char *system);
+/* Returns whether a built-in driver can read and write the store, without a client program. */
+bool survey_has_driver(const struct recognized_store *store);
 /* Appends a sentence such as "Found etcd in n1 to n5.", for a list of the nodes' names. */
 void survey_append_store(const char *system, const json_t *nodes, struct text *out);
 /* Returns whether a test can expect `no acknowledged write lost`, which a cache need not meet. */

@@ -139,6 +139,11 @@ static const struct system_type *find_driver(const char *system)
     return system_type_of(survey_find_driver(system));
 }
 
+bool survey_has_driver(const struct recognized_store *store)
+{
+    return !find_driver(store->system)->answers_by_program && !store->is_sharded;
+}
+
 static bool are_numbered(const json_t *nodes)
 {
     char name[RULESET_NAME_MAX];
@@ -406,7 +411,9 @@ static int use_store(struct cluster_survey *survey, const struct recognized_stor
         return error_set(error, -ENOENT,
                          "the client for MongoDB needs mongosh, which is not in PATH: install it, "
                          "or add --write and --read");
-    place_clients(survey, store->nodes, store->witnesses);
+    /* A stack's Sentinels have a port without a name, so they are treated as other services. */
+    node_set witnesses = survey->section->is_stack ? 0 : store->witnesses;
+    place_clients(survey, store->nodes, witnesses);
     if (store->is_sharded)
         return use_redis_cluster(survey, error);
     if (survey->section->localhost)
@@ -417,7 +424,7 @@ static int use_store(struct cluster_survey *survey, const struct recognized_stor
     if (driver->leader_line)
         json_object_set_new(survey->cluster, "leader", json_string(driver->leader_line));
     use_system_workload(survey, store->system);
-    if (store->witnesses && driver->has_sentinels)
+    if (witnesses && driver->has_sentinels)
         json_object_set_new(json_object_get(survey->experiment, "workload"), "sentinel",
                             json_string("client"));
     return 0;

@@ -199,7 +199,7 @@ static void on_leaving(void *context)
 static void on_stopped(void *context)
 {
     struct wrap *wrap = context;
-    if (wrap->options.load && !wrap->requests.sends_only_probes)
+    if (wrap->options.load && !wrap->requests.begins_with_probes)
         wrap_requests_choose_test(wrap);
     wrap_localhost_finish(wrap);
 }

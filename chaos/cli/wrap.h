@@ -30,7 +30,13 @@ struct wrap_localhost {
     int exit_status;        /* the launcher's, as a shell would report it */
 };
 
-/* The store that a wrap without a load recognizes while it runs. */
+enum wrap_clients {
+    WRAP_CLIENTS_WAITING,  /* No store that suits them has been recognized. */
+    WRAP_CLIENTS_STARTING, /* They are about to join the load. */
+    WRAP_CLIENTS_SETTLED,  /* The user knows that they have joined, or that they cannot. */
+};
+
+/* The store that a wrap without clients recognizes while it runs. */
 struct wrap_store {
     struct recognizer *recognizer; /* This is NULL if the wrap looks for none. */
     struct recognition found;
@@ -38,11 +44,16 @@ struct wrap_store {
     struct text news;    /* This sentence is printed once the leader is known. */
     uint64_t changed_ns; /* when the search began, or last found other nodes */
     bool has_warned;
+    /* These are used only if the load begins with a stack's probes. */
+    enum wrap_clients clients;
+    struct store_load *load; /* It belongs to the run, and may be NULL. */
+    size_t searches;         /* Recognition has started again this often. */
+    uint64_t examined_ns, searched_ns;
 };
 
 /* The requests that Sever chooses for a cluster whose experiment has none. */
 struct wrap_requests {
-    bool sends_only_probes;     /* The load of this stack has no client. */
+    bool begins_with_probes;    /* The clients of a store may join this stack's load later. */
     char *real_data;            /* A test's writes would reach this directory, unless it is NULL. */
     struct text without_writes; /* the text of the experiment without the writes of --load */
     /* If the test has other requests than the session, it takes the place of the hooks' `written`,
@@ -78,7 +89,7 @@ int wrap_parse_text(struct wrap *wrap, struct error *error);
 /* Call this once the directory exists. With --load, it gives the experiment requests if that has
  * none, or fails. A cluster on localhost is started in a private view for this. */
 int wrap_requests_prepare(struct wrap *wrap, struct error *error);
-/* Prints which keys the load writes. */
+/* Prints what the load sends. */
 void wrap_requests_print(const struct wrap *wrap);
 /* Notes whether the running servers on localhost have data that a test could not keep private. */
 void wrap_requests_find_data(struct wrap *wrap);
@@ -88,12 +99,14 @@ void wrap_requests_choose_test(struct wrap *wrap);
 void wrap_requests_free(struct wrap *wrap);
 
 /* Call these when the nodes have started, at each tick, and before the cluster is destroyed. None
- * of them waits for a node, or writes to one. */
+ * of them waits for a node. */
 void wrap_store_begin(struct wrap *wrap);
 void wrap_store_follow(struct wrap *wrap);
 void wrap_store_end(struct wrap *wrap);
 /* Prints the store that has been found, once its leader is known or overdue. */
 void wrap_store_print_news(struct wrap *wrap);
+/* Call this at each tick of a load that begins with probes. It adds the store's clients to it. */
+void wrap_clients_follow(struct wrap *wrap);
 
 /* Forwards the nodes' ports from this host. */
 int wrap_publish_ports(struct wrap *wrap, struct error *error);

@@ -4,8 +4,9 @@
  * the wrap then runs the surveyed experiment. Without a load, only the recorded test gets requests.
  * They are chosen at the end, from what the session has recognized.
  *
- * A stack that has probes is treated in the second way, and its load consists of those probes. Only
- * a wait could tell a slow store from one whose client will never work. */
+ * A stack that has probes is treated in the second way, because only a wait could tell a slow store
+ * from one whose client will never work. Its load begins with those probes, and the store's clients
+ * join them later (wrap_clients.c). */
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
@@ -19,6 +20,7 @@
 #include "chaos/run/images.h"
 #include "chaos/run/key_prefix.h"
 #include "chaos/run/project.h"
+#include "chaos/run/store_load.h"
 #include "proxy/base/json_text.h"
 
 static bool has_requests(const struct experiment *experiment)
@@ -29,7 +31,7 @@ static bool has_requests(const struct experiment *experiment)
 
 static bool has_chosen_load(const struct wrap *wrap)
 {
-    return wrap->options.load && !wrap->requests.sends_only_probes;
+    return wrap->options.load && !wrap->requests.begins_with_probes;
 }
 
 /* Only a session with a load shows whether asynchronous replicas keep their writes, or whether a
@@ -181,7 +183,7 @@ int wrap_requests_prepare(struct wrap *wrap, struct error *error)
     bool has_load = !has_commands && (has_requests(experiment) || has_ports);
     if (!wrap->options.load)
         return 0;
-    wrap->requests.sends_only_probes = has_load && !wrap->hooks.has_own_file;
+    wrap->requests.begins_with_probes = has_load && !wrap->hooks.has_own_file;
     return has_load ? 0 : choose_load(wrap, error);
 }
 
@@ -191,6 +193,10 @@ void wrap_requests_print(const struct wrap *wrap)
     const char *prefix = key_prefix_in_use(&experiment->cluster);
     if (wrap->options.load && *prefix)
         wrap_print_line("", "--load reads and writes keys that begin with %s.", prefix);
+    if (wrap->requests.begins_with_probes && wrap->store.recognizer)
+        wrap_print_line("",
+                        "--load sends only the stack's probes, unless the whole stack proves to "
+                        "be a store that accepts Sever's writes.");
     if (!wrap->options.load && request_options_are_given(&wrap->options))
         wrap_print_line("", "Only the test will send your commands. To send them now, add --load.");
 }
@@ -271,6 +277,15 @@ static bool may_end_without_service(const struct wrap *wrap, node_set nodes)
     return wrap->has_network_fault || (nodes & ~running);
 }
 
+/* An experiment gives the system of a stack a single port. */
+static bool has_one_port(const struct recognition *found, const struct recognized_store *store)
+{
+    for (node_set rest = store->nodes; rest; rest &= rest - 1)
+        if (found->ports[node_set_first(rest)] != found->ports[node_set_first(store->nodes)])
+            return false;
+    return true;
+}
+
 /* In a lab, a client would change which nodes vote, unless all of them form the store. The
  * handshake cannot check the login that MongoDB's client takes from an image's settings. */
 static bool test_suits_store_client(const struct wrap *wrap, const struct recognized_store *store)
@@ -280,8 +295,9 @@ static bool test_suits_store_client(const struct wrap *wrap, const struct recogn
         return false;
     if (section->localhost)
         return !has_requests(&wrap->hooks.written);
-    bool has_driver = !system_type_of(survey_find_driver(store->system))->answers_by_program;
-    return has_driver && !store->is_sharded && store->nodes == node_set_all(section->node_count);
+    if (store_load_prefix(wrap->store.load))
+        return has_one_port(&wrap->store.found, store) && !store_load_was_refused(wrap->store.load);
+    return survey_has_driver(store) && store->nodes == node_set_all(section->node_count);
 }
 
 void wrap_requests_choose_test(struct wrap *wrap)

@@ -56,7 +56,7 @@ void wrap_store_begin(struct wrap *wrap)
     bool is_supported = section->localhost || (wrap->has_lab && !wrap->hooks.has_own_file);
     if (!is_supported || section->has_system || section->leader_line)
         return;
-    if ((wrap->options.load && !wrap->requests.sends_only_probes) || wrap->options.until_exit)
+    if ((wrap->options.load && !wrap->requests.begins_with_probes) || wrap->options.until_exit)
         return;
     own->recognizer = recognizer_create(wrap->cluster);
     recognizer_poll(own->recognizer, &own->found);
@@ -99,11 +99,6 @@ void wrap_store_print_news(struct wrap *wrap)
     if (leader)
         text_append(&own->news, " %s is the leader.", leader);
     wrap_print_line("", "%s", text_get(&own->news));
-    if (wrap->requests.sends_only_probes)
-        wrap_print_line("",
-                        "--load sends only the stack's probes. For reads and writes, wrap the "
-                        "store's experiment from: sever init %s",
-                        wrap->options.file);
     text_clear(&own->news);
 }
 
@@ -113,6 +108,8 @@ void wrap_store_follow(struct wrap *wrap)
     if (own->recognizer && recognizer_poll(own->recognizer, &own->found))
         take_result(wrap);
     wrap_store_print_news(wrap);
+    if (wrap->requests.begins_with_probes && wrap->stack)
+        wrap_clients_follow(wrap);
     if (wrap->stack) /* The stores of most stacks have passwords. */
         return;
     const char *problem = text_get(&own->found.problems);

@@ -304,7 +304,8 @@ static bool is_checked(const struct real_cluster *cluster, size_t node)
 }
 
 /* Only the user knows which services a command checks. */
-void services_warn_of_unchecked(const struct real_cluster *cluster, struct text *warnings)
+void services_warn_of_unchecked(const struct real_cluster *cluster, node_set audited,
+                                struct text *warnings)
 {
     const struct experiment *experiment = cluster->experiment;
     struct text names = {0};
@@ -314,7 +315,7 @@ void services_warn_of_unchecked(const struct real_cluster *cluster, struct text 
         return;
     published_warn_of_errors(cluster, warnings);
     for (size_t i = 0; i < cluster->node_count; i++)
-        if (!is_checked(cluster, i))
+        if (!is_checked(cluster, i) && !node_set_has(audited, i))
             text_append(&names, "%s%s", names.length ? ", " : "", cluster_node_name(cluster, i));
     if (names.length)
         text_append(warnings,

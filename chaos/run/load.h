@@ -83,6 +83,9 @@ int load_check_writes(const struct load *load, const struct driver_setup *setup,
 /* Runs the audit after the nemesis has finished. Returns 0 or -ECANCELED. */
 int load_audit(struct load *load, const struct driver_setup *setup, struct nemesis *nemesis,
                struct observer *observer, const struct report *report, struct error *error);
+/* Does the same, but only reads back the writes of `unique-keys`. */
+int load_audit_keys(struct load *load, const struct driver_setup *setup, struct nemesis *nemesis,
+                    struct error *error);
 
 /* If the load is a command, this prints its traffic with each node and the effects of the faults.
  * Call it after nemesis_finish. */

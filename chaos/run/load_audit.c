@@ -290,6 +290,33 @@ int load_check_writes(const struct load *load, const struct driver_setup *setup,
     return code < 0 || is_interrupted(&access) ? error_set(error, -ECANCELED, "interrupted") : 0;
 }
 
+int load_audit_keys(struct load *load, const struct driver_setup *setup, struct nemesis *nemesis,
+                    struct error *error)
+{
+    static const struct audit_operations for_keys = {.now_ns = now_ns,
+                                                     .wait = wait_until,
+                                                     .find_exits = find_exits,
+                                                     .find_leaders = find_leaders,
+                                                     .send = send_request};
+    const struct periods *periods = nemesis_periods(nemesis);
+    struct access access = {.load = load,
+                            .setup = setup,
+                            .nemesis = nemesis,
+                            .began_ns = monotonic_now_ns(),
+                            .progress = {.message = "the audit is reading the store's writes"}};
+    struct audit_setup audit = {.experiment = load->experiment,
+                                .operations = &for_keys,
+                                .context = &access,
+                                .periods = periods->items,
+                                .period_count = periods->count,
+                                .checks_only_keys = true,
+                                .history = &load->history,
+                                .probes = &load->probe_history,
+                                .baseline = &load->baseline};
+    int code = audit_run(&audit, &load->audit, error);
+    return is_interrupted(&access) ? error_set(error, -ECANCELED, "interrupted") : code;
+}
+
 int load_audit(struct load *load, const struct driver_setup *setup, struct nemesis *nemesis,
                struct observer *observer, const struct report *report, struct error *error)
 {

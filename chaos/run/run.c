@@ -41,6 +41,7 @@
 #include "chaos/run/publish.h"
 #include "chaos/run/roles.h"
 #include "chaos/run/start.h"
+#include "chaos/run/store_load.h"
 #include "chaos/run/timeline.h"
 #include "chaos/run/wrap.h"
 #include "chaos/terminal/signals.h"
@@ -73,8 +74,9 @@ static int audit_cluster(struct run *run, struct error *error)
     load_print_table(&run->load, &run->context->event_log);
     run->reminder_ns = monotonic_now_ns() + RUN_REMINDER_INTERVAL_NS / 3;
     find_handovers(run);
-    return load_audit(&run->load, &run->driver_setup, run->nemesis, run->observer,
-                      &run->context->report, error);
+    int code = load_audit(&run->load, &run->driver_setup, run->nemesis, run->observer,
+                          &run->context->report, error);
+    return code ?: store_load_audit(run->store_load, error);
 }
 
 static void announce_shutdown(const struct run *run)
@@ -204,6 +206,7 @@ static void end_timeline(struct run *run)
     if (run->context->options.wrap && !run_lacks_load(run))
         run_forget_store_roles(run->context);
     live_end(run->live);
+    store_load_stop(run->store_load);
     if (run->context->options.wrap)
         run->context->experiment.duration_ns = monotonic_now_ns() - observed->start_ns;
 }
@@ -377,7 +380,8 @@ static void report_services(struct run *run)
         cluster_warn_of_silence(run->cluster, was_partitioned, warnings);
     services_warn(run->cluster, run->load.start_ns, warnings);
     if (run->load.start_ns)
-        services_warn_of_unchecked(run->cluster, warnings);
+        services_warn_of_unchecked(run->cluster, store_load_find_audited(run->store_load),
+                                   warnings);
 }
 
 static void perform(struct run *run)
@@ -432,6 +436,7 @@ static void release(void *state)
     nemesis_destroy(run->nemesis);
     cluster_control_free(&run->control);
     load_free(&run->load);
+    store_load_destroy(run->store_load);
     pthread_mutex_destroy(&run->roles_lock);
     free(run->file_directory);
     free(run);

@@ -12,6 +12,7 @@
 #include "chaos/experiment/type.h"
 #include "chaos/nemesis/external.h"
 #include "chaos/run/localhost.h"
+#include "chaos/run/store_load.h"
 #include "chaos/run/verdicts.h"
 #include "chaos/run/wrap.h"
 #include "chaos/terminal/signals.h"
@@ -310,7 +311,8 @@ static bool follow_wrap(struct run *run, const struct run_wrap *wrap)
     pthread_mutex_lock(&run->roles_lock);
     size_t role_count = run->context->report.observed.role_count;
     pthread_mutex_unlock(&run->roles_lock);
-    bool is_full = run_wrap_is_full(run->context, run->nemesis, role_count);
+    bool is_full = run_wrap_is_full(run->context, run->nemesis, role_count) ||
+                   store_load_count_due(run->store_load) >= RUN_WRAP_OPERATIONS_MAX;
     if (is_full && wrap->has_load)
         event_log_print(&run->context->event_log, monotonic_now_ns(), EVENT_LOG_PLAIN,
                         "the record is full, so the load ends");
@@ -356,9 +358,11 @@ static void on_tick(void *argument, uint64_t now_ns, const uint8_t *side)
     load_tick(&run->load, now);
     note_requests(run, now);
     note_traffic(run);
+    run->printer.has_store_load = store_load_tick(run->store_load, now);
     events_print_sides(&run->printer, now_ns, side, now);
+    bool has_counts = run->load.clients || run->load.probes[0] || run->printer.has_store_load;
     if (run->live)
-        live_turn(run->live, run->load.clients || run->load.probes[0] ? now : NULL);
+        live_turn(run->live, has_counts ? now : NULL);
     run->stops |= run->load.command_ended;
     if (run->context->options.wrap && !run->stops)
         run->stops = follow_wrap(run, run->context->options.wrap);

@@ -16,6 +16,7 @@ struct run {
     struct run_context *context;
     struct event_printer printer;
     struct load load;
+    struct store_load *store_load; /* This is NULL unless a wrap has added a store's clients. */
     uint64_t successes[EXPERIMENT_NODES_MAX], failures[EXPERIMENT_NODES_MAX]; /* at the last tick */
     bool has_short_stalls;
     bool has_reported_overload;

@@ -20,7 +20,7 @@
 #define PAUSE_NS (15 * NS_PER_S) /* the longest time without a fault before a step */
 #define LAST_NS (60 * NS_PER_S)  /* how long a fault that was never ended lasts at most */
 #define QUIET_NS (3 * NS_PER_S)
-enum { STEPS_MAX = 1000, EVENTS_MAX = 10000, OPERATIONS_MAX = 1000000 };
+enum { STEPS_MAX = 1000, EVENTS_MAX = 10000 };
 
 /* ---- the experiment of the run --------------------------------------------------------------- */
 
@@ -116,7 +116,8 @@ static uint64_t find_longest_record_ns(const struct experiment *experiment)
     for (size_t i = 0; i < experiment->probe_count; i++)
         per_hour += 3600 * NS_PER_S * experiment->cluster.node_count /
                     experiment->probes[i].workload.interval_ns;
-    uint64_t longest_ns = per_hour ? 3600 * NS_PER_S * OPERATIONS_MAX / per_hour : RECORD_NS;
+    uint64_t longest_ns =
+        per_hour ? 3600 * NS_PER_S * RUN_WRAP_OPERATIONS_MAX / per_hour : RECORD_NS;
     return longest_ns < RECORD_NS ? longest_ns : RECORD_NS;
 }
 

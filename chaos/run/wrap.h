@@ -9,6 +9,8 @@
 struct nemesis;
 struct nemesis_exit;
 
+enum { RUN_WRAP_OPERATIONS_MAX = 1000000 }; /* A load ends after this many operations. */
+
 struct run_wrap {
     bool has_load;      /* The run has the file's load, an audit and a verdict. */
     bool has_own_file;  /* The user has written the experiment, so its test keeps that format. */

@@ -144,7 +144,8 @@ void open_ports_warn(const struct judge *judge)
         accepts_ports |= expectation_is_optional(expectation) &&
                          expectation_type_of(expectation->kind)->demand == DEMAND_EVENTUAL_SERVICE;
     }
-    if (!accepts_ports || !experiment_lacks_requests(experiment) ||
+    bool has_checked_writes = judge->observed->audit && judge->observed->audit->keys.checked;
+    if (!accepts_ports || has_checked_writes || !experiment_lacks_requests(experiment) ||
         expectation_any_examines(experiment, INPUT_LOGS))
         return;
     text_append(

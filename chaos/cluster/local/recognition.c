@@ -139,6 +139,32 @@ const char *recognition_find_candidate(const struct real_cluster *cluster, size_
     return protocol ? protocol->system : NULL;
 }
 
+/* Redis replaces its arguments with a title that ends with its mode. */
+static bool has_sentinel_title(pid_t pid)
+{
+    struct text title = {0};
+    char path[64];
+    snprintf(path, sizeof(path), "/proc/%d/cmdline", (int)pid);
+    text_file_read(path, EXPERIMENT_TEXT_MAX, &title, NULL);
+    bool found = strstr(text_get(&title), " [sentinel]") != NULL;
+    text_free(&title);
+    return found;
+}
+
+bool recognition_is_sentinel(const struct real_cluster *cluster, size_t node)
+{
+    struct proc_tree tree = {0};
+    size_t sentinels = 0, servers = 0;
+    if (cluster->nodes[node].process.running)
+        process_read_tree(&cluster->nodes[node].process, &tree);
+    for (size_t i = 0; i < tree.count; i++)
+        sentinels += has_sentinel_title(tree.items[i].stat.pid);
+    for (size_t i = 0; sentinels && i < tree.count; i++)
+        servers += examine_process(&tree.items[i].stat) != NULL;
+    proc_tree_free(&tree);
+    return sentinels && servers == sentinels;
+}
+
 bool recognition_is_client(const char *system, const char *command)
 {
     for (const struct protocol *each = protocols; each < protocols + PROTOCOLS; each++)

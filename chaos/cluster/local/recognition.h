@@ -52,6 +52,9 @@ void recognizer_destroy(struct recognizer *recognizer); /* It accepts NULL. */
 const char *recognition_find_program(const char *name);
 /* Returns the recognizable system whose server is one of the node's processes, or NULL. */
 const char *recognition_find_candidate(const struct real_cluster *cluster, size_t node);
+/* Returns whether the node's only recognizable servers are Redis Sentinels. It sends no request,
+ * because a Compose file need not declare their port. */
+bool recognition_is_sentinel(const struct real_cluster *cluster, size_t node);
 /* Returns whether a shell command seems to use the system's own client. */
 bool recognition_is_client(const char *system, const char *command);
 /* Returns the resolved map of the system's bundled file, or NULL. It belongs to the document. */

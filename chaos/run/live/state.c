@@ -52,11 +52,13 @@ static bool exited_in_minority(const struct live *live, const struct nemesis_exi
 }
 
 /* `unique-keys` does not classify errors, so its history calls each failed write unknown. The page
- * shows those as refusals, as `sever try` does. */
+ * shows those as refusals, as `sever try` does. Clients that join a load of probes use it too. */
 static json_t *encode_requests(const struct live *live, const struct workload_counts *counts)
 {
-    enum workload_data data = workload_type_of(live->setup.experiment->workload.kind)->data;
-    uint64_t errors = data == WORKLOAD_DATA_UNIQUE_KEYS ? counts->errors : 0;
+    const struct experiment_workload *workload = &live->setup.experiment->workload;
+    bool has_unique_keys = workload_type_of(workload->kind)->data == WORKLOAD_DATA_UNIQUE_KEYS;
+    uint64_t errors =
+        has_unique_keys || !experiment_workload_has_clients(workload) ? counts->errors : 0;
     uint64_t refused = counts->refused + errors;
     uint64_t unanswered = counts->timed_out + counts->unknown - errors;
     return json_pack("{s:I, s:I, s:I, s:o}", "served", (json_int_t)counts->ok, "refused",

@@ -26,7 +26,7 @@ def test_a_check_reaches_a_published_port():
 
 
 def write_redis(*options, **keys):
-    layers = [*oci.small(), oci.Layer().programs("redis-server").directory("/data")]
+    layers = [*oci.small(), oci.Layer().programs("redis-server", "redis-cli").directory("/data")]
     image = oci.write(Path("redis").resolve(), "7", layers, Entrypoint=["redis-server"],
                       WorkingDir="/data")
     db = {"image": image, "command": ["--port", "7000", "--appendonly", "yes", *options], **keys}
@@ -76,16 +76,6 @@ def test_a_load_passes_if_a_recognized_store_never_has_a_leader():
         ctl("restart db")
         ctl("wait ready")
     assert not has_recorded_client()
-
-
-def test_the_test_of_a_load_gets_the_client_of_a_confirmed_store():
-    prepare_wrap()
-    with wrap("--load", "compose.yaml"):
-        wait_until(lambda: "--load sends only the stack's probes" in screen())
-        ctl("restart db")
-        ctl("wait ready")
-    assert has_recorded_client()
-    sever(PASS, "validate", "../out/replay.yaml")
 
 
 def test_the_test_of_a_plain_wrap_gets_the_client_of_a_confirmed_store():

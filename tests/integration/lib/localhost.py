@@ -35,7 +35,7 @@ def prepare():
 
 
 @contextlib.contextmanager
-def wrap(*words, script=None, **options):
+def wrap(*words, script=None, status=0, **options):
     """Yields the process, whose `nodes` map each name to its published ports."""
     if script:
         Path('start.sh').write_text(script)
@@ -53,7 +53,7 @@ def wrap(*words, script=None, **options):
         process.send_signal(signal.SIGTERM)
         process.communicate(timeout=120)
         print(screen())
-    assert process.returncode == 0
+    assert process.returncode == status
 
 
 def screen():

@@ -1,0 +1,158 @@
+/* Decides when the clients of a recognized store join the probes of a stack's load
+ * (chaos/run/store_load.h). Sever does not write to an application's cache or database, so the
+ * store has to be the whole stack. */
+#include <stdlib.h>
+#include <string.h>
+
+#include "chaos/cli/survey.h"
+#include "chaos/cli/wrap.h"
+#include "chaos/cluster/node_settings.h"
+#include "chaos/cluster/services.h"
+#include "chaos/driver/handshake.h"
+#include "chaos/experiment/type.h"
+#include "chaos/run/store_load.h"
+#include "proxy/base/json_text.h"
+#include "proxy/base/monotonic.h"
+
+#define INTERVAL_NS (NS_PER_S / 4) /* The search for Sentinels reads the nodes' processes. */
+#define ELECTION_NS (3 * NS_PER_S)
+enum { SEARCHES_MAX = 8 };
+
+static int parse_surveyed(const struct wrap *wrap, const json_t *survey,
+                          struct experiment *experiment, struct error *error)
+{
+    const struct experiment_overrides overrides = {.stack =
+                                                       stack_source(&wrap->run.experiment.stack)};
+    json_t *whole = json_pack("{s:i, s:s, s:s, s:[s]}", "format", EXPERIMENT_FORMAT, "name",
+                              "store", "duration", "1h", "expect", "serves again");
+    json_object_update(whole, json_object_get(survey, "experiment"));
+    char *text = memory_must(json_dumps(whole, 0));
+    int code = experiment_parse_with(text, strlen(text), "", &overrides, NULL, experiment, error);
+    free(text);
+    json_decref(whole);
+    return code;
+}
+
+/* ---- recognition ----------------------------------------------------------------------------- */
+
+static void search_again(struct wrap *wrap)
+{
+    struct wrap_store *own = &wrap->store;
+    recognizer_destroy(own->recognizer);
+    own->recognizer = recognizer_create(wrap->cluster);
+    own->searched_ns = monotonic_now_ns();
+    own->searches++;
+}
+
+/* If the leader changes between two handshakes, one store looks like several. */
+static bool may_have_changed_leader(const struct recognition *found)
+{
+    bool has_replicas = false;
+    for (size_t i = 0; i < found->store_count; i++) {
+        if (found->stores[i].system != found->stores[0].system)
+            return false;
+        has_replicas |= node_set_count(found->stores[i].nodes) > 1;
+    }
+    return found->store_count > 1 && has_replicas;
+}
+
+static bool needs_login(const struct recognition *found)
+{
+    const struct recognized_store *store = survey_choose_store(found, NULL);
+    if (!store)
+        return found->needs_login;
+    return store->obstacle && strcmp(store->obstacle, HANDSHAKE_NEEDS_LOGIN) == 0;
+}
+
+/* The store's image shows which of its settings have a login. Recognition then starts again. */
+static void try_next_login(struct wrap *wrap)
+{
+    struct wrap_store *own = &wrap->store;
+    struct experiment experiment = {0};
+    struct error ignored = {0};
+    json_t *survey = NULL;
+    int code = survey_session(wrap, &(struct recognition){0}, &survey, &ignored);
+    code = code ?: parse_surveyed(wrap, survey, &experiment, &ignored);
+    const char *directory =
+        json_text_at(json_object_get(survey, "absolute_paths"), experiment_path_keys[PATHS_FILES]);
+    if (code == 0 && node_settings_log_in(&experiment, directory, own->searches)) {
+        text_free(&own->found.problems);
+        own->found = (struct recognition){0};
+        search_again(wrap);
+    } else {
+        own->searches = SEARCHES_MAX;
+    }
+    experiment_free(&experiment);
+    json_decref(survey);
+}
+
+/* ---- clients --------------------------------------------------------------------------------- */
+
+static bool is_whole_stack(const struct wrap *wrap, const struct recognized_store *store)
+{
+    node_set others = node_set_all(cluster_node_count(wrap->cluster)) &
+                      ~(store->nodes | store->witnesses | services_find_finished(wrap->cluster));
+    for (; others; others &= others - 1)
+        if (!recognition_is_sentinel(wrap->cluster, node_set_first(others)))
+            return false;
+    return true;
+}
+
+static enum store_loss classify_loss(const struct wrap *wrap, const json_t *survey)
+{
+    if (json_is_true(json_object_get(survey, "is_asynchronous")))
+        return STORE_LOSS_WARNS;
+    if (!survey_must_keep_writes(survey))
+        return STORE_LOSS_IS_NORMAL;
+    return wrap->options.disks ? STORE_LOSS_WARNS : STORE_LOSS_FAILS;
+}
+
+/* Every node of a stack runs in an image, whose writes never reach the user's files. */
+static void start_clients(struct wrap *wrap)
+{
+    struct wrap_store *own = &wrap->store;
+    struct store_plan plan = {0};
+    struct error error = {0};
+    json_t *survey = NULL;
+    int code = survey_session(wrap, &own->found, &survey, &error);
+    code = code ?: parse_surveyed(wrap, survey, &plan.experiment, &error);
+    if (code == 0) {
+        memcpy(plan.ports, own->found.ports, sizeof(plan.ports));
+        plan.loss = classify_loss(wrap, survey);
+        own->load = store_load_start(&wrap->run, &plan, &error);
+    }
+    if (!own->load)
+        wrap_print_line("warning: ", "the store gets no writes: %s", error.message);
+    own->clients = own->load ? WRAP_CLIENTS_STARTING : WRAP_CLIENTS_SETTLED;
+    json_decref(survey);
+}
+
+static void examine_store(struct wrap *wrap)
+{
+    struct wrap_store *own = &wrap->store;
+    const struct recognized_store *store = survey_choose_store(&own->found, NULL);
+    bool accepts_writes = store && survey_has_driver(store) && !store->obstacle;
+    own->examined_ns = monotonic_now_ns();
+    bool may_search = own->searches < SEARCHES_MAX;
+    bool has_waited = own->examined_ns >= own->searched_ns + own->searches * ELECTION_NS;
+    if (may_search && needs_login(&own->found))
+        try_next_login(wrap);
+    else if (accepts_writes && is_whole_stack(wrap, store))
+        start_clients(wrap);
+    else if (may_search && has_waited && may_have_changed_leader(&own->found))
+        search_again(wrap);
+}
+
+void wrap_clients_follow(struct wrap *wrap)
+{
+    struct wrap_store *own = &wrap->store;
+    bool has_result = own->found.store_count || own->found.needs_login;
+    bool is_due = has_result && monotonic_now_ns() >= own->examined_ns + INTERVAL_NS;
+    if (own->clients == WRAP_CLIENTS_WAITING && is_due)
+        examine_store(wrap);
+    const char *prefix = store_load_prefix(own->load);
+    if (own->clients == WRAP_CLIENTS_STARTING && prefix && !own->news.length) {
+        wrap_print_line("", "--load now also reads and writes keys that begin with %s.", prefix);
+        own->clients = WRAP_CLIENTS_SETTLED;
+    }
+}

@@ -1,0 +1,139 @@
+"""Checks that the clients of a store join the probes of `sever wrap --load` on a Compose file."""
+
+import contextlib
+import json
+import subprocess
+from pathlib import Path
+
+import oci
+from harness import PASS, sever, wait_until
+from localhost import ctl, screen, wrap
+from test_compose import SECRET, setup_function  # noqa: F401
+from test_survey import has_recorded_client, prepare_wrap
+
+REQUIRES = ["namespaces", "skopeo", "umoci", "busybox", "redis-server", "etcd", "curl"]
+JOINED = "--load now also reads and writes"
+NO_LOSS = "if tested, no acknowledged write lost"
+
+
+@contextlib.contextmanager
+def edit_services():
+    stack = json.loads(Path("compose.yaml").read_text())
+    yield stack["services"]
+    Path("compose.yaml").write_text(json.dumps(stack))
+
+
+def read_nodes():
+    state = subprocess.check_output(
+        "curl -s --unix-socket ../out/severd.sock localhost/v1/run".split())
+    return {node["name"]: node for node in json.loads(state).get("nodes", [])}
+
+
+def await_requests(node, count, *outcomes):
+    def total():
+        requests = read_nodes().get(node, {}).get("requests", {})
+        return sum(requests.get(name, 0) for name in outcomes)
+    goal = total() + count
+    wait_until(lambda: total() >= goal)
+
+
+def await_writes(node="db"):
+    wait_until(lambda: JOINED in screen())
+    await_requests(node, 15, "served")
+
+
+def read_verdict():
+    return json.loads(Path("../out/journal.json").read_text())["verdict"]
+
+
+def restart_db():
+    ctl("restart db")
+    ctl("wait ready")
+
+
+def prepare_etcd():
+    prepare_wrap()
+    layers = [*oci.small(), oci.Layer().programs("etcd").directory("/data")]
+    image = oci.write(Path("etcd").resolve(), "3", layers, Entrypoint=["etcd"], WorkingDir="/data")
+    peers = ",".join(f"{name}=http://{name}:2380" for name in "abc")
+    services = {name: {
+        "image": image, "expose": ["2379"], "healthcheck": {"test": ["CMD-SHELL", "true"]},
+        "command": f"--name {name} --initial-cluster {peers} --unsafe-no-fsync "
+                   "--listen-client-urls http://0.0.0.0:2379 "
+                   "--listen-peer-urls http://0.0.0.0:2380 "
+                   f"--advertise-client-urls http://{name}:2379 "
+                   f"--initial-advertise-peer-urls http://{name}:2380".split()} for name in "abc"}
+    Path("compose.yaml").write_text(json.dumps({"services": services}))
+
+
+def test_an_isolated_node_of_etcd_stops_serving_while_its_health_check_passes():
+    prepare_etcd()
+    with wrap("--load", "compose.yaml"):
+        await_writes("a")
+        ctl("isolate a")
+        await_requests("a", 2, "refused", "unanswered")
+        await_writes("b")
+        wait_until(lambda: any(read_nodes()[name]["leader"] for name in "bc"))
+        ctl("heal")
+        await_writes("a")
+    assert read_verdict()["audit"]["writes_checked"] > 0
+    assert has_recorded_client()
+
+
+def test_the_clients_log_in_with_the_password_of_the_stack():
+    prepare_wrap("--appendfsync", "always", "--requirepass", "${PASSWORD}")
+    with wrap("--load", "compose.yaml"):
+        await_writes()
+        restart_db()
+    assert NO_LOSS in screen() and "only crashes" not in screen()
+    assert read_verdict()["audit"]["writes_checked"] > 0
+    assert SECRET not in screen() + Path("../out/replay.yaml").read_text()
+    assert has_recorded_client()
+    sever(PASS, "validate", "../out/replay.yaml")
+
+
+def test_a_lost_write_fails_the_session():
+    prepare_wrap()
+    with edit_services() as services:
+        services["db"]["entrypoint"] = [
+            "sh", "-c", 'rm -rf /data/append*; exec redis-server "$$@"', "sh"]
+    with wrap("--load", "compose.yaml", status=1):
+        await_writes()
+        restart_db()
+    assert read_verdict()["audit"]["writes_lost"] > 0
+
+
+def test_a_cache_may_lose_its_writes():
+    prepare_wrap("--appendonly", "no")
+    with wrap("--load", "compose.yaml"):
+        await_writes()
+        restart_db()
+    assert NO_LOSS not in screen()
+
+
+def test_a_fault_before_the_first_write_does_not_test_for_losses():
+    prepare_wrap("--min-replicas-to-write", "1")
+    with wrap("--load", "compose.yaml"):
+        restart_db()
+        ctl("lab exec db -- redis-cli -p 7000 config set min-replicas-to-write 0")
+        await_writes()
+    assert "lost writes were not tested" in screen() and NO_LOSS not in screen()
+
+
+def test_a_store_that_refuses_all_writes_gives_the_test_no_client():
+    prepare_wrap("--min-replicas-to-write", "1")
+    with wrap("--load", "compose.yaml"):
+        restart_db()
+        await_requests("db", 40, "refused")
+    assert "the store acknowledged no write" in screen() and not has_recorded_client()
+
+
+def test_the_database_of_an_application_gets_no_writes():
+    prepare_wrap()
+    with edit_services() as services:
+        services["app"] = {"image": services["db"]["image"], "expose": ["80"],
+                           "entrypoint": ["busybox", "httpd", "-f"]}
+    with wrap("--load", "compose.yaml"):
+        wait_until(lambda: "Found Redis in db." in screen())
+        restart_db()
+    assert JOINED not in screen() and not Path("../out/store.jsonl").exists()
