@@ -83,7 +83,7 @@ bool keys_rewrite(struct keys_search *search, struct keys_write *write);
 
 /* These limit a comparison of the replicas that decides no verdict. */
 #define KEYS_BRIEF_NS (10 * NS_PER_S)
-enum { KEYS_BRIEF_SAMPLE = 24 };
+enum { KEYS_BRIEF_SAMPLE = 50 };
 
 struct keys_sample {
     size_t size;

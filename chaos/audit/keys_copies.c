@@ -7,7 +7,7 @@
 #include "chaos/audit/keys.h"
 #include "chaos/experiment/type.h"
 
-enum { SAMPLE_MIN = 10 };
+enum { SAMPLE_MIN = 10, ATTEMPTS = 3 };
 
 static bool returns_hot_keys(struct keys_search *search, size_t node)
 {
@@ -21,9 +21,10 @@ static bool returns_hot_keys(struct keys_search *search, size_t node)
 static node_set find_replicas(struct keys_search *search)
 {
     node_set replicas = 0, current = search->compared & ~search->stale;
-    for (node_set left = node_set_count(current) > 1 ? current : 0; left; left &= left - 1)
-        node_set_put(&replicas, node_set_first(left),
-                     returns_hot_keys(search, node_set_first(left)));
+    for (int attempt = 0; node_set_count(current) > 1 && attempt < ATTEMPTS; attempt++)
+        for (node_set left = current & ~replicas; left; left &= left - 1)
+            node_set_put(&replicas, node_set_first(left),
+                         returns_hot_keys(search, node_set_first(left)));
     return replicas;
 }
 
@@ -40,9 +41,8 @@ static bool await_copy(struct keys_search *search, size_t node, unsigned key, ui
 /* The node may have stopped serving reads meanwhile, or the key's shard may be down for all. */
 static bool confirm_gap(struct keys_search *search, size_t node, unsigned key)
 {
-    enum { CONFIRMATIONS = 3 };
     struct history_operation read;
-    for (int i = 0; i < CONFIRMATIONS; i++) {
+    for (int i = 0; i < ATTEMPTS; i++) {
         if (!returns_hot_keys(search, node) || keys_find(search, key) != KEYS_FOUND)
             return false;
         if (keys_read(search, node, key, &read) || read.timed_out)
@@ -95,6 +95,9 @@ void keys_audit_copies(struct keys_search *search, uint64_t catch_up_ns)
                                        .catch_up_ns = is_required ? catch_up_ns : KEYS_BRIEF_NS};
     struct keys_copies copies = keys_compare_copies(search, sample);
     audit->deadline_ns += audit_now_ns(audit) - began_ns;
+    if (is_required && !copies.gap && !copies.are_complete)
+        snprintf(findings->warning, sizeof(findings->warning),
+                 "the replicas could not be compared, because too few of their reads succeeded");
     if (!copies.gap)
         return;
     uint64_t start_ns = (audit->setup.startup ?: audit->setup.periods)->begin_ns;

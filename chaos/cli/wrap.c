@@ -22,6 +22,7 @@
 #include "chaos/experiment/probes.h"
 #include "chaos/experiment/type.h"
 #include "chaos/nemesis/nemesis.h"
+#include "chaos/process/offline.h"
 #include "chaos/process/proc.h"
 #include "chaos/run/directory.h"
 #include "chaos/run/images.h"
@@ -428,6 +429,7 @@ static enum verdict_outcome perform(struct wrap *wrap, bool had_directory)
     run->report.options.file = file.data; /* It has the network and the arguments too. */
     run->report.options.extra_arguments = NULL;
     run->report.options.extra_count = 0;
+    offline_remember_host();
     run_perform(run);
     wrap_record_remove(&wrap->record);
     enum verdict_outcome outcome = conclude(wrap, file.data);

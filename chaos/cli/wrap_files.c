@@ -10,10 +10,21 @@
 
 #include "chaos/cli/wrap_shell.h"
 #include "chaos/experiment/localhost.h"
+#include "proxy/base/file_tree.h"
 #include "proxy/base/memory.h"
 #include "proxy/base/monotonic.h"
 
 enum { ENTRIES_MAX = 200000, REMEMBERED_MAX = 50 };
+
+static bool is_own_output(const struct stat *file)
+{
+    struct stat output;
+    for (int fd = STDOUT_FILENO; fd <= STDERR_FILENO; fd++)
+        if (fstat(fd, &output) == 0 && output.st_ino == file->st_ino &&
+            output.st_dev == file->st_dev)
+            return true;
+    return false;
+}
 
 /* These directories hold tools and results, and no data of a server. */
 static bool is_skipped(const FTSENT *entry, const char *results)
@@ -21,15 +32,10 @@ static bool is_skipped(const FTSENT *entry, const char *results)
     static const char *const names[] = {".git",        "sever-results", "node_modules",
                                         "__pycache__", ".venv",         "venv",
                                         "target",      "_build",        ".gradle"};
-    struct stat output;
     for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++)
         if (strcmp(entry->fts_name, names[i]) == 0)
             return true;
-    for (int fd = STDOUT_FILENO; fd <= STDERR_FILENO; fd++)
-        if (fstat(fd, &output) == 0 && output.st_ino == entry->fts_statp->st_ino &&
-            output.st_dev == entry->fts_statp->st_dev)
-            return true;
-    return strcmp(entry->fts_path, results) == 0;
+    return is_own_output(entry->fts_statp) || strcmp(entry->fts_path, results) == 0;
 }
 
 static int compare_names(const FTSENT **a, const FTSENT **b)
@@ -257,11 +263,27 @@ static bool add_data(const struct wrap_files *files, json_t *after, const json_t
     return fresh->count < LOCALHOST_FRESH_MAX;
 }
 
-void wrap_files_find_data(const struct wrap_files *files, const char *commands,
+static bool has_written_elsewhere(const struct wrap_files *files)
+{
+    const char *path;
+    const json_t *unused;
+    json_object_foreach(files->written, path, unused)
+    {
+        struct stat status;
+        bool is_known = file_tree_is_within(path, files->directory) ||
+                        file_tree_is_within(path, files->results);
+        if (!is_known && stat(path, &status) == 0 && S_ISREG(status.st_mode) &&
+            !is_own_output(&status))
+            return true;
+    }
+    return false;
+}
+
+bool wrap_files_find_data(const struct wrap_files *files, const char *commands,
                           struct experiment_words *fresh, struct text *warnings)
 {
     struct text key = {0}, path = {0};
-    size_t listed = fresh->count;
+    size_t listed = fresh->count, warned = warnings->length;
     append_key(files->directory, commands, &key);
     append_cache_path(&path);
     json_t *after = list_files(files->directory, files->results);
@@ -276,4 +298,5 @@ void wrap_files_find_data(const struct wrap_files *files, const char *commands,
     json_decref(cache);
     text_free(&key);
     text_free(&path);
+    return warnings->length == warned && !has_written_elsewhere(files);
 }

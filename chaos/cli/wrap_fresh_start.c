@@ -5,6 +5,7 @@
 #include <unistd.h>
 
 #include "chaos/cli/wrap.h"
+#include "chaos/process/private_view.h"
 #include "chaos/run/localhost.h"
 #include "chaos/run/replay_file.h"
 #include "chaos/run/start.h"
@@ -16,7 +17,7 @@
 #include "proxy/base/monotonic.h"
 
 #define DIRECTORY ".fresh-start"
-enum { LIMIT_S = 10, CLEANUP_S = 3 };
+enum { LIMIT_S = 10, CLEANUP_S = 1 };
 
 struct fresh_start {
     struct wrap_test *test;
@@ -28,7 +29,7 @@ static uint64_t plan(void *context, uint64_t number, size_t running)
 {
     (void)context;
     (void)running;
-    return number == 0 ? LIMIT_S * NS_PER_S : 0;
+    return number == 0 ? (LIMIT_S - CLEANUP_S) * NS_PER_S : 0;
 }
 
 static struct run_result start_cluster(void *argument, uint64_t number)
@@ -45,7 +46,8 @@ static struct run_result start_cluster(void *argument, uint64_t number)
         .file_directory = context->experiment.file_directory,
         .printer = {.event_log = &context->event_log, .experiment = &context->experiment},
         .roles_lock = PTHREAD_MUTEX_INITIALIZER};
-    if (run_enter_guarded_project(&run, true, &error) == 0)
+    /* A view that cannot cover /tmp leaves it writable, and a launcher may clear its data there. */
+    if (run_enter_guarded_project(&run, true, &error) == 0 && private_view_find_root("/tmp"))
         run_bring_up(&run, &error);
     if (run.observer)
         observer_stop(run.observer);
@@ -73,12 +75,20 @@ static bool take(void *argument, struct child_result *child)
     return true;
 }
 
+/* With --json, a program is waiting for the wrap to end. Data that outlives the session would make
+ * a GET succeed here, but not on another machine. */
+static bool is_worth_starting(const struct wrap *wrap)
+{
+    return wrap_test_has_excused_probe(&wrap->hooks.test) && !signals_count() &&
+           !wrap->options.json && !wrap->localhost.may_keep_data;
+}
+
 void wrap_fresh_start_refine_test(struct wrap *wrap, const char *file)
 {
     struct run_context *run = &wrap->run;
     struct text directory = {0};
     struct error error = {0};
-    if (!wrap_test_has_excused_probe(&wrap->hooks.test) || signals_count())
+    if (!is_worth_starting(wrap))
         return;
     signals_forbid_finish();
     signals_catch(true);
@@ -90,7 +100,7 @@ void wrap_fresh_start_refine_test(struct wrap *wrap, const char *file)
     struct fresh_start start = {
         .test = &wrap->hooks.test,
         .options = {.file = file, .out = directory.data, .json = true, .is_child = true}};
-    uint64_t kill_ns = monotonic_now_ns() + (LIMIT_S + CLEANUP_S) * NS_PER_S;
+    uint64_t kill_ns = monotonic_now_ns() + LIMIT_S * NS_PER_S;
     children_run(&(struct planner){.context = &start,
                                    .next = plan,
                                    .work = start_cluster,

@@ -148,7 +148,7 @@ static void record_shell(const struct wrap *wrap, struct experiment_words *launc
     text_free(&history);
 }
 
-static void record_data(const struct wrap *wrap, struct text *warnings)
+static void record_data(struct wrap *wrap, struct text *warnings)
 {
     const struct experiment_cluster *cluster = &wrap->run.experiment.cluster;
     struct experiment_localhost *section = cluster->localhost;
@@ -158,7 +158,8 @@ static void record_data(const struct wrap *wrap, struct text *warnings)
         text_append(&commands, "\n%s", section->launcher.items[i]);
     for (size_t i = 0; i < cluster->once.count; i++)
         text_append(&commands, "\n%s", cluster->once.items[i]);
-    wrap_files_find_data(&wrap->localhost.files, commands.data, &section->fresh, warnings);
+    wrap->localhost.may_keep_data =
+        !wrap_files_find_data(&wrap->localhost.files, commands.data, &section->fresh, warnings);
     text_free(&commands);
 }
 

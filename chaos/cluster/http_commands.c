@@ -145,13 +145,16 @@ static bool reveals_secret(const struct request *request)
 
 /* ---- the key and the value ------------------------------------------------------------------- */
 
-static bool names_value(struct span name)
+static bool has_name(const struct field *field, const char *name)
 {
-    static const char *const names[] = {"value", "val", "v", "data"};
-    for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++)
-        if (name.length == strlen(names[i]) && strncasecmp(name.start, names[i], name.length) == 0)
-            return true;
-    return false;
+    return field->name.length == strlen(name) &&
+           strncasecmp(field->name.start, name, field->name.length) == 0;
+}
+
+static bool names_value(const struct field *field)
+{
+    return has_name(field, "value") || has_name(field, "val") || has_name(field, "v") ||
+           has_name(field, "data");
 }
 
 /* A POST of a record to the path that is read adds to a collection, whose name is no key. */
@@ -163,7 +166,7 @@ static const struct field *find_value(const struct request *write, const struct 
     for (const struct field *field = write->fields; field < write->fields + write->count; field++) {
         if (field == key || (field->kind == FIELD_SEGMENT && field < key))
             continue;
-        if (field->kind == FIELD_BODY || names_value(field->name))
+        if (field->kind == FIELD_BODY || names_value(field))
             return field;
         last = field;
         candidates++;
@@ -192,17 +195,18 @@ static bool locate_key(struct request *write, struct span key, bool is_post)
     return false;
 }
 
-/* A GET has its key in a parameter, or else at the end of its path. */
-static bool find_shared_key(struct request *write, struct request *read, bool is_post)
+/* A GET has its key in a parameter with a telling name, or else at the end of its path. */
+static struct span find_read_key(const struct request *read)
 {
-    for (size_t i = read->count; i-- > 0;) {
-        read->key = read->fields[i].content;
-        if (locate_key(write, read->key, is_post))
-            return true;
-        if (read->fields[i].kind == FIELD_SEGMENT)
-            break;
+    struct span key = {0};
+    for (const struct field *field = read->fields; field < read->fields + read->count; field++) {
+        if (has_name(field, "key") || has_name(field, "k") || has_name(field, "id") ||
+            has_name(field, "name"))
+            return field->content;
+        if (field->kind == FIELD_SEGMENT)
+            key = field->content;
     }
-    return false;
+    return key;
 }
 
 /* ---- the commands ---------------------------------------------------------------------------- */
@@ -248,11 +252,12 @@ static bool guess_from_pair(const struct http_write *sent, const char *read_path
     if (!split_path(sent->path, &write) || !split_body(sent, &write) ||
         !split_path(read_path, &read))
         return false;
-    if (!find_shared_key(&write, &read, strcmp(sent->method, "POST") == 0) || !write.value.length ||
+    read.key = find_read_key(&read);
+    if (!locate_key(&write, read.key, strcmp(sent->method, "POST") == 0) || !write.value.length ||
         reveals_secret(&write))
         return false;
-    text_append(write_command, "curl -L -X %s", sent->method);
-    text_append(read_command, "curl -L");
+    text_append(write_command, "curl -X %s", sent->method);
+    text_append(read_command, "curl");
     bool has_own_type = sent->type[0] && strcmp(sent->type, FORM_TYPE) != 0;
     if (has_own_type && !append_word(&write, "-H \"Content-Type: ", sent->type, write_command))
         return false;

@@ -148,7 +148,9 @@ static bool has_secret(const char *path)
 
 bool http_field_is_secret(const char *name, const char *value)
 {
-    return is_secret_parameter("", name, value) || has_secret(value) || has_uuid(value);
+    bool may_hold_login = strpbrk(value, "@=:") != NULL;
+    return may_hold_login || is_secret_parameter("", name, value) || has_secret(value) ||
+           has_uuid(value);
 }
 
 /* Small servers often take their administrative commands with GET. */

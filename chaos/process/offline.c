@@ -1,15 +1,27 @@
 #include "chaos/process/offline.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <fts.h>
 #include <sched.h>
 #include <stdint.h>
+#include <stdio.h>
 #include <string.h>
 #include <sys/mount.h>
 #include <sys/stat.h>
 
 #include "proxy/base/memory.h"
 #include "proxy/base/text_file.h"
+
+static char host_sockets[32] = "/proc/self/net/unix";
+
+/* The open file stays with the network namespace in which it was opened. */
+void offline_remember_host(void)
+{
+    int fd = open(host_sockets, O_RDONLY | O_CLOEXEC);
+    if (fd >= 0)
+        snprintf(host_sockets, sizeof(host_sockets), "/proc/self/fd/%d", fd);
+}
 
 /* A socket that has vanished in the meantime needs no cover. */
 static int hide_if_socket(const char *path)
@@ -23,7 +35,7 @@ static int hide_if_socket(const char *path)
 static int hide_bound_sockets(void)
 {
     struct text table = {0};
-    int code = text_file_read("/proc/self/net/unix", SIZE_MAX / 2, &table, NULL);
+    int code = text_file_read(host_sockets, SIZE_MAX / 2, &table, NULL);
     for (char *rest = table.data; code == 0 && rest;) {
         const char *path = strstr(strsep(&rest, "\n"), " /");
         if (path)

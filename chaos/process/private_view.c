@@ -83,6 +83,10 @@ void private_view_prepare(struct private_view *view, const char *project, const 
     add_root(view, getenv("HOME"), false, OTHER_ENTRIES);
     if (view->replaces_sockets) /* Servers on localhost may keep their data there. */
         add_root(view, "/var/tmp", false, OTHER_ENTRIES);
+    if (view->is_offline) {
+        add_root(view, "/dev/shm", false, 0);
+        add_root(view, getenv("XDG_RUNTIME_DIR"), false, 0);
+    }
     for (int i = scandir("/", &tops, is_users_directory, NULL); i-- > 0;) {
         char path[NAME_MAX + 2];
         snprintf(path, sizeof(path), "/%s", tops[i]->d_name);

@@ -68,6 +68,8 @@ static struct observed observe(const struct trial *trial, const struct test *tes
     struct observed observed = {0};
     for (size_t i = 0; i < trial->row_count; i++) {
         const struct try_row *row = &trial->rows[i];
+        if (row->fault >= test->first_similar && row->fault <= test->last_similar)
+            observed.may_diverge |= json_array_size(json_object_get(row->effect, "lacking")) > 0;
         if (!belongs_to(test, row))
             continue;
         raise_to(&observed.failover_ns, json_object_get(row->effect, "others"), "after_ns");

@@ -167,7 +167,7 @@ def test_a_get_that_needs_no_write_is_not_excused_if_it_fails_from_the_start():
         send(('POST', '/item', {}), ('GET', '/health', {}))
         ctl('pause n1 --for 100ms --wait')
         began = time.monotonic()
-    if 'after_write' in screen() and time.monotonic() - began >= 10:
+    if 'after_write' in screen() and time.monotonic() - began >= 9:
         note_omission('the fresh start exceeded its limit on a busy machine')
         return
     assert 'after_write' not in Path('../out/replay.yaml').read_text() + screen()
@@ -175,6 +175,14 @@ def test_a_get_that_needs_no_write_is_not_excused_if_it_fails_from_the_start():
     assert not list(Path('../out').glob('.fresh*'))
     change_server('503 if is_broken', '500 if True')
     assert 'no node served GET /health before the first fault (HTTP 500)' in run(CANNOT_RUN)
+
+
+def test_data_outside_the_project_would_mislead_the_fresh_start():
+    with wrap('--nodes', '1', script='python3 server.py 7001 3>>../data'):
+        send(('POST', '/item', {}), ('GET', '/health', {}))
+        ctl('pause n1 --for 100ms --wait')
+    assert 'after_write: true' in Path('../out/replay.yaml').read_text()
+    assert 'copy of your files' not in screen()
 
 
 def test_the_printed_command_checks_writes_like_those_of_the_user():

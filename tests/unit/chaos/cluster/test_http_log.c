@@ -147,7 +147,7 @@ static void a_loop_over_identifiers_leaves_room_for_other_requests(void **state)
 
 struct guess {
     const char *start, *headers, *body, *read_path;
-    const char *write, *read; /* These follow "curl -L ". They are NULL if nothing is guessed. */
+    const char *write, *read; /* These follow "curl ". They are NULL if nothing is guessed. */
 };
 
 /* A body of JSON gets a segment of its own, as it does with Python's clients. */
@@ -164,7 +164,7 @@ static void check_guess(const struct guess *guess, const char *response)
     exchange(2, GET("/status", ""), OK);
     snprintf(request, sizeof(request), GET("%s", ""), guess->read_path);
     exchange(3, request, OK);
-    size_t skipped = http_commands_guess(&seen, &write, &read) ? strlen("curl -L ") : 0;
+    size_t skipped = http_commands_guess(&seen, &write, &read) ? strlen("curl ") : 0;
     assert_string_equal(text_get(&write) + skipped, guess->write ?: "");
     assert_string_equal(text_get(&read) + skipped, guess->read ?: "");
     text_free(&write);
@@ -180,6 +180,8 @@ static void a_write_and_a_read_of_one_key_give_commands(void **state)
          URL("/kv/{key}?stale=1")},
         {"PUT /v2/keys/a", FORM, "value=b&ttl=9", "/v2/keys/a",
          "-X PUT -d \"value={value}&ttl=9\" " URL("/v2/keys/{key}"), URL("/v2/keys/{key}")},
+        {"PUT /kv/a?dc=x", "", "b", "/kv/a?dc=x", "-X PUT -d \"{value}\" " URL("/kv/{key}?dc=x"),
+         URL("/kv/{key}?dc=x")},
         {"POST /set/a/b", "", "", "/get/a", "-X POST " URL("/set/{key}/{value}"),
          URL("/get/{key}")},
         {"POST /set?k=1&v=1", "", "", "/get?k=1", "-X POST " URL("/set?k={key}&v={value}"),
@@ -202,6 +204,7 @@ static void secrets_collections_and_failed_writes_give_no_commands(void **state)
         {"PUT /a", "Authorization: hunter2\r\n", "b", "/a", NULL, NULL},
         {"PUT /a?token=hunter2", "", "b", "/a", NULL, NULL},
         {"PUT /a", FORM, "value=b&password=hunter2", "/a", NULL, NULL},
+        {"PUT /a", FORM, "value=b&dsn=db%3A%2F%2Fme%3Ahunter2%40db", "/a", NULL, NULL},
         {"POST /login", JSON, "{\"user\":\"a\",\"password\":\"hunter2\"}", "/users/a", NULL, NULL},
         {"POST /items", JSON, "{\"name\":\"a\"}", "/items", NULL, NULL},
         {"PUT /a", JSON, "{\"value\":{\"b\":1}}", "/a", NULL, NULL},
