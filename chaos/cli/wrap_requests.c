@@ -193,10 +193,6 @@ void wrap_requests_print(const struct wrap *wrap)
     const char *prefix = key_prefix_in_use(&experiment->cluster);
     if (wrap->options.load && *prefix)
         wrap_print_line("", "--load reads and writes keys that begin with %s.", prefix);
-    if (wrap->requests.begins_with_probes && wrap->store.recognizer)
-        wrap_print_line("",
-                        "--load sends only the stack's probes, unless the whole stack proves to "
-                        "be a store that accepts Sever's writes.");
     if (!wrap->options.load && request_options_are_given(&wrap->options))
         wrap_print_line("", "Only the test will send your commands. To send them now, add --load.");
 }

@@ -99,6 +99,9 @@ void wrap_store_print_news(struct wrap *wrap)
     if (leader)
         text_append(&own->news, " %s is the leader.", leader);
     wrap_print_line("", "%s", text_get(&own->news));
+    if (wrap->requests.begins_with_probes && own->clients != WRAP_CLIENTS_SETTLED)
+        wrap_print_line("", "--load sends only the stack's probes, until the whole stack proves to "
+                            "be a store that accepts Sever's writes.");
     text_clear(&own->news);
 }
 

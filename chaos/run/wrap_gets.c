@@ -358,7 +358,7 @@ void wrap_test_add_gets(struct run_context *context, struct real_cluster *cluste
     if (lacks_node)
         text_append(&test->notes, "The test leaves out the requests that need a node that is still "
                                   "down. To keep them, restart it before you end the wrap.\n");
-    if (!http_tap_is_watching(test->tap))
+    if (!http_tap_is_watching(test->tap) && !context->options.wrap->has_load)
         text_append(&test->notes, "Sever could not see your requests, because that needs a lab.\n");
     describe_omissions(log, &test->notes);
 }

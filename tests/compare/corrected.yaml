@@ -120,10 +120,3 @@
   jobs: ["*/test_inferences::test_a_cold_standby_is_ready_only_while_a_leader_serves"]
   subject: verdict
   defect: The test demands that a newly recorded file has format 10, and not the current format.
-
-- releases: [6bd68a7d]
-  jobs: ["*/test_survey::test_the_test_of_a_load_gets_the_client_of_a_confirmed_store"]
-  subject: verdict
-  defect: >-
-    The test takes the sentence about the stack's probes as the sign that the store is recognized,
-    but that sentence is printed at the start.

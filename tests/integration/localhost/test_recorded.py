@@ -161,13 +161,26 @@ def test_after_a_write_an_exception_may_mean_missing_data():
     assert 'dropped, because GET /item got HTTP 500' in run(PASS)
 
 
-@also_as_nobody
-def test_a_get_that_needs_no_write_is_not_excused_if_it_fails_from_the_start():
-    with wrap('--nodes', '1', script='python3 server.py 7001'):
+def record_write_and_health_check(script):
+    """Returns how long the wrap took to end. With --json, it would omit the fresh start."""
+    command = ['sever', 'wrap', '--out', '../out', '--nodes', '1', '--localhost', '--', 'sh', '-c']
+    with open('../screen', 'w') as output:
+        process = subprocess.Popen([*command, script], stdout=output)
+    try:
+        wait_until(lambda: 'Ctrl-C ends' in screen())
         send(('POST', '/item', {}), ('GET', '/health', {}))
         ctl('pause n1 --for 100ms --wait')
+    finally:
         began = time.monotonic()
-    if 'after_write' in screen() and time.monotonic() - began >= 9:
+        process.terminate()
+        assert process.wait(120) == 0
+    return time.monotonic() - began
+
+
+@also_as_nobody
+def test_a_get_that_needs_no_write_is_not_excused_if_it_fails_from_the_start():
+    took_s = record_write_and_health_check('python3 server.py 7001')
+    if 'after_write' in screen() and took_s >= 9:
         note_omission('the fresh start exceeded its limit on a busy machine')
         return
     assert 'after_write' not in Path('../out/replay.yaml').read_text() + screen()
@@ -178,9 +191,7 @@ def test_a_get_that_needs_no_write_is_not_excused_if_it_fails_from_the_start():
 
 
 def test_data_outside_the_project_would_mislead_the_fresh_start():
-    with wrap('--nodes', '1', script='python3 server.py 7001 3>>../data'):
-        send(('POST', '/item', {}), ('GET', '/health', {}))
-        ctl('pause n1 --for 100ms --wait')
+    record_write_and_health_check('python3 server.py 7001 3>>../data')
     assert 'after_write: true' in Path('../out/replay.yaml').read_text()
     assert 'copy of your files' not in screen()
 
