@@ -76,7 +76,8 @@ struct audit_setup {
     const struct silence_network *traffic; /* NULL unless it was measured */
     const struct check_silent_links *silent; /* With NULL, only stated links are judged. */
     node_set leaders;      /* These nodes have led at some time during the load. */
-    bool checks_only_keys; /* It reads back the writes of `unique-keys`, and omits other stages. */
+    bool checks_only_keys; /* It only reads back a sample of the writes of `unique-keys`. */
+    bool only_warns;       /* No verdict depends on missing writes, so they get less time. */
     bool has_stalled;      /* The machine was overloaded during the run. */
 };
 

@@ -33,6 +33,7 @@
 #define UNSETTLED_NS (4 * QUIET_NS)    /* The search may exceed the audit's time limit by this. */
 #define CANARY_NS (5 * NS_PER_S)
 #define SPOT_NS (5 * NS_PER_S)
+#define BRIEF_QUIET_NS (3 * NS_PER_S) /* This is enough for a warning. */
 enum { CANARIES_PER_ROUND = 3 };
 
 enum ending { ENDING_ALL_RETURNED, ENDING_CONFIRMED, ENDING_NO_SERVICE, ENDING_UNSETTLED };
@@ -40,6 +41,7 @@ enum ending { ENDING_ALL_RETURNED, ENDING_CONFIRMED, ENDING_NO_SERVICE, ENDING_U
 struct inquiry {
     struct keys_search search;
     uint64_t within_ns; /* the time that the store gets to serve again */
+    uint64_t quiet_ns;  /* the time that missing writes get to reappear */
     uint64_t served_ns; /* All canaries have succeeded since this time, or it is HISTORY_NEVER. */
     bool has_dead_key;  /* A missing key could not be written and read in time. */
 };
@@ -77,7 +79,7 @@ static bool has_been_quiet(const struct inquiry *inquiry)
     size_t missed = 0;
     for (size_t i = 0; i < search->count; i++)
         missed += search->writes[i].missed_ns >= since_ns;
-    return missed && quiet_ns >= (missed == keys_count_pending(search) ? QUIET_NS : 2 * QUIET_NS);
+    return missed && quiet_ns >= (missed == keys_count_pending(search) ? 1 : 2) * inquiry->quiet_ns;
 }
 
 /* The new value destroys the evidence about this write, in case its shard has just returned. */
@@ -141,7 +143,9 @@ static enum ending search_writes(struct inquiry *inquiry)
             break;
         /* A round that has taken all its time needs no pause. */
         keys_retry(search, later(round_ns + ROUND_NS, now_ns + NS_PER_MS),
-                   "acknowledged writes are missing, and get 30 s to reappear");
+                   audit->setup.only_warns
+                       ? "acknowledged writes are missing"
+                       : "acknowledged writes are missing, and get 30 s to reappear");
     }
     return ENDING_UNSETTLED;
 }
@@ -218,11 +222,13 @@ static void mark_lost(const struct inquiry *inquiry, struct text *description)
     audit->findings->violation_node = search->reader;
     audit->findings->lost_invoke_ns = first->invoke_ns;
     audit->findings->lost_return_ns = first->return_ns;
-    text_append(description,
-                ": no node returned them for 30 s, while new keys could be written and read; they "
-                "were acknowledged from %.2f s to %.2f s",
-                (double)(int64_t)(first->return_ns - start_ns) / (double)NS_PER_S,
-                (double)(int64_t)(last_ns - start_ns) / (double)NS_PER_S);
+    text_append(
+        description,
+        ": no node returned them for %.0f s, while new keys could be written and read; they "
+        "were acknowledged from %.2f s to %.2f s",
+        (double)inquiry->quiet_ns / (double)NS_PER_S,
+        (double)(int64_t)(first->return_ns - start_ns) / (double)NS_PER_S,
+        (double)(int64_t)(last_ns - start_ns) / (double)NS_PER_S);
 }
 
 /* Counts and describes the doubtful writes that were not found. */
@@ -256,6 +262,9 @@ static void count_writes(const struct inquiry *inquiry, enum ending ending)
     keys->acknowledged = search->count - keys->doubtful;
     keys->checked = keys_count(search, KEYS_FOUND) + keys->lost;
     size_t undecided = keys->acknowledged - keys->checked;
+    if (keys->unsampled)
+        text_append(&summary, "in a sample from %zu writes, ",
+                    keys->acknowledged + keys->unsampled);
     if (keys->lost || !undecided)
         text_append(&summary, "%zu of %zu acknowledged writes were lost%s%s", keys->lost,
                     keys->acknowledged, text_get(&loss), undecided ? "; " : "");
@@ -292,6 +301,7 @@ void audit_keys(struct audit *audit)
     struct check_audit *findings = audit->findings;
     struct inquiry inquiry = {.search = keys_begin(audit, 0),
                               .within_ns = audit->deadline_ns - findings->began_ns,
+                              .quiet_ns = audit->setup.only_warns ? BRIEF_QUIET_NS : QUIET_NS,
                               .served_ns = HISTORY_NEVER};
     struct keys_search *search = &inquiry.search;
     enum ending ending = search_after_agreement(&inquiry);

@@ -14,7 +14,7 @@
 #define OVERWRITE_INTERVAL_NS (5 * NS_PER_S)
 #define RETRY_NS (200 * NS_PER_MS)
 #define SPOT_PAUSE_NS (200 * NS_PER_MS)
-enum { TIMEOUTS_MAX = 2, OLDER_SAMPLE = 20 };
+enum { TIMEOUTS_MAX = 2, OLDER_SAMPLE = 20, SAMPLE_SIZE = 500 };
 
 /* ---- The state ------------------------------------------------------------------------------- */
 
@@ -36,6 +36,24 @@ static void note_overwrite(struct keys_search *search, const struct history_oper
     }
 }
 
+/* Reduces the writes, of which the newest comes first, to a sample, and returns its size. One half
+ * is spread evenly. The other has the last writes of each period, which a fault endangers most. */
+static size_t take_sample(const struct audit_setup *setup, struct keys_write *writes, size_t count)
+{
+    size_t half = SAMPLE_SIZE / 2, stride = count / half + 1;
+    size_t per_period = half / setup->period_count ?: 1;
+    size_t period = setup->period_count - 1, in_period = 0, size = 0;
+    for (size_t i = 0; i < count; i++) {
+        while (period > 0 && writes[i].operation->invoke_ns < setup->periods[period].begin_ns) {
+            period--;
+            in_period = 0;
+        }
+        if (in_period++ < per_period || i % stride == 0)
+            writes[size++] = writes[i];
+    }
+    return size;
+}
+
 struct keys_search keys_begin(struct audit *audit, uint64_t from_ns)
 {
     struct history *history = audit->setup.history;
@@ -50,6 +68,11 @@ struct keys_search keys_begin(struct audit *audit, uint64_t from_ns)
             note_overwrite(&search, operation);
         else
             writes[count++].operation = operation;
+    }
+    if (audit->setup.checks_only_keys && count > SAMPLE_SIZE) {
+        size_t size = take_sample(&audit->setup, writes, count);
+        audit->findings->keys.unsampled = count - size;
+        count = size;
     }
     qsort(writes, count, sizeof(*writes), compare_values);
     for (size_t i = 0; i < count; i++)

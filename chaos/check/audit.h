@@ -45,12 +45,14 @@ struct check_stale_replica {
 struct check_keys {
     bool is_audited;
     size_t acknowledged, checked, lost; /* A checked write was either found or is lost. */
-    size_t doubtful; /* These writes are missing, and may or may not have been acknowledged. */
+    size_t doubtful;  /* These writes are missing, and may or may not have been acknowledged. */
+    size_t unsampled; /* These further acknowledged writes were left out of the audit's sample. */
     char summary[CHECK_AUDIT_TEXT_MAX];
 };
 
 struct check_audit {
     struct check_keys keys;
+    bool has_store_clients; /* A store's clients have joined the load, with their own history. */
     struct check_baseline baseline;
     bool found_data; /* Some node returned a value that a client had written. */
     enum check_service service;

@@ -49,6 +49,7 @@ struct wrap_store {
     enum wrap_clients clients;
     struct store_load *load; /* It belongs to the run, and may be NULL. */
     size_t searches;         /* Recognition has started again this often. */
+    bool has_login;          /* It uses a login from the stack's settings. */
     uint64_t examined_ns, searched_ns;
 };
 
@@ -108,6 +109,8 @@ void wrap_store_end(struct wrap *wrap);
 void wrap_store_print_news(struct wrap *wrap);
 /* Call this at each tick of a load that begins with probes. It adds the store's clients to it. */
 void wrap_clients_follow(struct wrap *wrap);
+/* Returns whether a tmpfs or a setting lets the recognized store of a stack lose writes. */
+bool wrap_clients_may_be_volatile(const struct wrap *wrap);
 
 /* Forwards the nodes' ports from this host. */
 int wrap_publish_ports(struct wrap *wrap, struct error *error);

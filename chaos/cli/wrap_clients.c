@@ -9,6 +9,7 @@
 #include "chaos/cluster/node_settings.h"
 #include "chaos/cluster/services.h"
 #include "chaos/driver/handshake.h"
+#include "chaos/experiment/image.h"
 #include "chaos/experiment/type.h"
 #include "chaos/run/store_load.h"
 #include "proxy/base/json_text.h"
@@ -61,7 +62,9 @@ static bool needs_login(const struct recognition *found)
     const struct recognized_store *store = survey_choose_store(found, NULL);
     if (!store)
         return found->needs_login;
-    return store->obstacle && strcmp(store->obstacle, HANDSHAKE_NEEDS_LOGIN) == 0;
+    /* The store may consist of replicas whose primary has refused the login. */
+    return store->obstacle &&
+           (found->needs_login || strcmp(store->obstacle, HANDSHAKE_NEEDS_LOGIN) == 0);
 }
 
 /* The store's image shows which of its settings have a login. Recognition then starts again. */
@@ -76,6 +79,9 @@ static void try_next_login(struct wrap *wrap)
     const char *directory =
         json_text_at(json_object_get(survey, "absolute_paths"), experiment_path_keys[PATHS_FILES]);
     if (code == 0 && node_settings_log_in(&experiment, directory, own->searches)) {
+        /* A connection to the application's database would make DROP DATABASE fail. */
+        driver_set_login(driver_user(), driver_password(), NULL);
+        own->has_login = true;
         text_free(&own->found.problems);
         own->found = (struct recognition){0};
         search_again(wrap);
@@ -98,13 +104,51 @@ static bool is_whole_stack(const struct wrap *wrap, const struct recognized_stor
     return true;
 }
 
+enum tmpfs_use { TMPFS_NONE, TMPFS_MAY_HAVE_DATA, TMPFS_HAS_DATA };
+
+static bool is_temporary_directory(const char *path)
+{
+    static const char *const prefixes[] = {"/tmp", "/run", "/var/tmp", "/var/run", "/dev/shm"};
+    for (size_t i = 0; i < sizeof(prefixes) / sizeof(prefixes[0]); i++)
+        if (strncmp(path, prefixes[i], strlen(prefixes[i])) == 0)
+            return true;
+    return false;
+}
+
+static enum tmpfs_use find_tmpfs_use(const struct wrap *wrap)
+{
+    const struct recognized_store *store = survey_choose_store(&wrap->store.found, NULL);
+    enum tmpfs_use use = TMPFS_NONE;
+    for (node_set rest = store ? store->nodes : 0; rest; rest &= rest - 1) {
+        const struct experiment_image *image =
+            experiment_image_of(&wrap->run.experiment.cluster, node_set_first(rest));
+        for (size_t i = 0; image && i < image->volume_count; i++) {
+            if (!image->volumes[i].is_tmpfs)
+                continue;
+            if (!is_temporary_directory(image->volumes[i].path))
+                return TMPFS_HAS_DATA;
+            use = TMPFS_MAY_HAVE_DATA;
+        }
+    }
+    return use;
+}
+
+bool wrap_clients_may_be_volatile(const struct wrap *wrap)
+{
+    const struct recognized_store *store = survey_choose_store(&wrap->store.found, NULL);
+    return store && (store->delays_commits || find_tmpfs_use(wrap) != TMPFS_NONE);
+}
+
 static enum store_loss classify_loss(const struct wrap *wrap, const json_t *survey)
 {
+    if (find_tmpfs_use(wrap) == TMPFS_HAS_DATA)
+        return STORE_LOSS_IS_NORMAL;
     if (json_is_true(json_object_get(survey, "is_asynchronous")))
         return STORE_LOSS_WARNS;
     if (!survey_must_keep_writes(survey))
         return STORE_LOSS_IS_NORMAL;
-    return wrap->options.disks ? STORE_LOSS_WARNS : STORE_LOSS_FAILS;
+    bool is_excused = wrap->options.disks || wrap_clients_may_be_volatile(wrap);
+    return is_excused ? STORE_LOSS_WARNS : STORE_LOSS_FAILS;
 }
 
 /* Every node of a stack runs in an image, whose writes never reach the user's files. */
@@ -127,6 +171,13 @@ static void start_clients(struct wrap *wrap)
     json_decref(survey);
 }
 
+/* A restart would remove the clients' table, so that a healthy node would refuse all requests. */
+static bool would_lose_table(const struct wrap *wrap, const struct recognized_store *store)
+{
+    return driver_of(survey_find_driver(store->system)) == &driver_postgres &&
+           find_tmpfs_use(wrap) == TMPFS_HAS_DATA;
+}
+
 static void examine_store(struct wrap *wrap)
 {
     struct wrap_store *own = &wrap->store;
@@ -137,7 +188,7 @@ static void examine_store(struct wrap *wrap)
     bool has_waited = own->examined_ns >= own->searched_ns + own->searches * ELECTION_NS;
     if (may_search && needs_login(&own->found))
         try_next_login(wrap);
-    else if (accepts_writes && is_whole_stack(wrap, store))
+    else if (accepts_writes && !would_lose_table(wrap, store) && is_whole_stack(wrap, store))
         start_clients(wrap);
     else if (may_search && has_waited && may_have_changed_leader(&own->found))
         search_again(wrap);
@@ -152,7 +203,10 @@ void wrap_clients_follow(struct wrap *wrap)
         examine_store(wrap);
     const char *prefix = store_load_prefix(own->load);
     if (own->clients == WRAP_CLIENTS_STARTING && prefix && !own->news.length) {
-        wrap_print_line("", "--load now also reads and writes keys that begin with %s.", prefix);
+        int length = (int)strcspn(prefix, ".");
+        wrap_print_line("", "--load now also reads and writes %s %.*s.",
+                        prefix[length] ? "a table in the schema" : "keys that begin with", length,
+                        prefix);
         own->clients = WRAP_CLIENTS_SETTLED;
     }
 }

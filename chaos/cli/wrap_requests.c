@@ -43,6 +43,8 @@ static bool may_lose_writes(const struct wrap *wrap, const json_t *survey)
     bool is_asynchronous = json_is_true(json_object_get(survey, "is_asynchronous"));
     if (has_chosen_load(wrap))
         return is_asynchronous && wrap->stack && !options->write;
+    if (wrap->stack && !options->write && wrap_clients_may_be_volatile(wrap))
+        return true;
     return is_asynchronous || (options->disks && !wrap->run.experiment.cluster.localhost);
 }
 
@@ -291,9 +293,13 @@ static bool test_suits_store_client(const struct wrap *wrap, const struct recogn
         return false;
     if (section->localhost)
         return !has_requests(&wrap->hooks.written);
-    if (store_load_prefix(wrap->store.load))
-        return has_one_port(&wrap->store.found, store) && !store_load_was_refused(wrap->store.load);
-    return survey_has_driver(store) && store->nodes == node_set_all(section->node_count);
+    const struct store_load *load = wrap->store.load;
+    if (store_load_prefix(load) &&
+        (!has_one_port(&wrap->store.found, store) || store_load_was_refused(load)))
+        return false;
+    /* A store that has needed a login, or has other nodes beside it, must have proved itself. */
+    bool is_plain = !wrap->store.has_login && store->nodes == node_set_all(section->node_count);
+    return survey_has_driver(store) && (is_plain || store_load_has_recovered(load));
 }
 
 void wrap_requests_choose_test(struct wrap *wrap)

@@ -89,10 +89,13 @@ bool handshake_postgres(const struct driver_endpoint *endpoint, uint64_t deadlin
     bool is_confirmed = query(&driver_postgres, endpoint, deadline_ns, "role:", &status, result);
     if (resp_info_has_line(text_get(&status), status.length, "role:primary"))
         result->primary_port = address_port(endpoint->target);
-    if (!result->is_primary)
+    if (result->is_primary) {
+        struct postgres_settings settings = driver_postgres_read_settings(endpoint, deadline_ns);
+        result->obstacle = settings.denies_tables ? NOT_PERMITTED : NULL;
+        result->delays_commits = settings.delays_commits;
+    } else {
         result->obstacle = READ_ONLY;
-    else if (driver_postgres_may_create(endpoint, deadline_ns) == 0)
-        result->obstacle = NOT_PERMITTED;
+    }
     result->needs_login |= strstr(result->refusal, "does not exist") != NULL;
     text_free(&status);
     return is_confirmed;
@@ -143,6 +146,8 @@ bool handshake_redis(const struct driver_endpoint *endpoint, uint64_t deadline_n
     bool is_confirmed =
         query(&driver_raftkv, endpoint, deadline_ns, "redis_version:", &status, result);
     const char *info = text_get(&status);
+    /* While Redis loads its data, it reports that it has no append-only file. */
+    is_confirmed &= !resp_info_has_line(info, status.length, "loading:1");
     result->is_witness = strstr(info, "sentinel_masters:") != NULL;
     result->is_sharded = resp_info_has_line(info, status.length, "cluster_enabled:1");
     result->needs_login |= strstr(result->refusal, "NOPERM") != NULL;

@@ -11,6 +11,7 @@ struct handshake {
      * stores apart, and is 0 if it is unknown. */
     uint16_t primary_port;
     bool is_primary, is_witness, is_cache, is_sharded;
+    bool delays_commits; /* It is configured to acknowledge a write before it stores it. */
     /* This says why Sever's client cannot write here, or is NULL. It follows the node's name. */
     const char *obstacle;
     bool needs_login;  /* The server has refused the login, so another attempt would not help. */
@@ -27,8 +28,13 @@ handshake_fn handshake_apkv, handshake_etcd, handshake_mongodb, handshake_postgr
 /* This driver only reads the status, which has a MongoDB server's role. */
 extern const struct driver handshake_mongodb_roles;
 
-/* Returns 1 if the user may create tables, 0 if not, or a negative errno. */
-int driver_postgres_may_create(const struct driver_endpoint *endpoint, uint64_t deadline_ns);
+struct postgres_settings {
+    bool denies_tables, delays_commits;
+};
+
+/* Both members are false if the server does not respond. */
+struct postgres_settings driver_postgres_read_settings(const struct driver_endpoint *endpoint,
+                                                       uint64_t deadline_ns);
 
 /* Makes the calling thread log in as this user, until it passes NULL.
  * SEVER_USER takes precedence. */

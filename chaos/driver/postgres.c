@@ -29,6 +29,8 @@
 #include "proxy/base/wait.h"
 
 #define CLIENT_PREFIX "sever-client-" /* Sessions that write have this prefix in their names. */
+#define DUPLICATE_SCHEMA "42P06"
+#define DUPLICATE_TABLE "42P07"
 enum { LAG_PAUSE_MS = 20, NAME_BYTES = 48 };
 
 struct postgres_client {
@@ -36,7 +38,7 @@ struct postgres_client {
     PGconn *connection; /* This is NULL while it is not connected. */
     char host[ADDRESS_TEXT_MAX], port[8];
     char name[NAME_BYTES]; /* the application_name of its sessions */
-    const char *tables;    /* the prefix of the names of tables */
+    const char *tables;    /* the prefix of the names of tables, which may be "SCHEMA." */
     bool has_abandoned;    /* An abandoned session may still be running. */
     char warning[256];     /* the last statement's warning, or "" */
     char refusal[256];     /* why there is no connection, or why `query` failed */
@@ -512,17 +514,22 @@ static bool ping(void *client, uint64_t deadline_ns)
     return answers;
 }
 
-int driver_postgres_may_create(const struct driver_endpoint *endpoint, uint64_t deadline_ns)
+struct postgres_settings driver_postgres_read_settings(const struct driver_endpoint *endpoint,
+                                                       uint64_t deadline_ns)
 {
     static const char statement[] = "SELECT has_schema_privilege(current_schema(), 'CREATE') AND "
-                                    "current_setting('transaction_read_only') = 'off'";
+                                    "current_setting('transaction_read_only') = 'off', "
+                                    "current_setting('synchronous_commit') = 'off'";
     struct postgres_client *self = open_client(endpoint);
+    struct postgres_settings settings = {0};
     PGresult *result;
-    int code = query(self, statement, deadline_ns, &result);
-    bool is_allowed = code == 0 && PQntuples(result) > 0 && PQgetvalue(result, 0, 0)[0] == 't';
+    if (query(self, statement, deadline_ns, &result) == 0 && PQntuples(result) > 0) {
+        settings.denies_tables = PQgetvalue(result, 0, 0)[0] != 't';
+        settings.delays_commits = PQgetvalue(result, 0, 1)[0] == 't';
+    }
     PQclear(result);
     close_client(self);
-    return code < 0 ? code : is_allowed;
+    return settings;
 }
 
 static int prepare(void *client, unsigned keys, const char *node, uint64_t deadline_ns,
@@ -542,10 +549,16 @@ static int prepare(void *client, unsigned keys, const char *node, uint64_t deadl
     }
     char statement[128];
     (void)keys;
-    snprintf(statement, sizeof(statement), "CREATE TABLE %s%s (%s)", self->tables, table, columns);
+    const char *dot = strchr(self->tables, '.');
+    if (dot)
+        snprintf(statement, sizeof(statement), "CREATE SCHEMA %.*s CREATE TABLE %s (%s)",
+                 (int)(dot - self->tables), self->tables, table, columns);
+    else
+        snprintf(statement, sizeof(statement), "CREATE TABLE %s%s (%s)", self->tables, table,
+                 columns);
     int code = run(self, statement, NULL, deadline_ns, &result, &sent);
     const char *state = code == 0 ? PQresultErrorField(result, PG_DIAG_SQLSTATE) : NULL;
-    bool there = state && strcmp(state, "42P07") == 0; /* duplicate_table */
+    bool there = state && strcmp(state, dot ? DUPLICATE_SCHEMA : DUPLICATE_TABLE) == 0;
     bool done = code == 0 && is_done(result);
     if (!done && !there)
         error_set(error, 0, "%s: %s", node, reason_of(self, code, result));

@@ -190,8 +190,9 @@ static json_t *encode_audit(const struct report *report, const struct check_audi
                                "read", read, "lacking", lacking);
     const struct check_keys *keys = &audit->keys;
     if (keys->is_audited) {
-        json_object_set_new(object, "writes_acknowledged",
-                            json_integer((json_int_t)keys->acknowledged));
+        json_object_set_new(
+            object, "writes_acknowledged",
+            json_integer((json_int_t)keys->acknowledged + (json_int_t)keys->unsampled));
         json_object_set_new(object, "writes_checked", json_integer((json_int_t)keys->checked));
         json_object_set_new(object, "writes_lost", json_integer((json_int_t)keys->lost));
     }

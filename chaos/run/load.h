@@ -85,7 +85,7 @@ int load_audit(struct load *load, const struct driver_setup *setup, struct nemes
                struct observer *observer, const struct report *report, struct error *error);
 /* Does the same, but only reads back the writes of `unique-keys`. */
 int load_audit_keys(struct load *load, const struct driver_setup *setup, struct nemesis *nemesis,
-                    struct error *error);
+                    bool only_warns, struct error *error);
 
 /* If the load is a command, this prints its traffic with each node and the effects of the faults.
  * Call it after nemesis_finish. */

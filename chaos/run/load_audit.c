@@ -291,7 +291,7 @@ int load_check_writes(const struct load *load, const struct driver_setup *setup,
 }
 
 int load_audit_keys(struct load *load, const struct driver_setup *setup, struct nemesis *nemesis,
-                    struct error *error)
+                    bool only_warns, struct error *error)
 {
     static const struct audit_operations for_keys = {.now_ns = now_ns,
                                                      .wait = wait_until,
@@ -310,6 +310,7 @@ int load_audit_keys(struct load *load, const struct driver_setup *setup, struct 
                                 .periods = periods->items,
                                 .period_count = periods->count,
                                 .checks_only_keys = true,
+                                .only_warns = only_warns,
                                 .history = &load->history,
                                 .probes = &load->probe_history,
                                 .baseline = &load->baseline};

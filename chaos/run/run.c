@@ -76,7 +76,9 @@ static int audit_cluster(struct run *run, struct error *error)
     find_handovers(run);
     int code = load_audit(&run->load, &run->driver_setup, run->nemesis, run->observer,
                           &run->context->report, error);
-    return code ?: store_load_audit(run->store_load, error);
+    if (code == 0)
+        store_load_audit(run->store_load);
+    return code;
 }
 
 static void announce_shutdown(const struct run *run)

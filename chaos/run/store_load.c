@@ -2,6 +2,7 @@
 
 #include <errno.h>
 #include <poll.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/eventfd.h>
@@ -10,7 +11,9 @@
 #include "chaos/experiment/expect/optional.h"
 #include "chaos/nemesis/spans.h"
 #include "chaos/run/key_prefix.h"
+#include "chaos/run/store_marker.h"
 #include "chaos/run/timeline.h"
+#include "chaos/workload/unique_keys.h"
 #include "proxy/base/array.h"
 #include "proxy/base/kernel.h"
 #include "proxy/base/monotonic.h"
@@ -30,6 +33,7 @@ struct store_load {
     struct store_plan plan;
     struct driver_setup setup;
     struct load load;
+    struct store_marker marker; /* Only the thread may use it, until that has ended. */
     node_set nodes;
     _Atomic enum stage stage;
     pthread_t thread;
@@ -98,7 +102,10 @@ static void *start_clients(void *context)
     setup.on_waiting = NULL;
     if (prepare_store(self, &setup))
         threads_start(&setup, &self->load.clients, &self->load.start_ns, &self->error);
+    bool needs_marker = self->load.clients && self->plan.loss == STORE_LOSS_FAILS;
     self->stage = STAGE_PREPARED;
+    if (needs_marker)
+        store_marker_watch(&self->marker, &self->setup, self->nodes, self->stop_fd);
     return NULL;
 }
 
@@ -125,6 +132,17 @@ static void fill_setup(struct store_load *self)
                                         .abort_fd = probes->abort_fd};
 }
 
+/* Tools for migrations refuse a schema with an unknown table, so PostgreSQL gets a new schema. */
+static int draw_prefix(struct experiment *experiment, struct error *error)
+{
+    struct experiment_cluster *cluster = &experiment->cluster;
+    int code = key_prefix_draw(experiment, true, error);
+    size_t length = strlen(cluster->prefix);
+    if (driver_of(cluster->system) == &driver_postgres)
+        snprintf(cluster->prefix + length, sizeof(cluster->prefix) - length, ".");
+    return code;
+}
+
 struct store_load *store_load_start(struct run_context *context, const struct store_plan *plan,
                                     struct error *error)
 {
@@ -139,7 +157,7 @@ struct store_load *store_load_start(struct run_context *context, const struct st
     follow_addresses(self);
     fill_setup(self);
     self->stop_fd = eventfd(0, EFD_CLOEXEC);
-    int code = self->stop_fd < 0 ? -errno : key_prefix_draw(experiment, true, error);
+    int code = self->stop_fd < 0 ? -errno : draw_prefix(experiment, error);
     code = code ?: -pthread_create(&self->thread, NULL, start_clients, self);
     if (code == 0)
         return self->run->store_load = self;
@@ -215,6 +233,7 @@ void store_load_destroy(struct store_load *self)
     for (size_t i = 0; i < self->address_count; i++)
         free(self->addresses[i]);
     free(self->addresses);
+    free(self->marker.losses);
     kernel_close(&self->stop_fd);
     load_free(&self->load);
     experiment_free(&self->plan.experiment);
@@ -223,12 +242,15 @@ void store_load_destroy(struct store_load *self)
 
 /* ---- the findings ---------------------------------------------------------------------------- */
 
-/* Returns when a write was first acknowledged, or HISTORY_NEVER. */
-static uint64_t find_first_write_ns(const struct history *history)
+/* Returns when the first new key that was sent since `from_ns` was acknowledged, or HISTORY_NEVER.
+ * The audit does not look for overwrites. */
+static uint64_t find_first_write_ns(const struct history *history, uint64_t from_ns)
 {
     uint64_t first_ns = HISTORY_NEVER;
     for (size_t i = 0; i < history->count; i++) {
         const struct history_operation *operation = &history->operations[i];
+        if (operation->invoke_ns < from_ns || unique_keys_version(operation->value))
+            continue;
         if (history_is_acknowledged_write(history, operation) && operation->return_ns < first_ns)
             first_ns = operation->return_ns;
     }
@@ -242,7 +264,7 @@ bool store_load_was_refused(const struct store_load *self)
         return false;
     for (size_t i = 0; i < self->load.history.count; i++)
         writes += !history_reads(self->load.history.operations[i].function);
-    return writes >= MANY_WRITES && find_first_write_ns(&self->load.history) == HISTORY_NEVER;
+    return writes >= MANY_WRITES && find_first_write_ns(&self->load.history, 0) == HISTORY_NEVER;
 }
 
 /* Returns when the last fault that had an effect began, or 0. */
@@ -288,22 +310,52 @@ static void take_findings(const struct store_load *self, bool has_met_fault)
         text_append(warnings, "%s\n", audit->warning);
 }
 
-int store_load_audit(struct store_load *self, struct error *error)
+static void warn_of_untested(const struct store_load *self, const char *reason)
+{
+    text_append(&self->run->context->report.verdicts.warnings,
+                "lost writes were not tested, because %s\n", reason);
+}
+
+static void read_back(struct store_load *self, bool has_met_fault)
+{
+    bool only_warns = self->plan.loss != STORE_LOSS_FAILS;
+    struct error ignored = {0};
+    follow_addresses(self);
+    if (load_audit_keys(&self->load, &self->setup, self->run->nemesis, only_warns, &ignored) == 0) {
+        take_findings(self, has_met_fault);
+    } else {
+        self->load.audit.keys = (struct check_keys){0};
+        warn_of_untested(self, "their audit was interrupted");
+    }
+}
+
+void store_load_audit(struct store_load *self)
 {
     if (!has_joined(self))
-        return 0;
-    uint64_t written_ns = find_first_write_ns(&self->load.history);
+        return;
+    size_t count;
+    const struct nemesis_record *records = nemesis_records(self->run->nemesis, &count);
+    uint64_t written_ns = find_first_write_ns(&self->load.history, 0);
     uint64_t fault_ns = find_last_fault_ns(self->run->nemesis);
+    self->run->load.audit.has_store_clients = true;
     if (written_ns == HISTORY_NEVER)
-        text_append(&self->run->context->report.verdicts.warnings,
-                    "lost writes were not tested, because the store acknowledged no write\n");
-    if (written_ns == HISTORY_NEVER || !fault_ns || self->plan.loss == STORE_LOSS_IS_NORMAL)
-        return 0;
-    follow_addresses(self);
-    int code = load_audit_keys(&self->load, &self->setup, self->run->nemesis, error);
-    if (code == 0)
-        take_findings(self, written_ns < fault_ns);
-    return code;
+        warn_of_untested(self, "the store acknowledged no write of a new key");
+    else if (store_marker_was_deleted(&self->marker, records, count))
+        warn_of_untested(self, "another client seems to have deleted Sever's keys");
+    else if (fault_ns && self->plan.loss != STORE_LOSS_IS_NORMAL)
+        read_back(self, written_ns < fault_ns);
+}
+
+bool store_load_has_recovered(const struct store_load *self)
+{
+    if (!has_joined(self))
+        return false;
+    const struct check_audit *audit = &self->load.audit;
+    if (audit->keys.is_audited)
+        return !audit->outage[0] && !audit->violation[0];
+    const struct periods *periods = nemesis_periods(self->run->nemesis);
+    uint64_t changed_ns = periods->items[periods->count - 1].begin_ns;
+    return find_first_write_ns(&self->load.history, changed_ns) != HISTORY_NEVER;
 }
 
 node_set store_load_find_audited(const struct store_load *self)

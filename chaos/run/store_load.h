@@ -42,8 +42,12 @@ uint64_t store_load_count_due(const struct store_load *self);
 void store_load_stop(struct store_load *self);
 /* Returns whether the stopped clients have sent many writes, none of which was acknowledged. */
 bool store_load_was_refused(const struct store_load *self);
-/* Reads the writes back, and adds the findings to the run. Returns 0 or -ECANCELED. */
-int store_load_audit(struct store_load *self, struct error *error);
+/* Reads a sample of the writes back, and adds the findings to the run. A signal only ends this
+ * audit, so that the run keeps the verdict of its probes. */
+void store_load_audit(struct store_load *self);
+/* Returns whether the store is known to have served correctly after the last fault. Lost writes do
+ * not count. Call it after the audit. */
+bool store_load_has_recovered(const struct store_load *self);
 /* Returns the store's nodes if the audit has read writes back. */
 node_set store_load_find_audited(const struct store_load *self);
 void store_load_destroy(struct store_load *self);

@@ -320,6 +320,7 @@ static void add_node(struct recognition *result, const struct candidate *candida
                                       .is_sharded = own->handshake.is_sharded};
     struct recognized_store *store = &result->stores[index];
     store->nodes |= node_set_of(node);
+    store->delays_commits |= own->handshake.delays_commits;
     store->is_cache &= own->handshake.is_cache;
     if (!own->handshake.obstacle) {
         store->obstacle = NULL;

@@ -12,12 +12,13 @@ struct document;
 struct document_node;
 
 struct recognized_store {
-    const char *system; /* the value for the cluster's key `system` */
-    const char *user;   /* This setting has the user of the login. NULL means the default user. */
-    node_set nodes;     /* These nodes hold the data. */
-    node_set witnesses; /* These nodes only vote, as Redis Sentinels and MongoDB's arbiters do. */
-    bool is_cache;      /* No node is configured to be durable. */
-    bool is_sharded;    /* It runs in Redis's cluster mode, which the driver does not support. */
+    const char *system;  /* the value for the cluster's key `system` */
+    const char *user;    /* This setting has the user of the login. NULL means the default user. */
+    node_set nodes;      /* These nodes hold the data. */
+    node_set witnesses;  /* These nodes only vote, as Redis Sentinels and MongoDB's arbiters do. */
+    bool is_cache;       /* No node is configured to be durable. */
+    bool delays_commits; /* It is configured to acknowledge a write before it stores it. */
+    bool is_sharded;     /* It runs in Redis's cluster mode, which the driver does not support. */
     /* If no node would accept the client's writes after startup, this says why one of them would
      * not. Otherwise it is NULL. */
     const char *obstacle;

@@ -14,6 +14,7 @@ from test_survey import has_recorded_client, prepare_wrap
 REQUIRES = ["namespaces", "skopeo", "umoci", "busybox", "redis-server", "etcd", "curl"]
 JOINED = "--load now also reads and writes"
 NO_LOSS = "if tested, no acknowledged write lost"
+MARKER = "sever*k800000000"  # Sever writes this key again when it has noticed its deletion.
 
 
 @contextlib.contextmanager
@@ -92,11 +93,25 @@ def test_the_clients_log_in_with_the_password_of_the_stack():
     sever(PASS, "validate", "../out/replay.yaml")
 
 
-def test_a_lost_write_fails_the_session():
+def prepare_forgetful_redis():
     prepare_wrap()
     with edit_services() as services:
         services["db"]["entrypoint"] = [
             "sh", "-c", 'rm -rf /data/append*; exec redis-server "$$@"', "sh"]
+
+
+def test_a_second_signal_keeps_the_verdict_of_the_probes():
+    prepare_forgetful_redis()
+    with wrap("--load", "compose.yaml") as process:
+        await_writes()
+        restart_db()
+        process.terminate()
+        wait_until(lambda: "writes are missing" in screen() or "store's writes" in screen())
+    assert "verdict: pass" in screen() and "their audit was interrupted" in screen()
+
+
+def test_a_lost_write_fails_the_session():
+    prepare_forgetful_redis()
     with wrap("--load", "compose.yaml", status=1):
         await_writes()
         restart_db()
@@ -137,3 +152,42 @@ def test_the_database_of_an_application_gets_no_writes():
         wait_until(lambda: "Found Redis in db." in screen())
         restart_db()
     assert JOINED not in screen() and not Path("../out/store.jsonl").exists()
+
+
+def test_a_store_on_a_tmpfs_may_lose_its_writes():
+    prepare_wrap()
+    with edit_services() as services:
+        services["db"]["tmpfs"] = ["/data"]
+    with wrap("--load", "compose.yaml"):
+        await_writes()
+        restart_db()
+    assert NO_LOSS not in screen() + Path("../out/replay.yaml").read_text()
+
+
+def ask_redis(*words):
+    return subprocess.check_output(["redis-cli", "-p", "8000", *words], text=True).strip()
+
+
+def test_deleted_keys_are_not_lost_writes():
+    prepare_wrap()
+    with wrap("--load", "compose.yaml"):
+        await_writes()
+        wait_until(lambda: ask_redis("keys", MARKER))
+        ask_redis("flushall")
+        wait_until(lambda: ask_redis("keys", MARKER))
+        restart_db()
+    assert "deleted Sever's keys" in screen() and NO_LOSS not in screen()
+    assert "but no workload" not in screen()
+
+
+def test_the_clients_log_in_if_only_the_primary_has_a_password():
+    prepare_wrap("--requirepass", "${PASSWORD}", "--repl-diskless-sync-delay", "0")
+    with edit_services() as services:
+        services["copy"] = {
+            "image": services["db"]["image"], "expose": ["7000"],
+            "command": "--port 7000 --protected-mode no --replicaof db 7000 "
+                       "--masterauth ${PASSWORD}".split()}
+    with wrap("--load", "compose.yaml"):
+        await_writes()
+        ctl("restart copy")
+        ctl("wait ready")

@@ -503,17 +503,40 @@ static void a_spot_check_gives_up_soon(void **state)
     destroy(&store);
 }
 
+static void a_sample_has_the_last_write_before_a_fault(void **state)
+{
+    (void)state;
+    const struct family family = {"sample", .loss = LOSES_ONE};
+    struct store store;
+    struct check_audit findings;
+    struct audit_setup setup = create(&store, &family, 0);
+    store.history.count = 0;
+    store.writes = 25000;
+    record_load(&store);
+    size_t lost = store.history.count - store.writes / 2;
+    store.periods[0].end_ns = store.periods[1].begin_ns = store.history.operations[lost].return_ns;
+    setup.checks_only_keys = setup.only_warns = true;
+    assert_int_equal(audit_run(&setup, &findings, &(struct error){0}), 0);
+    assert_true(store.history.operations[lost].is_lost);
+    assert_in_range(findings.keys.checked, 250, 500);
+    assert_int_equal(findings.keys.checked + findings.keys.unsampled, store.writes);
+    assert_non_null(strstr(findings.keys.summary, "in a sample from 25000 writes, 1 of "));
+    history_free(&findings.requests);
+    destroy(&store);
+}
+
 int main(void)
 {
     enum { COUNT = sizeof(families) / sizeof(families[0]) };
-    struct CMUnitTest tests[COUNT + 5] = {
+    struct CMUnitTest tests[COUNT + 6] = {
         cmocka_unit_test(only_a_lasting_gap_fails_a_store_that_must_be_replicated),
         cmocka_unit_test(a_spot_check_with_a_calibrated_client_compares_the_replicas),
         cmocka_unit_test(only_a_replica_that_has_stopped_does_not_come_back),
         cmocka_unit_test(a_spot_check_reads_recent_writes_and_a_sample),
+        cmocka_unit_test(a_sample_has_the_last_write_before_a_fault),
         cmocka_unit_test(a_spot_check_gives_up_soon)};
     for (size_t i = 0; i < COUNT; i++)
-        tests[i + 5] = (struct CMUnitTest){
+        tests[i + 6] = (struct CMUnitTest){
             .name = families[i].name, .test_func = audit_family, .initial_state = &families[i]};
     return cmocka_run_group_tests_name("audit of unique keys", tests, NULL, NULL);
 }

@@ -1,0 +1,25 @@
+/* Notices when somebody deletes the keys of a store's clients, as a test suite does with FLUSHALL.
+ *
+ * It writes one key, the marker, and reads it often. A store that does not keep its data loses an
+ * old key only when a node starts again. If the marker vanishes at another time, it was deleted. */
+#ifndef SEVER_CHAOS_RUN_STORE_MARKER_H
+#define SEVER_CHAOS_RUN_STORE_MARKER_H
+
+#include "chaos/driver/threads.h"
+#include "chaos/nemesis/record.h"
+
+struct store_marker {
+    uint64_t seen_ns; /* when the marker was last known to exist, or 0 if it has to be written */
+    struct store_marker_loss {
+        uint64_t seen_ns, missed_ns;
+    } * losses; /* The caller frees them. */
+    size_t loss_count;
+};
+
+/* Returns once `stop_fd` is readable, after one last request. The marker starts zeroed. */
+void store_marker_watch(struct store_marker *marker, const struct driver_setup *setup,
+                        node_set nodes, int stop_fd);
+bool store_marker_was_deleted(const struct store_marker *marker,
+                              const struct nemesis_record *records, size_t count);
+
+#endif
