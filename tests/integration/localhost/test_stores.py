@@ -84,7 +84,7 @@ def test_only_a_load_writes_and_each_session_has_its_own_keys():
 def test_a_client_with_numeric_keys_avoids_those_that_are_in_use():
     Path('start.sh').write_text(REDIS)
     Path('own.yaml').write_text(yaml.safe_dump({
-        'name': 'own', 'duration': '5s', 'expect': ['linearizable'],
+        'name': 'own', 'duration': '5s', 'expect': ['if tested, linearizable', 'serves again'],
         'cluster': {'network': 'localhost', 'launcher': 'sh start.sh', 'nodes': {'n1': 7001},
                     'once': 'redis-cli -p 7001 set sever1 77777', 'system': 'client',
                     'client': {'write': 'redis-cli -e -p {port} set sever{key} {value}',
