@@ -120,3 +120,10 @@
   jobs: ["*/test_inferences::test_a_cold_standby_is_ready_only_while_a_leader_serves"]
   subject: verdict
   defect: The test demands that a newly recorded file has format 10, and not the current format.
+
+- releases: [6bd68a7d]
+  jobs: ["*/test_stores::test_a_client_with_numeric_keys_avoids_those_that_are_in_use"]
+  subject: verdict
+  defect: >-
+    The test demands a pass without awaiting the requests that it needs. On a busy machine, it also
+    fails with the release.
