@@ -24,6 +24,9 @@ struct try_timeline {
     struct text steps;
     uint64_t next_ns;      /* the time of the next step; set it to postpone the first */
     uint64_t partition_ns; /* Unless this is 0, partitions last at least this long. */
+    /* A partition that was extended is followed by this pause. It may have cost a node its vote,
+     * which a cluster such as Consul restores only some time after that node serves again. */
+    uint64_t rest_ns;
     bool loses_power;
 };
 void plan_add_step(const struct trial *trial, const struct try_row *row,

@@ -9,6 +9,7 @@
 /* Without a driver, Sever cannot ask whether the replicas have caught up with the start. */
 #define SETTLING_NS (6 * NS_PER_S)
 #define GAP_NS (200 * NS_PER_MS)
+#define REST_MAX_NS (30 * NS_PER_S)
 #define PARTITION_LIMIT_NS (30 * NS_PER_S)
 
 enum { STEPS_MAX = 2 };
@@ -297,13 +298,15 @@ static void add_step(const struct trial *trial, enum try_fault fault, const char
 {
     struct text *out = &timeline->steps;
     char duration[UNITS_TEXT_MAX];
-    uint64_t at_ns = timeline->next_ns ?: choose_first_step_ns(trial);
+    uint64_t at_ns = (timeline->next_ns ?: choose_first_step_ns(trial)) + timeline->rest_ns;
     uint64_t for_ns = faults[fault].seconds * NS_PER_S;
     bool awaits_others = faults[fault].is_partition && !trial->options.partition_ns;
     if (faults[fault].is_partition && trial->options.partition_ns)
         for_ns = trial->options.partition_ns;
-    if (faults[fault].is_partition && timeline->partition_ns > for_ns)
-        for_ns = timeline->partition_ns;
+    bool is_extended = faults[fault].is_partition && timeline->partition_ns > for_ns;
+    uint64_t extension_ns = is_extended ? timeline->partition_ns - for_ns : 0;
+    for_ns += extension_ns;
+    timeline->rest_ns = extension_ns < REST_MAX_NS ? extension_ns : REST_MAX_NS;
     for (size_t i = 0; i < STEPS_MAX && faults[fault].steps[i]; i++) {
         text_append(out, "  - {at: %s, ", units_format_duration(at_ns, duration));
         append_pattern(faults[fault].steps[i], target, out);

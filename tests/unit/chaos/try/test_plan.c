@@ -77,6 +77,25 @@ static void each_service_of_an_application_is_killed(void **state)
     try_free(&trial);
 }
 
+static void only_an_extended_partition_is_followed_by_a_rest(void **state)
+{
+    static const struct {
+        uint64_t partition_s, distance_ms;
+    } cases[] = {{0, 5200}, {11, 17200}, {50, 80200}};
+    (void)state;
+    struct trial trial = survey_nodes(3);
+    const struct try_row *row = plan_insert_row(&trial, 0, TRY_ISOLATE, "n1");
+    for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+        struct try_timeline timeline = {.partition_ns = cases[i].partition_s * NS_PER_S};
+        plan_add_step(&trial, row, &timeline);
+        uint64_t first_ns = timeline.next_ns;
+        plan_add_step(&trial, row, &timeline);
+        assert_int_equal(timeline.next_ns - first_ns, cases[i].distance_ms * NS_PER_MS);
+        text_free(&timeline.steps);
+    }
+    try_free(&trial);
+}
+
 static void a_cache_may_forget_only_when_it_restarts(void **state)
 {
     (void)state;
@@ -114,6 +133,7 @@ int main(void)
         cmocka_unit_test(a_node_that_cannot_restart_is_not_killed),
         cmocka_unit_test(each_service_of_an_application_is_killed),
         cmocka_unit_test(the_error_of_a_complete_run_prevents_a_pass),
+        cmocka_unit_test(only_an_extended_partition_is_followed_by_a_rest),
         cmocka_unit_test(a_cache_may_forget_only_when_it_restarts),
     };
     return cmocka_run_group_tests_name("try/plan", tests, NULL, NULL);
