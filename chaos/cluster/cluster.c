@@ -186,6 +186,7 @@ int cluster_create(const struct cluster_setup *setup, struct real_cluster **out,
     cluster->abort_fd = setup->abort_fd;
     cluster->prepare_server = setup->prepare_server;
     cluster->file_directory = memory_copy_text(setup->file_directory ? setup->file_directory : ".");
+    cluster->project = memory_copy_text(setup->repository ?: cluster->file_directory);
     cluster->log_patterns = experiment_list_log_patterns(setup->experiment);
     cluster->progress = setup->progress;
     cluster->notify = setup->notify;
@@ -249,6 +250,7 @@ void cluster_destroy(struct real_cluster *cluster)
     free(cluster->client_addresses);
     free(cluster->severd_log);
     free(cluster->file_directory);
+    free(cluster->project);
     experiment_free_words(&cluster->log_patterns);
     free(cluster->directory);
     free(cluster->nodes);

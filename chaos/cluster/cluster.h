@@ -46,6 +46,7 @@ struct cluster_setup {
      * through it, so that renaming a parent directory cannot redirect them. */
     int directory_fd;
     const char *file_directory; /* the experiment's directory, to which `files` are relative */
+    const char *repository;     /* the top of the repository around that directory, or NULL */
     uint64_t seed;
     char *const *extra_arguments; /* appended to every node's command */
     size_t extra_count;

@@ -114,6 +114,7 @@ struct real_cluster {
     size_t extra_count;
     void (*prepare_server)(void);
     char *file_directory;
+    char *project; /* the repository around that directory, or else the directory itself */
     struct experiment_words log_patterns;
     uid_t user; /* the user of the nodes' processes, or 0 for our own */
     gid_t group;

@@ -38,7 +38,7 @@ unsigned agents_find_number(const struct program *program)
 }
 
 /* The command that Sever has started stays the launcher after an exec. */
-static bool is_launcher(const struct program *program)
+bool agents_is_launcher(const struct program *program)
 {
     const struct program *above = program->parent;
     while (above && above->pid == program->pid)
@@ -66,7 +66,7 @@ static void add_server(struct ancestry *ancestry, struct program *server, int no
         }
         const struct supervision_program fact = {.name = program_name(at),
                                                  .node = at == server ? node : GROUPING_NONE,
-                                                 .is_launcher = is_launcher(at),
+                                                 .is_launcher = agents_is_launcher(at),
                                                  .has_exited = !at->supervised_number};
         ARRAY_APPEND(ancestry->programs, ancestry->count, at);
         ARRAY_APPEND(ancestry->facts, ancestry->fact_count, fact);
@@ -119,7 +119,7 @@ void agents_warn_of_supervisor(struct census_node *node)
     if (node->has_warned_of_supervisor || !node->part_count || census->node_count < 2)
         return;
     for (struct program *at = node->parts[0].origin->parent; at; at = at->parent) {
-        if (is_launcher(at) || program_find_head(at) || agents_find_number(at) ||
+        if (agents_is_launcher(at) || program_find_head(at) || agents_find_number(at) ||
             restarts_has_started_other_node(node, at))
             return;
         if (!at->has_used_network || program_of(census, at->pid) != at)

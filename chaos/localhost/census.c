@@ -14,6 +14,7 @@
 
 #include <linux/netlink.h>
 
+#include "chaos/experiment/placeholders.h"
 #include "chaos/localhost/internal.h"
 #include "proxy/base/array.h"
 #include "proxy/base/kernel.h"
@@ -161,6 +162,7 @@ int census_create(const struct census_setup *setup, struct census **out, struct 
     struct stat network = {0};
     pthread_mutex_init(&census->lock, NULL);
     census->setup = *setup;
+    census->project = setup->project ? realpath(setup->project, NULL) : NULL;
     census->log = outputs_open_log(census, setup->log_path);
     int code = host_create(setup->gateway_pid, setup->publishes, &census->host, error)
                    ?: lab_entry_use_network(setup->init_pid, error);
@@ -217,6 +219,8 @@ void census_destroy(struct census *census)
     kernel_close(&census->visitor_listener);
     pthread_mutex_destroy(&census->lock);
     text_free(&census->notices);
+    placeholders_free_words(census->skipped_scripts);
+    free(census->project);
     free(census->programs);
     free(census->endpoints);
     free(census->closed);

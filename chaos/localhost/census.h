@@ -31,6 +31,7 @@ struct census_setup {
     bool keeps_output;    /* The launcher writes to the user's streams, and not to its log. */
     bool finds_agents;    /* See supervision.h. */
     const char *log_path; /* the launcher's log */
+    const char *project;  /* A restart warns if it skips a script below this, which may be NULL. */
     /* These two must outlive the census. The page is that of the lab's first node. */
     const char *page_path;
     const struct experiment_words *log_patterns;

@@ -195,6 +195,8 @@ struct census {
     bool is_random[UINT16_MAX + 1]; /* The kernel has chosen this port for somebody. */
     struct log_writer *log;
     struct text notices;
+    char *project;          /* the real path of the setup's project, or NULL */
+    char **skipped_scripts; /* Sever has warned of these. */
 };
 
 struct call {
@@ -283,6 +285,7 @@ void agents_update(struct census *census);
 void agents_warn_of_supervisor(struct census_node *node);
 /* Returns the number of the node whose agent is the program or one of its ancestors, or 0. */
 unsigned agents_find_number(const struct program *program);
+bool agents_is_launcher(const struct program *program);
 bool agents_is_user_shell(const struct program *program);
 
 void stops_note_signal(struct census *census, const struct call *call);
@@ -312,6 +315,9 @@ int restarts_spawn(struct census_node *node, struct part *part, struct process_s
 bool restarts_take_failure(struct census_node *node, bool is_final, struct text *message);
 void restarts_use_command(struct process_setup *setup, const struct command *command);
 void restarts_forget(struct restart *restart);
+
+/* Warns once of each script that a restart skips by repeating only this program. */
+void scripts_warn_of_skipped(const struct census_node *node, const struct program *repeated);
 
 void channels_note_exec(struct census *census, struct program *program);
 void channels_record(struct census *census);

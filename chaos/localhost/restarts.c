@@ -318,6 +318,7 @@ int restarts_spawn(struct census_node *node, struct part *part, struct process_s
     const struct command *command = &program->command;
     restarts_forget(&part->restart);
     prepare(node, &part->restart, program, &setup);
+    scripts_warn_of_skipped(node, program);
     restarts_use_command(&setup, command);
     setup.inheritance = command->inheritance;
     int code = census_spawn(node->census, node_index(node), &setup, watch, error);

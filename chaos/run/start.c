@@ -23,6 +23,7 @@
 #include "chaos/run/directory.h"
 #include "chaos/run/key_prefix.h"
 #include "chaos/run/localhost.h"
+#include "chaos/run/project.h"
 #include "chaos/run/timeline.h"
 #include "chaos/run/wrap.h"
 #include "chaos/terminal/signals.h"
@@ -343,6 +344,7 @@ static int create_cluster(struct run *run, struct error *error)
     const struct experiment *experiment = &run->context->experiment;
     const struct run_origin *origin = run->context->options.origin;
     const struct run_wrap *wrap = run->context->options.wrap;
+    char *repository = run->file_directory ? project_find_repository(run->file_directory) : NULL;
     struct cluster_setup setup = {
         .experiment = experiment,
         .discovered = &run->context->experiment,
@@ -352,6 +354,7 @@ static int create_cluster(struct run *run, struct error *error)
         .directory = run->context->absolute,
         .directory_fd = run->context->directory_fd,
         .file_directory = run->file_directory,
+        .repository = repository,
         .seed = experiment->seed,
         .control_port = run->context->options.page_port,
         .is_port_read_only = run->context->options.page_port && !wrap,
@@ -376,8 +379,10 @@ static int create_cluster(struct run *run, struct error *error)
                         experiment->cluster.node_count,
                         experiment->cluster.node_count == 1 ? "" : "s",
                         experiment->workload.clients, experiment->workload.clients == 1 ? "" : "s");
-    return key_prefix_draw(&run->context->experiment, wrap != NULL, error)
-               ?: cluster_create(&setup, &run->cluster, error);
+    int code = key_prefix_draw(&run->context->experiment, wrap != NULL, error)
+                   ?: cluster_create(&setup, &run->cluster, error);
+    free(repository);
+    return code;
 }
 
 /* What a step can do to a node is known only once its server has been found. */
