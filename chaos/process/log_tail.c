@@ -22,6 +22,17 @@ static ssize_t read_tail(int fd, char buffer[TAIL_BYTES])
     return pread(fd, buffer, TAIL_BYTES, file.st_size > TAIL_BYTES ? file.st_size - TAIL_BYTES : 0);
 }
 
+/* Many logs indent or separate their fields with tabs, which would appear as escape sequences. */
+static void append_without_tabs(char *line, size_t length, struct text *message)
+{
+    for (; length > 0 && *line == '\t'; length--)
+        line++;
+    for (size_t i = 0; i < length; i++)
+        if (line[i] == '\t')
+            line[i] = ' ';
+    plain_append(message, line, length, PLAIN_LINE);
+}
+
 void process_append_open_log_tail(int fd, struct text *message)
 {
     char buffer[TAIL_BYTES];
@@ -33,13 +44,13 @@ void process_append_open_log_tail(int fd, struct text *message)
         const char *start = last ? last + 1 : buffer;
         log_line_clean(start, (size_t)(buffer + n - start), &line);
         length = line.length;
-        while (length > 0 && strchr("\r ", line.data[length - 1]))
+        while (length > 0 && strchr("\r\t ", line.data[length - 1]))
             length--;
         n = last ? last - buffer : 0;
     }
     if (length > 0) {
         text_append(message, ": ");
-        plain_append(message, line.data, length, PLAIN_LINE);
+        append_without_tabs(line.data, length, message);
     }
     text_free(&line);
 }

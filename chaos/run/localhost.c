@@ -155,8 +155,7 @@ void run_save_server_logs(const struct run *run, int64_t since_ns, struct error 
         error_append_details(error, "; the servers' own log files are saved in %s/" SERVER_LOGS,
                              context->directory);
     else
-        error_append_details(error,
-                             "; sever wrap with this file keeps the files that the servers write");
+        error_append_details(error, "; to keep the files that the servers write, use sever wrap");
     kernel_close(&fd);
     if (walk)
         fts_close(walk);

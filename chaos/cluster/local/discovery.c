@@ -243,15 +243,21 @@ static int report_absence(const struct real_cluster *cluster, int launcher_statu
         text_append(&why, "no server has started as %s: check its entry in 'nodes' or --node",
                     cluster_node_name(cluster, node));
     else
-        text_append(&why, "no server has opened a TCP or UDP port; Sever cannot cut Unix sockets, "
-                          "or find servers that Docker or systemd starts");
+        text_append(&why, "no server has opened a TCP or UDP port");
     for (size_t i = 0; !launcher_status && i < self->view.other_count; i++)
         text_append(&why, "%s%u", i ? ", " : "; other servers have the ports ",
                     self->view.others[i].server.ports[0]);
     error_set(error, -ECHILD, "%s", why.data);
     text_clear(&why);
     process_append_start_failure(cluster_own_path(cluster, log, own_path), &why);
-    error_append_details(error, " (its log: %s)%s", log, text_get(&why));
+    bool has_no_server = !launcher_status && node == cluster->node_count;
+    if (has_no_server)
+        error_append_details(error,
+                             "%s (the launcher's log: %s); Sever cannot cut Unix sockets, or find "
+                             "servers that Docker or systemd starts",
+                             text_get(&why), log);
+    else
+        error_append_details(error, " (its log: %s)%s", log, text_get(&why));
     text_free(&why);
     return -ECHILD;
 }

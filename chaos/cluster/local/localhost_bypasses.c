@@ -165,7 +165,8 @@ static void warn_of_data(struct real_cluster *cluster, struct text *line)
                         cluster_node_name(cluster, i), path.data);
     }
     if (line->length)
-        text_append(line, ": a test begins with what it finds there");
+        text_append(line, ": a test begins with what it finds there. To start without old data, "
+                          "move it into the project and list it under the key 'fresh'");
     text_free(&path);
 }
 

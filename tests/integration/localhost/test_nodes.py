@@ -249,6 +249,8 @@ def test_a_launcher_that_restarts_its_server_is_not_taken_for_foreman():
 def test_a_start_without_servers_is_explained():
     assert 'exit status 7' in sever(2, 'wrap', '--localhost', '--', 'sh', '-c', 'exit 7')
     assert 'no server has opened' in sever(2, 'wrap', '--localhost', '--', 'true')
+    output = sever(2, 'wrap', '--localhost', '--', 'printf', r'\tinvalid\tkey\n\t\n')
+    assert 'UDP port: invalid key (' in ' '.join(output.split())
     for shell in 'sh', 'bash':
         output = sever(2, 'wrap', '--localhost', '--', shell, '-c', './unbuilt; echo joining')
         assert './unbuilt: ' in output and 'the last line is: joining' in ' '.join(output.split())
