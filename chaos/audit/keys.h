@@ -30,6 +30,7 @@ struct keys_search {
     struct keys_write *writes; /* Their order is shuffled, so any stretch is a fair sample. */
     size_t count, next;
     struct hot_key hot[UNIQUE_KEYS_HOT];
+    unsigned newest_key;   /* In an insert-only store, a replica that lacks this key is stale. */
     size_t reader, writer; /* These nodes have succeeded last, and are asked first. */
     node_set compared;     /* These have returned a hot key in the latest comparison. */
     node_set stale;        /* These have returned an older version than another node. */
@@ -66,7 +67,8 @@ bool keys_read(struct keys_search *search, size_t node, unsigned key,
 /* Asks one node after another for the key. */
 enum keys_state keys_find(struct keys_search *search, unsigned key);
 
-/* Waits until the nodes return the same versions of the hot keys, and sets `stale`. */
+/* Waits until the nodes return the same versions of the hot keys, and sets `stale`. The replicas
+ * of an insert-only store must all return the newest key instead. */
 void keys_await_agreement(struct keys_search *search, uint64_t limit_ns);
 /* Waits longer if a replica that has to come back has not received any new version. */
 void keys_await_replicas(struct keys_search *search);

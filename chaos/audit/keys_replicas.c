@@ -59,8 +59,10 @@ static node_set find_stopped(const struct keys_search *search)
         return 0;
     for (node_set left = search->stale & ~search->updated; left; left &= left - 1) {
         const char *name = audit_node_name(audit, node_set_first(left));
+        bool may_be_cache =
+            !audit->experiment->workload.is_insert_only && !has_changed(audit->setup.history, name);
         node_set_put(&stopped, node_set_first(left),
-                     has_changed(audit->setup.history, name) &&
+                     !may_be_cache &&
                          has_copied(audit->setup.history, name, audit->findings->baseline.end_ns));
     }
     return stopped;
@@ -93,9 +95,11 @@ void keys_report_replicas(const struct keys_search *search)
             text_get(&names));
     } else if (search->stale) {
         audit_append_names(audit, search->stale, &names);
-        snprintf(findings->warning, sizeof(findings->warning),
-                 "at the end, %.200s still returned values that had been overwritten%s",
+        snprintf(findings->warning, sizeof(findings->warning), "at the end, %.200s still %s%s",
                  text_get(&names),
+                 audit->experiment->workload.is_insert_only
+                     ? "lacked the newest key"
+                     : "returned values that had been overwritten",
                  stopped ? "; to make that a failure, expect 'all nodes come back'" : "");
     }
     text_free(&names);

@@ -11,7 +11,7 @@
 #include "proxy/base/sorted.h"
 
 #define SKIP_NS (10 * NS_PER_S) /* A node that hangs is left alone for this long. */
-#define OVERWRITE_INTERVAL_NS (5 * NS_PER_S)
+#define WRITE_INTERVAL_NS (5 * NS_PER_S)
 #define RETRY_NS (200 * NS_PER_MS)
 #define SPOT_PAUSE_NS (200 * NS_PER_MS)
 enum { TIMEOUTS_MAX = 2, OLDER_SAMPLE = 20, SAMPLE_SIZE = 500 };
@@ -24,10 +24,10 @@ static int compare_values(const void *left, const void *right)
     return COMPARE(a->operation->value, b->operation->value);
 }
 
-/* The newest hot keys are those that were written last. */
-static void note_overwrite(struct keys_search *search, const struct history_operation *write)
+/* The newest hot keys are those that were used last. */
+static void note_hot_key(struct keys_search *search, const struct history_operation *operation)
 {
-    unsigned key = history_key_number(write->key);
+    unsigned key = history_key_number(operation->key);
     for (struct hot_key *hot = search->hot; hot < search->hot + UNIQUE_KEYS_HOT; hot++) {
         if (!hot->key)
             *hot = (struct hot_key){.key = key, .version = UNIQUE_KEYS_LAST_VERSION};
@@ -60,15 +60,21 @@ struct keys_search keys_begin(struct audit *audit, uint64_t from_ns)
     struct keys_write *writes = memory_allocate_zeroed(history->count + 1, sizeof(*writes));
     struct keys_search search = {.audit = audit, .writes = writes};
     size_t count = 0, older = 0;
+    bool is_insert_only = audit->experiment->workload.is_insert_only;
     for (size_t i = history->count; i-- > 0;) {
         struct history_operation *operation = &history->operations[i];
+        if (is_insert_only && history_reads(operation->function) &&
+            operation->outcome == HISTORY_OK)
+            note_hot_key(&search, operation);
         if (!history_is_acknowledged_write(history, operation) && !operation->is_doubtful)
             continue;
-        if (unique_keys_version(operation->value))
-            note_overwrite(&search, operation);
-        else
+        if (unique_keys_version(operation->value) == 0)
             writes[count++].operation = operation;
+        else if (!is_insert_only)
+            note_hot_key(&search, operation);
     }
+    if (count)
+        search.newest_key = history_key_number(writes[0].operation->key);
     if (audit->setup.checks_only_keys && count > SAMPLE_SIZE) {
         size_t size = take_sample(&audit->setup, writes, count);
         audit->findings->keys.unsampled = count - size;
@@ -260,24 +266,69 @@ static node_set compare_key(struct keys_search *search, unsigned key)
     return stale;
 }
 
+static node_set compare_versions(struct keys_search *search, bool writes)
+{
+    node_set stale = 0;
+    for (size_t i = 0; i < UNIQUE_KEYS_HOT; i++) {
+        struct hot_key *hot = &search->hot[i];
+        if (!hot->key || (search->is_spot_check && hot->key == UNIQUE_KEYS_BUSY_KEY))
+            continue;
+        if (writes && hot->version + 1 < UNIQUE_KEYS_VERSIONS)
+            write_key(search, hot->key, ++hot->version);
+        stale |= compare_key(search, hot->key);
+    }
+    return stale;
+}
+
+static node_set find_holders(struct keys_search *search, unsigned key)
+{
+    struct audit *audit = search->audit;
+    node_set holders = 0;
+    for (node_set left = key ? audit->running : 0; left;) {
+        size_t node = take_node(&left, 0);
+        struct history_operation read;
+        if (!keys_read(search, node, key, &read))
+            continue;
+        holders |= node_set_of(node);
+        audit->readable_keys[node] = audit->readable_key = key;
+    }
+    search->compared |= holders;
+    return holders;
+}
+
+/* Returns the stale nodes of an insert-only store. They share the hot keys with another node, but
+ * lack the newest key. A shard, or a follower that refuses reads, shares no keys. */
+static node_set compare_newest_key(struct keys_search *search, bool writes)
+{
+    if (writes) {
+        search->newest_key = audit_take_key(search->audit);
+        write_key(search, search->newest_key, 0);
+    }
+    node_set replicas = 0;
+    for (size_t i = 0; i < UNIQUE_KEYS_HOT; i++) {
+        node_set holders = find_holders(search, search->hot[i].key);
+        if (node_set_count(holders) > 1)
+            replicas = replicas ? replicas & holders : holders;
+    }
+    node_set current = find_holders(search, search->newest_key);
+    if (!search->is_spot_check)
+        search->updated |= current;
+    return current ? replicas & ~current : 0;
+}
+
 void keys_await_agreement(struct keys_search *search, uint64_t limit_ns)
 {
     const struct audit *audit = search->audit;
-    uint64_t until_ns = audit_now_ns(audit) + limit_ns, overwrite_ns = 0;
+    uint64_t until_ns = audit_now_ns(audit) + limit_ns, write_ns = 0;
     search->compared = 0;
     do {
-        bool overwrites = !search->is_spot_check && audit_now_ns(audit) >= overwrite_ns;
-        search->stale = 0;
-        for (size_t i = 0; i < UNIQUE_KEYS_HOT; i++) {
-            struct hot_key *hot = &search->hot[i];
-            if (!hot->key || (search->is_spot_check && hot->key == UNIQUE_KEYS_BUSY_KEY))
-                continue;
-            if (overwrites && hot->version + 1 < UNIQUE_KEYS_VERSIONS)
-                write_key(search, hot->key, ++hot->version);
-            search->stale |= compare_key(search, hot->key);
-        }
-        if (overwrites)
-            overwrite_ns = audit_now_ns(audit) + OVERWRITE_INTERVAL_NS;
+        bool writes = !search->is_spot_check && audit_now_ns(audit) >= write_ns;
+        if (audit->experiment->workload.is_insert_only)
+            search->stale = compare_newest_key(search, writes);
+        else
+            search->stale = compare_versions(search, writes);
+        if (writes)
+            write_ns = audit_now_ns(audit) + WRITE_INTERVAL_NS;
     } while (search->stale && keys_retry(search, until_ns, "the nodes do not agree yet"));
 }
 

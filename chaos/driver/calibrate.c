@@ -4,6 +4,7 @@
  *     a leader, so these responses teach nothing.
  *  2. It settles the port of every other node, which may refuse all requests while it follows.
  *  3. It writes and overwrites a few keys through each node, and learns from the responses.
+ *     A store that rejects every overwrite while it accepts new keys is insert-only.
  *
  * The requests take the route of the workload's clients, so that they fail if those would.
  *
@@ -165,6 +166,54 @@ static void settle_ports(struct calibration *self, const struct calibrate_write 
             self->learned->clientless |= node_set_of(i);
 }
 
+static bool is_rejection(const struct calibration *self, const struct calibrated_response *response)
+{
+    return response->is_complete &&
+           success_classify(&self->learned->model, &response->shape) == SUCCESS_ERROR;
+}
+
+enum overwrite_result { OVERWRITE_UNCLEAR, OVERWRITE_ACCEPTED, OVERWRITE_REJECTED };
+
+/* An outage rejects new keys too, and a write may be stored in spite of an error. */
+static enum overwrite_result repeat_overwrite(struct calibration *self,
+                                              struct calibrate_write overwrite)
+{
+    const struct calibrated_response *response = &self->nodes[overwrite.node].response;
+    calibrate_write_new_keys(self, node_set_of(overwrite.node));
+    if (!response->is_complete || is_rejection(self, response))
+        return OVERWRITE_UNCLEAR;
+    calibrate_repeat(self, &overwrite);
+    if (!is_rejection(self, response))
+        return response->is_complete ? OVERWRITE_ACCEPTED : OVERWRITE_UNCLEAR;
+    self->rejection = *response;
+    node_set nodes = self->members & ~self->learned->clientless;
+    node_set readers = calibrate_find_readers(self, nodes, &overwrite.request);
+    for (node_set left = readers; left; left &= left - 1)
+        if (self->nodes[node_set_first(left)].response.value == overwrite.request.value)
+            return OVERWRITE_ACCEPTED;
+    return readers ? OVERWRITE_REJECTED : OVERWRITE_UNCLEAR;
+}
+
+/* The overwrites that got a response begin at the index `first`. */
+static bool rejects_overwrites(struct calibration *self, size_t first, size_t sent)
+{
+    enum { CONFIRMATIONS = 3, ATTEMPTS = 5 };
+    size_t count = self->write_count, answered = count - first, confirmed = 0;
+    if (answered == 0 || 2 * answered < sent)
+        return false;
+    for (size_t i = first; i < count; i++)
+        if (!is_rejection(self, &self->writes[i].response))
+            return false;
+    for (size_t i = 0; i < ATTEMPTS && confirmed < CONFIRMATIONS; i++) {
+        enum overwrite_result result = repeat_overwrite(self, self->writes[first + i % answered]);
+        self->write_count = count; /* These writes are not samples. */
+        if (result == OVERWRITE_ACCEPTED)
+            return false;
+        confirmed += result == OVERWRITE_REJECTED;
+    }
+    return confirmed == CONFIRMATIONS;
+}
+
 /* A store may respond differently to the first write of a key and to later ones. */
 static void learn_responses(struct calibration *self)
 {
@@ -178,8 +227,10 @@ static void learn_responses(struct calibration *self)
     }
     calibrate_read_back(self, REPLICATION_NS);
     bool is_ambiguous = self->learned->model.ambiguous_count > 0;
-    calibrate_overwrite(self);
+    size_t first = self->write_count;
+    size_t sent = calibrate_overwrite(self);
     calibrate_read_back(self, is_ambiguous ? REPLICATION_NS / 4 : REPLICATION_NS);
+    self->is_insert_only = rejects_overwrites(self, first, sent);
 }
 
 /* Replicas that lag cannot confirm a write in time, so they must not count for a majority. */
@@ -283,7 +334,7 @@ int calibrate_client(const struct calibrate_setup *setup, struct calibrate_resul
     if (code == 0 && fastest) {
         calibrate_report_success(&self);
         *result = (struct calibrate_result){self.learned->clientless, fastest->latency_ns,
-                                            fastest->response.cpu_ns};
+                                            fastest->response.cpu_ns, self.is_insert_only};
     }
     for (size_t i = 0; i < self.node_count; i++)
         close_node(&self.nodes[i]);

@@ -39,6 +39,8 @@ struct calibration {
     node_set members; /* These nodes may serve clients. */
     bool uses_port, has_addresses;
     bool has_forgotten; /* A write was read back, and was missing later. */
+    bool is_insert_only;
+    struct calibrated_response rejection; /* the response of such a store to an overwrite */
     struct random_stream random;
     unsigned key_count;
     uint64_t began_ns, timeout_ns;
@@ -52,8 +54,10 @@ void calibrate_write_new_keys(struct calibration *self, node_set nodes);
 /* Returns the nodes that return the write. */
 node_set calibrate_find_readers(struct calibration *self, node_set nodes,
                                 const struct calibrated_request *write);
-/* Overwrites each stored key through the same node. */
-void calibrate_overwrite(struct calibration *self);
+/* Overwrites each stored key through the same node, and returns their number. */
+size_t calibrate_overwrite(struct calibration *self);
+/* Sends the write again. Its node then has the response. */
+void calibrate_repeat(struct calibration *self, const struct calibrate_write *write);
 /* Reads the writes back, and updates the model. It waits this long for apparent successes. */
 void calibrate_read_back(struct calibration *self, uint64_t wait_ns);
 /* Returns false if the run is interrupted. */

@@ -218,6 +218,12 @@ static void add_warnings(const struct calibration *self, struct text *warnings)
                         ? "only writes that are read back count as acknowledged, so make the write "
                           "command print its errors"
                         : "the store loses writes, or the write command hides its errors");
+    if (self->is_insert_only)
+        text_append(warnings,
+                    "the store rejects every overwrite, so each key is written once and stale "
+                    "reads cannot be tested; to test them, use a write that replaces a value (an "
+                    "overwrite returned '%s')\n",
+                    self->rejection.quote);
     for (size_t i = 0; i < self->node_count; i++)
         if (node_set_has(self->learned->clientless, i))
             text_append(warnings, "%s has no port that serves the client, so it gets no requests\n",

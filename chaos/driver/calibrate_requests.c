@@ -113,8 +113,9 @@ void calibrate_write_new_keys(struct calibration *self, node_set nodes)
     send_requests(self, nodes);
 }
 
-void calibrate_overwrite(struct calibration *self)
+size_t calibrate_overwrite(struct calibration *self)
 {
+    size_t sent = 0;
     node_set nodes = 0;
     for (size_t i = 0, count = self->write_count; i < count; i++) {
         const struct calibrate_write write = self->writes[i];
@@ -127,8 +128,16 @@ void calibrate_overwrite(struct calibration *self)
         nodes |= node_set_of(write.node);
         self->nodes[write.node].request = write.request;
         self->nodes[write.node].request.value++;
+        sent++;
     }
     send_requests(self, nodes);
+    return sent;
+}
+
+void calibrate_repeat(struct calibration *self, const struct calibrate_write *write)
+{
+    self->nodes[write->node].request = write->request;
+    send_requests(self, node_set_of(write->node));
 }
 
 static void prepare_read(struct calibrate_node *node, const struct calibrated_request *write)

@@ -200,7 +200,7 @@ static void record(struct client_thread *self, uint32_t *process,
     if (operation->outcome == HISTORY_UNKNOWN)
         *process = atomic_fetch_add(&self->workload->next_process, 1);
     pthread_mutex_lock(&self->workload->lock);
-    hot_keys_note_response(&self->workload->hot_keys, operation);
+    hot_keys_note_response(&self->workload->hot_keys, &self->workload->parameters, operation);
     history_add(&self->history, operation);
     read_back_note_response(&self->workload->read_back, self->node, operation, self->history.txns);
     pthread_mutex_unlock(&self->workload->lock);

@@ -67,6 +67,7 @@ struct experiment_workload {
     bool holds_through_outages;      /* The default hold is extended while the cluster is down. */
     bool renews;                     /* Clients renew the lease while they hold a lock. */
     bool adds_one;                   /* The system can only increment a counter by 1. */
+    bool is_insert_only;             /* The calibration has found that overwrites are rejected. */
     bool fails_over;                 /* After a failure, a client turns to the next node. */
     bool needs_fault;                /* The command is meant to fail without faults. */
     struct experiment_words command; /* used with EXPERIMENT_COMMAND */

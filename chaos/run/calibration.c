@@ -69,6 +69,7 @@ int run_calibrate_client(struct run *run, struct error *error)
     int code = calibrate_client(&setup, &result, error);
     if (result.clientless)
         experiment->cluster.clientless |= result.clientless;
+    experiment->workload.is_insert_only = result.is_insert_only;
     allow_latency(&experiment->workload, result.latency_ns, setup.warnings);
     if (!experiment->virtual.enabled)
         limit_rate(&experiment->workload, result.cpu_ns, setup.warnings);

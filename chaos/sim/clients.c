@@ -84,7 +84,8 @@ static void record(struct sim_client *client)
         client->process = client->world->clients->next_process++;
     history_add(&client->history, operation);
     sim_note_request(client->world, client->session->node, operation);
-    hot_keys_note_response(&client->world->clients->hot_keys, operation);
+    hot_keys_note_response(&client->world->clients->hot_keys, &client->world->experiment->workload,
+                           operation);
     read_back_note_response(&client->world->read_back, client->session->node, operation,
                             client->history.txns);
 }

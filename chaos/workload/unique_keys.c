@@ -87,6 +87,11 @@ void hot_keys_apply(struct hot_keys *state, const struct experiment_workload *wo
     } else if (unique_keys_version(operation->value) == 0 && !state->is_quiet) {
         return;
     }
+    if (workload->is_insert_only) {
+        unsigned version = state->is_quiet ? 1 : 0; /* The audit looks only for version 0. */
+        unique_keys_set_write(workload, history_key_number(operation->key), version, operation);
+        return;
+    }
     /* A node that accepts writes while it is cut off would otherwise keep all its keys fresh. */
     size_t turn = node_set_has(minority, node) ? node : node + state->writes[node]++;
     unsigned index =
@@ -99,8 +104,31 @@ void hot_keys_apply(struct hot_keys *state, const struct experiment_workload *wo
     unique_keys_set_write(workload, hot->key, ++hot->version, operation);
 }
 
-void hot_keys_note_response(struct hot_keys *state, const struct history_operation *operation)
+/* No overwrite restores a hot key that the store has lost, so a new key takes its place. The loss
+ * would otherwise look like an outage that never ends. */
+static void note_insert_only(struct hot_keys *state, const struct history_operation *operation)
 {
+    enum { FAILED_READS_MAX = 6 };
+    unsigned key = history_key_number(operation->key);
+    bool reads = history_reads(operation->function), is_ok = operation->outcome == HISTORY_OK;
+    for (struct hot_key *hot = state->keys; hot < state->keys + UNIQUE_KEYS_HOT; hot++) {
+        if (reads && hot->key == key)
+            hot->failed_reads = is_ok ? 0 : hot->failed_reads + 1;
+        bool is_vacant = !hot->key || hot->failed_reads >= FAILED_READS_MAX;
+        if (!reads && is_ok && is_vacant) {
+            *hot = (struct hot_key){.key = key, .created_ns = operation->return_ns};
+            return;
+        }
+    }
+}
+
+void hot_keys_note_response(struct hot_keys *state, const struct experiment_workload *workload,
+                            const struct history_operation *operation)
+{
+    if (workload->is_insert_only) {
+        note_insert_only(state, operation);
+        return;
+    }
     if (operation->outcome != HISTORY_OK || history_reads(operation->function))
         return;
     for (struct hot_key *hot = state->keys; hot < state->keys + UNIQUE_KEYS_HOT; hot++)

@@ -3,7 +3,10 @@
  *
  * A value is TAG * UNIQUE_KEYS_VERSIONS + VERSION. The tag has nine digits and identifies the key,
  * so that a client can find the value in any output. A read has it in `expected`. The version is 0
- * for a key that is written once, and rises from 1 for a hot key. */
+ * for a key that is written once, and rises from 1 for a hot key.
+ *
+ * If the store is insert-only, every write has a new key, and the first keys that are acknowledged
+ * become the hot keys. */
 #ifndef SEVER_CHAOS_WORKLOAD_UNIQUE_KEYS_H
 #define SEVER_CHAOS_WORKLOAD_UNIQUE_KEYS_H
 
@@ -34,6 +37,7 @@ struct hot_keys {
     struct hot_key {
         unsigned key, version; /* the latest write that was sent */
         uint64_t created_ns;   /* when a write was first acknowledged, or 0 */
+        unsigned failed_reads; /* in a row, on any node; counted only for an insert-only store */
     } keys[UNIQUE_KEYS_HOT];
     unsigned reads[EXPERIMENT_NODES_MAX], writes[EXPERIMENT_NODES_MAX];
 };
@@ -44,6 +48,7 @@ enum { UNIQUE_KEYS_BUSY_KEY = 1 };
 void hot_keys_apply(struct hot_keys *state, const struct experiment_workload *workload,
                     const struct workload_client *client, size_t node, node_set minority,
                     struct history_operation *operation);
-void hot_keys_note_response(struct hot_keys *state, const struct history_operation *operation);
+void hot_keys_note_response(struct hot_keys *state, const struct experiment_workload *workload,
+                            const struct history_operation *operation);
 
 #endif

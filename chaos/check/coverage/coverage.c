@@ -161,6 +161,10 @@ static const char *find_blind_spot(const struct experiment_expectation *expectat
     if (workload->fails_over && of_part && !expectation->at_most && verdict == CHECK_PASS)
         return "clients leave a node when it fails, so its share says little; remove 'failover', "
                "or use probes";
+    bool is_about_staleness = expectation_type_of(expectation->kind)->subject == SUBJECT_FRESHNESS;
+    if (workload->is_insert_only && is_about_staleness && verdict != CHECK_FAIL)
+        return "the store rejects overwrites, so no read could be stale; use a write that replaces "
+               "a value, or remove this expectation";
     return NULL;
 }
 

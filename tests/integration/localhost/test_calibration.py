@@ -25,10 +25,15 @@ class Handler(http.server.BaseHTTPRequestHandler):
         self.wfile.write(text.encode())
     def do_POST(self):
         value = self.rfile.read(int(self.headers['Content-Length'])).decode()
+        exists = Path('data' + self.path).exists()
+        if exists and mode == 'insert':
+            return self.reply(409, 'conflict')
         if number == 1:
             Path(value).write_text(value)
             Path(value).rename('data' + self.path)
-        if mode == 'term':
+        if exists and mode == 'late':
+            self.reply(504, 'stored too late')
+        elif mode == 'term':
             self.reply(200, f'code={number - 1} term={os.getpid()} value={value}')
         else:
             self.reply(200 if number == 1 else 500, 'no leader' * (mode == 'text' and number > 1))
@@ -88,6 +93,21 @@ def test_a_client_that_needs_much_processor_time_gets_a_lower_rate():
     output = run(0, 'status', calibrated(busy + WRITE), workload=workload, duration='7s',
                  timeline=[{'at': '6s', 'pause': 'a', 'for': '300ms'}])
     assert 'so the rate was lowered to' in output and '1000 operations per second' not in output
+
+
+def test_a_store_that_rejects_overwrites_gets_each_key_once():
+    output = run(0, 'insert', calibrated(), expect=[
+        'no node crashes', 'if tested, reads at most 0s behind'])
+    assert 'stale reads cannot be tested' in output
+    assert 'behind: not tested' in output
+    lines = map(json.loads, Path('out/history.jsonl').read_text().splitlines())
+    keys = [line['key'] for line in lines if line['type'] == 'invoke' and line['f'] == 'write']
+    assert keys and len(keys) == len(set(keys))
+
+
+def test_an_overwrite_that_is_stored_in_spite_of_an_error_is_not_rejected():
+    assert 'stale reads cannot be tested' not in run(
+        0, 'late', calibrated(), expect=['no node crashes'])
 
 
 def test_localhost_means_the_node_in_a_lab():

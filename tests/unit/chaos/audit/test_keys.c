@@ -191,6 +191,12 @@ static int64_t look_up(const struct store *store, size_t node, unsigned key)
     return is_lost(store, key) || !is_replayed(store, key) ? HISTORY_NIL : old;
 }
 
+static bool exists(const struct store *store, size_t node, unsigned key)
+{
+    bool is_new = hash_table_get(&store->new_values, key, HISTORY_NIL) != HISTORY_NIL;
+    return (is_new && !is_deposed(store, node)) || look_up(store, node, key) != HISTORY_NIL;
+}
+
 static void put(struct store *store, size_t node, unsigned key, int64_t value)
 {
     if (is_deposed(store, node)) {
@@ -221,6 +227,8 @@ static int serve(void *context, size_t node, struct workload_request *request, u
     if ((needs_leader && !leads) || is_shard_down(store, key, writes))
         return 0;
     if (!writes && shows(store, FLAKY_READS) && draw(store, 1, 100) <= store->percent)
+        return 0;
+    if (writes && store->experiment.workload.is_insert_only && exists(store, node, key))
         return 0;
     if (writes)
         put(store, node, key, operation->value);
@@ -341,18 +349,21 @@ static const char *find_mistake(struct store *store, const struct check_audit *f
 {
     const struct family *family = store->family;
     const struct check_keys *keys = &findings->keys;
-    size_t lost = 0;
+    size_t lost = 0, miscounted = 0;
     for (size_t i = 0; i < store->history.count; i++) {
         unsigned key = history_key_number(store->history.operations[i].key);
         lost += key >= FIRST_KEY && is_lost(store, key);
-        if (store->history.operations[i].is_lost && !is_lost(store, key))
-            return "a write that exists was reported as lost";
+        miscounted += store->history.operations[i].is_lost && !is_lost(store, key);
     }
+    /* Among hundreds of lost writes, each gets only a few reads, which can all fail by chance. */
+    bool may_miscount = shows(store, FLAKY_READS) && lost >= 200;
+    if (miscounted > (may_miscount ? 1 : 0))
+        return "a write that exists was reported as lost";
     enum check_verdict verdict = judge(store, findings);
     if (verdict != family->verdict && !(family->may_be_unknown && verdict == CHECK_UNKNOWN))
         return "the verdict is wrong";
     if (keys->acknowledged != store->writes ||
-        (keys->checked == store->writes && keys->lost != lost))
+        (keys->checked == store->writes && keys->lost != lost + miscounted))
         return "the counts are wrong";
     bool serves = findings->service == CHECK_SERVICE_RESUMED;
     if (family->service != MAY_SERVE && serves != (family->service == SERVES))
@@ -367,14 +378,14 @@ static const char *find_mistake(struct store *store, const struct check_audit *f
     return NULL;
 }
 
-static void audit_family(void **state)
+static void audit_seeds(const struct family *family, bool is_insert_only)
 {
     unsigned mistakes = 0, verdicts[CHECK_FAIL + 1] = {0};
-    const struct family *family = *state;
     for (unsigned seed = 0; seed < SEEDS; seed++) {
         struct store store;
         struct check_audit findings;
         struct audit_setup setup = create(&store, family, seed);
+        store.experiment.workload.is_insert_only = is_insert_only;
         assert_int_equal(audit_run(&setup, &findings, &(struct error){0}), 0);
         verdicts[judge(&store, &findings)]++;
         const char *mistake = find_mistake(&store, &findings);
@@ -389,6 +400,12 @@ static void audit_family(void **state)
                   verdicts[CHECK_FAIL], verdicts[CHECK_UNKNOWN]);
     assert_int_equal(mistakes, 0);
     assert_compare(verdicts[family->verdict], >=, 2 * SEEDS / 3);
+}
+
+static void audit_family(void **state)
+{
+    audit_seeds(*state, false);
+    audit_seeds(*state, true);
 }
 
 /* Before the fault, the last node returns this many new versions, which `writer` has accepted. */
@@ -430,11 +447,12 @@ static void only_a_replica_that_has_stopped_does_not_come_back(void **state)
     assert_int_equal(count_blamed_replicas(HEALTHY, LEADER, 2), 0);
 }
 
-static void check_gaps(const struct family *family, unsigned seed)
+static void check_gaps(const struct family *family, unsigned seed, bool is_insert_only)
 {
     struct store store;
     struct check_audit findings;
     struct audit_setup setup = create(&store, family, seed);
+    store.experiment.workload.is_insert_only = is_insert_only;
     store.experiment.audit.is_replicated = true;
     store.experiment.audit.catch_up_ns = store.experiment.audit.within_ns;
     assert_int_equal(audit_run(&setup, &findings, &(struct error){0}), 0);
@@ -449,8 +467,10 @@ static void only_a_lasting_gap_fails_a_store_that_must_be_replicated(void **stat
 {
     (void)state;
     for (size_t i = 0; i < sizeof(families) / sizeof(families[0]); i++)
-        for (unsigned seed = 0; families[i].verdict == CHECK_PASS && seed < SEEDS; seed++)
-            check_gaps(&families[i], seed);
+        for (unsigned seed = 0; families[i].verdict == CHECK_PASS && seed < SEEDS; seed++) {
+            check_gaps(&families[i], seed, false);
+            check_gaps(&families[i], seed, true);
+        }
 }
 
 static void a_spot_check_with_a_calibrated_client_compares_the_replicas(void **state)

@@ -59,7 +59,7 @@ static size_t count_stale_reads(const struct scenario *scenario)
         } else {
             operation.outcome = HISTORY_FAIL;
         }
-        hot_keys_note_response(&hot, &operation);
+        hot_keys_note_response(&hot, &workload, &operation);
         history_add(&history, &operation);
         assert_true(minority || !unique_keys_is_stale(&history, &operation, 0));
         stale += is_isolated && unique_keys_is_stale(&history, &operation, NS_PER_S);
@@ -105,6 +105,40 @@ static void values_stay_unique_when_the_versions_run_out(void **state)
     workload_client_free(&client);
 }
 
+static void an_insert_only_store_gets_new_keys_and_is_read_again_after_a_loss(void **state)
+{
+    (void)state;
+    enum { LOSS_TICK = 100, RECOVERY_TICK = 200, QUIET_TICK = 250, TICKS = 300 };
+    struct experiment_workload inserts = workload;
+    struct workload_client client;
+    struct hash_table written_ticks = {0};
+    struct hot_keys hot = {0};
+    unsigned late_reads = 0;
+    inserts.is_insert_only = true;
+    workload_client_init(&client, 0, 1, 1);
+    for (unsigned tick = 1; tick <= TICKS; tick++) {
+        struct history_operation operation = {.invoke_ns = NS_PER_MS * TICK_MS * tick};
+        operation.return_ns = operation.invoke_ns + NS_PER_MS;
+        hot.is_quiet = tick >= QUIET_TICK;
+        workload_choose(&client, &inserts, &operation, &(unsigned){0});
+        hot_keys_apply(&hot, &inserts, &client, 0, 0, &operation);
+        int64_t *written = hash_table_at(&written_ticks, history_key_number(operation.key), 0);
+        if (operation.function == HISTORY_WRITE) {
+            assert_int_equal(*written, 0);
+            *written = tick;
+        } else if (!*written || (*written < LOSS_TICK && tick >= LOSS_TICK)) {
+            assert_in_range(tick, LOSS_TICK, RECOVERY_TICK);
+            operation.outcome = HISTORY_FAIL;
+        } else {
+            late_reads += tick > RECOVERY_TICK;
+        }
+        hot_keys_note_response(&hot, &inserts, &operation);
+    }
+    assert_int_equal(late_reads, 30);
+    hash_table_free(&written_ticks);
+    workload_client_free(&client);
+}
+
 static void only_a_later_acknowledged_write_makes_a_read_stale(void **state)
 {
     (void)state;
@@ -131,6 +165,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(every_partition_reveals_stale_reads),
         cmocka_unit_test(values_stay_unique_when_the_versions_run_out),
+        cmocka_unit_test(an_insert_only_store_gets_new_keys_and_is_read_again_after_a_loss),
         cmocka_unit_test(only_a_later_acknowledged_write_makes_a_read_stale)};
     return cmocka_run_group_tests_name("load of unique keys", tests, NULL, NULL);
 }
