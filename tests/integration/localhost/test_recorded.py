@@ -199,7 +199,8 @@ def test_data_outside_the_project_would_mislead_the_fresh_start():
 def test_the_printed_command_checks_writes_like_those_of_the_user():
     Path('store.py').write_text(STORE)
     with wrap('--nodes', '1', script='python3 store.py'):
-        urllib.request.urlopen('http://127.0.0.1:7001/put', b'{"key": "a", "value": "violet"}').close()
+        entry = b'{"key": "a", "value": "violet"}'
+        urllib.request.urlopen('http://127.0.0.1:7001/put', entry).close()
         assert urllib.request.urlopen('http://127.0.0.1:7001/get?key=a').read() == b'violet'
         ctl('pause n1 --for 100ms --wait')
     assert subprocess.call(['grep', '-rqs', 'violet', '../out']) != 0
