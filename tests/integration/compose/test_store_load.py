@@ -165,7 +165,8 @@ def test_a_store_on_a_tmpfs_may_lose_its_writes():
 
 
 def ask_redis(*words):
-    return subprocess.check_output(["redis-cli", "-p", "8000", *words], text=True).strip()
+    command = "severctl lab exec db -- redis-cli -p 7000".split()
+    return subprocess.check_output([*command, *words], text=True).strip()
 
 
 def test_deleted_keys_are_not_lost_writes():

@@ -82,7 +82,8 @@ def test_only_a_load_writes_and_each_session_has_its_own_keys():
 
 
 def test_a_client_with_numeric_keys_avoids_those_that_are_in_use():
-    Path('start.sh').write_text(REDIS)
+    # By default, Redis may acknowledge a write that it keeps in memory during an fsync.
+    Path('start.sh').write_text(REDIS + ' --appendfsync no')
     Path('own.yaml').write_text(yaml.safe_dump({
         'name': 'own', 'duration': '5s', 'expect': ['if tested, linearizable', 'serves again'],
         'cluster': {'network': 'localhost', 'launcher': 'sh start.sh', 'nodes': {'n1': 7001},

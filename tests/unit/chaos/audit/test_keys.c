@@ -409,7 +409,8 @@ static void audit_family(void **state)
 }
 
 /* Before the fault, the last node returns this many new versions, which `writer` has accepted. */
-static unsigned count_blamed_replicas(enum behaviour behaviour, size_t writer, unsigned versions)
+static unsigned count_blamed_replicas(enum behaviour behaviour, size_t writer, unsigned versions,
+                                      bool is_insert_only)
 {
     const struct family family = {.name = "replica", .behaviour = behaviour};
     unsigned blamed = 0;
@@ -418,6 +419,7 @@ static unsigned count_blamed_replicas(enum behaviour behaviour, size_t writer, u
         struct check_audit findings;
         struct audit_setup setup = create(&store, &family, seed);
         store.experiment.expectations[1].kind = EXPECT_COME_BACK;
+        store.experiment.workload.is_insert_only = is_insert_only;
         store.only_leader_reads = false;
         for (size_t i = 0; i < store.history.count; i++)
             snprintf(store.history.operations[i].node, HISTORY_NODE_MAX, "n2");
@@ -439,12 +441,15 @@ static unsigned count_blamed_replicas(enum behaviour behaviour, size_t writer, u
 static void only_a_replica_that_has_stopped_does_not_come_back(void **state)
 {
     (void)state;
-    assert_int_equal(count_blamed_replicas(STUCK_REPLICA, LEADER, 2), SEEDS);
-    assert_int_equal(count_blamed_replicas(STUCK_REPLICA, LEADER, 1), 0);    /* a cache */
-    assert_int_equal(count_blamed_replicas(STUCK_REPLICA, NODES - 1, 2), 0); /* a former master */
-    assert_int_equal(count_blamed_replicas(LATE_REPLICA, LEADER, 2), 0);
-    assert_int_equal(count_blamed_replicas(LATE_VISIBILITY, LEADER, 2), 0);
-    assert_int_equal(count_blamed_replicas(HEALTHY, LEADER, 2), 0);
+    assert_int_equal(count_blamed_replicas(STUCK_REPLICA, LEADER, 1, false), 0); /* a cache */
+    for (int inserts = 0; inserts <= 1; inserts++) {
+        assert_int_equal(count_blamed_replicas(STUCK_REPLICA, LEADER, 2, inserts), SEEDS);
+        /* This node is a former master. */
+        assert_int_equal(count_blamed_replicas(STUCK_REPLICA, NODES - 1, 2, inserts), 0);
+        assert_int_equal(count_blamed_replicas(LATE_REPLICA, LEADER, 2, inserts), 0);
+        assert_int_equal(count_blamed_replicas(LATE_VISIBILITY, LEADER, 2, inserts), 0);
+        assert_int_equal(count_blamed_replicas(HEALTHY, LEADER, 2, inserts), 0);
+    }
 }
 
 static void check_gaps(const struct family *family, unsigned seed, bool is_insert_only)
