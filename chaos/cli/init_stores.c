@@ -69,17 +69,11 @@ bool init_stores_is_cache(const struct init_stores *stores, size_t node,
     return loses_data;
 }
 
-static const char *default_port_of(const struct document_node *system)
-{
-    const struct document_node *port = document_get(system, "port");
-    return port->count ? port->items[port->count - 1]->text : port->text;
-}
-
 static bool has_default_port(struct node_settings node, const struct document_node *system)
 {
     for (size_t i = 0; i < node.cluster->port_count; i++)
         if (experiment_node_has_port(node.cluster, node.node, i) &&
-            node.cluster->ports[i].port == strtoul(default_port_of(system), NULL, 10))
+            node.cluster->ports[i].port == strtoul(system_file_default_port(system), NULL, 10))
             return true;
     return false;
 }

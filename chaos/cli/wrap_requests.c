@@ -297,8 +297,9 @@ static bool test_suits_store_client(const struct wrap *wrap, const struct recogn
     if (store_load_prefix(load) &&
         (!has_one_port(&wrap->store.found, store) || store_load_was_refused(load)))
         return false;
-    /* A store that has needed a login, or has other nodes beside it, must have proved itself. */
-    bool is_plain = !wrap->store.has_login && store->nodes == node_set_all(section->node_count);
+    /* A store that has a login, other nodes beside it or no declared port must prove itself. */
+    bool is_plain = !wrap->store.has_login && section->port_count &&
+                    store->nodes == node_set_all(section->node_count);
     return survey_has_driver(store) && (is_plain || store_load_has_recovered(load));
 }
 

@@ -285,6 +285,12 @@ int system_file_apply(const struct reader *reader, const char *source, struct do
     return 0;
 }
 
+const char *system_file_default_port(const struct document_node *system)
+{
+    const struct document_node *port = document_get(system, "port");
+    return port->count ? port->items[port->count - 1]->text : port->text;
+}
+
 int system_file_restore(const struct experiment *experiment, struct document *document,
                         struct error *error)
 {

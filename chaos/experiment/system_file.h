@@ -82,5 +82,7 @@ const struct document_node *system_file_open(const struct system_bundle *bundle,
 bool system_file_has_image(const struct document_node *system, const char *image);
 /* Returns whether any bundled file lists the image. */
 bool system_file_is_store(const char *image);
+/* Returns the port of a bundled system that applies if no setting names another. */
+const char *system_file_default_port(const struct document_node *system);
 
 #endif

@@ -1,6 +1,9 @@
 """Runs experiments on Compose files as an ordinary user, who has no access to an engine."""
+import json
+
 import pytest
-from project import USER, Project
+import yaml
+from project import USER, Project, await_true
 
 
 def test_a_sentinel_stack_is_searched_shrunk_and_replayed():
@@ -45,4 +48,26 @@ def test_an_unedited_experiment_gives_a_verdict():
     project.run("sever", "init", "compose.yaml")
     result = project.sever("run", "chaos.yaml", "--virtual", "--seed", "1")
     assert result["verdict"] == "pass" and result["details"]["faults"]
+    project.remove()
+
+
+def test_a_load_writes_to_postgresql_outside_the_database_of_the_application():
+    project = Project("orders", USER)
+    stack = yaml.safe_load(project.read("compose.yaml"))
+    stack["services"] = {"db": stack["services"]["db"]}
+    (project.path / "compose.yaml").write_text(json.dumps(stack))
+    project.options["env"]["SEVER_URL"] = f"unix:{project.path}/lab/severd.sock"
+
+    def count_inserts(database):
+        return int(project.run("severctl", "lab", "exec", "db", "--", "psql", "-U", "shop", "-d",
+                               database, "-Atc",
+                               "select coalesce(sum(n_tup_ins), 0) from pg_stat_user_tables"))
+
+    with project.under_sever("--load"):
+        await_true(lambda: count_inserts("postgres") >= 20, lambda: "the clients did not join")
+        assert count_inserts("shop") == 0
+        project.run("severctl", "restart", "db")
+        project.run("severctl", "wait", "ready")
+    assert json.loads(project.read("lab/journal.json"))["verdict"]["audit"]["writes_checked"] > 0
+    project.sever("run", "lab/replay.yaml")
     project.remove()

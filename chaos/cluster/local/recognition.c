@@ -47,6 +47,7 @@ struct candidate {
     uint16_t port; /* This is 0 until the node is confirmed. */
     /* These copies let another thread send the requests while the cluster changes. */
     struct experiment_server server;
+    struct experiment_server usual; /* This port is tried if the node has declared none. */
     struct address address;
     char users[USERS][LOGIN_NAME_MAX];
 };
@@ -187,6 +188,24 @@ static struct experiment_server find_ports(const struct experiment_cluster *sect
     return server;
 }
 
+/* A Compose file need not declare the port of a service that has a health check. */
+static bool may_omit_port(const struct real_cluster *cluster)
+{
+    return cluster->experiment->cluster.is_stack && cluster->experiment->probe_count;
+}
+
+static struct experiment_server find_usual_port(const struct protocol *protocol)
+{
+    struct experiment_server server = {0};
+    struct document document = {0};
+    const struct document_node *file = recognition_open_file(protocol->system, &document);
+    if (file)
+        server.ports[server.port_count++] =
+            (uint16_t)strtoul(system_file_default_port(file), NULL, 10);
+    document_free(&document);
+    return server;
+}
+
 static void find_candidate(const struct real_cluster *cluster, size_t node,
                            struct candidate *candidate)
 {
@@ -194,8 +213,11 @@ static void find_candidate(const struct real_cluster *cluster, size_t node,
     const struct node_settings settings = {section, node, .directory = cluster->file_directory};
     *candidate = (struct candidate){.server = find_ports(section, node),
                                     .address = *cluster_private_address(cluster, node)};
-    if (candidate->server.port_count)
+    if (candidate->server.port_count ||
+        (may_omit_port(cluster) && !recognition_is_sentinel(cluster, node)))
         candidate->protocol = examine_node(cluster, node);
+    if (candidate->protocol)
+        candidate->usual = find_usual_port(candidate->protocol);
     for (size_t i = 0; candidate->protocol && i < USERS && candidate->protocol->users[i]; i++) {
         char *user = node_settings_find(&settings, candidate->protocol->users[i]);
         snprintf(candidate->users[i], sizeof(candidate->users[i]), "%s", user ?: "");
@@ -228,7 +250,8 @@ static bool is_undecided(const struct candidate *candidate)
 
 static void try_ports(int abort_fd, size_t node, uint64_t deadline_ns, struct candidate *candidate)
 {
-    const struct experiment_server *server = &candidate->server;
+    const struct experiment_server *server =
+        candidate->server.port_count ? &candidate->server : &candidate->usual;
     struct address target = candidate->address;
     const struct driver_endpoint endpoint = {
         .target = &target, .abort_fd = abort_fd, .node_count = 1, .node = node};
@@ -432,7 +455,8 @@ static bool follow_nodes(struct recognizer *self)
     for (size_t i = 0; i < self->cluster->node_count; i++) {
         const struct experiment_server now = find_ports(section, i);
         struct candidate *candidate = &self->candidates[i];
-        bool may_start_later = !section->localhost && now.port_count && !candidate->protocol;
+        bool may_listen = now.port_count || may_omit_port(self->cluster);
+        bool may_start_later = !section->localhost && may_listen && !candidate->protocol;
         if (memcmp(now.ports, candidate->server.ports, sizeof(now.ports)) != 0) {
             find_candidate(self->cluster, i, candidate);
             self->changed_ns = self->due_ns = monotonic_now_ns();
