@@ -112,9 +112,9 @@ void scripts_warn_of_skipped(const struct census_node *node, const struct progra
     name += name[0] == '/';
     text_append(&census->notices,
                 "restarts skip the script %s, and repeat only the server that it started. If the "
-                "script must run at every start, give each node a line such as '%s: ./%s "
-                "ARGUMENTS' in a Procfile. Then replace the key 'launcher' with 'procfile: "
-                "Procfile', or pass the Procfile to sever try or sever wrap\n",
-                name, node->name, name);
+                "script must run at every start, write a Procfile whose lines call it, one for "
+                "each node. Then replace the key 'launcher' with 'procfile: Procfile', or pass "
+                "the Procfile to sever try or sever wrap\n",
+                name);
     placeholders_add_word(&census->skipped_scripts, script);
 }

@@ -344,7 +344,9 @@ static int create_cluster(struct run *run, struct error *error)
     const struct experiment *experiment = &run->context->experiment;
     const struct run_origin *origin = run->context->options.origin;
     const struct run_wrap *wrap = run->context->options.wrap;
-    char *repository = run->file_directory ? project_find_repository(run->file_directory) : NULL;
+    /* A virtual run must repeat in an export of the repository, so a guest does not look for it. */
+    bool needs_repository = experiment->cluster.localhost && !origin;
+    char *repository = needs_repository ? project_find_repository(run->file_directory) : NULL;
     struct cluster_setup setup = {
         .experiment = experiment,
         .discovered = &run->context->experiment,
