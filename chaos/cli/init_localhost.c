@@ -156,6 +156,10 @@ static void append_cluster(const struct draft *draft, struct text *out)
         "  # Each run begins without these files. List the data that the servers have left here.\n"
         "  fresh: []\n",
         draft->client ?: "");
+    if (json_object_get(draft->survey, "skipped_script"))
+        text_append(out,
+                    "  # Use this if the script that starts a node also serves to restart it.\n"
+                    "  # restarts: script\n");
     if (!draft->survey)
         text_append(
             out,

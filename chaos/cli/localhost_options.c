@@ -44,6 +44,19 @@ static int check_launcher_options(const struct wrap_options *options, struct err
     return 0;
 }
 
+static int check_restarts(const struct wrap_options *options, struct error *error)
+{
+    if (!options->restarts)
+        return 0;
+    if (!options->localhost || options->procfile)
+        return error_set_at(error, -EINVAL, "--restarts",
+                            "this needs a launcher on localhost: leave it out, or set the key "
+                            "'restarts' in the cluster of your experiment");
+    if (strcmp(options->restarts, "script") != 0 && strcmp(options->restarts, "server") != 0)
+        return error_set_at(error, -EINVAL, "--restarts", "write script or server");
+    return 0;
+}
+
 int localhost_check_options(struct wrap_options *options, struct error *error)
 {
     struct procfile file = {0};
@@ -52,7 +65,7 @@ int localhost_check_options(struct wrap_options *options, struct error *error)
         options->file = NULL;
         options->localhost = true;
     }
-    if (check_launcher_options(options, error) < 0)
+    if (check_launcher_options(options, error) < 0 || check_restarts(options, error) < 0)
         return -EINVAL;
     options->disks |= options->data_count > 0;
     if (!options->localhost)
@@ -139,6 +152,8 @@ void localhost_encode_options(const struct wrap_options *options, json_t *cluste
     else
         json_object_set_new(cluster, "launcher",
                             options->command_count ? json_incref(command) : json_string("bash"));
+    if (options->restarts)
+        json_object_set_new(cluster, "restarts", json_string(options->restarts));
     /* With --json, the terminal belongs to the program that has started Sever. */
     bool is_in_terminal = isatty(STDIN_FILENO) && !options->json;
     if (options->terminal || (is_in_terminal && !options->procfile))

@@ -33,6 +33,7 @@ struct survey_options {
  *   is_asynchronous  whether that store has replicas that may lack acknowledged writes
  *   found            a sentence about that store and its nodes
  *   start_ns         how long the servers took to open their ports, if they were started
+ *   skipped_script   a script for one node, if the user has not said whether restarts run it
  *   warnings         a list of lines
  *
  * chaos/cluster/local/data_survey.h describes further members. */

@@ -1,11 +1,13 @@
 /* Starts a cluster on localhost once. It may grow as in a wrap, but it works in a private view and
  * opens no port on the host, as in a run. */
+#include <stdlib.h>
 #include <string.h>
 
 #include "chaos/cli/survey_internal.h"
 #include "chaos/cluster/local/data_survey.h"
 #include "chaos/cluster/local/discovery.h"
 #include "chaos/run/localhost.h"
+#include "chaos/run/project.h"
 #include "chaos/run/timeline.h"
 #include "chaos/terminal/signals.h"
 #include "proxy/base/monotonic.h"
@@ -32,6 +34,21 @@ static json_t *describe_node(const struct real_cluster *cluster, size_t node)
     return facts;
 }
 
+/* Without a script for each node, both kinds of restart are the same. The experiment then gets the
+ * kind that would also test a script that the project adds later. */
+static void choose_restarts(struct cluster_survey *survey, const struct real_cluster *cluster)
+{
+    struct experiment_localhost *own = survey->section->localhost;
+    if (!own->launcher.count || own->restarts != RESTARTS_UNSTATED)
+        return;
+    char *script = discovery_find_script(cluster);
+    if (script)
+        json_object_set_new(survey->result, "skipped_script", json_string(script));
+    else
+        own->restarts = RESTARTS_SCRIPT;
+    free(script);
+}
+
 static int examine(struct cluster_survey *survey, struct real_cluster *cluster, struct error *error)
 {
     bool has_commands = survey->wrap->options.write || survey->wrap->options.check;
@@ -43,6 +60,7 @@ static int examine(struct cluster_survey *survey, struct real_cluster *cluster, 
     for (size_t i = 0; i < cluster_node_count(cluster); i++)
         if (!node_set_has(survey->section->localhost->jobs, i))
             survey->nodes[i] = describe_node(cluster, i);
+    choose_restarts(survey, cluster);
     data_survey(cluster, survey->result);
     discovery_take_notices(cluster, &survey->warnings);
     return 0;
@@ -74,16 +92,16 @@ int survey_localhost(struct cluster_survey *survey, struct error *error)
 {
     struct run_context *context = &survey->wrap->run;
     struct run run = {.context = context, .file_directory = survey->directory};
-    const struct cluster_setup setup = {.experiment = &context->experiment,
-                                        .discovered = &context->experiment,
-                                        .may_grow = true,
-                                        .directory = context->absolute,
-                                        .directory_fd = context->directory_fd,
-                                        .file_directory = survey->directory,
-                                        .extra_arguments = context->options.extra,
-                                        .extra_count = context->options.extra_count,
-                                        .abort_fd = signals_open(error),
-                                        .is_unattended = true};
+    struct cluster_setup setup = {.experiment = &context->experiment,
+                                  .discovered = &context->experiment,
+                                  .may_grow = true,
+                                  .directory = context->absolute,
+                                  .directory_fd = context->directory_fd,
+                                  .file_directory = survey->directory,
+                                  .extra_arguments = context->options.extra,
+                                  .extra_count = context->options.extra_count,
+                                  .abort_fd = signals_open(error),
+                                  .is_unattended = true};
     if (setup.abort_fd < 0)
         return setup.abort_fd;
     signals_catch(true);
@@ -94,6 +112,8 @@ int survey_localhost(struct cluster_survey *survey, struct error *error)
     survey->section->has_disks = false;
     run_wrap_adapt(context, 1);
     context->options.wrap = NULL; /* A wrap would stay in the real project. */
+    char *repository = project_find_repository(survey->directory);
+    setup.repository = repository;
     int code = run_enter_guarded_project(&run, survey->options->is_offline, error)
                    ?: cluster_create(&setup, &run.cluster, error);
     if (code == 0) {
@@ -103,5 +123,6 @@ int survey_localhost(struct cluster_survey *survey, struct error *error)
     }
     context->options.wrap = &survey->wrap->hooks;
     run_wrap_restore(context);
+    free(repository);
     return code;
 }

@@ -27,6 +27,7 @@ struct wrap_localhost {
     bool has_explained_helpers, has_launcher_ended, has_seen_fault;
     bool has_answers;       /* The user has answered a prompt of a script. */
     bool may_keep_data;     /* The test's `fresh` may not cover all of the session's data. */
+    bool has_node_script;   /* A script of the project has started only one node. */
     bool script_has_called; /* A script has used severctl or a fixture. */
     int exit_status;        /* the launcher's, as a shell would report it */
 };

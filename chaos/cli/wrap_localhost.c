@@ -73,6 +73,13 @@ void wrap_localhost_describe(const struct wrap *wrap, struct wire_lab *made)
     }
 }
 
+static void note_scripts(struct wrap *wrap)
+{
+    char *script = discovery_find_script(wrap->cluster);
+    wrap->localhost.has_node_script |= script != NULL;
+    free(script);
+}
+
 void wrap_localhost_print_nodes(struct wrap *wrap)
 {
     const struct experiment_cluster *cluster = &wrap->run.experiment.cluster;
@@ -84,6 +91,7 @@ void wrap_localhost_print_nodes(struct wrap *wrap)
             wrap_print_line("  ", "%s", line.data);
             text_clear(&own->lines[i]);
             text_append(&own->lines[i], "%s", line.data);
+            note_scripts(wrap);
         }
         text_free(&line);
     }
@@ -163,6 +171,15 @@ static void record_data(struct wrap *wrap, struct text *warnings)
     text_free(&commands);
 }
 
+/* The test gets the same kind of restart as the experiment of a survey (survey_localhost.c). */
+static void record_restarts(struct wrap *wrap)
+{
+    const struct wrap_options *options = &wrap->options;
+    bool has_launcher = options->localhost && !options->procfile;
+    if (has_launcher && !options->restarts && !wrap->localhost.has_node_script)
+        wrap->run.experiment.cluster.localhost->restarts = RESTARTS_SCRIPT;
+}
+
 void wrap_localhost_finish(void *context)
 {
     struct wrap *wrap = context;
@@ -176,6 +193,8 @@ void wrap_localhost_finish(void *context)
     bool has_test = wrap->run.report.observed.history && !wrap->options.until_exit;
     if (section && own->files.before && has_test)
         record_data(wrap, &warnings);
+    if (section && has_test)
+        record_restarts(wrap);
     if (wrap->run.report.observed.record_count)
         wrap_print_warnings(text_get(&warnings));
     text_free(&warnings);

@@ -32,6 +32,7 @@ struct wrap_options {                        /* points into argv */
     size_t minority_exit_count;
     bool privileged, one_by_one, json, disks, load;
     bool localhost, terminal, until_exit;
+    const char *restarts; /* "script", "server" or NULL */
     const char *procfile; /* It implies `localhost`, and leaves `file` NULL. */
     const char *node[EXPERIMENT_NODES_MAX], *data[EXPERIMENT_NODES_MAX]; /* "NAME=VALUE" */
     size_t node_count, data_count;

@@ -323,7 +323,8 @@ static const char *const cluster_keys[] = {"nodes",
                                            "procfile",
                                            "data",
                                            "fresh",
-                                           "terminal"};
+                                           "terminal",
+                                           "restarts"};
 enum { KEYS = sizeof(cluster_keys) / sizeof(cluster_keys[0]), REQUIRED = 1 };
 
 int experiment_read_cluster(const struct reader *reader, const struct document_node *node)

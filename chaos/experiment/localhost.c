@@ -208,12 +208,26 @@ static void make_room(struct experiment_cluster *cluster)
     cluster->ready_within_ns = 120 * NS_PER_S; /* A launcher may build its servers first. */
 }
 
+static int read_restarts(const struct reader *reader, const struct document_node *node)
+{
+    static const char *const names[] = {"server", "script"};
+    struct experiment_localhost *own = reader->experiment->cluster.localhost;
+    unsigned index = 0;
+    int result = reader_one_of(reader, node, "restarts", names, 2, &index);
+    own->restarts = index == 0 ? RESTARTS_SERVER : RESTARTS_SCRIPT;
+    if (!result && own->restarts == RESTARTS_SERVER && !own->launcher.count)
+        return reader_refuse(reader, node,
+                             "without a launcher, a restart repeats the node's whole command: "
+                             "remove 'restarts'");
+    return result;
+}
+
 int experiment_read_localhost(const struct reader *reader, const struct document_node *map)
 {
     struct experiment_cluster *cluster = &reader->experiment->cluster;
     const struct document_node *part = document_get(map, "overrides");
     if (!cluster_type_of(cluster->network)->runs_in_project)
-        return refuse_keys(reader, map, " launcher terminal procfile data fresh ",
+        return refuse_keys(reader, map, " launcher terminal restarts procfile data fresh ",
                            "needs 'network: localhost'");
     make_room(cluster);
     struct experiment_localhost *own = cluster->localhost;
@@ -234,6 +248,8 @@ int experiment_read_localhost(const struct reader *reader, const struct document
             own->launcher.count
                 ? reader_flag(reader, part, "terminal", &own->has_terminal)
                 : reader_refuse(reader, part, "'terminal' applies only to a 'launcher': remove it");
+    if (!result && (part = document_get(map, "restarts")))
+        result = read_restarts(reader, part);
     if (!result && (part = document_get(map, "procfile")))
         result = read_path(reader, part, &own->procfile);
     if (!result && (part = document_get(map, "jobs")))
@@ -291,8 +307,9 @@ size_t experiment_edit_localhost(const struct experiment_cluster *cluster,
                                  struct experiment_edit edits[LOCALHOST_EDITS])
 {
     static const char *const keys[] = {"nodes", "without_clients", "launcher", "fresh", "jobs"};
+    const size_t key_count = sizeof(keys) / sizeof(keys[0]);
     const struct experiment_localhost *own = cluster->localhost;
-    for (size_t i = 0; i < LOCALHOST_EDITS; i++)
+    for (size_t i = 0; i < key_count; i++)
         text_append(&texts[i], i < 2 ? "{" : "[");
     for (size_t i = 0; i < cluster->node_count; i++) {
         bool shares_port = false;
@@ -313,10 +330,12 @@ size_t experiment_edit_localhost(const struct experiment_cluster *cluster,
     for (size_t i = 0; i < own->fresh.count; i++)
         append_word(&texts[3], own->fresh.items[i]);
     size_t count = 0;
-    for (size_t i = 0; i < LOCALHOST_EDITS; i++) {
+    for (size_t i = 0; i < key_count; i++) {
         text_append(&texts[i], i < 2 ? "}" : "]");
         if (texts[i].length > 2)
             edits[count++] = (struct experiment_edit){"cluster", keys[i], texts[i].data};
     }
+    if (own->restarts == RESTARTS_SCRIPT)
+        edits[count++] = (struct experiment_edit){"cluster", "restarts", "script"};
     return count;
 }

@@ -10,7 +10,14 @@
 #include "proxy/fault/ruleset.h"
 
 #define LOCALHOST_LAUNCHER "launcher" /* severd's name for the processes that belong to no node */
-enum { SERVER_PORTS_MAX = 8, LOCALHOST_FRESH_MAX = 4096, LOCALHOST_EDITS = 5 };
+enum { SERVER_PORTS_MAX = 8, LOCALHOST_FRESH_MAX = 4096, LOCALHOST_EDITS = 6 };
+
+/* The key `restarts` says what a restart repeats if a script of the project has started the node. */
+enum localhost_restarts {
+    RESTARTS_UNSTATED, /* It repeats the server, and warns of the script. */
+    RESTARTS_SERVER,
+    RESTARTS_SCRIPT,
+};
 
 /* A server belongs to the node if it has one of these ports, or this argument. */
 struct experiment_server {
@@ -26,6 +33,7 @@ struct experiment_localhost {
     bool is_shell;                    /* The launcher is the user's interactive shell. */
     bool is_suite; /* It is a test suite, which starts and stops servers as it likes. */
     bool has_terminal;
+    enum localhost_restarts restarts;
     struct experiment_server servers[EXPERIMENT_NODES_MAX];
     /* These paths are relative to the experiment's directory. The first two may be NULL. */
     char *procfile, *data[EXPERIMENT_NODES_MAX];

@@ -31,7 +31,8 @@ struct census_setup {
     bool keeps_output;    /* The launcher writes to the user's streams, and not to its log. */
     bool finds_agents;    /* See supervision.h. */
     const char *log_path; /* the launcher's log */
-    const char *project;  /* A restart warns if it skips a script below this, which may be NULL. */
+    const char *project;  /* The nodes' scripts lie below this directory, which may be NULL. */
+    enum localhost_restarts restarts;
     /* These two must outlive the census. The page is that of the lab's first node. */
     const char *page_path;
     const struct experiment_words *log_patterns;
@@ -117,6 +118,9 @@ void census_release(struct census *census, size_t node);
 bool census_is_forked(struct census *census, size_t node);
 #define CENSUS_FORKED                                                                              \
     "it was forked from the same process as another node, and has no command of its own"
+/* Returns the path within the project of a script that has started only one node, or NULL. The
+ * caller frees it. */
+char *census_find_script(struct census *census);
 /* Returns why a restart with the launcher's commands is known to fail, or NULL. */
 const char *census_refuse_restart(struct census *census, size_t node);
 /* Returns true once, and appends a message, if a restart that lacked something has ended before it

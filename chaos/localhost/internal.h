@@ -315,9 +315,13 @@ int restarts_spawn(struct census_node *node, struct part *part, struct process_s
 bool restarts_take_failure(struct census_node *node, bool is_final, struct text *message);
 void restarts_use_command(struct process_setup *setup, const struct command *command);
 void restarts_forget(struct restart *restart);
+/* Returns the program whose command starts the part's server, apart from any script. */
+struct program *restarts_find_server(const struct census_node *node, const struct part *part);
 
-/* Warns once of each script that a restart skips by repeating only this program. */
-void scripts_warn_of_skipped(const struct census_node *node, const struct program *repeated);
+/* Returns the script that a restart of the part repeats, or NULL. */
+struct program *scripts_find_repeated(const struct census_node *node, const struct part *part);
+/* Warns once of each script that a restart skips, unless the user has asked for that. */
+void scripts_warn_of_skipped(const struct census_node *node, const struct part *part);
 
 void channels_note_exec(struct census *census, struct program *program);
 void channels_record(struct census *census);

@@ -17,7 +17,9 @@
 #include <sys/syscall.h>
 #include <unistd.h>
 
+#include "chaos/experiment/placeholders.h"
 #include "chaos/localhost/internal.h"
+#include "chaos/process/interpreter.h"
 #include "proxy/base/kernel.h"
 #include "proxy/base/kernel_file.h"
 #include "proxy/base/monotonic.h"
@@ -62,13 +64,18 @@ bool restarts_has_started_other_node(const struct census_node *node, const struc
 }
 
 /* `go run` deletes its program, so the command that has made the server may be needed. */
-static struct program *find_repeated(const struct census_node *node, const struct part *part)
+struct program *restarts_find_server(const struct census_node *node, const struct part *part)
 {
     struct program *program = program_executed(part->origin);
     if (!program->parent || access(program->command.path, X_OK) == 0)
         return program;
     struct program *maker = program_executed(program->parent);
     return maker->command.path && !restarts_has_started_other_node(node, maker) ? maker : program;
+}
+
+static const struct program *find_repeated(const struct census_node *node, const struct part *part)
+{
+    return scripts_find_repeated(node, part) ?: restarts_find_server(node, part);
 }
 
 static bool has_word(char *const *words, const char *word)
@@ -311,6 +318,18 @@ void restarts_use_command(struct process_setup *setup, const struct command *com
     setup->group = command->group;
 }
 
+/* Returns the words that run a script without a #! line, or NULL for any other command. */
+static char **make_shell_command(const struct command *command)
+{
+    char **words = NULL, *shell = interpreter_find_shell(command->path);
+    if (!shell)
+        return NULL;
+    placeholders_add_word(&words, shell);
+    for (size_t i = 0; command->arguments[i]; i++)
+        placeholders_add_word(&words, memory_copy_text(i ? command->arguments[i] : command->path));
+    return words;
+}
+
 int restarts_spawn(struct census_node *node, struct part *part, struct process_setup setup,
                    struct watch **watch, struct error *error)
 {
@@ -318,10 +337,16 @@ int restarts_spawn(struct census_node *node, struct part *part, struct process_s
     const struct command *command = &program->command;
     restarts_forget(&part->restart);
     prepare(node, &part->restart, program, &setup);
-    scripts_warn_of_skipped(node, program);
+    scripts_warn_of_skipped(node, part);
     restarts_use_command(&setup, command);
     setup.inheritance = command->inheritance;
+    char **words = scripts_find_repeated(node, part) ? make_shell_command(command) : NULL;
+    if (words) {
+        setup.program = words[0];
+        setup.arguments = words;
+    }
     int code = census_spawn(node->census, node_index(node), &setup, watch, error);
+    placeholders_free_words(words);
     for (size_t i = 0; command->inheritance && i < command->inheritance->file_count; i++)
         if (command->inheritance->files[i].substitute > STDERR_FILENO)
             kernel_close(&command->inheritance->files[i].substitute);

@@ -1,7 +1,7 @@
-/* Warns when a restart skips a script that has started the server of one node.
+/* Finds the script of the project that has started the server of one node.
  *
- * Sever cannot know whether such a script is one-time setup or the way to restart the node. The
- * census records each exec, so the script is an ancestor even if the server has replaced it. */
+ * Such a script may be one-time setup or the way to restart the node, so the key `restarts` decides.
+ * The census records each exec, so the script is an ancestor even if the server has replaced it. */
 #include <fcntl.h>
 #include <stdlib.h>
 #include <string.h>
@@ -74,22 +74,57 @@ static bool starts_cluster(const struct census_node *node, const struct program 
                                         : agents_is_launcher(program);
 }
 
-/* Returns the real path of the topmost skipped script, or NULL. The caller frees it. */
-static char *find_skipped(const struct census_node *node, const struct program *repeated)
+/* Returns the topmost script, or NULL. */
+static struct program *find_script(const struct census_node *node, const struct part *part)
 {
-    char *skipped = NULL;
-    for (const struct program *at = repeated->parent; at && !starts_cluster(node, at);
-         at = at->parent) {
+    struct program *script = NULL;
+    if (!node->census->project)
+        return NULL;
+    const struct program *server = restarts_find_server(node, part);
+    for (struct program *at = server->parent; at && !starts_cluster(node, at); at = at->parent) {
         char *path = find_executed_file(&at->command);
         if (path && is_project_script(path, node->census->project) &&
-            !names_file(&repeated->command, path)) {
-            free(skipped);
-            skipped = path;
-        } else {
-            free(path);
-        }
+            !names_file(&server->command, path))
+            script = at;
+        free(path);
     }
-    return skipped;
+    return script;
+}
+
+/* Returns the script's path within the project, or NULL. The caller frees it. */
+static char *name_script(const struct census_node *node, const struct part *part)
+{
+    const struct program *script = find_script(node, part);
+    char *path = script ? find_executed_file(&script->command) : NULL, *name = NULL;
+    if (path && file_tree_is_within(path, node->census->project)) {
+        const char *rest = path + strlen(node->census->project);
+        name = memory_copy_text(rest + (*rest == '/'));
+    }
+    free(path);
+    return name;
+}
+
+char *census_find_script(struct census *census)
+{
+    char *name = NULL;
+    pthread_mutex_lock(&census->lock);
+    for (size_t i = 0; i < census->node_count; i++)
+        for (size_t k = 0; !name && k < census->nodes[i].part_count; k++)
+            name = name_script(&census->nodes[i], &census->nodes[i].parts[k]);
+    pthread_mutex_unlock(&census->lock);
+    return name;
+}
+
+/* Each part restarts separately, so a script that has started two of them would run twice. */
+struct program *scripts_find_repeated(const struct census_node *node, const struct part *part)
+{
+    if (node->census->setup.restarts != RESTARTS_SCRIPT)
+        return NULL;
+    struct program *script = find_script(node, part);
+    for (size_t k = 0; script && k < node->part_count; k++)
+        if (&node->parts[k] != part && program_descends(node->parts[k].origin, script))
+            return NULL;
+    return script;
 }
 
 static bool has_warned(const struct census *census, const char *script)
@@ -100,21 +135,27 @@ static bool has_warned(const struct census *census, const char *script)
     return false;
 }
 
-void scripts_warn_of_skipped(const struct census_node *node, const struct program *repeated)
+void scripts_warn_of_skipped(const struct census_node *node, const struct part *part)
 {
     struct census *census = node->census;
-    char *script = census->project ? find_skipped(node, repeated) : NULL;
-    if (!script || has_warned(census, script)) {
-        free(script);
+    if (census->setup.restarts == RESTARTS_SERVER || scripts_find_repeated(node, part))
+        return;
+    char *name = name_script(node, part);
+    if (!name || has_warned(census, name)) {
+        free(name);
         return;
     }
-    const char *name = script + strlen(census->project);
-    name += name[0] == '/';
-    text_append(&census->notices,
-                "restarts skip the script %s, and repeat only the server that it started. If the "
-                "script must run at every start, write a Procfile whose lines call it, one for "
-                "each node. Then replace the key 'launcher' with 'procfile: Procfile', or pass "
-                "the Procfile to sever try or sever wrap\n",
-                name);
-    placeholders_add_word(&census->skipped_scripts, script);
+    if (census->setup.restarts == RESTARTS_SCRIPT)
+        text_append(&census->notices,
+                    "restarts skip the script %s, because it has started several servers of %s. "
+                    "To run it at every start, call it from a line of a Procfile\n",
+                    name, node->name);
+    else
+        text_append(&census->notices,
+                    "restarts skip the script %s, and repeat only the server that it started. If "
+                    "the script runs at every start, add 'restarts: script' to the cluster, or "
+                    "pass --restarts script to sever try or sever wrap. If it is one-time setup, "
+                    "write 'server' instead\n",
+                    name);
+    placeholders_add_word(&census->skipped_scripts, name);
 }

@@ -1,6 +1,12 @@
 #include "chaos/process/interpreter.h"
 
+#include <fcntl.h>
 #include <string.h>
+#include <unistd.h>
+
+#include "chaos/process/process.h"
+#include "proxy/base/kernel.h"
+#include "proxy/base/memory.h"
 
 /* Each list consists of words that are separated by spaces. */
 struct interpreter {
@@ -69,4 +75,15 @@ size_t interpreter_find_script(char *const *arguments, bool *is_module)
         }
     }
     return 0;
+}
+
+char *interpreter_find_shell(const char *program)
+{
+    char head[80];
+    int fd = open(program, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
+    ssize_t length = fd < 0 ? 0 : read(fd, head, sizeof(head));
+    kernel_close(&fd);
+    if (length < 2 || memcmp(head, "#!", 2) == 0 || memchr(head, '\0', (size_t)length))
+        return NULL;
+    return process_find_program("bash", NULL) ?: memory_copy_text("/bin/sh");
 }

@@ -28,6 +28,7 @@
 #include "chaos/run/wrap.h"
 #include "chaos/terminal/signals.h"
 #include "chaos/verdict/judge.h"
+#include "chaos/virtual/layout.h"
 #include "chaos/virtual/stalls.h"
 #include "proxy/base/monotonic.h"
 
@@ -339,14 +340,23 @@ static bool replace_lab(void *context)
     return run_wrap_use_routes(run->context);
 }
 
+/* A virtual run must repeat in an export of the repository, so a guest does not look for it. */
+static char *find_repository(const struct run *run)
+{
+    const struct experiment_localhost *own = run->context->experiment.cluster.localhost;
+    if (!own)
+        return NULL;
+    if (cluster_mode_of(run->context->options.mode)->runs_in_guest)
+        return own->restarts == RESTARTS_SCRIPT ? memory_copy_text(GUEST_PROJECT) : NULL;
+    return project_find_repository(run->file_directory);
+}
+
 static int create_cluster(struct run *run, struct error *error)
 {
     const struct experiment *experiment = &run->context->experiment;
     const struct run_origin *origin = run->context->options.origin;
     const struct run_wrap *wrap = run->context->options.wrap;
-    /* A virtual run must repeat in an export of the repository, so a guest does not look for it. */
-    bool needs_repository = experiment->cluster.localhost && !origin;
-    char *repository = needs_repository ? project_find_repository(run->file_directory) : NULL;
+    char *repository = find_repository(run);
     struct cluster_setup setup = {
         .experiment = experiment,
         .discovered = &run->context->experiment,

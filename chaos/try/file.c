@@ -74,6 +74,8 @@ static void append_sections(const struct trial *trial, const struct try_file *fi
         json_object_set(cluster, "data", data);
     if (file->timeline.loses_power) /* The cluster was set up long before a real power loss. */
         json_object_set_new(cluster, "synced_start", json_true());
+    if (file->timeline.runs_scripts)
+        json_object_set_new(cluster, "restarts", json_string("script"));
     if (paths)
         json_object_set(sections, "paths", paths);
     if (!file->nemesis && !json_object_get(sections, "audit"))

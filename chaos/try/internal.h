@@ -27,7 +27,7 @@ struct try_timeline {
     /* A partition that was extended is followed by this pause. It may have cost a node its vote,
      * which a cluster such as Consul restores only some time after that node serves again. */
     uint64_t rest_ns;
-    bool loses_power;
+    bool loses_power, runs_scripts;
 };
 void plan_add_step(const struct trial *trial, const struct try_row *row,
                    struct try_timeline *timeline);

@@ -34,6 +34,7 @@ static const struct {
     [TRY_KILL] = {"kill", "kill @", {"kill: \"@\""}, 4, false},
     [TRY_KILL_ALL] = {"kill-all", "kill all", {"kill: all"}, 1, false},
     [TRY_POWER] = {"power-off", "power-off all", {"power-off: all"}, 1, false},
+    [TRY_SCRIPTS] = {"node-scripts", "restart by script", {"kill: all"}, 1, false},
     [TRY_FINAL_AUDIT] = {"final-audit", "final audit", {NULL}, 0, false},
 };
 
@@ -49,7 +50,7 @@ bool plan_leaves_minority(enum try_fault fault)
 
 bool plan_restarts_nodes(enum try_fault fault)
 {
-    return fault == TRY_KILL || fault == TRY_KILL_ALL || fault == TRY_POWER;
+    return fault == TRY_KILL || fault == TRY_KILL_ALL || fault == TRY_POWER || fault == TRY_SCRIPTS;
 }
 
 static const json_t *section_of(const struct trial *trial, const char *key)
@@ -219,6 +220,8 @@ static void add_all_rows(struct trial *trial)
         add_process_rows(trial, TRY_KILL);
     add_row(trial, TRY_KILL_ALL, "", no_restart);
     add_row(trial, TRY_POWER, "", *no_restart ? no_restart : string_of(trial->survey, "no_power"));
+    if (json_object_get(trial->survey, "skipped_script"))
+        add_row(trial, TRY_SCRIPTS, "", "");
 }
 
 static bool begins_with_words(const struct try_row *row, const char *words)
@@ -318,6 +321,7 @@ static void add_step(const struct trial *trial, enum try_fault fault, const char
     }
     timeline->next_ns = at_ns + for_ns + GAP_NS;
     timeline->loses_power |= fault == TRY_POWER;
+    timeline->runs_scripts |= fault == TRY_SCRIPTS;
 }
 
 void plan_add_step(const struct trial *trial, const struct try_row *row,

@@ -61,6 +61,21 @@ static bool take_findings(const struct trial *trial, struct try_row *row,
     return has_finding;
 }
 
+/* A script that clears a node's data, or fails the second time, may be one-time setup. */
+static void excuse_script(const struct trial *trial, struct try_row *row)
+{
+    for (size_t i = 0; i < TRY_FINDINGS; i++) {
+        if (!row->reason.length)
+            text_append(&row->reason, "%s", text_get(&row->findings[i]));
+        text_clear(&row->findings[i]);
+    }
+    text_append(&row->reason,
+                ". The script %s may be one-time setup. If it runs at every start, add "
+                "--restarts script, which counts this result.",
+                string_of(trial->survey, "skipped_script"));
+    row->state = TRY_SKIPPED;
+}
+
 void row_take_result(const struct trial *trial, struct try_row *row,
                      const struct run_result *result)
 {
@@ -85,6 +100,8 @@ void row_take_result(const struct trial *trial, struct try_row *row,
     } else {
         row->state = TRY_PASS;
     }
+    if (row->fault == TRY_SCRIPTS && row->state > TRY_PASS)
+        excuse_script(trial, row);
 }
 
 enum effect_state row_state_of(const struct try_row *row, const char *group, const char *member)

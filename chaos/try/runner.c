@@ -191,7 +191,7 @@ static bool take_run(void *context, struct child_result *child)
     json_object_del(trial->warnings, failover_warning(FAILOVER_UNTESTED));
     if (child->cancelled) {
         row->state = TRY_PENDING;
-    } else if (!has_started && !runner->has_started) {
+    } else if (!has_started && !runner->has_started && row->fault != TRY_SCRIPTS) {
         text_append(&trial->error, "%s", run_result_describe_error(result));
     } else {
         row_take_result(trial, row, result);
@@ -203,7 +203,8 @@ static bool take_run(void *context, struct child_result *child)
     return true;
 }
 
-/* The power loss gets its own run, so that the other rows use the real file system. */
+/* Two rows get runs of their own, because they change the cluster: the power loss needs another
+ * file system, and the scripts need another kind of restart. */
 static void run_pending_rows(struct runner *runner, uint64_t first_step_ns)
 {
     struct trial *trial = runner->trial;
@@ -215,7 +216,7 @@ static void run_pending_rows(struct runner *runner, uint64_t first_step_ns)
     snprintf(runner->name, sizeof(runner->name), "run-%u", ++runner->number);
     for (size_t i = find_pending(trial); i < trial->row_count; i++) {
         struct try_row *row = &trial->rows[i];
-        if (row->fault == TRY_POWER && file.timeline.steps.length)
+        if ((row->fault == TRY_POWER || row->fault == TRY_SCRIPTS) && file.timeline.steps.length)
             break;
         if (row->state != TRY_PENDING)
             continue;

@@ -30,6 +30,8 @@ static const struct test {
      TRY_KILL, TRY_KILL_ALL},
     {"power-off", "All nodes lose power, and with it the data that they have not synced.",
      TRY_POWER, TRY_POWER, TRY_KILL, TRY_POWER},
+    {"node-scripts", "All nodes are killed at once, and their scripts start them again.",
+     TRY_SCRIPTS, TRY_SCRIPTS, TRY_KILL, TRY_KILL_ALL},
 };
 enum { TESTS = sizeof(tests) / sizeof(tests[0]) };
 
@@ -122,6 +124,7 @@ static int save_test(const struct trial *trial, const struct test *test, struct 
     struct try_file file = {.name = test->name, .comment = test->comment, .is_portable = true};
     struct observed observed = observe(trial, test);
     note_known_failures(trial, test->first_similar, test->last_similar, &file);
+    note_known_failures(trial, test->first, test->last, &file);
     bool stays_healthy = !file.is_known[TRY_CRASH] && !file.is_known[TRY_OUTAGE];
     file.is_replicated = stays_healthy && !file.is_known[TRY_LOSS] && !observed.may_diverge;
     if (stays_healthy && plan_leaves_minority(test->first))

@@ -39,6 +39,7 @@ enum try_fault {
     TRY_KILL,
     TRY_KILL_ALL,
     TRY_POWER,
+    TRY_SCRIPTS, /* All nodes are killed, and restart through the scripts that other rows skip. */
     TRY_FINAL_AUDIT, /* This row has what a run has found after its last fault had ended well. */
     TRY_FAULTS,
 };

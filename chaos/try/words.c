@@ -13,7 +13,7 @@ static double seconds_of(const json_t *object, const char *key)
 
 static bool hits_all_nodes(const struct try_row *row)
 {
-    return row->fault == TRY_KILL_ALL || row->fault == TRY_POWER;
+    return row->fault == TRY_KILL_ALL || row->fault == TRY_POWER || row->fault == TRY_SCRIPTS;
 }
 
 static void append_service(const struct try_row *row, const char *key, struct text *out)
@@ -145,14 +145,20 @@ void words_append_cell(const struct trial *trial, const struct try_row *row, enu
         append_loss(trial, row, out);
 }
 
+static const char *label_reason(const struct try_row *row)
+{
+    if (row->fault == TRY_SCRIPTS)
+        return "not counted";
+    return row->state == TRY_UNKNOWN ? "unknown" : "not tested";
+}
+
 void words_append_remark(const struct try_row *row, struct text *out)
 {
     const json_t *lagging = json_object_get(row->effect, "lagging");
     const char *lacking =
         json_string_value(json_array_get(json_object_get(row->effect, "lacking"), 0));
     if (row->reason.length) {
-        text_append(out, "%s: %s", row->state == TRY_UNKNOWN ? "unknown" : "not tested",
-                    text_get(&row->reason));
+        text_append(out, "%s: %s", label_reason(row), text_get(&row->reason));
         return;
     }
     for (size_t i = 0; i < json_array_size(lagging); i++)

@@ -388,6 +388,11 @@ const char *discovery_refuse_restart(const struct real_cluster *cluster, size_t 
     return census_refuse_restart(localhost_of(cluster)->census, node);
 }
 
+char *discovery_find_script(const struct real_cluster *cluster)
+{
+    return census_find_script(localhost_of(cluster)->census);
+}
+
 const char *discovery_refuse_clock(const struct real_cluster *cluster, size_t node)
 {
     return census_is_forked(localhost_of(cluster)->census, node) ? CENSUS_FORKED : NULL;

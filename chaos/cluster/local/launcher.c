@@ -13,6 +13,7 @@
 #include "chaos/cluster/local/localhost_internal.h"
 #include "chaos/localhost/launcher.h"
 #include "chaos/process/hidden_terminal.h"
+#include "chaos/process/interpreter.h"
 #include "proxy/base/kernel.h"
 #include "proxy/base/kernel_file.h"
 #include "proxy/wire/lab.h"
@@ -22,16 +23,6 @@ enum { PAUSE_MS = 20 };
 
 /* ---- starting -------------------------------------------------------------------------------- */
 
-/* The kernel refuses to execute a text without a #! line, and a shell then interprets it. */
-static bool needs_shell(const char *program)
-{
-    char head[80];
-    int fd = open(program, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
-    ssize_t length = fd < 0 ? 0 : read(fd, head, sizeof(head));
-    kernel_close(&fd);
-    return length >= 2 && memcmp(head, "#!", 2) != 0 && !memchr(head, '\0', (size_t)length);
-}
-
 static int make_arguments(const struct real_cluster *cluster, char ***words, struct error *error)
 {
     const struct localhost *self = localhost_of(cluster);
@@ -40,9 +31,9 @@ static int make_arguments(const struct real_cluster *cluster, char ***words, str
                                                 self->is_wrapped ? "" : "cluster.launcher", error);
     if (!program)
         return error->code;
-    if (needs_shell(program))
-        placeholders_add_word(words,
-                              process_find_program("bash", NULL) ?: memory_copy_text("/bin/sh"));
+    char *shell = interpreter_find_shell(program);
+    if (shell)
+        placeholders_add_word(words, shell);
     placeholders_add_word(words, program);
     for (size_t i = 1; i < command->count; i++)
         placeholders_add_word(words, memory_copy_text(command->items[i]));

@@ -76,8 +76,10 @@ static int start_census(struct real_cluster *cluster, const struct wire_lab *mad
     bool knows_agents = self->grows || format_has(cluster->experiment, FORMAT_JUDGES_LIFE_CYCLE);
     /* The parallel workers of a test suite would look like agents. */
     bool finds_agents = knows_agents && !self->section->localhost->is_suite;
-    /* A Procfile cannot replace the scripts of a test suite. */
-    const char *project = self->section->localhost->is_suite ? NULL : cluster->project;
+    enum localhost_restarts restarts = self->section->localhost->restarts;
+    /* A test suite can run its scripts again by itself, and so needs no warning. */
+    if (self->section->localhost->is_suite && restarts == RESTARTS_UNSTATED)
+        restarts = RESTARTS_SERVER;
     const struct census_setup setup = {.init_pid = self->init_pid,
                                        .gateway_pid =
                                            wire_lab_find_node(made, WIRE_LAB_GATEWAY)->pid,
@@ -85,7 +87,8 @@ static int start_census(struct real_cluster *cluster, const struct wire_lab *mad
                                        .keeps_output = self->section->localhost->is_suite,
                                        .finds_agents = finds_agents,
                                        .log_path = self->log_path.data,
-                                       .project = project,
+                                       .project = cluster->project,
+                                       .restarts = restarts,
                                        .page_path = self->page,
                                        .log_patterns = &cluster->log_patterns};
     return lab_entry_join(self->init_pid, error) ?: census_create(&setup, &self->census, error);

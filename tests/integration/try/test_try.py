@@ -56,6 +56,27 @@ def test_a_loss_is_a_finding_that_its_command_repeats():
     assert f'FAIL     {LOSS}' in sever(FAIL, kill['again'].removeprefix('sever '))
 
 
+def write_project_with_script(setup):
+    write_project()
+    Path('node.sh').write_text(f'set -e; {setup}; exec python3 store.py $1\n')
+    Path('start.sh').write_text('for port in 7001 7002 7003; do sh node.sh $port & done; wait\n')
+
+
+def test_a_script_that_can_restart_its_node_gets_a_test():
+    write_project_with_script('true')
+    run_try(PASS, '--save', 'saved', rows=['restart'])
+    write_project_with_script('rm -f store-$1.dat')
+    assert f'FAIL     {LOSS}' in sever(FAIL, 'run saved/node-scripts.yaml')
+
+
+def test_a_script_that_may_be_setup_is_shown_but_not_counted():
+    write_project_with_script('rm -f store-$1.dat')
+    kill, script = run_try(PASS, '--json', '--save', 'saved', rows=['kill all', 'restart'])['rows']
+    assert kill['writes_lost'] == 0 < script['writes_lost']
+    assert script['result'] == 'skipped' and '--restarts script' in script['reason']
+    assert not any('restarts:' in test.read_text() for test in Path('saved').glob('*.yaml'))
+
+
 def test_a_power_loss_takes_only_unsynced_writes():
     write_project('syncs')
     run_try(PASS, rows=['power-off'])
