@@ -62,6 +62,7 @@ static int on_started(void *context, struct real_cluster *cluster, struct error 
     const char *advice = run_images_advise(&wrap->run.experiment);
     const struct experiment_localhost *localhost = wrap->run.experiment.cluster.localhost;
     (void)cluster;
+    wrap->started_ns = monotonic_now_ns();
     wrap_files_note_start(&wrap->localhost.files);
     wrap_store_begin(wrap);
     int code = wrap_print_lab(wrap, error);
@@ -430,12 +431,14 @@ static enum verdict_outcome perform(struct wrap *wrap, bool had_directory)
     run->report.options.extra_arguments = NULL;
     run->report.options.extra_count = 0;
     offline_remember_host();
+    wrap->began_ns = wrap->started_ns = monotonic_now_ns();
     run_perform(run);
     wrap_record_remove(&wrap->record);
     enum verdict_outcome outcome = conclude(wrap, file.data);
     if (outcome != VERDICT_PASS && wrap->hooks.has_begun)
         directory_print_if_closed(run->absolute, run->experiment.cluster.user);
     run_context_forget(run);
+    wrap_files_free(&wrap->localhost.files);
     wrap_requests_free(wrap);
     run_wrap_restore(run);
     if (!wrap->hooks.has_begun)

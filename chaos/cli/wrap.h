@@ -26,7 +26,6 @@ struct wrap_localhost {
     size_t node_count;
     bool has_explained_helpers, has_launcher_ended, has_seen_fault;
     bool has_answers;       /* The user has answered a prompt of a script. */
-    bool may_keep_data;     /* The test's `fresh` may not cover all of the session's data. */
     bool has_node_script;   /* A script of the project has started only one node. */
     bool script_has_called; /* A script has used severctl or a fixture. */
     int exit_status;        /* the launcher's, as a shell would report it */
@@ -77,11 +76,12 @@ struct wrap {
     struct wrap_localhost localhost;
     struct wrap_store store;
     struct wrap_requests requests;
-    uint64_t partitioned_ns;  /* when the first partition began, or 0 */
-    uint64_t reaped_ns;       /* when exited helpers were last reaped */
-    bool has_network_fault;   /* One was active at the last tick. */
-    bool has_lab;             /* Otherwise the cluster runs on routes. */
-    bool has_failed_commands; /* All nodes have exited, and one of them with an error. */
+    uint64_t began_ns, started_ns; /* The start of the cluster lies between these times. */
+    uint64_t partitioned_ns;       /* when the first partition began, or 0 */
+    uint64_t reaped_ns;            /* when exited helpers were last reaped */
+    bool has_network_fault;        /* One was active at the last tick. */
+    bool has_lab;                  /* Otherwise the cluster runs on routes. */
+    bool has_failed_commands;      /* All nodes have exited, and one of them with an error. */
 };
 
 /* Reads the file, or makes an experiment of the options, and puts it into the run's context. */

@@ -2,6 +2,7 @@
 
 #include <fcntl.h>
 #include <fts.h>
+#include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -10,11 +11,12 @@
 
 #include "chaos/cli/wrap_shell.h"
 #include "chaos/experiment/localhost.h"
+#include "chaos/process/private_view.h"
 #include "proxy/base/file_tree.h"
 #include "proxy/base/memory.h"
 #include "proxy/base/monotonic.h"
 
-enum { ENTRIES_MAX = 200000, REMEMBERED_MAX = 50 };
+enum { ENTRIES_MAX = 200000, REMEMBERED_MAX = 50, SEARCHED_ENTRIES_MAX = 20000 };
 
 static bool is_own_output(const struct stat *file)
 {
@@ -27,15 +29,21 @@ static bool is_own_output(const struct stat *file)
 }
 
 /* These directories hold tools and results, and no data of a server. */
-static bool is_skipped(const FTSENT *entry, const char *results)
+static bool is_tool_directory(const char *name)
 {
     static const char *const names[] = {".git",        "sever-results", "node_modules",
                                         "__pycache__", ".venv",         "venv",
                                         "target",      "_build",        ".gradle"};
     for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++)
-        if (strcmp(entry->fts_name, names[i]) == 0)
+        if (strcmp(name, names[i]) == 0)
             return true;
-    return is_own_output(entry->fts_statp) || strcmp(entry->fts_path, results) == 0;
+    return false;
+}
+
+static bool is_skipped(const FTSENT *entry, const char *results)
+{
+    return is_tool_directory(entry->fts_name) || is_own_output(entry->fts_statp) ||
+           strcmp(entry->fts_path, results) == 0;
 }
 
 static int compare_names(const FTSENT **a, const FTSENT **b)
@@ -263,27 +271,11 @@ static bool add_data(const struct wrap_files *files, json_t *after, const json_t
     return fresh->count < LOCALHOST_FRESH_MAX;
 }
 
-static bool has_written_elsewhere(const struct wrap_files *files)
-{
-    const char *path;
-    const json_t *unused;
-    json_object_foreach(files->written, path, unused)
-    {
-        struct stat status;
-        bool is_known = file_tree_is_within(path, files->directory) ||
-                        file_tree_is_within(path, files->results);
-        if (!is_known && stat(path, &status) == 0 && S_ISREG(status.st_mode) &&
-            !is_own_output(&status))
-            return true;
-    }
-    return false;
-}
-
-bool wrap_files_find_data(const struct wrap_files *files, const char *commands,
+void wrap_files_find_data(const struct wrap_files *files, const char *commands,
                           struct experiment_words *fresh, struct text *warnings)
 {
     struct text key = {0}, path = {0};
-    size_t listed = fresh->count, warned = warnings->length;
+    size_t listed = fresh->count;
     append_key(files->directory, commands, &key);
     append_cache_path(&path);
     json_t *after = list_files(files->directory, files->results);
@@ -298,5 +290,59 @@ bool wrap_files_find_data(const struct wrap_files *files, const char *commands,
     json_decref(cache);
     text_free(&key);
     text_free(&path);
-    return warnings->length == warned && !has_written_elsewhere(files);
+}
+
+/* ---- hiding ---------------------------------------------------------------------------------- */
+
+/* Without the results of its build, an offline start would be slow or fail. */
+static bool belongs_to_tool(const char *path)
+{
+    char *copy = memory_copy_text(path), *rest = copy;
+    bool belongs = false;
+    for (const char *name; !belongs && (name = strsep(&rest, "/"));)
+        belongs = is_tool_directory(name) || strcmp(name, ".cache") == 0;
+    free(copy);
+    return belongs;
+}
+
+/* The search is breadth first, because a server's data rarely lies deep in such a directory. */
+static void hide_changes_below(const struct wrap_files *files, const char *directory)
+{
+    char root[PATH_MAX];
+    if (!directory || !realpath(directory, root))
+        return;
+    struct tree_snapshot tree =
+        tree_snapshot_take(root, (struct tree_snapshot_limits){.entries = SEARCHED_ENTRIES_MAX});
+    for (size_t i = 0; i < tree.count; i++) {
+        const struct tree_snapshot_entry *entry = &tree.entries[i];
+        int64_t modified_ns = entry->modified.tv_sec * (int64_t)NS_PER_S + entry->modified.tv_nsec;
+        if (!S_ISREG(entry->mode) || modified_ns < files->began_ns || belongs_to_tool(entry->path))
+            continue;
+        struct text path = {0};
+        text_append(&path, "%s/%s", root, entry->path);
+        if (!file_tree_is_within(path.data, files->results))
+            private_view_hide(path.data);
+        text_free(&path);
+    }
+    tree_snapshot_free(&tree);
+}
+
+bool wrap_files_hide_changes(const struct wrap_files *files)
+{
+    const char *path;
+    const json_t *unused;
+    if (!files->directory)
+        return true;
+    const char *const roots[] = {private_view_find_root(files->directory), "/tmp", "/var/tmp",
+                                 getenv("TMPDIR"), getenv("HOME")};
+    for (size_t i = 0; i < sizeof(roots) / sizeof(roots[0]); i++)
+        hide_changes_below(files, roots[i]);
+    json_object_foreach(files->written, path, unused)
+    {
+        struct stat status;
+        bool remains = stat(path, &status) == 0 && S_ISREG(status.st_mode);
+        if (remains && !file_tree_is_within(path, files->results) && !private_view_hide(path))
+            return false;
+    }
+    return true;
 }

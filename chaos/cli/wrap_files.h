@@ -26,9 +26,12 @@ struct wrap_files {
 void wrap_files_begin(struct wrap_files *files);
 void wrap_files_note_start(struct wrap_files *files); /* Accepts a zeroed structure. */
 /* Adds the data to `fresh`, and lines to `warnings` if that may not be all. `commands` has the
- * lines that start the cluster. Returns false if there is a sign of other data. */
-bool wrap_files_find_data(const struct wrap_files *files, const char *commands,
+ * lines that start the cluster. */
+void wrap_files_find_data(const struct wrap_files *files, const char *commands,
                           struct experiment_words *fresh, struct text *warnings);
+/* Call this in a private view. It hides the files that have changed since wrap_files_begin, also
+ * outside the project. Returns false if a file remains that a server is known to have written. */
+bool wrap_files_hide_changes(const struct wrap_files *files);
 void wrap_files_free(struct wrap_files *files);
 
 /* Returns whether this relative path names source code, a configuration or a document. */

@@ -17,19 +17,21 @@
 #include "proxy/base/monotonic.h"
 
 #define DIRECTORY ".fresh-start"
-enum { LIMIT_S = 10, CLEANUP_S = 1 };
+enum { MARGIN_S = 10, LIMIT_MAX_S = 60, CLEANUP_S = 1 };
 
 struct fresh_start {
     struct wrap_test *test;
+    const struct wrap_files *files;
+    uint64_t limit_s;
     struct run_options options;
     struct run_context context; /* Only the child uses it. */
 };
 
 static uint64_t plan(void *context, uint64_t number, size_t running)
 {
-    (void)context;
+    const struct fresh_start *start = context;
     (void)running;
-    return number == 0 ? (LIMIT_S - CLEANUP_S) * NS_PER_S : 0;
+    return number == 0 ? (start->limit_s - CLEANUP_S) * NS_PER_S : 0;
 }
 
 static struct run_result start_cluster(void *argument, uint64_t number)
@@ -47,7 +49,10 @@ static struct run_result start_cluster(void *argument, uint64_t number)
         .printer = {.event_log = &context->event_log, .experiment = &context->experiment},
         .roles_lock = PTHREAD_MUTEX_INITIALIZER};
     /* A view that cannot cover /tmp leaves it writable, and a launcher may clear its data there. */
-    if (run_enter_guarded_project(&run, true, &error) == 0 && private_view_find_root("/tmp"))
+    bool is_private =
+        run_enter_guarded_project(&run, true, &error) == 0 && private_view_find_root("/tmp");
+    /* Data that outlives the session would make a GET succeed here, but not on another machine. */
+    if (is_private && wrap_files_hide_changes(start->files))
         run_bring_up(&run, &error);
     if (run.observer)
         observer_stop(run.observer);
@@ -75,12 +80,10 @@ static bool take(void *argument, struct child_result *child)
     return true;
 }
 
-/* With --json, a program is waiting for the wrap to end. Data that outlives the session would make
- * a GET succeed here, but not on another machine. */
-static bool is_worth_starting(const struct wrap *wrap)
+static uint64_t choose_limit_s(const struct wrap *wrap)
 {
-    return wrap_test_has_excused_probe(&wrap->hooks.test) && !signals_count() &&
-           !wrap->options.json && !wrap->localhost.may_keep_data;
+    uint64_t limit_s = MARGIN_S + (wrap->started_ns - wrap->began_ns) / NS_PER_S;
+    return limit_s < LIMIT_MAX_S ? limit_s : LIMIT_MAX_S;
 }
 
 void wrap_fresh_start_refine_test(struct wrap *wrap, const char *file)
@@ -88,19 +91,22 @@ void wrap_fresh_start_refine_test(struct wrap *wrap, const char *file)
     struct run_context *run = &wrap->run;
     struct text directory = {0};
     struct error error = {0};
-    if (!is_worth_starting(wrap))
+    if (!wrap_test_has_excused_probe(&wrap->hooks.test) || signals_count())
         return;
+    uint64_t limit_s = choose_limit_s(wrap);
     signals_forbid_finish();
     signals_catch(true);
     wrap_print_line("",
                     "Starting the cluster on a copy of your files, to see which GETs need your "
                     "writes. This takes up to %d s, and Ctrl-C skips it.",
-                    LIMIT_S);
+                    (int)limit_s);
     text_append(&directory, "%s/" DIRECTORY, run->absolute);
     struct fresh_start start = {
         .test = &wrap->hooks.test,
+        .files = &wrap->localhost.files,
+        .limit_s = limit_s,
         .options = {.file = file, .out = directory.data, .json = true, .is_child = true}};
-    uint64_t kill_ns = monotonic_now_ns() + LIMIT_S * NS_PER_S;
+    uint64_t kill_ns = monotonic_now_ns() + limit_s * NS_PER_S;
     children_run(&(struct planner){.context = &start,
                                    .next = plan,
                                    .work = start_cluster,

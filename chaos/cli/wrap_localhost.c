@@ -166,8 +166,7 @@ static void record_data(struct wrap *wrap, struct text *warnings)
         text_append(&commands, "\n%s", section->launcher.items[i]);
     for (size_t i = 0; i < cluster->once.count; i++)
         text_append(&commands, "\n%s", cluster->once.items[i]);
-    wrap->localhost.may_keep_data =
-        !wrap_files_find_data(&wrap->localhost.files, commands.data, &section->fresh, warnings);
+    wrap_files_find_data(&wrap->localhost.files, commands.data, &section->fresh, warnings);
     text_free(&commands);
 }
 
@@ -200,5 +199,4 @@ void wrap_localhost_finish(void *context)
     text_free(&warnings);
     for (size_t i = 0; i < EXPERIMENT_NODES_MAX; i++)
         text_free(&own->lines[i]);
-    wrap_files_free(&own->files);
 }

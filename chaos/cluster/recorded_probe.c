@@ -211,12 +211,13 @@ static void warn_of_refusal(const struct experiment_probe *probe, struct refusal
         text_append(warnings,
                     "no node served GET %s before the first fault (%s): %s; if a fresh cluster "
                     "needs setup or data, add that to its start command, or give the probe %s "
-                    "another URL\n",
+                    "another URL%s\n",
                     path, reason,
                     is_redirect(refusal.result)
                         ? "the nodes may lack a leader, or redirect to a setup page"
                         : "look for the cause in the nodes' logs",
-                    probe->workload.probe);
+                    probe->workload.probe,
+                    recorded_probe_may_lack_data(refusal.result) ? " or 'after_write: true'" : "");
 }
 
 int recorded_probes_await(struct real_cluster *cluster, struct experiment *experiment,

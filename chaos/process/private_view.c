@@ -591,6 +591,22 @@ const char *private_view_find_root(const char *path)
     return NULL;
 }
 
+/* No symbolic link or mount is followed, so nothing outside the view can be deleted. */
+bool private_view_hide(const char *path)
+{
+    const char *root = private_view_find_root(path);
+    if (!root || !path[strlen(root)])
+        return false;
+    char *relative = memory_copy_text(path + strlen(root) + 1);
+    int top = open(root, O_PATH | O_DIRECTORY | O_CLOEXEC);
+    int parent = file_tree_open(top, dirname(relative), O_DIRECTORY);
+    bool is_hidden = parent >= 0 && unlinkat(parent, strrchr(path, '/') + 1, 0) == 0;
+    kernel_close(&parent);
+    kernel_close(&top);
+    free(relative);
+    return is_hidden;
+}
+
 void private_view_each_change(void (*visit)(void *context, const char *path), void *context)
 {
     for (size_t i = 0; i < covered_count; i++) {

@@ -73,6 +73,8 @@ bool private_view_covers(const char *path);
 /* Returns the innermost private directory that has this path, be it a project or not, or NULL.
  * The directories of `guards_system_data` do not count. */
 const char *private_view_find_root(const char *path);
+/* Removes a file from the view, while the original stays. Returns false if that is impossible. */
+bool private_view_hide(const char *path);
 /* Calls the function with each regular file that has been written under an overlay of the view. */
 void private_view_each_change(void (*visit)(void *context, const char *path), void *context);
 

@@ -1,6 +1,7 @@
 """A recorded test repeats the user's plain GETs, and fails once recovery is broken."""
 import contextlib
 import http.client
+import os
 import re
 import shlex
 import shutil
@@ -161,25 +162,20 @@ def test_after_a_write_an_exception_may_mean_missing_data():
     assert 'dropped, because GET /item got HTTP 500' in run(PASS)
 
 
-def record_write_and_health_check(script):
-    """Returns how long the wrap took to end. With --json, it would omit the fresh start."""
-    command = ['sever', 'wrap', '--out', '../out', '--nodes', '1', '--localhost', '--', 'sh', '-c']
-    with open('../screen', 'w') as output:
-        process = subprocess.Popen([*command, script], stdout=output)
-    try:
-        wait_until(lambda: 'Ctrl-C ends' in screen())
-        send(('POST', '/item', {}), ('GET', '/health', {}))
+def record_write(path, script, **options):
+    """Returns how long the wrap took to end."""
+    with wrap('--nodes', '1', script=script, **options):
+        send(('POST', '/item', {}), ('GET', path, {}))
         ctl('pause n1 --for 100ms --wait')
-    finally:
         began = time.monotonic()
-        process.terminate()
-        assert process.wait(120) == 0
     return time.monotonic() - began
 
 
 @also_as_nobody
 def test_a_get_that_needs_no_write_is_not_excused_if_it_fails_from_the_start():
-    took_s = record_write_and_health_check('python3 server.py 7001')
+    Path('old.db').touch()
+    took_s = record_write('/health', 'date >>old.db; python3 server.py 7001 3>>../data')
+    assert Path('old.db').exists() and Path('../data').exists()
     if 'after_write' in screen() and took_s >= 9:
         note_omission('the fresh start exceeded its limit on a busy machine')
         return
@@ -190,10 +186,15 @@ def test_a_get_that_needs_no_write_is_not_excused_if_it_fails_from_the_start():
     assert 'no node served GET /health before the first fault (HTTP 500)' in run(CANNOT_RUN)
 
 
-def test_data_outside_the_project_would_mislead_the_fresh_start():
-    record_write_and_health_check('python3 server.py 7001 3>>../data')
+@also_as_nobody
+def test_data_outside_the_project_does_not_mislead_the_fresh_start():
+    item = Path('../home/.shop/item').resolve()
+    item.parent.mkdir(parents=True)
+    change_server('items.add(self.path)', f'open("{item}", "w").close()')
+    change_server('items else MISSING', f'os.path.exists("{item}") else 500')
+    record_write('/item', 'python3 server.py 7001', env={**os.environ, 'HOME': item.parents[1]})
     assert 'after_write: true' in Path('../out/replay.yaml').read_text()
-    assert 'copy of your files' not in screen()
+    assert item.exists()
 
 
 def test_the_printed_command_checks_writes_like_those_of_the_user():
