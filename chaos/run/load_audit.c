@@ -1,6 +1,7 @@
 /* Lets the audit (chaos/audit) reach real nodes, with the drivers of the load. */
 #include <errno.h>
 #include <poll.h>
+#include <stdio.h>
 #include <unistd.h>
 
 #include "chaos/audit/audit.h"
@@ -264,25 +265,38 @@ static node_set find_no_exits(void *context, node_set *crashed)
     return 0;
 }
 
+static struct access begin_access(const struct load *load, const struct driver_setup *setup,
+                                  struct nemesis *nemesis, const char *subject)
+{
+    struct access access = {
+        .load = load, .setup = setup, .nemesis = nemesis, .began_ns = monotonic_now_ns()};
+    snprintf(access.progress.message, sizeof(access.progress.message), "the audit is reading %s",
+             subject);
+    return access;
+}
+
+static struct audit_setup prepare_audit(struct access *access,
+                                        const struct audit_operations *callbacks,
+                                        struct history *history)
+{
+    const struct periods *periods = nemesis_periods(access->nemesis);
+    return (struct audit_setup){.experiment = access->load->experiment,
+                                .operations = callbacks,
+                                .context = access,
+                                .periods = periods->items,
+                                .period_count = periods->count,
+                                .history = history,
+                                .baseline = &access->load->baseline};
+}
+
 int load_check_writes(const struct load *load, const struct driver_setup *setup,
                       struct nemesis *nemesis, struct history *history, uint64_t from_ns,
                       struct audit_spot_check *result, struct error *error)
 {
-    const struct periods *periods = nemesis_periods(nemesis);
     struct audit_operations during_timeline = operations;
     during_timeline.find_exits = find_no_exits;
-    struct access access = {.load = load,
-                            .setup = setup,
-                            .nemesis = nemesis,
-                            .began_ns = monotonic_now_ns(),
-                            .progress = {.message = "the audit is reading the recent writes"}};
-    struct audit_setup audit = {.experiment = load->experiment,
-                                .operations = &during_timeline,
-                                .context = &access,
-                                .periods = periods->items,
-                                .period_count = periods->count,
-                                .history = history,
-                                .baseline = &load->baseline};
+    struct access access = begin_access(load, setup, nemesis, "the recent writes");
+    struct audit_setup audit = prepare_audit(&access, &during_timeline, history);
     /* Many clients write faster than one reads, so each check would take longer than the last. */
     threads_set_quiet(load->clients, true);
     int code = audit_spot_check(&audit, from_ns, result);
@@ -298,22 +312,11 @@ int load_audit_keys(struct load *load, const struct driver_setup *setup, struct 
                                                      .find_exits = find_exits,
                                                      .find_leaders = find_leaders,
                                                      .send = send_request};
-    const struct periods *periods = nemesis_periods(nemesis);
-    struct access access = {.load = load,
-                            .setup = setup,
-                            .nemesis = nemesis,
-                            .began_ns = monotonic_now_ns(),
-                            .progress = {.message = "the audit is reading the store's writes"}};
-    struct audit_setup audit = {.experiment = load->experiment,
-                                .operations = &for_keys,
-                                .context = &access,
-                                .periods = periods->items,
-                                .period_count = periods->count,
-                                .checks_only_keys = true,
-                                .only_warns = only_warns,
-                                .history = &load->history,
-                                .probes = &load->probe_history,
-                                .baseline = &load->baseline};
+    struct access access = begin_access(load, setup, nemesis, "the store's writes");
+    struct audit_setup audit = prepare_audit(&access, &for_keys, &load->history);
+    audit.checks_only_keys = true;
+    audit.only_warns = only_warns;
+    audit.probes = &load->probe_history;
     int code = audit_run(&audit, &load->audit, error);
     return is_interrupted(&access) ? error_set(error, -ECANCELED, "interrupted") : code;
 }
@@ -322,26 +325,18 @@ int load_audit(struct load *load, const struct driver_setup *setup, struct nemes
                struct observer *observer, const struct report *report, struct error *error)
 {
     const struct periods *periods = nemesis_periods(nemesis);
-    struct access access = {.load = load,
-                            .setup = setup,
-                            .nemesis = nemesis,
-                            .observer = observer,
-                            .report = report,
-                            .began_ns = monotonic_now_ns(),
-                            .progress = {.message = "the audit is reading the data of each node"}};
-    struct audit_setup audit = {.experiment = load->experiment,
-                                .operations = &operations,
-                                .context = &access,
-                                .periods = periods->marked ?: periods->items,
-                                .period_count = periods->marked_count ?: periods->count,
-                                .leaders = periods->leaders,
-                                .startup = periods->startup,
-                                .has_stalled = periods->stall_count > 0,
-                                .history = &load->history,
-                                .probes = &load->probe_history,
-                                .baseline = &load->baseline,
-                                .traffic = load->network.links ? &load->network : NULL,
-                                .silent = looks_for_silence(load) ? load->silent : NULL};
+    struct access access = begin_access(load, setup, nemesis, "the data of each node");
+    access.observer = observer;
+    access.report = report;
+    struct audit_setup audit = prepare_audit(&access, &operations, &load->history);
+    audit.periods = periods->marked ?: periods->items;
+    audit.period_count = periods->marked_count ?: periods->count;
+    audit.leaders = periods->leaders;
+    audit.startup = periods->startup;
+    audit.has_stalled = periods->stall_count > 0;
+    audit.probes = &load->probe_history;
+    audit.traffic = load->network.links ? &load->network : NULL;
+    audit.silent = looks_for_silence(load) ? load->silent : NULL;
     direct_end_abandoned(setup, periods->items[periods->count - 1].alive);
     int code = audit_run(&audit, &load->audit, error);
     cluster_retest_replicas(load->cluster, false);
