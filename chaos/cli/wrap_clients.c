@@ -152,10 +152,10 @@ static enum store_loss classify_loss(const struct wrap *wrap, const json_t *surv
 }
 
 /* Every node of a stack runs in an image, whose writes never reach the user's files. */
-static void start_clients(struct wrap *wrap)
+static void start_clients(struct wrap *wrap, const struct recognized_store *store)
 {
     struct wrap_store *own = &wrap->store;
-    struct store_plan plan = {0};
+    struct store_plan plan = {.loss_window_ns = store->loss_window_ns};
     struct error error = {0};
     json_t *survey = NULL;
     int code = survey_session(wrap, &own->found, &survey, &error);
@@ -189,7 +189,7 @@ static void examine_store(struct wrap *wrap)
     if (may_search && needs_login(&own->found))
         try_next_login(wrap);
     else if (accepts_writes && !would_lose_table(wrap, store) && is_whole_stack(wrap, store))
-        start_clients(wrap);
+        start_clients(wrap, store);
     else if (may_search && has_waited && may_have_changed_leader(&own->found))
         search_again(wrap);
 }

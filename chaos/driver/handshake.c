@@ -9,12 +9,17 @@
 
 #include "chaos/driver/resp_client.h"
 #include "proxy/base/memory.h"
+#include "proxy/base/monotonic.h"
 #include "proxy/base/wait.h"
 
 #define UNUSED_KEY "sever00000000k0" /* It resembles the keys of a test. */
 #define READ_ONLY "is read-only"
 #define NOT_PERMITTED "denies access: set SEVER_USER and SEVER_PASSWORD to a user who may write"
 #define NOT_INITIALIZED "was not initialized at startup: initialize the cluster in your script"
+
+/* With `appendfsync everysec`, Redis postpones write() for up to 2 s while an fsync is running.
+ * The third second allows for its coarse clock. */
+#define EVERYSEC_WINDOW_NS (3 * NS_PER_S)
 
 enum { MONGODB_RESPONSE_MAX = 16384 };
 
@@ -137,6 +142,28 @@ static bool find_redis_obstacle(const struct driver_endpoint *endpoint, uint64_t
     return has_responded;
 }
 
+static bool may_evict_any_key(const char *info)
+{
+    bool has_memory_limit = !resp_info_has_line(info, strlen(info), "maxmemory:0");
+    return has_memory_limit && strstr(info, "maxmemory_policy:allkeys-");
+}
+
+/* Returns false after a timeout. A server that refuses CONFIG is assumed to use the default. */
+static bool read_appendfsync(const struct driver_endpoint *endpoint, uint64_t deadline_ns,
+                             struct handshake *result)
+{
+    static const char *const words[] = {"CONFIG", "GET", "appendfsync"};
+    struct resp_client *client = resp_client_open(endpoint);
+    struct resp_reply reply;
+    bool sent;
+    int code = resp_client_call(client, words, 3, deadline_ns, &reply, &sent, &(struct error){0});
+    bool is_known = code == 0 && reply.kind == RESP_ARRAY && reply.integer == 2;
+    if (!is_known || resp_info_has_line(reply.text, reply.length, "everysec"))
+        result->loss_window_ns = EVERYSEC_WINDOW_NS;
+    resp_client_close(client);
+    return code != -ETIMEDOUT;
+}
+
 /* raftkv's driver returns all sections of INFO, whereas Redis's own returns only one. */
 bool handshake_redis(const struct driver_endpoint *endpoint, uint64_t deadline_ns,
                      struct handshake *result)
@@ -156,6 +183,10 @@ bool handshake_redis(const struct driver_endpoint *endpoint, uint64_t deadline_n
     else
         result->obstacle = READ_ONLY;
     result->is_cache = !resp_info_has_line(info, status.length, "aof_enabled:1");
+    if (may_evict_any_key(info))
+        result->loss_window_ns = UINT64_MAX;
+    else if (is_confirmed && !result->is_cache)
+        is_confirmed = read_appendfsync(endpoint, deadline_ns, result);
     if (result->is_witness || result->is_sharded)
         result->primary_port = 0;
     else if (resp_info_field(info, status.length, "master_port", port, sizeof(port)))

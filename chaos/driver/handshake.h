@@ -12,6 +12,8 @@ struct handshake {
     uint16_t primary_port;
     bool is_primary, is_witness, is_cache, is_sharded;
     bool delays_commits; /* It is configured to acknowledge a write before it stores it. */
+    /* Its settings permit the loss of writes up to this age, which is UINT64_MAX for any age. */
+    uint64_t loss_window_ns;
     /* This says why Sever's client cannot write here, or is NULL. It follows the node's name. */
     const char *obstacle;
     bool needs_login;  /* The server has refused the login, so another attempt would not help. */

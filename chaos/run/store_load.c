@@ -11,6 +11,7 @@
 #include "chaos/experiment/expect/optional.h"
 #include "chaos/nemesis/spans.h"
 #include "chaos/run/key_prefix.h"
+#include "chaos/run/loss_window.h"
 #include "chaos/run/store_marker.h"
 #include "chaos/run/timeline.h"
 #include "chaos/workload/unique_keys.h"
@@ -287,6 +288,14 @@ static void expect_no_loss(struct experiment *experiment)
     ARRAY_APPEND(experiment->expectations, experiment->expectation_count, expectation);
 }
 
+static bool is_loss_permitted(const struct store_load *self)
+{
+    struct loss_window window = {.length_ns = self->plan.loss_window_ns};
+    window.records = nemesis_records(self->run->nemesis, &window.record_count);
+    window.exits = nemesis_exits(self->run->nemesis, &window.exit_count);
+    return loss_window_covers(&window, &self->load.history);
+}
+
 static void take_findings(const struct store_load *self, bool has_met_fault)
 {
     struct run_context *context = self->run->context;
@@ -295,8 +304,14 @@ static void take_findings(const struct store_load *self, bool has_met_fault)
     const struct check_keys *keys = &audit->keys;
     bool has_kept_all = !keys->lost && !keys->doubtful && keys->checked == keys->acknowledged;
     bool is_decided = keys->lost || (has_kept_all && has_met_fault);
+    bool can_fail = self->plan.loss == STORE_LOSS_FAILS;
     self->run->load.audit.keys = *keys;
-    if (is_decided && self->plan.loss == STORE_LOSS_FAILS)
+    if (can_fail && keys->lost && is_loss_permitted(self))
+        text_append(warnings,
+                    "%s; the store's settings permit this loss, so check appendfsync and "
+                    "maxmemory-policy\n",
+                    keys->summary);
+    else if (can_fail && is_decided)
         expect_no_loss(&context->experiment);
     else if (!has_kept_all)
         text_append(warnings, "%s\n", keys->summary);

@@ -127,3 +127,10 @@
   defect: >-
     The test demands a pass without awaiting the requests that it needs. On a busy machine, it also
     fails with the release.
+
+- releases: [1ecc059a]
+  jobs: ["*/test_store_load::test_a_lost_write_fails_the_session"]
+  subject: verdict
+  defect: >-
+    The test demands a failure when Redis loses only its last second of writes, which a healthy
+    Redis with `appendfsync everysec` also does on a slow disk.

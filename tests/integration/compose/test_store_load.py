@@ -192,3 +192,14 @@ def test_the_clients_log_in_if_only_the_primary_has_a_password():
         await_writes()
         ctl("restart copy")
         ctl("wait ready")
+
+
+def test_a_loss_that_the_settings_permit_only_warns():
+    prepare_wrap("--maxmemory", "1gb", "--maxmemory-policy", "allkeys-lru")
+    with wrap("--load", "compose.yaml"):
+        await_writes()
+        wait_until(lambda: int(ask_redis("dbsize")) >= 20)
+        keys = set(ask_redis("keys", "*").split()) - set(ask_redis("keys", MARKER).split())
+        ask_redis("del", *keys)  # A real eviction might also choose the marker.
+        restart_db()
+    assert "the store's settings permit this loss" in screen() and NO_LOSS not in screen()

@@ -29,7 +29,9 @@ def write_redis(*options, **keys):
     layers = [*oci.small(), oci.Layer().programs("redis-server", "redis-cli").directory("/data")]
     image = oci.write(Path("redis").resolve(), "7", layers, Entrypoint=["redis-server"],
                       WorkingDir="/data")
-    db = {"image": image, "command": ["--port", "7000", "--appendonly", "yes", *options], **keys}
+    # With the default, everysec, a kill loses the latest writes if the machine's disk is slow.
+    command = ["--port", "7000", "--appendonly", "yes", "--appendfsync", "no", *options]
+    db = {"image": image, "command": command, **keys}
     Path("compose.yaml").write_text(json.dumps({"services": {"db": db}}))
 
 
