@@ -41,11 +41,12 @@ static void choose_restarts(struct cluster_survey *survey, const struct real_clu
     struct experiment_localhost *own = survey->section->localhost;
     if (!own->launcher.count || own->restarts != RESTARTS_UNSTATED)
         return;
-    char *script = discovery_find_script(cluster);
-    if (script)
-        json_object_set_new(survey->result, "skipped_script", json_string(script));
-    else
+    bool can_repeat = false;
+    char *script = discovery_find_script(cluster, &can_repeat);
+    if (!script)
         own->restarts = RESTARTS_SCRIPT;
+    else if (can_repeat)
+        json_object_set_new(survey->result, "skipped_script", json_string(script));
     free(script);
 }
 

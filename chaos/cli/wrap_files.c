@@ -305,6 +305,14 @@ static bool belongs_to_tool(const char *path)
     return belongs;
 }
 
+static bool is_edited_source(const struct wrap_files *files, const char *path)
+{
+    if (!file_tree_is_within(path, files->directory))
+        return false;
+    const char *relative = path + strlen(files->directory) + 1;
+    return json_object_get(files->before, relative) && guess_origin(files, relative) == ORIGIN_USER;
+}
+
 /* The search is breadth first, because a server's data rarely lies deep in such a directory. */
 static void hide_changes_below(const struct wrap_files *files, const char *directory)
 {
@@ -320,7 +328,7 @@ static void hide_changes_below(const struct wrap_files *files, const char *direc
             continue;
         struct text path = {0};
         text_append(&path, "%s/%s", root, entry->path);
-        if (!file_tree_is_within(path.data, files->results))
+        if (!file_tree_is_within(path.data, files->results) && !is_edited_source(files, path.data))
             private_view_hide(path.data);
         text_free(&path);
     }

@@ -17,7 +17,7 @@
 #include "proxy/base/monotonic.h"
 
 #define DIRECTORY ".fresh-start"
-enum { MARGIN_S = 10, LIMIT_MAX_S = 60, CLEANUP_S = 1 };
+enum { MARGIN_S = 10, LIMIT_MAX_S = 60, JSON_LIMIT_S = 4, CLEANUP_S = 1 };
 
 struct fresh_start {
     struct wrap_test *test;
@@ -82,6 +82,8 @@ static bool take(void *argument, struct child_result *child)
 
 static uint64_t choose_limit_s(const struct wrap *wrap)
 {
+    if (wrap->options.json) /* A program is waiting for the wrap to end. */
+        return JSON_LIMIT_S;
     uint64_t limit_s = MARGIN_S + (wrap->started_ns - wrap->began_ns) / NS_PER_S;
     return limit_s < LIMIT_MAX_S ? limit_s : LIMIT_MAX_S;
 }

@@ -11,6 +11,7 @@
 #include "chaos/nemesis/nemesis.h"
 #include "chaos/process/process.h"
 #include "chaos/run/directory.h"
+#include "proxy/base/monotonic.h"
 #include "proxy/base/text_file.h"
 
 /* Only a disk recovers its directory, so the servers would start without their latest data. */
@@ -75,7 +76,7 @@ void wrap_localhost_describe(const struct wrap *wrap, struct wire_lab *made)
 
 static void note_scripts(struct wrap *wrap)
 {
-    char *script = discovery_find_script(wrap->cluster);
+    char *script = discovery_find_script(wrap->cluster, &(bool){false});
     wrap->localhost.has_node_script |= script != NULL;
     free(script);
 }
@@ -124,6 +125,7 @@ bool wrap_localhost_follow(struct wrap *wrap, const struct nemesis *nemesis, boo
         note_first_fault(wrap, nemesis);
     if (own->node_count < cluster->node_count) {
         wrap->inspection.pause_ns = 0;
+        wrap->started_ns = monotonic_now_ns();
         if (is_partitioned)
             text_append(&warnings, "the active partitions do not include a new node: heal them, "
                                    "and make them again\n");

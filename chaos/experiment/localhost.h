@@ -12,7 +12,7 @@
 #define LOCALHOST_LAUNCHER "launcher" /* severd's name for the processes that belong to no node */
 enum { SERVER_PORTS_MAX = 8, LOCALHOST_FRESH_MAX = 4096, LOCALHOST_EDITS = 6 };
 
-/* The key `restarts` says what a restart repeats if a script of the project has started the node. */
+/* The key `restarts` says what a restart repeats if the project has a script for the node. */
 enum localhost_restarts {
     RESTARTS_UNSTATED, /* It repeats the server, and warns of the script. */
     RESTARTS_SERVER,

@@ -119,8 +119,8 @@ bool census_is_forked(struct census *census, size_t node);
 #define CENSUS_FORKED                                                                              \
     "it was forked from the same process as another node, and has no command of its own"
 /* Returns the path within the project of a script that has started only one node, or NULL. The
- * caller frees it. */
-char *census_find_script(struct census *census);
+ * caller frees it. *can_repeat says whether a restart could run that script. */
+char *census_find_script(struct census *census, bool *can_repeat);
 /* Returns why a restart with the launcher's commands is known to fail, or NULL. */
 const char *census_refuse_restart(struct census *census, size_t node);
 /* Returns true once, and appends a message, if a restart that lacked something has ended before it

@@ -318,10 +318,11 @@ void restarts_forget(struct restart *restart);
 /* Returns the program whose command starts the part's server, apart from any script. */
 struct program *restarts_find_server(const struct census_node *node, const struct part *part);
 
-/* Returns the script that a restart of the part repeats, or NULL. */
-struct program *scripts_find_repeated(const struct census_node *node, const struct part *part);
-/* Warns once of each script that a restart skips, unless the user has asked for that. */
-void scripts_warn_of_skipped(const struct census_node *node, const struct part *part);
+/* Returns the program that a restart repeats, which is the server or its script. */
+const struct program *scripts_choose_repeated(const struct census_node *node,
+                                              const struct program *server);
+/* Warns once of each script that a restart of the server skips, unless the user wants that. */
+void scripts_warn_of_skipped(const struct census_node *node, const struct program *server);
 
 void channels_note_exec(struct census *census, struct program *program);
 void channels_record(struct census *census);

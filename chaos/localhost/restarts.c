@@ -73,11 +73,6 @@ struct program *restarts_find_server(const struct census_node *node, const struc
     return maker->command.path && !restarts_has_started_other_node(node, maker) ? maker : program;
 }
 
-static const struct program *find_repeated(const struct census_node *node, const struct part *part)
-{
-    return scripts_find_repeated(node, part) ?: restarts_find_server(node, part);
-}
-
 static bool has_word(char *const *words, const char *word)
 {
     while (*words && strcmp(value_of(*words), word) != 0)
@@ -117,7 +112,8 @@ void restarts_note_listen(const struct call *call)
 
 const char *restarts_refuse(const struct census_node *node, const struct part *part)
 {
-    const struct command *command = &find_repeated(node, part)->command;
+    const struct program *server = restarts_find_server(node, part);
+    const struct command *command = &scripts_choose_repeated(node, server)->command;
     if (parts_share_command(node))
         return CENSUS_FORKED;
     if (!command->path)
@@ -333,14 +329,16 @@ static char **make_shell_command(const struct command *command)
 int restarts_spawn(struct census_node *node, struct part *part, struct process_setup setup,
                    struct watch **watch, struct error *error)
 {
-    const struct program *program = find_repeated(node, part);
+    const struct program *server = restarts_find_server(node, part);
+    const struct program *program = scripts_choose_repeated(node, server);
     const struct command *command = &program->command;
     restarts_forget(&part->restart);
     prepare(node, &part->restart, program, &setup);
-    scripts_warn_of_skipped(node, part);
+    if (program == server)
+        scripts_warn_of_skipped(node, server);
     restarts_use_command(&setup, command);
     setup.inheritance = command->inheritance;
-    char **words = scripts_find_repeated(node, part) ? make_shell_command(command) : NULL;
+    char **words = program == server ? NULL : make_shell_command(command);
     if (words) {
         setup.program = words[0];
         setup.arguments = words;

@@ -1,6 +1,6 @@
 /* Finds the script of the project that has started the server of one node.
  *
- * Such a script may be one-time setup or the way to restart the node, so the key `restarts` decides.
+ * Such a script may be one-time setup or a part of each start, so the key `restarts` decides.
  * The census records each exec, so the script is an ancestor even if the server has replaced it. */
 #include <fcntl.h>
 #include <stdlib.h>
@@ -74,57 +74,60 @@ static bool starts_cluster(const struct census_node *node, const struct program 
                                         : agents_is_launcher(program);
 }
 
-/* Returns the topmost script, or NULL. */
-static struct program *find_script(const struct census_node *node, const struct part *part)
+struct script {
+    const struct program *program; /* Both members are NULL if there is no script. */
+    char *name;                    /* The caller frees this path within the project. */
+};
+
+/* Returns the topmost script. */
+static struct script find_script(const struct census_node *node, const struct program *server)
 {
-    struct program *script = NULL;
-    if (!node->census->project)
-        return NULL;
-    const struct program *server = restarts_find_server(node, part);
-    for (struct program *at = server->parent; at && !starts_cluster(node, at); at = at->parent) {
+    const char *project = node->census->project;
+    struct script script = {0};
+    for (const struct program *at = server->parent; project && at && !starts_cluster(node, at);
+         at = at->parent) {
         char *path = find_executed_file(&at->command);
-        if (path && is_project_script(path, node->census->project) &&
-            !names_file(&server->command, path))
-            script = at;
+        if (path && is_project_script(path, project) && !names_file(&server->command, path)) {
+            const char *name = path + strlen(project);
+            free(script.name);
+            script = (struct script){at, memory_copy_text(name + (*name == '/'))};
+        }
         free(path);
     }
     return script;
 }
 
-/* Returns the script's path within the project, or NULL. The caller frees it. */
-static char *name_script(const struct census_node *node, const struct part *part)
-{
-    const struct program *script = find_script(node, part);
-    char *path = script ? find_executed_file(&script->command) : NULL, *name = NULL;
-    if (path && file_tree_is_within(path, node->census->project)) {
-        const char *rest = path + strlen(node->census->project);
-        name = memory_copy_text(rest + (*rest == '/'));
-    }
-    free(path);
-    return name;
-}
-
-char *census_find_script(struct census *census)
-{
-    char *name = NULL;
-    pthread_mutex_lock(&census->lock);
-    for (size_t i = 0; i < census->node_count; i++)
-        for (size_t k = 0; !name && k < census->nodes[i].part_count; k++)
-            name = name_script(&census->nodes[i], &census->nodes[i].parts[k]);
-    pthread_mutex_unlock(&census->lock);
-    return name;
-}
-
 /* Each part restarts separately, so a script that has started two of them would run twice. */
-struct program *scripts_find_repeated(const struct census_node *node, const struct part *part)
+static bool is_repeatable(const struct census_node *node, const struct program *script)
+{
+    size_t count = 0;
+    for (size_t k = 0; k < node->part_count; k++)
+        count += program_descends(node->parts[k].origin, script);
+    return count == 1;
+}
+
+char *census_find_script(struct census *census, bool *can_repeat)
+{
+    struct script script = {0};
+    pthread_mutex_lock(&census->lock);
+    for (size_t i = 0; !script.name && i < census->node_count; i++) {
+        const struct census_node *node = &census->nodes[i];
+        for (size_t k = 0; !script.name && k < node->part_count; k++)
+            script = find_script(node, restarts_find_server(node, &node->parts[k]));
+        *can_repeat = is_repeatable(node, script.program);
+    }
+    pthread_mutex_unlock(&census->lock);
+    return script.name;
+}
+
+const struct program *scripts_choose_repeated(const struct census_node *node,
+                                              const struct program *server)
 {
     if (node->census->setup.restarts != RESTARTS_SCRIPT)
-        return NULL;
-    struct program *script = find_script(node, part);
-    for (size_t k = 0; script && k < node->part_count; k++)
-        if (&node->parts[k] != part && program_descends(node->parts[k].origin, script))
-            return NULL;
-    return script;
+        return server;
+    struct script script = find_script(node, server);
+    free(script.name);
+    return script.program && is_repeatable(node, script.program) ? script.program : server;
 }
 
 static bool has_warned(const struct census *census, const char *script)
@@ -135,12 +138,12 @@ static bool has_warned(const struct census *census, const char *script)
     return false;
 }
 
-void scripts_warn_of_skipped(const struct census_node *node, const struct part *part)
+void scripts_warn_of_skipped(const struct census_node *node, const struct program *server)
 {
     struct census *census = node->census;
-    if (census->setup.restarts == RESTARTS_SERVER || scripts_find_repeated(node, part))
+    if (census->setup.restarts == RESTARTS_SERVER)
         return;
-    char *name = name_script(node, part);
+    char *name = find_script(node, server).name;
     if (!name || has_warned(census, name)) {
         free(name);
         return;

@@ -185,7 +185,8 @@ static bool take_run(void *context, struct child_result *child)
     bool has_started = result->operations > 0 || runner->effects > 0;
     runner->is_held = false;
     runner->took_ns += child->took_ns;
-    trial->writes_checked += number_of(result->audit, "writes_checked");
+    if (row->fault != TRY_SCRIPTS) /* Its losses would not count either. */
+        trial->writes_checked += number_of(result->audit, "writes_checked");
     collect_warnings(trial, text_get(&result->warnings));
     /* The table shows whether the others took over. */
     json_object_del(trial->warnings, failover_warning(FAILOVER_UNTESTED));
@@ -252,8 +253,11 @@ static void make_up_writes(struct runner *runner, uint64_t limit_s)
     uint64_t write_ns = runner->took_ns / trial->writes_checked;
     uint64_t load_s = 2 + (TRY_WRITES_MIN - trial->writes_checked) * write_ns / NS_PER_S;
     const struct try_row *last = &trial->rows[trial->row_count - 1];
-    while (last->state != TRY_PASS)
+    while (last->state != TRY_PASS || last->fault == TRY_SCRIPTS) {
+        if (last == trial->rows)
+            return;
         last--;
+    }
     plan_insert_row(trial, trial->row_count, last->fault, text_get(&last->target));
     text_append(&trial->rows[trial->row_count - 1].name, " again");
     run_pending_rows(runner, (load_s < limit_s ? load_s : limit_s) * NS_PER_S);

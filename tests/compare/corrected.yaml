@@ -134,3 +134,13 @@
   defect: >-
     The test demands a failure when Redis loses only its last second of writes, which a healthy
     Redis with `appendfsync everysec` also does on a slow disk.
+
+- releases: [1ecc059a]
+  jobs: ["*/test_scripts::test_each_skipped_script_of_the_project_gets_one_warning"]
+  subject: verdict
+  defect: The test demands that a warning advises a Procfile, and not the key 'restarts'.
+
+- releases: [1ecc059a]
+  jobs: ["*/test_recorded::test_data_outside_the_project_would_mislead_the_fresh_start"]
+  subject: verdict
+  defect: The test demands that an HTTP 500 is excused for a GET that needs no data.

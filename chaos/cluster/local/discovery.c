@@ -388,9 +388,9 @@ const char *discovery_refuse_restart(const struct real_cluster *cluster, size_t 
     return census_refuse_restart(localhost_of(cluster)->census, node);
 }
 
-char *discovery_find_script(const struct real_cluster *cluster)
+char *discovery_find_script(const struct real_cluster *cluster, bool *can_repeat)
 {
-    return census_find_script(localhost_of(cluster)->census);
+    return census_find_script(localhost_of(cluster)->census, can_repeat);
 }
 
 const char *discovery_refuse_clock(const struct real_cluster *cluster, size_t node)

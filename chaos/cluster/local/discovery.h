@@ -29,8 +29,8 @@ void discovery_note_steps(struct real_cluster *cluster, size_t count);
 /* Returns why a restart of the node is known to fail, or NULL. */
 const char *discovery_refuse_restart(const struct real_cluster *cluster, size_t node);
 /* Returns the name of a script of the project that has started only one node, or NULL. The caller
- * frees it. */
-char *discovery_find_script(const struct real_cluster *cluster);
+ * frees it. *can_repeat says whether a restart could run that script. */
+char *discovery_find_script(const struct real_cluster *cluster, bool *can_repeat);
 /* Returns why the node cannot have a clock of its own, or NULL. */
 const char *discovery_refuse_clock(const struct real_cluster *cluster, size_t node);
 /* Fails if a node has not returned because Sever could not repeat its start, which is not a crash.

@@ -156,18 +156,26 @@ def test_after_a_write_an_exception_may_mean_missing_data():
     with wrap('--nodes', '1', script='python3 server.py 7001'):
         send(('GET', '/health', {}), ('POST', '/item', {}), ('GET', '/item', {}))
         ctl('pause n1 --for 100ms --wait')
-    assert 'does not repeat your writes' in screen()
+    assert 'does not repeat your writes' in screen() and 'copy of your files' in screen()
     lines = Path('../out/replay.yaml').read_text().splitlines()
     assert ['/item' in line for line in lines if 'after_write: true' in line] == [True]
     assert 'dropped, because GET /item got HTTP 500' in run(PASS)
 
 
 def record_write(path, script, **options):
-    """Returns how long the wrap took to end."""
-    with wrap('--nodes', '1', script=script, **options):
+    """Returns how long the wrap took to end. With --json, its fresh start would get less time."""
+    command = ['sever', 'wrap', '--out', '../out', '--nodes', '1', '--localhost', '--', 'sh', '-c']
+    with open('../screen', 'w') as output:
+        process = subprocess.Popen([*command, script], stdout=output, **options)
+    try:
+        wait_until(lambda: 'Ctrl-C ends' in screen())
         send(('POST', '/item', {}), ('GET', path, {}))
         ctl('pause n1 --for 100ms --wait')
+        Path('server.py').touch()  # An edit by the user is not data.
+    finally:
         began = time.monotonic()
+        process.terminate()
+        assert process.wait(120) == 0
     return time.monotonic() - began
 
 
