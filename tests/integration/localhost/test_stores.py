@@ -28,7 +28,7 @@ ETCD = '''echo started >>starts
             --listen-peer-urls $host:600$n --initial-advertise-peer-urls $host:600$n &
     done
     wait'''
-REDIS = "redis-server --save '' --appendonly yes --port 7001"
+REDIS = "redis-server --save '' --appendonly yes --appendfsync no --port 7001"
 
 
 def setup_function():
