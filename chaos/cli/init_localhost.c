@@ -157,9 +157,8 @@ static void append_cluster(const struct draft *draft, struct text *out)
         "  fresh: []\n",
         draft->client ?: "");
     if (json_object_get(draft->survey, "skipped_script"))
-        text_append(out,
-                    "  # Use this if the script that starts a node also serves to restart it.\n"
-                    "  # restarts: script\n");
+        text_append(out, "  # Should a restart run the script of its node? If not, write server.\n"
+                         "  # restarts: script\n");
     if (!draft->survey)
         text_append(
             out,
@@ -240,11 +239,16 @@ static void append_experiment(const struct draft *draft, struct text *out)
     if (has_single_server_store(draft) && has_workload(draft))
         text_append(out, "audit: {replicated: false}\n");
     append_requests(draft, out);
+    bool keeps_writes = has_workload(draft) && survey_must_keep_writes(draft->survey);
     bool may_lose = json_is_true(json_object_get(draft->survey, "is_asynchronous"));
     text_append(out, "expect:\n");
     if (draft->client)
         text_append(out, "  - linearizable\n");
-    else if (has_workload(draft) && survey_must_keep_writes(draft->survey) && !may_lose)
+    else if (keeps_writes && may_lose)
+        text_append(
+            out, "  # Asynchronous replicas can lose writes in a failover, so a loss only warns.\n"
+                 "  # That warning names the expectation that makes it a failure.\n");
+    else if (keeps_writes)
         text_append(out, "  - no acknowledged write lost\n");
     if (draft->options->role)
         text_append(out, "  - at most one leader within 2s\n");

@@ -99,7 +99,7 @@ struct restart {
     struct text unsent;  /* These messages have yet to be repeated on that channel. */
     uint64_t checked_ns; /* This is 0 until the server has sent a message there. */
     uint64_t waited_ns;  /* It has slept for this long since that message. */
-    bool lacks_reader, has_failed;
+    bool lacks_reader, has_failed, runs_script;
 };
 
 /* A process of the cluster has sent a signal that tells the server to exit (stops.c). */
@@ -323,6 +323,8 @@ const struct program *scripts_choose_repeated(const struct census_node *node,
                                               const struct program *server);
 /* Warns once of each script that a restart of the server skips, unless the user wants that. */
 void scripts_warn_of_skipped(const struct census_node *node, const struct program *server);
+/* Warns that a restart has run a script, which has ended without opening a port. */
+void scripts_warn_of_failure(const struct census_node *node);
 
 void channels_note_exec(struct census *census, struct program *program);
 void channels_record(struct census *census);

@@ -159,6 +159,8 @@ static void note_exit(struct census_node *node, struct part *part)
     for (int i = 0; !heir && i < HEIR_SCANS; i++)
         heir = find_heir(node, part, status);
     pid_t rival = was_starting && !heir ? holders_find_rival(node, part) : 0;
+    if (was_starting && !heir && !rival && part->restart.runs_script)
+        scripts_warn_of_failure(node);
     if (heir)
         pass_on(node, part, heir, status);
     else if (rival)

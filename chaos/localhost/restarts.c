@@ -334,6 +334,7 @@ int restarts_spawn(struct census_node *node, struct part *part, struct process_s
     const struct command *command = &program->command;
     restarts_forget(&part->restart);
     prepare(node, &part->restart, program, &setup);
+    part->restart.runs_script = program != server;
     if (program == server)
         scripts_warn_of_skipped(node, server);
     restarts_use_command(&setup, command);

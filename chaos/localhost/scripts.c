@@ -162,3 +162,11 @@ void scripts_warn_of_skipped(const struct census_node *node, const struct progra
                     name);
     placeholders_add_word(&census->skipped_scripts, name);
 }
+
+void scripts_warn_of_failure(const struct census_node *node)
+{
+    text_append(&node->census->notices,
+                "the restart of %s ran its script again, which ended without opening a port. If "
+                "that script is one-time setup, change 'restarts' from script to server\n",
+                node->name);
+}

@@ -83,7 +83,8 @@ def test_a_recorded_test_notices_a_broken_script_that_is_added_later():
         ctl('wait ready')
     write_script('node.sh', '#!/bin/sh -e\nmkdir data-$1\nexec python3 member.py $1')
     Path('start.sh').write_text(THREE.replace('python3 member.py', './node.sh'))
-    assert 'FAIL     no node crashes' in sever(FAIL, 'run ../out/replay.yaml')
+    output = ' '.join(sever(FAIL, 'run ../out/replay.yaml').split())
+    assert 'FAIL no node crashes' in output and 'from script to server' in output
 
 
 def test_one_time_setup_is_skipped_unless_the_user_asks_for_it():
