@@ -189,6 +189,12 @@ static int settle_probes(struct real_cluster *cluster, struct experiment *experi
     return code == -ETIMEDOUT ? 0 : code;
 }
 
+/* A cluster that reports missing data before the faults must still be able to do so afterwards. */
+static bool keeps_request(struct refusal refusal)
+{
+    return is_rejection(refusal.result) && refusal.result != TOO_MANY_REQUESTS;
+}
+
 static void warn_of_refusal(const struct experiment_probe *probe, struct refusal refusal,
                             struct text *warnings)
 {
@@ -199,9 +205,11 @@ static void warn_of_refusal(const struct experiment_probe *probe, struct refusal
     if (refusal.missing_data)
         text_append(warnings,
                     "the probe %s was dropped, because GET %s got %s before the first fault; a "
-                    "fresh cluster may lack its data, so Sever only opened connections instead; "
+                    "fresh cluster may lack its data, so Sever only %s; "
                     "to check the data, record the test with --write and --read\n",
-                    probe->workload.probe, path, refusal.missing_data > 0 ? reason : "no response");
+                    probe->workload.probe, path, refusal.missing_data > 0 ? reason : "no response",
+                    keeps_request(refusal) ? "checked that its response got no worse"
+                                           : "opened connections instead");
     else if (refusal.result == -EINPROGRESS)
         text_append(warnings,
                     "the probe %s was dropped, because the response to GET %s did not end even "
@@ -231,7 +239,10 @@ int recorded_probes_await(struct real_cluster *cluster, struct experiment *exper
         struct refusal refusal = attempts[i].refusal;
         if (refusal.result)
             warn_of_refusal(probe, refusal, warnings);
-        probe->only_connects |= refusal.missing_data || refusal.result == -EINPROGRESS;
+        if (keeps_request(refusal))
+            probe->recorded_status = refusal.result;
+        else
+            probe->only_connects |= refusal.missing_data || refusal.result == -EINPROGRESS;
     }
     free(attempts);
     return code;

@@ -13,9 +13,10 @@ int recorded_probe_choose_result(int one, int other);
 bool recorded_probe_may_lack_data(int result);
 
 /* Waits before the faults until a node answers each recorded request. If one is a stream, or the
- * fresh cluster lacks its data, this drops it with a warning. Its probe then only connects, so that
- * faults on the clients' links still have an effect. `experiment` is the cluster's own. It loses
- * `follows_write` wherever that has made no difference, even if the wait is interrupted. */
+ * fresh cluster lacks its data, this drops it with a warning. Its probe then accepts a 4xx or only
+ * connects, so that faults on the clients' links still have an effect. `experiment` is the
+ * cluster's own. It loses `follows_write` wherever that has made no difference, even if the wait is
+ * interrupted. */
 int recorded_probes_await(struct real_cluster *cluster, struct experiment *experiment,
                           struct text *warnings, struct error *error);
 

@@ -35,7 +35,7 @@ class Handler(http.server.BaseHTTPRequestHandler):
         with open('requests', 'a') as log:
             print(self.path, file=log)
         if self.path == '/item':
-            self.respond(200 if items else MISSING)
+            self.respond(500 if is_broken else 200 if items else MISSING)
         elif self.path == '/limited':
             self.respond(429 if is_broken else 200)
         elif self.path == '/stream':
@@ -149,6 +149,15 @@ def test_a_probe_for_the_data_of_the_session_is_dropped():
     output = run(PASS)
     assert 'GET /item got HTTP 404' in output
     assert 'only crashes were checked' in output and '--check' in output
+
+
+def test_a_server_must_still_report_missing_data_after_a_restart():
+    with wrap('--nodes', '1', script='python3 server.py 7001'):
+        send(('POST', '/item', {}), ('GET', '/item', {}))
+        ctl('kill n1 --for 100ms --wait')
+        ctl('wait ready')
+    change_server('True, False', 'False, False')
+    assert 'HTTP 500' in run(FAIL, 'audit: {within: 3s}\n')
 
 
 def test_after_a_write_an_exception_may_mean_missing_data():
