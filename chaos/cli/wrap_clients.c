@@ -155,7 +155,8 @@ static enum store_loss classify_loss(const struct wrap *wrap, const json_t *surv
 static void start_clients(struct wrap *wrap, const struct recognized_store *store)
 {
     struct wrap_store *own = &wrap->store;
-    struct store_plan plan = {.loss_window_ns = store->loss_window_ns};
+    struct store_plan plan = {.may_evict = store->may_evict,
+                              .loss_window_ns = store->loss_window_ns};
     struct error error = {0};
     json_t *survey = NULL;
     int code = survey_session(wrap, &own->found, &survey, &error);

@@ -183,9 +183,8 @@ bool handshake_redis(const struct driver_endpoint *endpoint, uint64_t deadline_n
     else
         result->obstacle = READ_ONLY;
     result->is_cache = !resp_info_has_line(info, status.length, "aof_enabled:1");
-    if (may_evict_any_key(info))
-        result->loss_window_ns = UINT64_MAX;
-    else if (is_confirmed && !result->is_cache)
+    result->may_evict = may_evict_any_key(info);
+    if (is_confirmed && !result->is_cache)
         is_confirmed = read_appendfsync(endpoint, deadline_ns, result);
     if (result->is_witness || result->is_sharded)
         result->primary_port = 0;

@@ -11,9 +11,9 @@ struct handshake {
      * stores apart, and is 0 if it is unknown. */
     uint16_t primary_port;
     bool is_primary, is_witness, is_cache, is_sharded;
-    bool delays_commits; /* It is configured to acknowledge a write before it stores it. */
-    /* Its settings permit the loss of writes up to this age, which is UINT64_MAX for any age. */
-    uint64_t loss_window_ns;
+    bool delays_commits;     /* It is configured to acknowledge a write before it stores it. */
+    bool may_evict;          /* It may delete any key when its memory is full. */
+    uint64_t loss_window_ns; /* Its settings permit a crash to lose writes up to this age. */
     /* This says why Sever's client cannot write here, or is NULL. It follows the node's name. */
     const char *obstacle;
     bool needs_login;  /* The server has refused the login, so another attempt would not help. */

@@ -20,6 +20,7 @@ struct store_plan {
     struct experiment experiment; /* It has the run's nodes, and the workload `unique-keys`. */
     uint16_t ports[EXPERIMENT_NODES_MAX];
     enum store_loss loss;
+    bool may_evict;          /* The store may delete any key when its memory is full. */
     uint64_t loss_window_ns; /* A loss within this window only warns (loss_window.h). */
 };
 

@@ -344,6 +344,7 @@ static void add_node(struct recognition *result, const struct candidate *candida
     struct recognized_store *store = &result->stores[index];
     store->nodes |= node_set_of(node);
     store->delays_commits |= own->handshake.delays_commits;
+    store->may_evict |= own->handshake.may_evict;
     if (own->handshake.loss_window_ns > store->loss_window_ns)
         store->loss_window_ns = own->handshake.loss_window_ns;
     store->is_cache &= own->handshake.is_cache;

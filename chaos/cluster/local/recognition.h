@@ -18,6 +18,7 @@ struct recognized_store {
     node_set witnesses;  /* These nodes only vote, as Redis Sentinels and MongoDB's arbiters do. */
     bool is_cache;       /* No node is configured to be durable. */
     bool delays_commits; /* It is configured to acknowledge a write before it stores it. */
+    bool may_evict;      /* A node may delete any key when its memory is full. */
     uint64_t loss_window_ns; /* the longest that a handshake has reported */
     bool is_sharded; /* It runs in Redis's cluster mode, which the driver does not support. */
     /* If no node would accept the client's writes after startup, this says why one of them would

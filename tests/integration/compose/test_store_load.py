@@ -93,8 +93,8 @@ def test_the_clients_log_in_with_the_password_of_the_stack():
     sever(PASS, "validate", "../out/replay.yaml")
 
 
-def prepare_forgetful_redis():
-    prepare_wrap()
+def prepare_forgetful_redis(*options):
+    prepare_wrap(*options)
     with edit_services() as services:
         services["db"]["entrypoint"] = [
             "sh", "-c", 'rm -rf /data/append*; exec redis-server "$$@"', "sh"]
@@ -203,3 +203,15 @@ def test_a_loss_that_the_settings_permit_only_warns():
         ask_redis("del", *keys)  # A real eviction might also choose the marker.
         restart_db()
     assert "the store's settings permit this loss" in screen() and NO_LOSS not in screen()
+
+
+def test_eviction_does_not_excuse_a_restart_that_loses_everything():
+    prepare_forgetful_redis("--maxmemory", "1gb", "--maxmemory-policy", "allkeys-lru")
+    with wrap("--load", "compose.yaml", status=1):
+        await_writes()
+        wait_until(lambda: ask_redis("keys", MARKER).split())
+        await_writes()
+        restart_db()
+        await_writes()
+        wait_until(lambda: ask_redis("keys", MARKER).split())
+    assert read_verdict()["audit"]["writes_lost"] > 0
