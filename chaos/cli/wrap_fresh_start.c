@@ -17,7 +17,7 @@
 #include "proxy/base/monotonic.h"
 
 #define DIRECTORY ".fresh-start"
-enum { MARGIN_S = 10, LIMIT_MAX_S = 60, JSON_LIMIT_S = 4, CLEANUP_S = 1 };
+enum { MARGIN_S = 10, LIMIT_MAX_S = 60, JSON_LIMIT_S = 5, CLEANUP_S = 1 };
 
 struct fresh_start {
     struct wrap_test *test;

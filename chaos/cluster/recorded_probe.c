@@ -14,6 +14,7 @@
 
 /* A cluster may reject requests until it has a leader, and fail them for even longer. */
 #define REJECTION_WAIT_NS (4 * NS_PER_S)
+#define REJECTION_WAIT_MIN_NS NS_PER_S /* This is enough if the wait is interrupted. */
 #define FAILURE_WAIT_NS (20 * NS_PER_S)
 enum { PAUSE_MS = 200, SUCCESSES_NEEDED = 2, TOO_MANY_REQUESTS = 429, INTERNAL_ERROR = 500 };
 
@@ -186,13 +187,31 @@ static int settle_probes(struct real_cluster *cluster, struct experiment *experi
             break;
         code = services_pause(cluster, PAUSE_MS, error);
     }
+    bool has_waited = monotonic_now_ns() >= began_ns + REJECTION_WAIT_MIN_NS;
+    for (size_t i = 0; code == -ECANCELED && has_waited && i < experiment->probe_count; i++)
+        if (is_rejection(attempts[i].refusal.result))
+            experiment->probes[i].follows_write = false;
     return code == -ETIMEDOUT ? 0 : code;
 }
 
-/* A cluster that reports missing data before the faults must still be able to do so afterwards. */
-static bool keeps_request(struct refusal refusal)
+static bool may_leave_node_down(const struct experiment *experiment)
 {
-    return is_rejection(refusal.result) && refusal.result != TOO_MANY_REQUESTS;
+    for (size_t status = 0; status < EXPERIMENT_STATUSES; status++)
+        if (experiment->cluster.minority_exits[status])
+            return true;
+    for (size_t i = 0; i < experiment->step_count; i++)
+        if (step_stops_nodes(experiment->steps[i].action) &&
+            step_find_end_ns(experiment->steps, experiment->step_count, i) == UINT64_MAX)
+            return true;
+    return false;
+}
+
+/* A cluster that reports missing data before the faults must still be able to do so afterwards,
+ * unless the node that would have the data may be down. */
+static bool keeps_request(const struct experiment *experiment, struct refusal refusal)
+{
+    return is_rejection(refusal.result) && refusal.result != TOO_MANY_REQUESTS &&
+           !may_leave_node_down(experiment);
 }
 
 static void warn_of_refusal(const struct experiment_probe *probe, struct refusal refusal,
@@ -208,8 +227,8 @@ static void warn_of_refusal(const struct experiment_probe *probe, struct refusal
                     "fresh cluster may lack its data, so Sever only %s; "
                     "to check the data, record the test with --write and --read\n",
                     probe->workload.probe, path, refusal.missing_data > 0 ? reason : "no response",
-                    keeps_request(refusal) ? "checked that its response got no worse"
-                                           : "opened connections instead");
+                    probe->only_connects ? "opened connections instead"
+                                         : "required a status below 500 instead");
     else if (refusal.result == -EINPROGRESS)
         text_append(warnings,
                     "the probe %s was dropped, because the response to GET %s did not end even "
@@ -237,12 +256,12 @@ int recorded_probes_await(struct real_cluster *cluster, struct experiment *exper
     for (size_t i = 0; code == 0 && i < experiment->probe_count; i++) {
         struct experiment_probe *probe = &experiment->probes[i];
         struct refusal refusal = attempts[i].refusal;
-        if (refusal.result)
-            warn_of_refusal(probe, refusal, warnings);
-        if (keeps_request(refusal))
+        if (keeps_request(experiment, refusal))
             probe->recorded_status = refusal.result;
         else
             probe->only_connects |= refusal.missing_data || refusal.result == -EINPROGRESS;
+        if (refusal.result)
+            warn_of_refusal(probe, refusal, warnings);
     }
     free(attempts);
     return code;

@@ -223,18 +223,6 @@ static void comment_out_futile_steps(const struct observations *observed, struct
     text_free(&line);
 }
 
-/* Returns when the fault of a step ends, or UINT64_MAX if it lasts until the end of the run. */
-static uint64_t find_end_ns(const struct experiment *replay, size_t index)
-{
-    const struct experiment_step *step = &replay->steps[index];
-    if (!step_lasts(step) || step->for_ns)
-        return step->at_ns + step->for_ns;
-    for (size_t i = index + 1; i < replay->step_count; i++)
-        if (step_ends_entirely(&replay->steps[i], step))
-            return replay->steps[i].at_ns;
-    return UINT64_MAX;
-}
-
 static uint64_t round_up(uint64_t time_ns, uint64_t unit_ns)
 {
     return (time_ns + unit_ns - 1) / unit_ns * unit_ns;
@@ -247,7 +235,7 @@ static void shorten_idle_time(struct experiment *replay, uint64_t length_ns)
     int64_t shift_ns = 0;
     for (size_t i = 0; i < replay->step_count; i++) {
         struct experiment_step *step = &replay->steps[i];
-        uint64_t end_ns = find_end_ns(replay, i);
+        uint64_t end_ns = step_find_end_ns(replay->steps, replay->step_count, i);
         /* Open ports do not show whether a launcher's servers have formed their cluster. */
         uint64_t pause_ns = i == 0 && replay->cluster.localhost ? LAST_NS : PAUSE_NS;
         if (i == 0 && step->at_ns < BASELINE_NS)

@@ -287,3 +287,14 @@ bool step_ends_entirely(const struct experiment_step *end, const struct experime
     return step_can_end(end->action, fault->action) &&
            (step_uses(end, EXPERIMENT_NODE_ALL) || step_equal(end, &twin));
 }
+
+uint64_t step_find_end_ns(const struct experiment_step *steps, size_t count, size_t index)
+{
+    const struct experiment_step *step = &steps[index];
+    if (!step_lasts(step) || step->for_ns)
+        return step->at_ns + step->for_ns;
+    for (size_t i = index + 1; i < count; i++)
+        if (step_ends_entirely(&steps[i], step))
+            return steps[i].at_ns;
+    return UINT64_MAX;
+}

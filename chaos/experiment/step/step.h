@@ -163,6 +163,8 @@ const char *step_separator(const struct experiment_step *step);
 bool step_is_ended_by(const struct experiment_step *step, const struct experiment_step *end);
 /* Returns true if `end` undoes the whole fault, as a `for` would. */
 bool step_ends_entirely(const struct experiment_step *end, const struct experiment_step *fault);
+/* Returns when the fault of steps[index] ends, or UINT64_MAX if it lasts until the run ends. */
+uint64_t step_find_end_ns(const struct experiment_step *steps, size_t count, size_t index);
 /* Returns the kind that a word such as "leader" stands for, or else EXPERIMENT_NODE_NAMED. */
 enum experiment_selector_kind step_selector_kind(const char *word);
 /* Returns the node's name, or a word such as "leader". It returns "" for +K. */

@@ -160,6 +160,13 @@ def test_a_server_must_still_report_missing_data_after_a_restart():
     assert 'HTTP 500' in run(FAIL, 'audit: {within: 3s}\n')
 
 
+def test_a_node_that_stays_down_may_own_the_missing_data():
+    with wrap('--nodes', '3', script=SERVERS):
+        send(('POST', '/item', {}), ('GET', '/item', {}))
+        ctl('kill n3')
+    assert 'only opened connections' in run(PASS)
+
+
 def test_after_a_write_an_exception_may_mean_missing_data():
     change_server('MISSING = 404', 'MISSING = 500')
     with wrap('--nodes', '1', script='python3 server.py 7001'):
