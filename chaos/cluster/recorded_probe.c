@@ -150,6 +150,7 @@ struct attempts {
     struct refusal refusal; /* that of the latest attempt */
     unsigned successes;
     bool is_settled;
+    bool was_rejected; /* The latest attempt that was not interrupted got a 4xx. */
 };
 
 /* One success is not enough, because a request may work only once. */
@@ -160,6 +161,8 @@ static void try_probe(struct real_cluster *cluster, struct experiment_probe *pro
         attempts->refusal = ask_nodes(cluster, probe);
     while (attempts->refusal.result == 0 && ++attempts->successes < SUCCESSES_NEEDED);
     int result = attempts->refusal.result;
+    if (result != -ECANCELED)
+        attempts->was_rejected = is_rejection(result);
     bool has_answered = is_rejection(result) || result == -EINPROGRESS;
     uint64_t wait_ns = has_answered ? REJECTION_WAIT_NS : FAILURE_WAIT_NS;
     attempts->is_settled = result == 0 || monotonic_now_ns() >= began_ns + wait_ns;
@@ -189,7 +192,7 @@ static int settle_probes(struct real_cluster *cluster, struct experiment *experi
     }
     bool has_waited = monotonic_now_ns() >= began_ns + REJECTION_WAIT_MIN_NS;
     for (size_t i = 0; code == -ECANCELED && has_waited && i < experiment->probe_count; i++)
-        if (is_rejection(attempts[i].refusal.result))
+        if (attempts[i].was_rejected)
             experiment->probes[i].follows_write = false;
     return code == -ETIMEDOUT ? 0 : code;
 }
