@@ -37,7 +37,7 @@ static void *serve(void *context)
     return NULL;
 }
 
-static uint64_t find_window_ns(const char *info, const char *config)
+static struct handshake shake_hands(const char *info, const char *config)
 {
     struct server server = {socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0), info, config};
     struct sockaddr_in bound = {.sin_family = AF_INET, .sin_addr = {htonl(INADDR_LOOPBACK)}};
@@ -55,25 +55,26 @@ static uint64_t find_window_ns(const char *info, const char *config)
     close(server.fd);
     assert_true(is_confirmed);
     assert_null(result.obstacle);
-    return result.loss_window_ns;
+    return result;
 }
 
 static void only_everysec_postpones_writes_and_it_is_the_default(void **state)
 {
     (void)state;
     const char *info = INFO("0", "noeviction");
-    assert_int_equal(find_window_ns(info, ALWAYS), 0);
-    assert_int_equal(find_window_ns(info, APPENDFSYNC "$2\r\nno\r\n"), 0);
-    assert_int_equal(find_window_ns(info, APPENDFSYNC "$8\r\neverysec\r\n"), 3 * NS_PER_S);
-    assert_int_equal(find_window_ns(info, "-ERR unknown command\r\n"), 3 * NS_PER_S);
+    assert_int_equal(shake_hands(info, ALWAYS).loss_window_ns, 0);
+    assert_int_equal(shake_hands(info, APPENDFSYNC "$2\r\nno\r\n").loss_window_ns, 0);
+    assert_int_equal(shake_hands(info, APPENDFSYNC "$8\r\neverysec\r\n").loss_window_ns,
+                     3 * NS_PER_S);
+    assert_int_equal(shake_hands(info, "-ERR unknown command\r\n").loss_window_ns, 3 * NS_PER_S);
 }
 
 static void eviction_needs_a_limit_and_a_policy_for_all_keys(void **state)
 {
     (void)state;
-    assert_int_equal(find_window_ns(INFO("1000", "allkeys-lru"), ALWAYS), UINT64_MAX);
-    assert_int_equal(find_window_ns(INFO("0", "allkeys-lru"), ALWAYS), 0);
-    assert_int_equal(find_window_ns(INFO("1000", "volatile-lru"), ALWAYS), 0);
+    assert_true(shake_hands(INFO("1000", "allkeys-lru"), ALWAYS).may_evict);
+    assert_false(shake_hands(INFO("0", "allkeys-lru"), ALWAYS).may_evict);
+    assert_false(shake_hands(INFO("1000", "volatile-lru"), ALWAYS).may_evict);
 }
 
 int main(void)
