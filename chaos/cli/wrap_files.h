@@ -3,7 +3,9 @@
  * Linux does not tell an ordinary user which process has created a file. A new entry therefore
  * counts as data, unless it looks like a person's work, appeared after the start, and was never
  * seen open in a server. The result is kept in the user's cache, because the next wrap of the same
- * commands finds that data already there. */
+ * commands finds that data already there.
+ *
+ * This file also hides the session's data from a fresh start (wrap_fresh_start.h). */
 #ifndef SEVER_CHAOS_CLI_WRAP_FILES_H
 #define SEVER_CHAOS_CLI_WRAP_FILES_H
 

@@ -88,7 +88,7 @@ struct experiment_probe {
     bool names_nodes; /* It has the key `nodes`. */
     /* With either of these, Sever sends it itself. Its URL then begins with PROBE_URL_PREFIX. */
     bool only_connects;  /* It has the key `connect`, or the run has dropped its request. */
-    int recorded_status; /* the value of the key `recorded`, or 0 */
+    int recorded_status; /* the key `recorded`, the fresh cluster's 4xx in its place, or 0 */
     bool follows_write;  /* the value of the key `after_write` */
 };
 
