@@ -20,6 +20,8 @@
 #include "chaos/experiment/experiment.h"
 #include "chaos/experiment/type.h"
 #include "proxy/base/json_text.h"
+#include "proxy/base/text_file.h"
+#include "proxy/wire/lab.h"
 
 /* The command has the variables of the first node, but reaches that node as it does the others. */
 static void find_places(const struct real_cluster *cluster, struct template_place *places)
@@ -246,4 +248,41 @@ uint64_t cluster_count_probe_traffic(struct real_cluster *cluster)
     for (size_t i = 1; i + has_command <= cluster->client_node_count; i++)
         sum += count_traffic(cluster, i, NULL);
     return sum;
+}
+
+struct client_packets cluster_count_client_packets(struct real_cluster *cluster)
+{
+    struct client_packets packets = {0};
+    json_t *response = NULL, *entry;
+    size_t i;
+    wire_client_request(cluster->client, "GET", "/v1/links?only=used", NULL, &response, NULL);
+    json_array_foreach(json_object_get(response, "links"), i, entry)
+    {
+        struct ruleset_link link = {0};
+        ruleset_parse_link(json_text_at(entry, "link"), &link, &(bool){0}, NULL);
+        if (strncmp(link.from, "client-", strlen("client-")) != 0)
+            continue;
+        bool leaves =
+            cluster->experiment->cluster.localhost && strcmp(link.to, WIRE_LAB_GATEWAY) == 0;
+        uint64_t *sum = leaves ? &packets.outside : &packets.inside;
+        *sum += (uint64_t)json_integer_value(json_object_get(entry, "units"));
+    }
+    json_decref(response);
+    return packets;
+}
+
+bool cluster_has_unix_server(const struct real_cluster *cluster)
+{
+    bool found = false;
+    for (size_t i = 0; !found && i < cluster->node_count; i++) {
+        struct text table = {0};
+        char path[64], first;
+        snprintf(path, sizeof(path), "/proc/%d/net/unix", (int)cluster->nodes[i].init_pid);
+        text_file_read(path, SIZE_MAX / 2, &table, NULL);
+        for (char *rest = table.data; rest;) /* The number is the flag of a listening socket. */
+            if (sscanf(strsep(&rest, "\n"), "%*s %*s %*s 00010000 %*s %*s %*s %c", &first) == 1)
+                found |= first != '@';
+        text_free(&table);
+    }
+    return found;
 }

@@ -27,6 +27,13 @@ uint64_t cluster_count_load_traffic(struct real_cluster *cluster, uint64_t *by_n
 uint64_t cluster_count_significant_load(struct real_cluster *cluster);
 /* Returns the same for all other clients together, which include the probes. */
 uint64_t cluster_count_probe_traffic(struct real_cluster *cluster);
+/* Counts the packets that the clients of a lab have sent to the cluster, and to the host. */
+struct client_packets {
+    uint64_t inside, outside;
+};
+struct client_packets cluster_count_client_packets(struct real_cluster *cluster);
+/* Returns whether a node of a lab listens on a Unix socket that has a path. */
+bool cluster_has_unix_server(const struct real_cluster *cluster);
 
 /* Returns whether closed ports have refused the command, and no server has ever answered it. */
 bool cluster_load_was_only_refused(struct real_cluster *cluster);

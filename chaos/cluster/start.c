@@ -4,6 +4,7 @@
 
 #include "chaos/cluster/internal.h"
 #include "chaos/experiment/experiment.h"
+#include "chaos/process/reach.h"
 
 enum { LOOP_RESTARTS = 5 };
 
@@ -32,7 +33,7 @@ int cluster_check_alive(struct real_cluster *cluster, struct error *error)
         return cluster_pause(cluster, 0, error);
     int node = cluster_poll_exit(cluster, what, sizeof(what));
     if (node < 0)
-        return cluster_check_severd(cluster, error);
+        return cluster_check_severd(cluster, error) ?: reach_check_start(error);
     int status = cluster_node_status(cluster, (size_t)node);
     if (WIFEXITED(status) &&
         restart_policy_expects(experiment_restart_of(&cluster->experiment->cluster, (size_t)node),

@@ -311,6 +311,34 @@ static int repeat_attempts(struct calibration *self, struct error *error)
     }
 }
 
+/* No fault could affect writes that reach no node. Without any packet, a write may still have used
+ * a node's Unix socket or file, unless it is known to have gone to another server. */
+static int check_writes_reach_nodes(struct calibration *self, struct error *error)
+{
+    const struct calibrate_setup *setup = self->setup;
+    size_t count = self->write_count;
+    if (!calibrate_pause(self, PAUSE_MS)) /* The last packets of the reads must not count. */
+        return error_set(error, -ECANCELED, "interrupted");
+    struct calibrate_traffic before = setup->read_traffic(setup->context);
+    calibrate_write_new_keys(self, self->members & ~self->learned->clientless);
+    self->write_count = count; /* These writes are not samples. */
+    struct calibrate_traffic after = setup->read_traffic(setup->context);
+    if (after.to_nodes > before.to_nodes)
+        return 0;
+    bool went_elsewhere = after.to_other_servers > before.to_other_servers;
+    bool may_be_local =
+        after.has_unix_server || target_selects_node(self->learned->targets[CALIBRATED_WRITE]);
+    if (went_elsewhere || !may_be_local)
+        return error_set(error, -EINVAL,
+                         "the writes reach no node%s, so no fault could affect them: send them to "
+                         "{port}, or let the cluster start their server",
+                         went_elsewhere ? " but a server that Sever did not start" : "");
+    text_append(setup->warnings,
+                "the writes send no packet to a node, so the result counts only if they use a "
+                "node's Unix socket or files\n");
+    return 0;
+}
+
 int calibrate_client(const struct calibrate_setup *setup, struct calibrate_result *result,
                      struct error *error)
 {
@@ -336,6 +364,8 @@ int calibrate_client(const struct calibrate_setup *setup, struct calibrate_resul
         *result = (struct calibrate_result){self.learned->clientless, fastest->latency_ns,
                                             fastest->response.cpu_ns, self.is_insert_only};
     }
+    if (code == 0 && setup->read_traffic)
+        code = check_writes_reach_nodes(&self, error);
     for (size_t i = 0; i < self.node_count; i++)
         close_node(&self.nodes[i]);
     free(self.nodes);

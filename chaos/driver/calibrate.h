@@ -6,11 +6,19 @@
 #include "chaos/driver/calibration/port_search.h"
 #include "chaos/driver/threads.h"
 
+/* The counters show where the clients' requests have gone. */
+struct calibrate_traffic {
+    uint64_t to_nodes, to_other_servers;
+    bool has_unix_server; /* A request could reach a node without being counted. */
+};
+
 struct calibrate_setup {
     const struct driver_setup *driver;
     void (*find_ports)(void *context, size_t node, struct port_search *ports);
     bool (*has_open_port)(void *context); /* Returns whether any node listens. */
     void (*print)(void *context, const char *line);
+    /* If this is set, the writes have to reach a node. */
+    struct calibrate_traffic (*read_traffic)(void *context);
     void *context;
     struct text *warnings;
 };

@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "chaos/experiment/allow.h"
 #include "chaos/experiment/image.h"
 #include "chaos/experiment/reader.h"
 #include "chaos/experiment/type.h"
@@ -267,6 +268,7 @@ static int read_optional(const struct reader *reader, const struct document_node
                  {"disk_model", read_disk_model},
                  {"synced_start", read_synced_start},
                  {"private", read_private},
+                 {"allow", experiment_read_allow},
                  {"subnet", read_subnet},
                  {"dns", read_dns},
                  {"disk", experiment_read_disk_options},
@@ -324,6 +326,7 @@ static const char *const cluster_keys[] = {"nodes",
                                            "data",
                                            "fresh",
                                            "terminal",
+                                           "allow",
                                            "restarts"};
 enum { KEYS = sizeof(cluster_keys) / sizeof(cluster_keys[0]), REQUIRED = 1 };
 

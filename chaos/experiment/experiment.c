@@ -431,6 +431,7 @@ void experiment_free(struct experiment *experiment)
         experiment_free_words(&cluster->membership.requests[i]);
     experiment_free_words(&cluster->membership.members);
     experiment_free_words(&cluster->once);
+    experiment_free_words(&cluster->allowed);
     experiment_free_words(&cluster->targets);
     experiment_free_words(&cluster->kubernetes.files);
     experiment_free_words(&cluster->kubernetes.groups);

@@ -11,9 +11,11 @@
 #include <linux/filter.h>
 #include <linux/if_packet.h>
 #include <linux/netlink.h>
+#include <linux/rtnetlink.h>
 #include <linux/virtio_net.h>
 
 #include "chaos/localhost/relay.h"
+#include "chaos/process/reach.h"
 #include "proxy/base/array.h"
 #include "proxy/base/kernel.h"
 #include "proxy/base/memory.h"
@@ -28,7 +30,7 @@ enum { DNS_PORT = 53, FRAME_BYTES_MAX = 1 << 17 };
 
 struct host {
     struct relay inward, outward;
-    int sock_diag, attempts;
+    int sock_diag, routes, attempts;
     bool publishes;
     bool is_reserved[UINT16_MAX + 1], is_taken[UINT16_MAX + 1];
     bool has_reported_slots, has_reported_outward;
@@ -85,6 +87,7 @@ int host_create(pid_t gateway_pid, bool publishes, struct host **out, struct err
     host->publishes = publishes;
     host->attempts = -1;
     host->sock_diag = socket(AF_NETLINK, SOCK_RAW | SOCK_CLOEXEC, NETLINK_SOCK_DIAG);
+    host->routes = socket(AF_NETLINK, SOCK_RAW | SOCK_CLOEXEC, NETLINK_ROUTE);
     int code = relay_start(&host->outward, RELAY_OUTWARD, true)
                    ?: lab_entry_use_network(gateway_pid, NULL);
     code = code ?: relay_start(&host->inward, RELAY_INWARD, publishes);
@@ -100,6 +103,7 @@ void host_destroy(struct host *host)
     relay_stop(&host->outward);
     free(host->collisions);
     kernel_close(&host->sock_diag);
+    kernel_close(&host->routes);
     kernel_close(&host->attempts);
     free(host);
 }
@@ -111,6 +115,8 @@ void host_reserve(struct host *host, uint16_t port)
         if (address_port(address) == port && address_is_loopback(address))
             relay_remove(&host->outward, i);
     }
+    if (!host->is_reserved[port])
+        reach_note_own_port(port);
     host->is_reserved[port] = true;
 }
 
@@ -228,11 +234,37 @@ int host_poll_fd(const struct host *host)
     return host->attempts;
 }
 
+/* The host's routes know all of its addresses, including new ones. Without a response, the address
+ * counts as the host's, which opens fewer ports. */
+static bool is_other_machine(const struct host *host, const struct address *address)
+{
+    struct {
+        struct nlmsghdr header;
+        struct rtmsg route;
+        struct rtattr attribute;
+        uint8_t destination[4];
+    } message = {
+        {.nlmsg_len = sizeof(message), .nlmsg_type = RTM_GETROUTE, .nlmsg_flags = NLM_F_REQUEST},
+        {.rtm_family = AF_INET, .rtm_dst_len = 32},
+        {.rta_len = RTA_LENGTH(4), .rta_type = RTA_DST},
+        {0}};
+    if (!address_get_ipv4(address, message.destination) ||
+        send(host->routes, &message, sizeof(message), 0) < 0 ||
+        recv(host->routes, &message, sizeof(message), MSG_DONTWAIT) < 0)
+        return false;
+    /* Each of the host's own addresses has a route. */
+    return message.header.nlmsg_type == NLMSG_ERROR || message.route.rtm_type == RTN_UNICAST;
+}
+
 static void open_outward(struct host *host, const struct loopback_flow *flow)
 {
     const struct relay_slot slot = {
         .port = {flow->destination, .is_udp = flow->protocol == IPPROTO_UDP}};
-    int code = may_reach(host, &slot.port) ? relay_add(&host->outward, &host->inward, slot) : 0;
+    const struct address *server = &flow->destination;
+    if (!may_reach(host, &slot.port) ||
+        !reach_admit(server, slot.port.is_udp, !is_other_machine(host, server)))
+        return;
+    int code = relay_add(&host->outward, &host->inward, slot);
     if (code == -ENOSPC || code == -EMFILE)
         host->outward_error = code;
 }

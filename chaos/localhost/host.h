@@ -5,7 +5,8 @@
  * outward one runs on the host, and takes clients in the gateway node. Its ports are opened on
  * demand: the switch hands over each SYN or datagram that nobody in the lab would receive
  * (proxy/packet/loopback.h). If the destination may be reached, a listener is opened for it. In any
- * case the packet then goes to the gateway's kernel, which accepts or refuses it. */
+ * case the packet then goes to the gateway's kernel, which accepts or refuses it.
+ * chaos/process/reach.h has the rules for a closed cluster. */
 #ifndef SEVER_CHAOS_LOCALHOST_HOST_H
 #define SEVER_CHAOS_LOCALHOST_HOST_H
 

@@ -19,8 +19,10 @@
 #include <sys/xattr.h>
 #include <unistd.h>
 
+#include "chaos/process/host_sockets.h"
 #include "chaos/process/offline.h"
 #include "chaos/process/outside_links.h"
+#include "chaos/process/reach.h"
 #include "chaos/process/tree_copy.h"
 #include "chaos/process/write_limit.h"
 #include "proxy/base/array.h"
@@ -117,6 +119,7 @@ void private_view_free(struct private_view *view)
     }
     text_free(&view->removable);
     text_free(&view->targets);
+    text_free(&view->allowed);
     view->count = 0;
 }
 
@@ -355,6 +358,13 @@ void private_view_allow_removal(struct private_view *view, char *const *paths, s
         text_append(&view->removable, "/%s/%c", paths[i], '\0');
 }
 
+void private_view_close(struct private_view *view, char *const *allowed, size_t count)
+{
+    view->is_closed = true;
+    for (size_t i = 0; i < count; i++)
+        text_append(&view->allowed, "%s\n", allowed[i]);
+}
+
 static bool must_be_removable(const struct private_view *view, const char *path)
 {
     const struct text *list = &view->removable;
@@ -371,6 +381,8 @@ static bool must_be_removable(const struct private_view *view, const char *path)
 static void share_channels(const struct private_view *view, const struct private_root *root,
                            int original_fd)
 {
+    if (view->is_closed && !reach_only_warns())
+        return;
     for (size_t i = 0; i < root->snapshot.count; i++) {
         const struct tree_snapshot_entry *entry = &root->snapshot.entries[i];
         bool is_channel =
@@ -528,18 +540,29 @@ char *private_view_locate(const struct private_view *view, const char *path)
 int private_view_enter(struct private_view *view, const char *scratch, const char *commands,
                        struct error *error)
 {
+    bool closes = view->is_closed && !reach_is_closed(); /* An outer view may have done so. */
+    if (closes && reach_close(text_get(&view->allowed), error) < 0)
+        return error->code;
+    if (closes && view->count && !reach_only_warns()) /* Only overlays hide later sockets. */
+        view->guards_system_data = true;
     char *work = realpath(".", NULL);
     bool mounts = can_mount(view->needs_users);
+    struct host_sockets sockets = {0};
     int code = !work || (mounts && !enter_namespaces(view->needs_users)) ||
                        mkdir(scratch, 0755) < 0 || chdir(scratch) < 0
                    ? -errno
                    : 0;
+    if (code == 0 && closes)
+        code = mounts ? host_sockets_find(view, &sockets) : -EPERM;
     if (code == 0)
         code = mounts ? add_link_targets(view) ?: cover(view)
                       : move_to_copies(view, scratch, commands);
     /* The results may lie in the project, where the user's tools would find the staged copies. */
     if (code == 0 && mounts && mount("tmpfs", scratch, "tmpfs", 0, "mode=755") < 0)
         code = -errno;
+    if (code == 0 && closes)
+        code = host_sockets_replace(view, &sockets);
+    host_sockets_free(&sockets);
     if (code == 0 && mounts && view->is_offline)
         code = offline_enter();
     if (mounts && geteuid() != 0)
@@ -558,6 +581,10 @@ int private_view_enter(struct private_view *view, const char *scratch, const cha
         return error_set(error, code,
                          "the project's symbolic links lead to too many directories outside it to "
                          "protect them all: remove the links that the test does not need");
+    if (code < 0 && !mounts && closes)
+        return error_set(error, code,
+                         "this cluster needs namespaces, which this machine does not "
+                         "allow: sever doctor explains how to enable them");
     if (code < 0 && !mounts)
         return error_set(error, code,
                          "the project cannot be protected without mount namespaces or Landlock: %s",

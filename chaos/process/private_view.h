@@ -44,6 +44,8 @@ struct private_view {
     } roots[PRIVATE_VIEW_ROOTS];
     size_t count;
     struct text removable; /* the paths of private_view_allow_removal, each as "/PATH/\0" */
+    bool is_closed;        /* See private_view_close. */
+    struct text allowed;   /* its servers, each as a line */
     struct text targets;   /* See outside_links_find. */
     bool is_inexact;       /* After entering, it says that the files may not be as they were. */
 };
@@ -53,6 +55,9 @@ void private_view_prepare(struct private_view *view, const char *project, const 
 /* Keeps the sockets and FIFOs at or below these relative paths of the project private. They would
  * otherwise be mount points, which cannot be removed. */
 void private_view_allow_removal(struct private_view *view, char *const *paths, size_t count);
+/* Makes the view close the process to all of the host's servers but these (reach.h). A view that
+ * has not been prepared does only that. */
+void private_view_close(struct private_view *view, char *const *allowed, size_t count);
 /* Moves the calling process, which has no other threads, into the view for good. `scratch` is a new
  * directory below the results, which the parent removes afterwards. `commands` is the text from
  * which the user's programs are started. After an error, the process must run none of them. */

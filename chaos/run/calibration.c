@@ -1,9 +1,11 @@
 #include "chaos/run/calibration.h"
 
 #include "chaos/cluster/client_ports.h"
+#include "chaos/cluster/load.h"
 #include "chaos/driver/calibrate.h"
 #include "chaos/driver/external/write_first.h"
 #include "chaos/experiment/type.h"
+#include "chaos/process/reach.h"
 #include "chaos/run/timeline.h"
 #include "chaos/run/workers.h"
 #include "proxy/base/monotonic.h"
@@ -18,6 +20,23 @@ static bool has_open_port(void *context)
 {
     const struct run *run = context;
     return cluster_has_client_port(run->cluster);
+}
+
+static struct calibrate_traffic read_traffic(void *context)
+{
+    const struct run *run = context;
+    struct client_packets packets = cluster_count_client_packets(run->cluster);
+    return (struct calibrate_traffic){.to_nodes = packets.inside,
+                                      .to_other_servers =
+                                          packets.outside + reach_count_socket_uses(),
+                                      .has_unix_server = cluster_has_unix_server(run->cluster)};
+}
+
+/* This applies to a try and its tests. The packets of a client on a node cross no link. */
+static bool checks_traffic(const struct run_context *context)
+{
+    const struct experiment_cluster *cluster = &context->experiment.cluster;
+    return (cluster->is_closed || context->options.protects_files) && !cluster->client.on_node;
 }
 
 static void print_line(void *context, const char *line)
@@ -64,6 +83,8 @@ int run_calibrate_client(struct run *run, struct error *error)
                                           .find_ports = find_ports,
                                           .has_open_port = has_open_port,
                                           .print = print_line,
+                                          .read_traffic =
+                                              checks_traffic(run->context) ? read_traffic : NULL,
                                           .context = run,
                                           .warnings = &run->context->report.verdicts.warnings};
     int code = calibrate_client(&setup, &result, error);

@@ -316,6 +316,20 @@ void load_copy_requests(const struct load *load, struct history *copy)
     history_sort(copy);
 }
 
+bool load_have_probes_succeeded(const struct load *load)
+{
+    for (size_t i = 0; i < load->experiment->probe_count; i++) {
+        struct workload_counts counts[EXPERIMENT_NODES_MAX];
+        uint64_t successes = 0;
+        threads_read_counts(load->probes[i], counts);
+        for (size_t node = 0; node < load->experiment->cluster.node_count; node++)
+            successes += counts[node].ok;
+        if (successes == 0)
+            return false;
+    }
+    return true;
+}
+
 bool load_has_unique_keys(const struct load *load)
 {
     return workload_type_of(load->experiment->workload.kind)->data == WORKLOAD_DATA_UNIQUE_KEYS;

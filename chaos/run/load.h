@@ -63,6 +63,8 @@ void load_tick(struct load *load, struct workload_counts *counts);
 void load_note_probes(struct load *load, node_set *served, node_set *failed);
 /* Replaces *copy with the sorted requests of the clients so far, or else those of the probes. */
 void load_copy_requests(const struct load *load, struct history *copy);
+/* Returns whether each of the running probes has succeeded on some node. */
+bool load_have_probes_succeeded(const struct load *load);
 bool load_has_unique_keys(const struct load *load);
 /* Ends the rest of expensive probes. */
 void load_wake_probes(const struct load *load);

@@ -16,6 +16,7 @@
 #include "chaos/image/cache.h"
 #include "chaos/nemesis/external.h"
 #include "chaos/process/private_view.h"
+#include "chaos/process/reach.h"
 #include "chaos/process/results_name.h"
 #include "chaos/run/project.h"
 #include "chaos/run/timeline.h"
@@ -41,7 +42,8 @@ static int remove_entry(int root, const char *path)
     return code == -ENOENT ? 0 : code;
 }
 
-enum protection { PROTECT_USER_FILES, PROTECT_SYSTEM_DATA, PROTECT_SERVICES }; /* They add up. */
+/* These add up. The first has only what a closed cluster gets in any case. */
+enum protection { PROTECT_SOCKETS, PROTECT_USER_FILES, PROTECT_SYSTEM_DATA, PROTECT_SERVICES };
 
 static int enter_view(const struct run *run, enum protection protection, struct error *error)
 {
@@ -58,9 +60,14 @@ static int enter_view(const struct run *run, enum protection protection, struct 
     const struct experiment_localhost *own = context->experiment.cluster.localhost;
     if (own)
         private_view_allow_removal(&view, own->fresh.items, own->fresh.count);
-    private_view_prepare(&view, project, run->file_directory);
+    const struct experiment_cluster *cluster = &context->experiment.cluster;
+    if (cluster->is_closed && !view.is_offline)
+        private_view_close(&view, cluster->allowed.items, cluster->allowed.count);
+    bool covers_files = protection >= PROTECT_USER_FILES;
+    if (covers_files)
+        private_view_prepare(&view, project, run->file_directory);
     int code = private_view_enter(&view, scratch.data, "", error);
-    if (code == 0 && !private_view_covers(run->file_directory))
+    if (code == 0 && covers_files && !private_view_covers(run->file_directory))
         code = error_set(error, -EPERM,
                          "%s needs namespaces, which this machine does not "
                          "allow: sever doctor explains how to enable them",
@@ -82,16 +89,24 @@ static bool has_host_programs(const struct experiment_cluster *cluster)
 }
 
 /* A guest keeps all changes in memory, and a control run has a private view already. */
+static int enter_view_if_needed(const struct run *run, struct error *error)
+{
+    const struct experiment_cluster *cluster = &run->context->experiment.cluster;
+    if (cluster_mode_of(run->context->options.mode)->runs_in_guest ||
+        private_view_covers(run->file_directory))
+        return 0;
+    bool protects_files = cluster->is_closed || run->context->options.protects_files;
+    if (cluster->localhost || (protects_files && has_host_programs(cluster)))
+        return enter_view(run, PROTECT_USER_FILES, error);
+    return cluster->is_closed && !reach_is_closed() ? enter_view(run, PROTECT_SOCKETS, error) : 0;
+}
+
 int run_enter_fresh_project(const struct run *run, struct error *error)
 {
     const struct experiment_localhost *own = run->context->experiment.cluster.localhost;
-    bool is_wanted = own || (run->context->options.protects_files &&
-                             has_host_programs(&run->context->experiment.cluster));
-    if (!is_wanted || run->context->options.wrap)
+    if (run->context->options.wrap)
         return 0;
-    bool is_private = cluster_mode_of(run->context->options.mode)->runs_in_guest ||
-                      private_view_covers(run->file_directory);
-    int code = is_private ? 0 : enter_view(run, PROTECT_USER_FILES, error);
+    int code = enter_view_if_needed(run, error);
     int root = open(run->file_directory, O_PATH | O_DIRECTORY | O_CLOEXEC);
     for (size_t i = 0; code == 0 && own && i < own->fresh.count; i++)
         if ((code = remove_entry(root, own->fresh.items[i])) < 0)

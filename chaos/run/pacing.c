@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "chaos/nemesis/external.h"
+#include "chaos/process/reach.h"
 #include "chaos/run/episode.h"
 #include "chaos/run/timeline.h"
 #include "proxy/base/monotonic.h"
@@ -260,14 +261,21 @@ static int await_first_service(struct pacing *pacing, struct error *error)
     uint64_t deadline_ns = monotonic_now_ns() + FIRST_SERVICE_NS;
     int code = 0;
     nemesis_halt(run->nemesis, true);
-    for (bool serves = false; code == 0 && !serves && monotonic_now_ns() < deadline_ns;) {
+    bool serves = false;
+    while (code == 0 && !serves && monotonic_now_ns() < deadline_ns) {
         code = watch(pacing, error);
         struct effect_scope scope =
             episode_select_requests(run, &pacing->history, 0, monotonic_now_ns());
         serves = effect_count_serving(&scope) > 0;
+        if (reach_has_refused())
+            serves = serves && load_have_probes_succeeded(&run->load);
     }
     nemesis_halt(run->nemesis, false);
-    return code;
+    if (code == 0 && reach_has_refused() && episode_has_crash(run, &(struct episode){0}))
+        code = error_set(error, -ECHILD, "a node has exited, so no fault was injected");
+    if (code == 0 && reach_has_refused() && !serves)
+        code = error_set(error, -EPERM, "its requests fail, so no fault was injected");
+    return reach_explain(code, error);
 }
 
 int pacing_play(struct run *run, struct error *error)

@@ -30,6 +30,7 @@
 #include "chaos/experiment/format.h"
 #include "chaos/nemesis/handovers.h"
 #include "chaos/nemesis/startup.h"
+#include "chaos/process/reach.h"
 #include "chaos/run/directory.h"
 #include "chaos/run/guest/virtual.h"
 #include "chaos/run/hold.h"
@@ -399,6 +400,7 @@ static void perform(struct run *run)
         code = run_lacks_load(run) ? play_without_load(run, &error) : play(run, &error);
     end_stalls(run);
     report_services(run);
+    reach_append_warnings(&run->context->report.verdicts.warnings);
     host_disk_look(&run->host_disk, &run->context->report, NULL);
     if (code < 0)
         report_set_run_error(&run->context->report, &error);

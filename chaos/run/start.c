@@ -18,6 +18,7 @@
 #include "chaos/experiment/probes.h"
 #include "chaos/experiment/type.h"
 #include "chaos/nemesis/startup.h"
+#include "chaos/process/reach.h"
 #include "chaos/run/calibration.h"
 #include "chaos/run/default_system.h"
 #include "chaos/run/directory.h"
@@ -327,6 +328,7 @@ static int start_first(struct run *run, uint64_t deadline_ns, struct error *erro
 {
     bool has_faults = run->context->experiment.startup_ns > 0;
     int code = has_faults ? start_under_faults(run, error) : start_cluster(run, deadline_ns, error);
+    code = reach_explain(code, error);
     if (code < 0 && code != -ECANCELED)
         judge_suspect(&run->context->report.verdicts,
                       (struct test_suspect){TEST_START, .needs_fault = !has_faults},

@@ -36,6 +36,9 @@ void project_view_prepare(const struct experiment *experiment, const char *text,
     view->replaces_sockets = localhost != NULL;
     if (localhost)
         private_view_allow_removal(view, localhost->fresh.items, localhost->fresh.count);
+    if (experiment->cluster.is_closed && !options->wrap)
+        private_view_close(view, experiment->cluster.allowed.items,
+                           experiment->cluster.allowed.count);
     view->needs_users = experiment_has_images(&experiment->cluster);
     view->cache = *image_cache_directory() ? image_cache_directory() : NULL;
     if (may_use_project(experiment, text, project))

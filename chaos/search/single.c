@@ -91,7 +91,8 @@ static enum verdict_outcome run_seed(const struct run_options *options, const js
     enum verdict_outcome outcome =
         single.main.was_killed ? VERDICT_CANNOT_RUN : run_publish(context);
     main_run_end(&single.main);
-    if (context->experiment.cluster.localhost || options->protects_files)
+    const struct experiment_cluster *cluster = &context->experiment.cluster;
+    if (cluster->localhost || cluster->is_closed || options->protects_files)
         repeat_discard(context, RUN_VIEW_DIRECTORY);
     return run_context_end(context, outcome);
 }

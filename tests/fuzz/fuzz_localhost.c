@@ -1,7 +1,8 @@
-/* The input is a Procfile, a file .env, and a frame from the loopback device. */
+/* The input is a Procfile, a file .env, a proxy's URL, and a frame from the loopback device. */
 #include "tests/fuzz/fuzz.h"
 
 #include "chaos/localhost/procfile.h"
+#include "chaos/process/reach.h"
 #include "proxy/packet/loopback.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t size)
@@ -15,5 +16,10 @@ int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t size)
         procfile_free(&file);
     }
     loopback_read_flow(bytes, (uint32_t)size, &(struct loopback_flow){0});
+    struct text url = {0}, server = {0};
+    text_append_bytes(&url, bytes, size);
+    reach_parse_proxy(text_get(&url), &server);
+    text_free(&url);
+    text_free(&server);
     return 0;
 }

@@ -1,0 +1,15 @@
+/* The cluster's key `allow`, which closes it to all other servers but those that it lists. */
+#ifndef SEVER_CHAOS_EXPERIMENT_ALLOW_H
+#define SEVER_CHAOS_EXPERIMENT_ALLOW_H
+
+#include "proxy/base/error.h"
+
+struct document_node;
+struct reader;
+
+/* Checks that an entry is HOST:PORT or an absolute path. The error has no place. */
+int experiment_check_allowed(const char *server, struct error *error);
+/* Reads the key, after the cluster's network. */
+int experiment_read_allow(const struct reader *reader, const struct document_node *list);
+
+#endif

@@ -1,0 +1,162 @@
+#include "chaos/process/host_sockets.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <glob.h>
+#include <limits.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/mount.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "chaos/process/private_run.h"
+#include "chaos/process/private_view.h"
+#include "chaos/process/reach.h"
+#include "proxy/base/array.h"
+#include "proxy/base/file_tree.h"
+#include "proxy/base/kernel.h"
+#include "proxy/base/text_file.h"
+
+#define LINKS "/run/.sever"
+enum { LINK_BYTES = 64 };
+
+/* ---- finding them ---------------------------------------------------------------------------- */
+
+static void add_open_socket(void *context, const char *path, int fd)
+{
+    struct host_sockets *sockets = context;
+    for (size_t i = 0; i < sockets->count; i++)
+        if (strcmp(sockets->items[i].path, path) == 0)
+            return;
+    bool is_reachable = reach_only_warns() || reach_allows_socket(path);
+    int kept = is_reachable ? fcntl(fd, F_DUPFD_CLOEXEC, 0) : -1;
+    ARRAY_APPEND(sockets->items, sockets->count,
+                 (struct host_socket){memory_copy_text(path), kept});
+}
+
+static void add_if_socket(struct host_sockets *sockets, const char *path)
+{
+    char real[PATH_MAX];
+    struct stat status;
+    if (stat(path, &status) < 0 || !S_ISSOCK(status.st_mode) || !realpath(path, real))
+        return;
+    int fd = open(real, O_PATH | O_CLOEXEC);
+    if (fd >= 0)
+        add_open_socket(sockets, real, fd);
+    kernel_close(&fd);
+}
+
+/* The kernel does not report the directory to which a socket's path is relative. */
+static void add_by_name(const struct private_root *root, const char *name,
+                        struct host_sockets *sockets)
+{
+    for (size_t i = 0; i < root->snapshot.count; i++) {
+        const struct tree_snapshot_entry *entry = &root->snapshot.entries[i];
+        struct text path = {0};
+        if (!S_ISSOCK(entry->mode) || strcmp(basename(entry->path), name) != 0)
+            continue;
+        text_append(&path, "%s/%s", root->path, entry->path);
+        add_if_socket(sockets, text_get(&path));
+        text_free(&path);
+    }
+}
+
+static int add_bound_sockets(const struct private_view *view, struct host_sockets *sockets)
+{
+    struct text table = {0};
+    int code = text_file_read("/proc/self/net/unix", SIZE_MAX / 2, &table, NULL);
+    for (char *rest = table.data; code == 0 && rest;) {
+        const char *line = strsep(&rest, "\n");
+        char path[ADDRESS_TEXT_MAX];
+        if (sscanf(line, "%*s %*s %*s %*s %*s %*s %*s %127[^\n]", path) != 1 || *path == '@')
+            continue;
+        if (*path == '/')
+            add_if_socket(sockets, path);
+        for (size_t i = 0; *path != '/' && i < view->count; i++)
+            add_by_name(&view->roots[i], basename(path), sockets);
+    }
+    text_free(&table);
+    return code;
+}
+
+/* The kernel's table lacks the servers of other network namespaces, such as containers. Their
+ * sockets are searched in the usual places. */
+int host_sockets_find(const struct private_view *view, struct host_sockets *sockets)
+{
+    char *allowed = memory_copy_text(text_get(&view->allowed));
+    glob_t found = {0};
+    for (char *rest = allowed, *line; (line = strsep(&rest, "\n"));)
+        if (*line == '/')
+            add_if_socket(sockets, line);
+    free(allowed);
+    glob("{/tmp,/var/tmp,/var/lib/*,/var/lib/sss/pipes}/{*,.s.*}", GLOB_BRACE | GLOB_NOSORT, NULL,
+         &found);
+    for (size_t i = 0; i < found.gl_pathc; i++)
+        add_if_socket(sockets, found.gl_pathv[i]);
+    globfree(&found);
+    return add_bound_sockets(view, sockets);
+}
+
+void host_sockets_free(struct host_sockets *sockets)
+{
+    for (size_t i = 0; i < sockets->count; i++) {
+        free(sockets->items[i].path);
+        kernel_close(&sockets->items[i].fd);
+    }
+    free(sockets->items);
+    *sockets = (struct host_sockets){0};
+}
+
+/* ---- replacing them -------------------------------------------------------------------------- */
+
+static bool is_in_private_run(const char *path)
+{
+    struct stat run, parent;
+    char *directory = memory_must(strndup(path, (size_t)(basename(path) - path)));
+    bool is_inside =
+        stat("/run", &run) == 0 && stat(directory, &parent) == 0 && run.st_dev == parent.st_dev;
+    free(directory);
+    return is_inside;
+}
+
+static int place_link(const char *link, const char *path)
+{
+    if (is_in_private_run(path) || private_view_hide(path))
+        return symlink(link, path) < 0 ? -errno : 0;
+    int fd = open(link, O_PATH | O_NOFOLLOW | O_CLOEXEC);
+    int code = fd < 0 ? -errno : private_run_bind(fd, path);
+    kernel_close(&fd);
+    return code;
+}
+
+static int replace_socket(const struct host_socket *socket, size_t number)
+{
+    char link[LINK_BYTES], target[LINK_BYTES];
+    snprintf(link, sizeof(link), LINKS "/%zu", number);
+    snprintf(target, sizeof(target), LINKS "/%zu.sock", number);
+    if (mknod(target, S_IFSOCK, 0) < 0 || chmod(target, 0666) < 0 || symlink(target, link) < 0)
+        return -errno;
+    int code = socket->fd < 0 ? 0 : private_run_bind(socket->fd, target);
+    code = code ?: place_link(link, socket->path);
+    if (code == 0)
+        reach_watch_socket(socket->path, link);
+    /* The cluster cannot reach a socket that has vanished, or that even we cannot look up. */
+    return code == -ENOENT || code == -EACCES ? 0 : code;
+}
+
+int host_sockets_replace(const struct private_view *view, struct host_sockets *sockets)
+{
+    int code = private_run_enter(view, add_open_socket, sockets);
+    if (code < 0)
+        return code;
+    if (mkdir(LINKS, 0755) < 0 && errno != EEXIST)
+        return -errno;
+    if (mount("tmpfs", LINKS, "tmpfs", MS_STRICTATIME, "mode=755") < 0)
+        return -errno;
+    for (size_t i = 0; code == 0 && i < sockets->count; i++)
+        if (!file_tree_is_within(sockets->items[i].path, view->results))
+            code = replace_socket(&sockets->items[i], i);
+    return code;
+}
