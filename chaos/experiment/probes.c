@@ -19,7 +19,6 @@ enum { PROBE_NAME_MAX = 40, PROBES_IN_FLIGHT_MAX = 64 };
 static int read_nodes(const struct reader *reader, const struct document_node *value,
                       struct experiment_probe *probe)
 {
-    const struct experiment_workload *clients = &reader->experiment->workload;
     bool list = value->kind == DOCUMENT_LIST;
     int result = list ? reader_check_list(reader, value, "nodes", 1, EXPERIMENT_NODES_MAX) : 0;
     node_set nodes = 0;
@@ -27,12 +26,25 @@ static int read_nodes(const struct reader *reader, const struct document_node *v
         result = reader_add_node(reader, list ? value->items[i] : value, "nodes", &nodes);
     probe->workload.skipped_nodes = ~nodes;
     probe->names_nodes = true;
-    if (!result && (nodes & clients->clientless) && clients->side == EXPERIMENT_WITH_NODE &&
-        !probe->client.on_node && !reader_adopts(reader))
-        return reader_refuse(reader, value,
+    return result;
+}
+
+/* A probe is sent from the network of its node's clients, which a node without clients lacks. On
+ * localhost, the node itself has the same programs and addresses, so the probe can run there. */
+static int choose_origin(const struct reader *reader, const struct document_node *map,
+                         struct experiment_probe *probe)
+{
+    const struct experiment_workload *clients = &reader->experiment->workload;
+    bool needs_clients = clients->side == EXPERIMENT_WITH_NODE && !probe->client.on_node;
+    bool lacks_clients = clients->clientless & ~probe->workload.skipped_nodes;
+    if (!needs_clients || !lacks_clients || reader_adopts(reader))
+        return 0;
+    if (!reader->experiment->cluster.localhost || document_get(map, "on_node"))
+        return reader_refuse(reader, document_get(map, "nodes"),
                              "a node's probes are sent from the place of its clients, but one of "
                              "these nodes has none: add 'on_node: true'");
-    return result;
+    probe->client.on_node = true;
+    return 0;
 }
 
 static int read_request(const struct reader *reader, const struct document_node *map,
@@ -203,7 +215,7 @@ static int read_probe(const struct reader *reader, const struct document_node *n
         result =
             reader_duration(reader, node, "timeout", NS_PER_MS, HOUR_NS, &workload->timeout_ns);
     if (!result && (node = document_get(map, "nodes")))
-        result = read_nodes(reader, node, probe);
+        result = read_nodes(reader, node, probe) ?: choose_origin(reader, map, probe);
     if (probe->client.on_node)
         workload->side = EXPERIMENT_WITH_NODE;
     if (result)

@@ -6,7 +6,7 @@ import socket
 from pathlib import Path
 
 import yaml
-from harness import FAIL, PASS, sever, wait_until
+from harness import CANNOT_RUN, FAIL, PASS, sever, wait_until
 from localhost import prepare, screen, wrap
 from stores import CLIENT, ETCD, LAUNCHER, OWN_STORE, REDIS, STORE
 
@@ -77,6 +77,21 @@ def test_the_client_of_a_store_does_not_hide_an_application_that_stays_down():
                       audit={'within': '3s'}, expect=['serves again'])
     Path('chaos.yaml').write_text(yaml.safe_dump(experiment, sort_keys=False))
     assert 'web had responded before the faults' in sever(FAIL, 'run', 'chaos.yaml')
+
+
+def test_an_added_probe_reaches_the_application_beside_a_store():
+    Path('Procfile').write_text(f'db: {REDIS}\nweb: python3 member.py 7002\n')
+    experiment = init('Procfile')
+    del experiment['nemesis']
+    probe = {'get': 'http://localhost:7002/PORT', 'nodes': ['web'], 'timeout': '5s'}
+    experiment.update(duration='2s', timeline=[{'at': '1s', 'restart': 'db'}],
+                      probes={'home': probe}, expect=['serves again'])
+    Path('chaos.yaml').write_text(yaml.safe_dump(experiment, sort_keys=False))
+    result = sever(PASS, 'run', 'chaos.yaml', '--json')
+    assert result['baseline']['nodes']['web']['probes'] == ['home']
+    probe['on_node'] = False
+    Path('chaos.yaml').write_text(yaml.safe_dump(experiment, sort_keys=False))
+    assert 'on_node: true' in sever(CANNOT_RUN, 'validate', 'chaos.yaml')
 
 
 def test_init_lets_no_migration_reach_a_service_of_the_host():
