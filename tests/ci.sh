@@ -89,7 +89,7 @@ run_stage() { # STAGE
     images-smoke) smoke_test CASES=test_servers_answer_as_under_docker test-images ;;
     kubernetes-smoke) smoke_test CASES=test_raftkv_survives_a_kill_and_a_pause test-kubernetes ;;
     tsan) build_tests CONFIG=tsan && "${make[@]}" CONFIG=tsan check ;;
-    compare) "${make[@]}" "$jobs" PARTS=simulated compare-release ;;
+    compare) "${make[@]}" "$jobs" PARTS='api simulated' compare-release ;;
     asan-unit) build_tests CONFIG=asan SUITE=quick && "${make[@]}" CONFIG=asan SUITE=quick check ;;
     lint) "${make[@]}" lint ;;
     asan) build_tests CONFIG=asan SUITE=slow && with_deadline "${make[@]}" CONFIG=asan SUITE=slow check ;;

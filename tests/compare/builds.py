@@ -10,9 +10,8 @@ from pathlib import Path
 
 TOP = Path(__file__).resolve().parents[2]
 CACHE = Path(os.environ.get('XDG_CACHE_HOME') or Path.home() / '.cache', 'sever/releases')
-RELEASE_FILE = 'tests/compare/release.txt'
-# A release has about 200 commits, so a default that is older than this has been forgotten.
-COMMITS_UNTIL_WARNING, COMMITS_UNTIL_ERROR = 200, 500
+MAIN_BRANCH = 'origin/main'
+PAUSE_S = 3 * 3600
 KEPT_S = 30 * 24 * 3600
 # The settings of the calling make must not reach the build of another commit.
 MAKE_SETTINGS = ('MAKEFLAGS', 'MFLAGS', 'MAKELEVEL', 'CONFIG', 'BUILD', 'ONLY', 'SUITE', 'WERROR')
@@ -38,22 +37,42 @@ def find_commit(name: str) -> str:
                         'clone, or run: git fetch --unshallow')
 
 
-def find_default_release() -> str:
-    commit = find_commit((TOP / RELEASE_FILE).read_text().split()[-1])
-    age = int(git('rev-list', '--count', f'{commit}..HEAD'))
-    message = f'the release in {RELEASE_FILE} is {age} commits old.'
-    advice = 'Write the commit of the last release into that file.'
-    if age > COMMITS_UNTIL_ERROR:
-        raise CannotCompare(f'{message} {advice}')
-    if age > COMMITS_UNTIL_WARNING:
-        message = f'WARNING: {message} At most {COMMITS_UNTIL_ERROR} are accepted. {advice}'
-    print(f'compare: {message}')
-    return commit
+def differs(release: str, new: str | None) -> bool:
+    """Without a new commit, the new side is the working tree."""
+    return git('diff', '--quiet', release, *([new] if new else []), '--') is None
+
+
+def list_landed_commits(tip: str) -> Iterator[tuple[str, str]]:
+    """Yields the candidates for the default release in this order, each with its description:
+
+    1. The last commit that the tip shares with the remote's main branch.
+    2. Each commit that was followed by a long pause. Git does not record which commits have landed
+       together, so this is the best guess if the tip has landed itself, or if there is no remote.
+    3. Each other commit, for a history without such a pause."""
+    if shared := git('merge-base', tip, MAIN_BRANCH):
+        yield shared, f'the last commit that has landed on {MAIN_BRANCH}'
+    lines = git('rev-list', '--first-parent', '--timestamp', tip).splitlines()
+    history = [line.split() for line in lines]
+    next_s = time.time()
+    for seconds, commit in history:
+        if next_s - int(seconds) >= PAUSE_S:
+            yield commit, f'the last commit before a pause of at least {PAUSE_S // 3600} hours'
+        next_s = int(seconds)
+    for _, commit in history:
+        yield commit, 'the last commit with other sources'
+
+
+def find_default_release(new: str | None) -> str:
+    for commit, description in list_landed_commits(new or find_commit('HEAD')):
+        if differs(commit, new):
+            print(f'compare: the release is {commit[:8]}, {description}')
+            return commit
+    raise CannotCompare('there is no earlier commit to compare with. If the Git history is '
+                        'missing, run: git fetch --unshallow')
 
 
 def require_difference(release: str, new: str | None) -> None:
-    """Without a new commit, the new side is the working tree."""
-    if git('diff', '--quiet', release, *([new] if new else []), '--') is not None:
+    if not differs(release, new):
         raise CannotCompare(f'both sides have the sources of {release[:8]}, so they cannot differ. '
                             'Name an earlier commit with RELEASE=COMMIT.')
 

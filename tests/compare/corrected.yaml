@@ -8,6 +8,8 @@
 #
 # A * in a job or a subject stands for any text. `defect` names the defect of the system under test
 # that the release missed. For a test of the release, it says what the test demanded wrongly.
+# A test has the name that it had in the release, even if it has moved since. Without RELEASE, every
+# entry that is newer than the compared commit applies too.
 
 # These jobs still fail if they take twice the accepted time, because they are then stopped.
 - releases: [60c6b88c]

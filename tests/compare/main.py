@@ -13,15 +13,18 @@ from pathlib import Path
 from typing import Protocol
 
 import builds
+import generated
 import healthy
 import simulated
 import yaml
+from api import Api
 from builds import CannotCompare
 from commands import ISOLATION, Commands
 from decision import PASS, Correction, Result, find_differences
 from release_tests import ReleaseTests
 
-PARTS = ('simulated', 'healthy', 'integration')
+PARTS = ('api', 'simulated', 'generated', 'healthy', 'integration')
+CORRECTIONS = 'tests/compare/corrected.yaml'
 PROCESSORS = len(os.sched_getaffinity(0))
 Pair = tuple[Result, Result]
 
@@ -39,7 +42,7 @@ class Part(Protocol):
 
 def parse_options() -> argparse.Namespace:
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument('--release', help=f'the old commit (default: see {builds.RELEASE_FILE})')
+    parser.add_argument('--release', help='the old commit (default: the last one that has landed)')
     parser.add_argument('--new', help='the new commit (default: the working tree)')
     parser.add_argument('--build', type=Path, default=builds.TOP / 'build',
                         help='the build of the working tree, which also receives the logs')
@@ -55,31 +58,46 @@ def parse_options() -> argparse.Namespace:
     return options
 
 
-def read_corrections() -> list[Correction]:
-    path = Path(__file__).with_name('corrected.yaml')
+def parse_corrections(text: str) -> list[Correction]:
     try:
         # This loader keeps a commit that consists of decimal digits as a string.
-        return [Correction(**entry) for entry in yaml.load(path.read_text(), yaml.BaseLoader) or []]
+        return [Correction(**entry) for entry in yaml.load(text, yaml.BaseLoader) or []]
     except (TypeError, ValueError, yaml.YAMLError) as error:
-        raise CannotCompare(f'{path} has an invalid entry: {error}') from error
+        raise CannotCompare(f'{CORRECTIONS} has an invalid entry: {error}') from error
+
+
+def read_corrections(release: str, is_default: bool) -> list[Correction]:
+    """An author cannot know the default release, so every entry that is newer applies to it."""
+    corrections = parse_corrections((builds.TOP / CORRECTIONS).read_text())
+    if is_default:
+        earlier = parse_corrections(builds.git('show', f'{release}:{CORRECTIONS}') or '')
+        for correction in corrections:
+            if correction not in earlier:
+                correction.releases.append(release)
+    return corrections
 
 
 def create_part(name: str, tree: Path, new_build: Path, jobs: int | None) -> Part:
+    if name == 'api':
+        return Api(tree / 'build', new_build)
     if name == 'simulated':
         return Commands(simulated.list_jobs(), tree / 'build', new_build, jobs or PROCESSORS)
     if name == 'integration':
         return ReleaseTests(tree, new_build, jobs)
     if subprocess.call([*ISOLATION, 'true']) != 0:
-        raise CannotCompare('the healthy systems need namespaces. Run this as root, or select '
+        raise CannotCompare(f'the {name} jobs need namespaces. Run this as root, or select '
                             'other parts, as in PARTS=simulated.')
     # These jobs spend most of their time waiting.
+    if name == 'generated':
+        return Commands(generated.list_jobs(tree / 'build'), tree / 'build', new_build,
+                        jobs or 2 * PROCESSORS, is_isolated=True)
     return Commands(healthy.list_jobs(), tree / 'build', new_build, jobs or 4 * PROCESSORS,
                     is_isolated=True, must_pass=True)
 
 
 class Comparison:
-    def __init__(self, release: str, logs: Path) -> None:
-        self.release, self.logs, self.corrections = release, logs, read_corrections()
+    def __init__(self, release: str, logs: Path, corrections: list[Correction]) -> None:
+        self.release, self.logs, self.corrections = release, logs, corrections
         self.names: list[str] = []
         self.broken: list[str] = []
 
@@ -133,13 +151,14 @@ class Comparison:
 
 
 def compare(options: argparse.Namespace) -> bool:
+    new = builds.find_commit(options.new) if options.new else None
     if options.release:
         release = builds.find_commit(options.release)
     else:
-        release = builds.find_default_release()
-    new = builds.find_commit(options.new) if options.new else None
+        release = builds.find_default_release(new)
     builds.require_difference(release, new)
-    comparison = Comparison(release, options.build / 'compare' / release[:8])
+    comparison = Comparison(release, options.build / 'compare' / release[:8],
+                            read_corrections(release, is_default=not options.release))
     tree = builds.build(release)
     new_build = builds.build(new) / 'build' if new else options.build.resolve()
     if options.prepare:

@@ -1,4 +1,5 @@
 """Tests `make compare-release`, in a repository whose sever is a shell script."""
+import json
 import os
 import runpy
 import shutil
@@ -9,6 +10,7 @@ REQUIRES = ['git', 'make']
 TESTS = Path(__file__).resolve().parents[2]
 DECISION = runpy.run_path(f'{TESTS}/compare/decision.py')
 Result, find_differences = DECISION['Result'], DECISION['find_differences']
+list_promises = runpy.run_path(f'{TESTS}/compare/openapi_promises.py')['list_promises']
 ONE_JOB = ['simulated', '-k', 'simulated/001']
 MAKEFILE = '''all build-tests: build/bin/sever
 build/bin/sever: sever; install -D sever $@; echo $(CURDIR) >>$(TMPDIR)/builds
@@ -43,9 +45,10 @@ def create_repository(old_script: str, new_script: str) -> str:
     Path('tests/integration/run/test_old.py').write_text(RELEASE_TESTS)
     Path('Makefile').write_text(MAKEFILE)
     Path('.gitignore').write_text('build\n')
-    git('init')
+    git('init', '--initial-branch=main')
+    os.environ['GIT_COMMITTER_DATE'] = '2020-01-01T00:00:00'
     release = commit(old_script)
-    Path('tests/compare/release.txt').write_text(release)
+    del os.environ['GIT_COMMITTER_DATE']
     shutil.rmtree('tests/integration')
     commit(new_script)
     return release
@@ -120,7 +123,17 @@ def test_a_correction_excuses_only_its_release_job_and_subject() -> None:
     for status, change in [(0, {}), (1, {'releases': ['00000000']}), (1, {'subject': 'time'}),
                            (1, {'jobs': ['simulated/002']}), (2, {'defect': ''}), (2, {'a': 'b'})]:
         Path('tests/compare/corrected.yaml').write_text(str([entry | change]))
-        assert (entry['defect'] in compare(status, *ONE_JOB)) == (status == 0)
+        assert (entry['defect'] in compare(status, '--release', release, *ONE_JOB)) == (status == 0)
+
+
+def test_a_correction_applies_to_the_default_release_until_it_has_landed() -> None:
+    create_repository('exit 0', 'exit 1')
+    entry = {'releases': ['00000000'], 'jobs': ['*'], 'subject': 'verdict', 'defect': 'It hangs.'}
+    Path('tests/compare/corrected.yaml').write_text(str([entry]))
+    compare(0, *ONE_JOB)
+    git('update-ref', 'refs/remotes/origin/main', commit('exit 0'))
+    commit('exit 1')
+    compare(1, *ONE_JOB)
 
 
 def test_the_old_programs_run_only_the_old_tests_that_fail() -> None:
@@ -135,7 +148,7 @@ def test_the_old_programs_run_only_the_old_tests_that_fail() -> None:
 def test_a_comparison_that_would_prove_nothing_is_refused() -> None:
     create_repository('exit 2', 'exit 0')
     assert 'cannot differ' in compare(2, '--release', 'HEAD')
-    assert 'cannot differ' in compare(2, '--new', 'HEAD~')
+    assert 'cannot differ' in compare(2, '--release', 'HEAD~', '--new', 'HEAD~')
     assert 'has no commit' in compare(2, '--release', 'v9')
     assert 'selects no job' in compare(2, 'simulated', '-k', 'nothing')
     assert 'passes nothing' in compare(2, 'simulated')
@@ -144,11 +157,37 @@ def test_a_comparison_that_would_prove_nothing_is_refused() -> None:
     assert 'history is missing' in compare(2)
 
 
-def test_a_forgotten_default_first_warns_and_then_fails() -> None:
-    create_repository('exit 0', 'true')
-    branch = git('symbolic-ref', 'HEAD')
-    empty = f'commit {branch}\ncommitter test <t@localhost> 0 +0000\ndata 0\n'
-    for status, text in (0, 'WARNING'), (2, '601 commits old'):
-        subprocess.run(['git', 'fast-import', '--quiet'], text=True, check=True,
-                       input=f'{empty}from {branch}^0\n{299 * empty}')
-        assert text in compare(status, *ONE_JOB)
+def test_the_default_is_the_last_landed_commit_with_other_sources() -> None:
+    release = create_repository('exit 0', 'true')
+    Path('README').write_text('Only a document has changed.')
+    landed = commit('true')
+    assert f'jobs of {release[:8]}' in compare(0, *ONE_JOB)
+    git('clone', '.', '../clone')
+    os.chdir('../clone')
+    assert f'the release is {release[:8]}' in compare(0, '--prepare')
+    for script in ': first', ': second':
+        commit(script)
+    assert f'jobs of {landed[:8]}' in compare(0, *ONE_JOB)
+
+
+def test_an_api_may_grow_but_must_keep_what_it_has_described() -> None:
+    reference = {'$ref': '#/components/schemas/Node'}
+    body = {'content': {'application/json': {'schema': reference}}}
+    node = {'required': ['name'], 'properties': {
+        'name': {'type': 'string'}, 'state': {'enum': ['up']}, 'peers': {'items': reference}}}
+    operation = {'summary': 'Add', 'parameters': [{'name': 'only', 'in': 'query'}],
+                 'requestBody': body, 'responses': {'200': body}}
+    text = json.dumps({'paths': {'/nodes': {'post': operation}},
+                       'components': {'schemas': {'Node': node}}})
+
+    def breaks(old: str, new: str) -> bool:
+        edited = text.replace(old, new)
+        return bool(list_promises(json.loads(text)) - list_promises(json.loads(edited)))
+
+    for edit in ('Add', 'Create'), ('Node', 'Member'), ('"up"', '"down", "up"'), \
+            ('"state"', '"age": {}, "state"'):
+        assert not breaks(*edit), edit
+    for edit in [('post', 'put'), ('only', 'just'), ('200', '201'), ('peers', 'others'),
+                 ('string', 'integer'), ('"up"', '"on"'), ('["name"]', '[]'),
+                 ('["name"]', '["name", "age"]'), ('"query"', '"query", "required": true')]:
+        assert breaks(*edit), edit
