@@ -3,8 +3,8 @@
 #ifndef SEVER_CHAOS_CLI_LESSONS_H
 #define SEVER_CHAOS_CLI_LESSONS_H
 
-#include "chaos/cli/init_files.h"
 #include "chaos/experiment/document.h"
+#include "chaos/init/files.h"
 #include "chaos/report/report.h"
 
 enum { LESSONS_MAX = 64, LESSON_ARGUMENTS_MAX = 8 };

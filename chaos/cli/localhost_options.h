@@ -5,8 +5,6 @@
 #include "chaos/cli/wrap_options.h"
 
 /* Recognizes a Procfile, and refuses the options that do not fit together. */
-int localhost_check_options(struct wrap_options *options, struct error *error);
-/* Turns the encoded options of a lab into those of a cluster on localhost. */
-void localhost_encode_options(const struct wrap_options *options, json_t *cluster);
+int localhost_check_options(struct cluster_options *options, struct error *error);
 
 #endif

@@ -7,11 +7,6 @@
 
 #include "chaos/experiment/experiment.h"
 
-bool request_options_are_given(const struct wrap_options *options)
-{
-    return options->write || options->check;
-}
-
 /* Returns the length of a variable that only the real cluster can resolve, or 0. */
 static size_t measure_cluster_variable(const char *text)
 {
@@ -62,7 +57,7 @@ static int check_command(const char *option, const char *request, const char *co
     return code < 0 ? error_set_at(error, code, option, "%s", cause.message) : 0;
 }
 
-static int check_exit_statuses(const struct wrap_options *options, struct error *error)
+static int check_exit_statuses(const struct cluster_options *options, struct error *error)
 {
     for (size_t i = 0; i < options->minority_exit_count; i++) {
         char *end;
@@ -75,7 +70,7 @@ static int check_exit_statuses(const struct wrap_options *options, struct error 
     return 0;
 }
 
-int request_options_check(const struct wrap_options *options, struct error *error)
+int request_options_check(const struct cluster_options *options, struct error *error)
 {
     if (!options->write != !options->read)
         return error_set(error, -EINVAL, "--write and --read need each other: add %s",

@@ -4,9 +4,7 @@
 
 #include "chaos/cli/wrap_options.h"
 
-/* Returns whether the user has given --write or --check. */
-bool request_options_are_given(const struct wrap_options *options);
 /* Reports the mistakes that need no knowledge of the cluster. The error's place is the option. */
-int request_options_check(const struct wrap_options *options, struct error *error);
+int request_options_check(const struct cluster_options *options, struct error *error);
 
 #endif

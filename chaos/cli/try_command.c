@@ -6,8 +6,8 @@
 
 #include "chaos/cli/localhost_options.h"
 #include "chaos/cli/request_options.h"
-#include "chaos/cli/survey.h"
 #include "chaos/run/directory.h"
+#include "chaos/survey/survey.h"
 #include "chaos/terminal/signals.h"
 #include "chaos/try/try.h"
 #include "proxy/base/json_text.h"
@@ -15,7 +15,8 @@
 #include "proxy/base/monotonic.h"
 
 struct try_arguments {
-    struct wrap_options cluster; /* It comes first, because wrap_shared_options points into it. */
+    struct cluster_options
+        cluster; /* It comes first, because wrap_shared_options points into it. */
     struct try_options trial;
     const char *out;
     bool allows_real_data;
@@ -68,7 +69,7 @@ static const struct command_line try_line = {
 
 static int parse(int argc, char **argv, struct try_arguments *arguments, struct error *error)
 {
-    struct wrap_options *cluster = &arguments->cluster;
+    struct cluster_options *cluster = &arguments->cluster;
     struct option_words words;
     int code = command_parse(&try_line, argc, argv, arguments, &words, error);
     if (code != 0)
@@ -85,7 +86,7 @@ static int parse(int argc, char **argv, struct try_arguments *arguments, struct 
     if (access(cluster->file, F_OK) < 0)
         return error_set_at(error, -errno, cluster->file,
                             "%s; if this is a command, write -- before it", strerror(errno));
-    if (!wrap_names_experiment(cluster->file))
+    if (!options_name_experiment(cluster->file))
         return error_set(error, -EINVAL,
                          "-- goes before the launcher: write sever try [OPTIONS] -- %.200s",
                          cluster->file);
@@ -108,18 +109,18 @@ static int survey(struct try_arguments *arguments, struct trial *trial, struct e
     options.directory = text_get(&directory);
     options.show_progress = show_progress;
     options.context = trial;
-    int code = survey_run(&options, &trial->survey, error);
+    int code = survey_run(&options, &trial->facts, error);
     text_free(&directory);
-    const json_t *warnings = json_object_get(trial->survey, "warnings");
+    const json_t *warnings = trial->facts.warnings;
     for (size_t i = 0; i < json_array_size(warnings); i++)
         json_object_set_new(trial->warnings, json_text(json_array_get(warnings, i)), json_true());
-    const json_t *outside = json_array_get(json_object_get(trial->survey, "outside"), 0);
-    if (code == 0 && outside && !arguments->allows_real_data)
+    const char *outside = trial->facts.outside;
+    if (code == 0 && *outside && !arguments->allows_real_data)
         return error_set(error, -EPERM,
                          "a server keeps data in %s, where Sever cannot discard the changes, so it "
                          "has sent no write and injected no fault: move the data into the project, "
                          "or add --allow-real-data",
-                         json_text(outside));
+                         outside);
     return code;
 }
 

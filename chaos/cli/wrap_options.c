@@ -1,32 +1,18 @@
-/* Reads the command line of `sever wrap`, and turns its options into a cluster section. */
+/* Reads the command line of `sever wrap`. */
 #include "chaos/cli/wrap_options.h"
 
 #include <errno.h>
-#include <stdio.h>
-#include <stdlib.h>
-#include <string.h>
-
-#include <jansson.h>
 
 #include "chaos/cli/localhost_options.h"
 #include "chaos/cli/request_options.h"
 #include "chaos/experiment/experiment.h"
 #include "chaos/localhost/procfile.h"
+#include "chaos/wrap/wrap.h"
 #include "proxy/base/text.h"
 
-static int parse_number(const char *text, unsigned maximum, unsigned *number)
-{
-    char *end;
-    unsigned long value = strtoul(text, &end, 10);
-    if (text[0] < '0' || text[0] > '9' || *end || value > maximum)
-        return -EINVAL;
-    *number = (unsigned)value;
-    return 0;
-}
-
-#define AT(member) OPTION_FIELD(struct wrap_options, member)
+#define AT(member) OPTION_FIELD(struct cluster_options, member)
 #define LIST(member, counter)                                                                      \
-    option_read_list, AT(member), .count = offsetof(struct wrap_options, counter)
+    option_read_list, AT(member), .count = offsetof(struct cluster_options, counter)
 const struct option_row wrap_shared_options[] = {
     {"--once", "COMMAND",
      "A shell command that forms the cluster. It runs on the first node until it succeeds.",
@@ -164,20 +150,7 @@ const struct command_line wrap_command_line = {
     .has_rest = true,
 };
 
-bool wrap_names_experiment(const char *name)
-{
-    const char *dot = strrchr(name, '.');
-    return dot && (!strcmp(dot, ".yaml") || !strcmp(dot, ".yml") || !strcmp(dot, ".json"));
-}
-
-int wrap_refuse_missing_dashes(const char *command, struct error *error)
-{
-    return error_set(error, -EINVAL,
-                     "-- goes before the command: write sever wrap [OPTIONS] -- %.200s ...",
-                     command);
-}
-
-static int check(const struct wrap_options *options, struct error *error)
+static int check(const struct cluster_options *options, struct error *error)
 {
     if (!options->file && options->command_count == 0 && !options->localhost)
         return error_set(error, -EINVAL,
@@ -188,8 +161,8 @@ static int check(const struct wrap_options *options, struct error *error)
                              options->privileged || options->once || options->one_by_one;
     if (!options->file || !describes_cluster)
         return 0;
-    if (!wrap_names_experiment(options->file))
-        return wrap_refuse_missing_dashes(options->file, error);
+    if (!options_name_experiment(options->file))
+        return options_refuse_missing_dashes(options->file, error);
     return error_set(error, -EINVAL,
                      "--nodes, --port, --peers, --file, --user, --private, --privileged, "
                      "--one-by-one and --once can't be combined with an experiment file: "
@@ -197,151 +170,25 @@ static int check(const struct wrap_options *options, struct error *error)
 }
 
 int wrap_parse_options(const struct command_line *line, int argc, char **argv,
-                       struct wrap_options *options, struct error *error)
+                       struct cluster_options *options, struct error *error)
 {
     struct option_words words;
-    *options = (struct wrap_options){.clients = 1};
+    *options = (struct cluster_options){.clients = 1};
     int code = command_parse(line, argc, argv, options, &words, error);
     options->file = words.operand_count ? words.operands[0] : NULL;
     options->command = words.rest;
     options->command_count = words.rest_count;
     if (code < 0 && line == &wrap_command_line && options->file &&
-        !wrap_names_experiment(options->file) && !procfile_is_named(options->file))
-        return wrap_refuse_missing_dashes(options->file, error);
+        !options_name_experiment(options->file) && !procfile_is_named(options->file))
+        return options_refuse_missing_dashes(options->file, error);
     code = code ?: request_options_check(options, error);
     return code ?: localhost_check_options(options, error) ?: check(options, error);
 }
 
-/* ---- the cluster ----------------------------------------------------------------------------- */
-
-static json_t *encode_nodes(const char *nodes)
+int cli_wrap(int argc, char **argv)
 {
-    unsigned count;
-    if (!nodes)
-        return json_integer(3);
-    if (parse_number(nodes, UINT16_MAX, &count) == 0)
-        return json_integer((json_int_t)count);
-    json_t *names = json_array();
-    for (const char *at = nodes;; at++) {
-        size_t length = strcspn(at, ",");
-        json_array_append_new(names, json_stringn(at, length));
-        at += length;
-        if (!*at)
-            return names;
-    }
-}
-
-static json_t *encode_ports(const struct wrap_options *options)
-{
-    json_t *ports = json_object();
-    for (size_t i = 0; i < options->port_count; i++) {
-        const char *port = options->ports[i], *equals = strchr(port, '=');
-        const char *digits = equals ? equals + 1 : port;
-        size_t length = equals ? (size_t)(equals - port) : strlen(port);
-        unsigned number;
-        json_t *value = parse_number(digits, UINT16_MAX, &number) == 0
-                            ? json_integer((json_int_t)number)
-                            : json_string(digits); /* the experiment parser refuses it */
-        char *name = memory_must(strndup(port, length));
-        json_object_set_new(ports, name, value);
-        free(name);
-    }
-    return ports;
-}
-
-static json_t *encode_texts(const char *const *texts, size_t count)
-{
-    json_t *list = json_array();
-    for (size_t i = 0; i < count; i++)
-        json_array_append_new(list, json_string(texts[i]));
-    return list;
-}
-
-bool wrap_is_url(const char *request)
-{
-    return strstr(request, "http://") == request || strstr(request, "https://") == request;
-}
-
-json_t *wrap_encode_client(const char *role)
-{
-    return json_pack("{s:o}", "role",
-                     wrap_is_url(role) ? json_pack("{s:s}", "get", role) : json_string(role));
-}
-
-json_t *wrap_encode_cluster(const struct wrap_options *options)
-{
-    json_t *cluster = json_object();
-    json_object_set_new(cluster, "network", json_string("lab"));
-    json_object_set_new(cluster, "nodes", encode_nodes(options->nodes));
-    if (options->port_count)
-        json_object_set_new(cluster, "ports", encode_ports(options));
-    if (options->peers)
-        json_object_set_new(cluster, "peers", json_string(options->peers));
-    if (options->file_count)
-        json_object_set_new(cluster, "files", encode_texts(options->files, options->file_count));
-    if (options->private_count)
-        json_object_set_new(cluster, "private",
-                            encode_texts(options->private_directories, options->private_count));
-    if (options->user)
-        json_object_set_new(cluster, "user", json_string(options->user));
-    if (options->privileged)
-        json_object_set_new(cluster, "privileged", json_true());
-    if (options->one_by_one)
-        json_object_set_new(cluster, "start", json_string("one by one"));
-    if (options->once)
-        json_object_set_new(cluster, "once", json_pack("[s, s, s]", "sh", "-c", options->once));
-    if (options->minority_exit_count)
-        json_object_set_new(cluster, "minority_exit",
-                            encode_texts(options->minority_exits, options->minority_exit_count));
-    if (options->role) { /* The parser refuses the system if the request is not UTF-8. */
-        json_object_set_new(cluster, "system", json_string("client"));
-        json_object_set_new(cluster, "client", wrap_encode_client(options->role));
-    }
-    json_object_set_new(
-        cluster, "command",
-        encode_texts((const char *const *)options->command, options->command_count));
-    if (options->localhost)
-        localhost_encode_options(options, cluster);
-    return cluster;
-}
-
-static bool are_texts(const char *const *words, size_t count)
-{
-    bool are = true;
-    for (size_t i = 0; i < count && are; i++) {
-        json_t *word = json_string(words[i]);
-        are = word != NULL;
-        json_decref(word);
-    }
-    return are;
-}
-
-/* Goes through the experiment parser, so that mistakes get the same messages as in a file. */
-int wrap_make_cluster(const struct wrap_options *options, struct experiment *experiment,
-                      struct error *error)
-{
-    if (!are_texts((const char *const *)options->command, options->command_count))
-        return error_set(error, -EINVAL, "an argument of the command is not UTF-8");
-    if (!are_texts(options->files, options->file_count) ||
-        !are_texts(options->private_directories, options->private_count) ||
-        (options->user && !are_texts(&options->user, 1)) ||
-        (options->once && !are_texts(&options->once, 1)))
-        return error_set(error, -EINVAL,
-                         "the value of --file, --private, --user or --once is not UTF-8");
-    json_t *file = json_pack("{s:o}", "cluster", wrap_encode_cluster(options));
-    char *text = memory_must(json_dumps(file, 0));
-    struct error cause = {0};
-    int code = experiment_parse_cluster(text, strlen(text), "", NULL, experiment, &cause);
-    free(text);
-    json_decref(file);
-    return code < 0 ? error_set(error, code, "%s", cause.message) : 0;
-}
-
-bool wrap_listen_address(const char *address, unsigned port, char *buffer, size_t size)
-{
-    const char *dot = strchr(address, '.');
-    if (!dot)
-        return false;
-    snprintf(buffer, size, "127%s:%u", dot, port);
-    return true;
+    struct cluster_options options;
+    struct error error = {0};
+    int code = wrap_parse_options(&wrap_command_line, argc, argv, &options, &error);
+    return code ? command_stop(&wrap_command_line, code, &error) : wrap_run(&options);
 }

@@ -1,50 +1,9 @@
-/* Reads the command line of `sever wrap`, and describes the cluster that it asks for. `sever init`
- * shares these options. */
+/* Reads the command line of `sever wrap`. `sever init` and `sever try` share its options. */
 #ifndef SEVER_CHAOS_CLI_WRAP_OPTIONS_H
 #define SEVER_CHAOS_CLI_WRAP_OPTIONS_H
 
-#include <stdbool.h>
-#include <stddef.h>
-
-#include <jansson.h>
-
 #include "chaos/cli/commands.h"
-#include "proxy/base/error.h"
-
-struct experiment;
-
-enum { WRAP_CLIENTS_MAX = 64, WRAP_PRIVATE_MAX = 16, WRAP_EXITS_MAX = 32 };
-
-struct wrap_options {                        /* points into argv */
-    const char *file;                        /* NULL if the command line describes the cluster */
-    const char *nodes;                       /* "3" or "a,b,c"; NULL means 3 */
-    const char *ports[EXPERIMENT_PORTS_MAX]; /* "2379" or "client=2379" */
-    size_t port_count;
-    const char *files[EXPERIMENT_FILES_MAX];
-    size_t file_count;
-    const char *private_directories[WRAP_PRIVATE_MAX];
-    size_t private_count;
-    const char *peers, *subnet, *user, *out;  /* NULL if not given */
-    const char *once;                         /* a shell command, or NULL */
-    const char *role;                         /* a URL or a shell command, or NULL */
-    const char *write, *read, *setup, *check; /* shell commands, or NULL */
-    const char *minority_exits[WRAP_EXITS_MAX];
-    size_t minority_exit_count;
-    bool privileged, one_by_one, json, disks, load;
-    bool localhost, terminal, until_exit;
-    const char *restarts; /* "script", "server" or NULL */
-    const char *procfile; /* It implies `localhost`, and leaves `file` NULL. */
-    const char *node[EXPERIMENT_NODES_MAX], *data[EXPERIMENT_NODES_MAX]; /* "NAME=VALUE" */
-    size_t node_count, data_count;
-    unsigned clients;
-    unsigned page_port;                        /* the web UI's port, or 0 */
-    const char *client;                        /* --client of `sever init` */
-    const char *without[EXPERIMENT_NODES_MAX]; /* --without of `sever init` */
-    size_t without_count;
-    /* the words after "--": the command, or extra arguments for the file's command */
-    char **command;
-    size_t command_count;
-};
+#include "chaos/survey/options.h"
 
 /* `sever init` takes both tables, and `sever try` takes the first. */
 extern const struct option_row wrap_shared_options[], wrap_cluster_options[];
@@ -52,26 +11,6 @@ extern const struct command_line wrap_command_line;
 
 /* Returns what command_parse returns. */
 int wrap_parse_options(const struct command_line *line, int argc, char **argv,
-                       struct wrap_options *options, struct error *error);
-
-/* Returns whether the name ends in .yaml, .yml or .json. */
-bool wrap_names_experiment(const char *name);
-/* Returns -EINVAL, with the advice to write -- before `command`. */
-int wrap_refuse_missing_dashes(const char *command, struct error *error);
-
-/* Returns whether the value of --role is a URL, and not a shell command. */
-bool wrap_is_url(const char *request);
-/* Returns a new reference to the `client` that --role stands for. */
-json_t *wrap_encode_client(const char *role);
-/* Returns a new reference to the options, encoded as an experiment's `cluster` section. */
-json_t *wrap_encode_cluster(const struct wrap_options *options);
-/* Builds the cluster for a command line without a file. An unnamed port is named after its number.
- * Returns 0 or -EINVAL. Free the result with experiment_free. */
-int wrap_make_cluster(const struct wrap_options *options, struct experiment *experiment,
-                      struct error *error);
-
-/* Formats the host address that publishes a node's port. It is the node's lab address with 127 as
- * its first byte, so all nodes can keep the port number. Returns false unless `address` is IPv4. */
-bool wrap_listen_address(const char *address, unsigned port, char *buffer, size_t size);
+                       struct cluster_options *options, struct error *error);
 
 #endif

@@ -83,6 +83,11 @@ void cluster_describe_access(const struct real_cluster *cluster, struct text *ou
     cluster->backend->describe_access(cluster, out);
 }
 
+size_t cluster_client_node_count(const struct real_cluster *cluster)
+{
+    return cluster->client_node_count;
+}
+
 size_t cluster_node_count(const struct real_cluster *cluster)
 {
     return cluster->node_count;

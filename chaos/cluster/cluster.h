@@ -127,6 +127,7 @@ void cluster_describe_network(const struct real_cluster *cluster, struct text *o
 /* Appends lines that explain how the user can get a shell in a node. */
 void cluster_describe_access(const struct real_cluster *cluster, struct text *out);
 size_t cluster_node_count(const struct real_cluster *cluster);
+size_t cluster_client_node_count(const struct real_cluster *cluster);
 const char *cluster_node_name(const struct real_cluster *cluster, size_t node);
 enum cluster_node_state cluster_node_state(const struct real_cluster *cluster, size_t node);
 /* Returns the address at which clients reach each node, with the workload's port. */

@@ -62,3 +62,11 @@ bool system_file_is_store(const char *image)
     document_free(&document);
     return found;
 }
+
+const struct document_node *system_file_open_named(const char *system, struct document *document)
+{
+    for (size_t i = 0; i < system_bundle_count; i++)
+        if (strcmp(system_bundles[i].name, system) == 0)
+            return system_file_open(&system_bundles[i], document);
+    return NULL;
+}

@@ -78,6 +78,8 @@ extern const size_t system_bundle_count;
 /* Returns the resolved map of a bundled file, which belongs to the document. */
 const struct document_node *system_file_open(const struct system_bundle *bundle,
                                              struct document *document);
+/* Does the same for the file with this name, or returns NULL. */
+const struct document_node *system_file_open_named(const char *system, struct document *document);
 /* Returns whether the map's `detect` lists the image, whose name may have a registry and a tag. */
 bool system_file_has_image(const struct document_node *system, const char *image);
 /* Returns whether any bundled file lists the image. */

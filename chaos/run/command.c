@@ -5,22 +5,8 @@
 #include "chaos/run/command.h"
 #include "chaos/run/workers.h"
 #include "proxy/base/monotonic.h"
-#include "proxy/base/text.h"
-#include "proxy/base/text_file.h"
 
 enum { PROGRESS_S = 2 };
-
-int command_read_file(const char *path, size_t limit, char **content, size_t *length,
-                      struct error *error)
-{
-    struct text text = {0};
-    int code = text_file_read(path, limit, &text, error);
-    if (code < 0)
-        return code;
-    *length = text.length;
-    *content = text.data ? text.data : memory_copy_text("");
-    return 0;
-}
 
 bool command_run_bounded(void *(*run)(void *), void *argument, atomic_bool *stop,
                          uint64_t timeout_ns, command_progress_fn progress, void *context)

@@ -10,9 +10,6 @@
 #include "chaos/report/report.h"
 #include "proxy/base/error.h"
 
-/* Reads a whole file, at most limit bytes, as text_file_read does. */
-int command_read_file(const char *path, size_t limit, char **content, size_t *length,
-                      struct error *error);
 /* This is called every two seconds with the elapsed time. If it is NULL, the work is done on the
  * caller's thread without progress reports. */
 typedef void (*command_progress_fn)(void *context, double seconds);

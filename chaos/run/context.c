@@ -456,6 +456,7 @@ void run_context_conclude(struct run_context *context)
 {
     struct report *report = &context->report;
     struct error error = {0};
+    const struct run_wrap *wrap = context->options.wrap;
     assert(!context->journal);
     responses_take(&report->observed.responses);
     if (report->observed.history && context->directory) {
@@ -465,13 +466,13 @@ void run_context_conclude(struct run_context *context)
             report_set_run_error(report, &error);
         }
     }
-    signals_catch(context->holds);
+    signals_catch(context->holds || (wrap && wrap->owes_test));
     if (report->observed.history)
         verdicts_check_report(report, print_checking, context);
     if (context->absolute)
         verdicts_read_messages(report, context->absolute);
     context->result = report_result(report);
-    if (report->observed.history && context->directory &&
+    if (report->observed.history && context->directory && !wrap &&
         run_result_find_failure(&context->result, NULL) &&
         replay_file_write(context, &error) < 0) /* It now records the failure. */
         terminal_print_error(&error);

@@ -103,7 +103,7 @@ static void *start_clients(void *context)
     setup.on_waiting = NULL;
     if (prepare_store(self, &setup))
         threads_start(&setup, &self->load.clients, &self->load.start_ns, &self->error);
-    bool needs_marker = self->load.clients && self->plan.loss == STORE_LOSS_FAILS;
+    bool needs_marker = self->load.clients && self->plan.loss == LOSS_FAILS;
     self->stage = STAGE_PREPARED;
     if (needs_marker)
         store_marker_watch(&self->marker, &self->setup, self->nodes, self->stop_fd);
@@ -307,7 +307,7 @@ static void take_findings(const struct store_load *self, bool has_met_fault)
     const struct check_keys *keys = &audit->keys;
     bool has_kept_all = !keys->lost && !keys->doubtful && keys->checked == keys->acknowledged;
     bool is_decided = keys->lost || (has_kept_all && has_met_fault);
-    bool can_fail = self->plan.loss == STORE_LOSS_FAILS;
+    bool can_fail = self->plan.loss == LOSS_FAILS;
     self->run->load.audit.keys = *keys;
     if (can_fail && keys->lost && is_loss_permitted(self))
         text_append(warnings,
@@ -336,7 +336,7 @@ static void warn_of_untested(const struct store_load *self, const char *reason)
 
 static void read_back(struct store_load *self, bool has_met_fault)
 {
-    bool only_warns = self->plan.loss != STORE_LOSS_FAILS;
+    bool only_warns = self->plan.loss != LOSS_FAILS;
     struct error ignored = {0};
     follow_addresses(self);
     if (load_audit_keys(&self->load, &self->setup, self->run->nemesis, only_warns, &ignored) == 0) {
@@ -360,7 +360,7 @@ void store_load_audit(struct store_load *self)
         warn_of_untested(self, "the store acknowledged no write of a new key");
     else if (store_marker_was_deleted(&self->marker, records, count))
         warn_of_untested(self, "another client seems to have deleted Sever's keys");
-    else if (fault_ns && self->plan.loss != STORE_LOSS_IS_NORMAL)
+    else if (fault_ns && self->plan.loss != LOSS_IS_NORMAL)
         read_back(self, written_ns < fault_ns);
 }
 

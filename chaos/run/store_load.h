@@ -11,15 +11,14 @@
 #ifndef SEVER_CHAOS_RUN_STORE_LOAD_H
 #define SEVER_CHAOS_RUN_STORE_LOAD_H
 
+#include "chaos/draft/loss.h"
 #include "chaos/run/context.h"
 #include "chaos/workload/workload.h"
-
-enum store_loss { STORE_LOSS_FAILS, STORE_LOSS_WARNS, STORE_LOSS_IS_NORMAL };
 
 struct store_plan {
     struct experiment experiment; /* It has the run's nodes, and the workload `unique-keys`. */
     uint16_t ports[EXPERIMENT_NODES_MAX];
-    enum store_loss loss;
+    enum loss_rule loss;
     bool may_evict;          /* The store may delete any key when its memory is full. */
     uint64_t loss_window_ns; /* A loss within this window only warns (loss_window.h). */
 };

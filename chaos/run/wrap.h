@@ -4,16 +4,16 @@
 #define SEVER_CHAOS_RUN_WRAP_H
 
 #include "chaos/run/context.h"
-#include "chaos/run/wrap_test.h"
 
 struct nemesis;
 struct nemesis_exit;
+struct real_cluster;
 
 enum { RUN_WRAP_OPERATIONS_MAX = 1000000 }; /* A load ends after this many operations. */
 
 struct run_wrap {
     bool has_load;      /* The run has the file's load, an audit and a verdict. */
-    bool has_own_file;  /* The user has written the experiment, so its test keeps that format. */
+    bool has_own_file;  /* The user has written the experiment. */
     const char *subnet; /* This may be NULL. */
     void *context;      /* It is passed to each of these functions. */
     /* These are called when the lab exists, and when the nodes accept steps. */
@@ -28,11 +28,9 @@ struct run_wrap {
     /* This is called before a cluster is destroyed, even if it has failed to start. */
     void (*on_leaving)(void *context);
     void (*on_stopped)(void *context); /* This is called before the test is written. */
-    bool has_begun;                    /* The directory has logs that are worth keeping. */
-    struct wrap_test test;
-    char leader_line[32];      /* what run_wrap_choose_leader has chosen, or "" */
-    size_t omitted_steps;      /* A timeline cannot have these. */
-    bool has_other_requests;   /* `written` and the context's text now have the test's requests. */
+    int (*write_test)(void *context, struct error *error); /* It takes the place of a replay. */
+    bool has_begun; /* The directory has logs that are worth keeping. */
+    bool owes_test; /* The test is written later, so a signal must not end the process. */
     struct experiment written; /* This shallow copy is the experiment as it was read. */
 };
 
@@ -46,15 +44,5 @@ bool run_wrap_use_routes(struct run_context *context);
 /* Returns whether the records of the run have reached their limit. */
 bool run_wrap_is_full(const struct run_context *context, const struct nemesis *nemesis,
                       size_t role_count);
-
-/* A test waits for a leader. If the nodes called theirs "master" or "primary" instead, this gives
- * the replay that role, and returns true. */
-bool run_wrap_choose_leader(const struct run_context *context, struct experiment *replay);
-
-/* Turns a replay with the played steps into an experiment that tests them: it gets the file's load
- * and expectations, and loses its idle time. Appends a comment about each step that it leaves out.
- * The caller frees the replay's expectations, but not what they point to. */
-void run_wrap_make_test(const struct run_context *context, struct experiment *replay,
-                        struct text *comments);
 
 #endif

@@ -269,6 +269,14 @@ void children_await(pid_t pid, int fd)
              (poll(NULL, 0, POLL_MS / 5) == 0 || errno == EINTR));
 }
 
+static uint64_t find_next_limit_ns(const struct pool *pool)
+{
+    const struct planner *planner = pool->planner;
+    if (planner->next)
+        return planner->next(planner->context, pool->started, pool->running);
+    return pool->started ? 0 : planner->limit_ns;
+}
+
 void children_run(const struct planner *planner)
 {
     struct pool pool = {.planner = planner};
@@ -277,7 +285,7 @@ void children_run(const struct planner *planner)
         uint64_t timeout_ns = 0;
         pool.cancelled |= signals_count() || has_passed(planner->cancel_ns);
         if (!pool.cancelled && pool.running < planner->jobs)
-            timeout_ns = planner->next(planner->context, pool.started, pool.running);
+            timeout_ns = find_next_limit_ns(&pool);
         if (timeout_ns) {
             start(&pool, timeout_ns);
             continue;

@@ -34,8 +34,10 @@ struct child_result {
 struct planner {
     void *context; /* It is passed to each of the functions. */
     /* Returns the time limit for the run with this number, or 0 if it is not to be started now.
-     * `running` is the number of runs in progress. If there are none, 0 ends the work. */
+     * `running` is the number of runs in progress. If there are none, 0 ends the work. Without
+     * this function, there is a single run with the time limit `limit_ns`. */
     uint64_t (*next)(void *context, uint64_t number, size_t running);
+    uint64_t limit_ns;
     /* Does the run in the child, which need not free anything. It may call single_run_as_child. */
     struct run_result (*work)(void *context, uint64_t number);
     /* Receives the result of every run that was started. It may move `run` elsewhere and zero

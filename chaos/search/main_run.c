@@ -50,17 +50,6 @@ static void hold(void *argument)
 
 /* ---- in the parent --------------------------------------------------------------------------- */
 
-/* A run that the user has started directly may take as long as it needs. */
-static uint64_t next_run(void *argument, uint64_t number, size_t running)
-{
-    const struct run_context *context = ((struct main_run *)argument)->context;
-    (void)running;
-    if (number)
-        return 0;
-    return context->options.is_child ? run_timeout_ns(&context->experiment, &context->options)
-                                     : CHILDREN_NO_LIMIT;
-}
-
 static bool take_run(void *argument, struct child_result *result)
 {
     struct main_run *run = argument;
@@ -107,8 +96,11 @@ void main_run_perform(struct main_run *run)
     }
     bool may_hold = context->options.hold && pipe2(run->ends, O_CLOEXEC) == 0;
     context->options.hold = may_hold;
+    uint64_t limit_ns = context->options.is_child
+                            ? run_timeout_ns(&context->experiment, &context->options)
+                            : CHILDREN_NO_LIMIT;
     children_run(&(struct planner){.context = run,
-                                   .next = next_run,
+                                   .limit_ns = limit_ns,
                                    .work = do_run,
                                    .take = take_run,
                                    .attach = attach,

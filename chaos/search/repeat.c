@@ -20,13 +20,6 @@ struct repeat {
     uint64_t began_ns, progress_ns;
 };
 
-static uint64_t next_run(void *argument, uint64_t number, size_t running)
-{
-    const struct run_context *context = ((struct repeat *)argument)->context;
-    (void)running;
-    return number ? 0 : run_timeout_ns(&context->experiment, &context->options);
-}
-
 static struct run_result do_run(void *argument, uint64_t number)
 {
     const struct repeat *repeat = argument;
@@ -60,12 +53,13 @@ struct run_result repeat_in_child(struct run_context *context, const char *activ
 {
     struct repeat repeat = {context, activity, work, argument, .began_ns = monotonic_now_ns()};
     run_result_set_error(&repeat.result, "interrupted");
-    children_run(&(struct planner){.context = &repeat,
-                                   .next = next_run,
-                                   .work = do_run,
-                                   .take = take_run,
-                                   .show_progress = activity ? show_progress : NULL,
-                                   .jobs = 1});
+    children_run(
+        &(struct planner){.context = &repeat,
+                          .limit_ns = run_timeout_ns(&context->experiment, &context->options),
+                          .work = do_run,
+                          .take = take_run,
+                          .show_progress = activity ? show_progress : NULL,
+                          .jobs = 1});
     if (activity)
         run_context_show_progress(context, NULL, 0);
     return repeat.result;

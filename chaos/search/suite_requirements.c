@@ -108,13 +108,6 @@ static struct run_result check_in_child(void *context, uint64_t number)
     return result;
 }
 
-static uint64_t check_once(void *context, uint64_t number, size_t running)
-{
-    (void)context;
-    (void)running;
-    return number == 0 ? TIMEOUT_NS : 0;
-}
-
 static bool take_result(void *context, struct child_result *result)
 {
     struct needs *needs = context;
@@ -135,7 +128,7 @@ int suite_check_requirements(const struct experiment *experiment, const char *fi
     else if (directory_of_file(file, &needs.directory, error) < 0)
         return -EIO;
     children_run(&(struct planner){.context = &needs,
-                                   .next = check_once,
+                                   .limit_ns = TIMEOUT_NS,
                                    .work = check_in_child,
                                    .take = take_result,
                                    .jobs = 1});

@@ -20,15 +20,6 @@ bool plan_has_majority(const struct trial *trial);
 struct try_row *plan_insert_row(struct trial *trial, size_t index, enum try_fault fault,
                                 const char *target);
 
-struct try_timeline {
-    struct text steps;
-    uint64_t next_ns;      /* the time of the next step; set it to postpone the first */
-    uint64_t partition_ns; /* Unless this is 0, partitions last at least this long. */
-    /* A partition that was extended is followed by this pause. It may have cost a node its vote,
-     * which a cluster such as Consul restores only some time after that node serves again. */
-    uint64_t rest_ns;
-    bool loses_power, runs_scripts;
-};
 void plan_add_step(const struct trial *trial, const struct try_row *row,
                    struct try_timeline *timeline);
 /* Adds the row's fault for each node in turn, if another node could lead in another run. */
@@ -37,18 +28,6 @@ void plan_add_steps_for_any_leader(const struct trial *trial, const struct try_r
 
 /* ---- file.c ---------------------------------------------------------------------------------- */
 
-extern const char *const try_expectations[TRY_FINDINGS];
-
-struct try_file {
-    const char *name, *comment;
-    bool is_portable;   /* It runs in any checkout of the project. */
-    bool is_replicated; /* Its replicas have to converge. */
-    struct try_timeline timeline;
-    const char *nemesis;      /* If set, this replaces the timeline. */
-    struct text expectations; /* further lines of `expect` */
-    bool is_known[TRY_FINDINGS];
-};
-void try_file_format(const struct trial *trial, const struct try_file *file, struct text *out);
 /* Writes NAME.yaml into the directory, and frees the file's texts. */
 int try_file_write(const struct trial *trial, struct try_file *file, int directory_fd,
                    const char *directory, struct error *error);
@@ -66,12 +45,7 @@ enum effect_state row_state_of(const struct try_row *row, const char *group, con
 const json_t *row_find_exit(const struct try_row *row);
 enum verdict_outcome rows_decide(const struct trial *trial);
 
-struct try_minority { /* Each member counts the partitions in which that has happened. */
-    size_t partitions;
-    size_t writes, reads, stale_reads, shutdowns, losses;
-    size_t majority_stops, undecided_losses;
-};
-struct try_minority rows_count_minority(const struct trial *trial);
+struct minority_counts rows_count_minority(const struct trial *trial);
 
 /* ---- words.c and reports.c ------------------------------------------------------------------- */
 

@@ -3,7 +3,6 @@
 
 #include "chaos/terminal/terminal.h"
 #include "chaos/try/internal.h"
-#include "proxy/base/json_text.h"
 #include "proxy/base/plain.h"
 
 enum { TABLE_WIDTH = 100 };
@@ -95,17 +94,16 @@ void try_show_progress(struct trial *trial, const char *what)
 
 void try_print_cluster(const struct trial *trial)
 {
-    const json_t *nodes = json_object_get(trial->survey, "nodes");
-    const char *store = string_of(trial->survey, "store");
+    const struct cluster_facts *facts = &trial->facts;
+    const char *store = facts->store.name;
     struct text lines = {0};
     if (trial->options.json)
         return;
-    plain_append_line(&lines, "Found %zu node%s%s%s:", json_array_size(nodes),
-                      json_array_size(nodes) == 1 ? "" : "s", *store ? ", and recognized " : "",
-                      store);
-    for (size_t i = 0; i < json_array_size(nodes); i++)
-        plain_append_line(&lines, "  %-8s %.72s", json_text_at(json_array_get(nodes, i), "name"),
-                          json_text_at(json_array_get(nodes, i), "description"));
+    plain_append_line(&lines, "Found %zu node%s%s%s:", facts->node_count,
+                      facts->node_count == 1 ? "" : "s", *store ? ", and recognized " : "", store);
+    for (size_t i = 0; i < facts->node_count; i++)
+        plain_append_line(&lines, "  %-8s %.72s", facts->nodes[i].name,
+                          facts->nodes[i].description);
     text_append(&lines, "\n");
     print(&lines);
 }
@@ -141,7 +139,8 @@ static void append_settings_hint(const struct trial *trial, struct text *out)
     for (size_t i = 0; i < trial->row_count; i++) {
         const struct try_row *row = &trial->rows[i];
         may_need_settings |= row->state == TRY_UNKNOWN || row->state == TRY_CANNOT_RUN ||
-                             row->findings[TRY_OUTAGE].length || row->findings[TRY_CRASH].length;
+                             row->findings[FINDING_OUTAGE].length ||
+                             row->findings[FINDING_CRASH].length;
     }
     if (!may_need_settings)
         return;

@@ -53,30 +53,14 @@ bool plan_restarts_nodes(enum try_fault fault)
     return fault == TRY_KILL || fault == TRY_KILL_ALL || fault == TRY_POWER || fault == TRY_SCRIPTS;
 }
 
-static const json_t *section_of(const struct trial *trial, const char *key)
-{
-    return json_object_get(json_object_get(trial->survey, "experiment"), key);
-}
-
 bool plan_checks_writes(const struct trial *trial)
 {
-    return json_object_get(section_of(trial, "workload"), "kind") &&
-           !json_is_false(json_object_get(trial->survey, "checks_writes"));
+    return facts_find_key(&trial->facts, "workload", "kind") && trial->facts.checks_writes;
 }
 
 static bool has_roles(const struct trial *trial)
 {
-    return json_object_get(section_of(trial, "cluster"), "leader") != NULL;
-}
-
-static size_t count_nodes(const struct trial *trial)
-{
-    return json_array_size(json_object_get(trial->survey, "nodes"));
-}
-
-static const json_t *node_at(const struct trial *trial, size_t index)
-{
-    return json_array_get(json_object_get(trial->survey, "nodes"), index);
+    return facts_find_key(&trial->facts, "cluster", "leader") != NULL;
 }
 
 static void append_pattern(const char *pattern, const char *target, struct text *out)
@@ -114,18 +98,18 @@ static void add_row(struct trial *trial, enum try_fault fault, const char *targe
 }
 
 /* Returns why the node cannot get the fault, or "". */
-static const char *find_obstacle(const json_t *node, enum try_fault fault)
+static const char *find_obstacle(const struct node_facts *node, enum try_fault fault)
 {
     if (plan_restarts_nodes(fault))
-        return string_of(node, "cannot_restart");
-    return fault == TRY_CLOCK ? string_of(node, "cannot_shift_clock") : "";
+        return node->cannot_restart;
+    return fault == TRY_CLOCK ? node->cannot_shift_clock : "";
 }
 
 static const char *find_any_obstacle(const struct trial *trial, enum try_fault fault)
 {
-    for (size_t i = 0; i < count_nodes(trial); i++)
-        if (*find_obstacle(node_at(trial, i), fault))
-            return find_obstacle(node_at(trial, i), fault);
+    for (size_t i = 0; i < trial->facts.node_count; i++)
+        if (*find_obstacle(&trial->facts.nodes[i], fault))
+            return find_obstacle(&trial->facts.nodes[i], fault);
     return "";
 }
 
@@ -137,14 +121,14 @@ static void add_node_row(struct trial *trial, enum try_fault fault)
         add_row(trial, fault, "leader", "");
         return;
     }
-    for (size_t i = 0; i < count_nodes(trial); i++) {
-        const json_t *node = node_at(trial, (fault + i) % count_nodes(trial));
-        if (json_is_true(json_object_get(node, "votes")) && !*find_obstacle(node, fault)) {
-            add_row(trial, fault, string_of(node, "name"), "");
+    for (size_t i = 0; i < trial->facts.node_count; i++) {
+        const struct node_facts *node = &trial->facts.nodes[(fault + i) % trial->facts.node_count];
+        if (node->votes && !*find_obstacle(node, fault)) {
+            add_row(trial, fault, node->name, "");
             return;
         }
     }
-    add_row(trial, fault, string_of(node_at(trial, 0), "name"), obstacle);
+    add_row(trial, fault, trial->facts.nodes[0].name, obstacle);
 }
 
 /* The services of an application differ, so no node can stand for the others. */
@@ -154,9 +138,9 @@ static void add_process_rows(struct trial *trial, enum try_fault fault)
         add_node_row(trial, fault);
         return;
     }
-    for (size_t i = 0; i < count_nodes(trial); i++)
-        add_row(trial, fault, string_of(node_at(trial, i), "name"),
-                find_obstacle(node_at(trial, i), fault));
+    for (size_t i = 0; i < trial->facts.node_count; i++)
+        add_row(trial, fault, trial->facts.nodes[i].name,
+                find_obstacle(&trial->facts.nodes[i], fault));
 }
 
 /* Appends the largest minority of the voters that begins with the voter `first`. Returns its size,
@@ -165,9 +149,9 @@ static size_t append_minority(const struct trial *trial, size_t first, struct te
 {
     const char *voters[EXPERIMENT_NODES_MAX];
     size_t count = 0;
-    for (size_t i = 0; i < count_nodes(trial); i++)
-        if (json_is_true(json_object_get(node_at(trial, i), "votes")))
-            voters[count++] = string_of(node_at(trial, i), "name");
+    for (size_t i = 0; i < trial->facts.node_count; i++)
+        if (trial->facts.nodes[i].votes)
+            voters[count++] = trial->facts.nodes[i].name;
     if (first >= count)
         return 0;
     size_t size = (count - 1) / 2;
@@ -205,9 +189,9 @@ static void add_split_row(struct trial *trial)
 static void add_all_rows(struct trial *trial)
 {
     const char *no_restart = find_any_obstacle(trial, TRY_KILL_ALL);
-    bool has_links = count_nodes(trial) > 1;
-    for (size_t i = 0; i < count_nodes(trial); i++)
-        add_row(trial, TRY_ISOLATE, string_of(node_at(trial, i), "name"),
+    bool has_links = trial->facts.node_count > 1;
+    for (size_t i = 0; i < trial->facts.node_count; i++)
+        add_row(trial, TRY_ISOLATE, trial->facts.nodes[i].name,
                 has_links ? "" : "network faults need a second node");
     if (has_links) {
         add_split_row(trial);
@@ -219,8 +203,8 @@ static void add_all_rows(struct trial *trial)
     if (has_links)
         add_process_rows(trial, TRY_KILL);
     add_row(trial, TRY_KILL_ALL, "", no_restart);
-    add_row(trial, TRY_POWER, "", *no_restart ? no_restart : string_of(trial->survey, "no_power"));
-    if (json_object_get(trial->survey, "skipped_script"))
+    add_row(trial, TRY_POWER, "", *no_restart ? no_restart : trial->facts.no_power);
+    if (*trial->facts.skipped_script)
         add_row(trial, TRY_SCRIPTS, "", "");
 }
 
@@ -251,7 +235,7 @@ static void free_row(struct try_row *row)
     text_free(&row->name);
     text_free(&row->reason);
     text_free(&row->again);
-    for (size_t i = 0; i < TRY_FINDINGS; i++)
+    for (size_t i = 0; i < FINDING_CLASSES; i++)
         text_free(&row->findings[i]);
     json_decref(row->effect);
 }
@@ -284,7 +268,7 @@ void try_free(struct trial *trial)
     free(trial->rows);
     free(trial->directory);
     free(trial->absolute);
-    json_decref(trial->survey);
+    facts_free(&trial->facts);
     json_decref(trial->warnings);
     text_free(&trial->error);
 }
@@ -293,7 +277,7 @@ void try_free(struct trial *trial)
 
 static uint64_t choose_first_step_ns(const struct trial *trial)
 {
-    return json_object_get(section_of(trial, "cluster"), "client") ? SETTLING_NS : BASELINE_NS;
+    return facts_find_key(&trial->facts, "cluster", "client") ? SETTLING_NS : BASELINE_NS;
 }
 
 static void add_step(const struct trial *trial, enum try_fault fault, const char *target,
@@ -338,12 +322,12 @@ void plan_add_steps_for_any_leader(const struct trial *trial, const struct try_r
         plan_add_step(trial, row, timeline);
         return;
     }
-    for (size_t i = 0; i < count_nodes(trial); i++) {
+    for (size_t i = 0; i < trial->facts.node_count; i++) {
         struct text target = {0};
         if (row->fault == TRY_SPLIT)
             append_minority(trial, i, &target);
-        else if (!*find_obstacle(node_at(trial, i), row->fault))
-            text_append(&target, "%s", string_of(node_at(trial, i), "name"));
+        else if (!*find_obstacle(&trial->facts.nodes[i], row->fault))
+            text_append(&target, "%s", trial->facts.nodes[i].name);
         if (target.length)
             add_step(trial, row->fault, text_get(&target), timeline);
         text_free(&target);

@@ -21,9 +21,9 @@ static json_t *encode_text(const struct text *text)
 static json_t *encode_row(const struct try_row *row)
 {
     json_t *findings = json_object();
-    for (size_t i = 0; i < TRY_FINDINGS; i++)
+    for (size_t i = 0; i < FINDING_CLASSES; i++)
         if (row->findings[i].length)
-            json_object_set_new(findings, try_expectations[i], encode_text(&row->findings[i]));
+            json_object_set_new(findings, draft_findings[i], encode_text(&row->findings[i]));
     json_t *object =
         json_pack("{s:o, s:s, s:o, s:o, s:o, s:O?}", "fault", encode_text(&row->name), "result",
                   states[row->state].name, "reason", encode_text(&row->reason), "findings",
@@ -49,12 +49,12 @@ void reports_append_json(const struct trial *trial, struct text *out)
     if (!trial->error.length)
         words_append_conclusion(trial, &conclusion);
     json_t *all =
-        json_pack("{s:s, s:o, s:o, s:O?, s:o, s:I, s:o, s:o}", "verdict",
+        json_pack("{s:s, s:o, s:o, s:s?, s:o, s:I, s:o, s:o}", "verdict",
                   verdict_outcome_name(rows_decide(trial)), "obstacle", encode_text(&trial->error),
                   "directory", suite_encode_text(trial->directory), "store",
-                  json_object_get(trial->survey, "store"), "rows", rows, "writes_checked",
-                  (json_int_t)trial->writes_checked, "conclusion", encode_text(&conclusion),
-                  "warnings", warnings);
+                  *trial->facts.store.name ? trial->facts.store.name : NULL, "rows", rows,
+                  "writes_checked", (json_int_t)trial->writes_checked, "conclusion",
+                  encode_text(&conclusion), "warnings", warnings);
     char *json = memory_must(json_dumps(all, JSON_INDENT(2)));
     text_append(out, "%s\n", json);
     free(json);

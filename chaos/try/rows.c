@@ -33,7 +33,7 @@ bool row_is_needed_for(const struct run_result *result)
 
 static void take_writes(struct try_row *row, const struct run_result *result)
 {
-    const struct result_expectation *loss = run_result_find(result, try_expectations[TRY_LOSS]);
+    const struct result_expectation *loss = run_result_find(result, draft_findings[FINDING_LOSS]);
     row->knows_loss = loss && loss->is_checked && loss->verdict != CHECK_UNKNOWN &&
                       json_object_get(result->audit, "writes_checked");
     row->writes_checked = number_of(result->audit, "writes_checked");
@@ -45,13 +45,14 @@ static bool take_findings(const struct trial *trial, struct try_row *row,
                           const struct run_result *result)
 {
     const struct try_row *cause = row->fault == TRY_FINAL_AUDIT ? row - 1 : row;
-    bool may_forget = json_is_true(json_object_get(trial->survey, "is_cache")) &&
-                      plan_restarts_nodes(cause->fault);
+    unsigned restart = plan_restarts_nodes(cause->fault) ? LOSS_RESTART : 0;
+    bool may_forget =
+        loss_decide(LOSS_IN_TRY, loss_facts_of(&trial->facts) | restart) == LOSS_IS_NORMAL;
     bool has_finding = false;
-    for (size_t i = 0; i < TRY_FINDINGS; i++) {
+    for (size_t i = 0; i < FINDING_CLASSES; i++) {
         const struct result_expectation *failure =
-            run_result_find_failure(result, try_expectations[i]);
-        if (failure && i == TRY_LOSS && may_forget) {
+            run_result_find_failure(result, draft_findings[i]);
+        if (failure && i == FINDING_LOSS && may_forget) {
             row->is_forgetful_cache = true;
         } else if (failure) {
             text_append(&row->findings[i], "%s", text_get(&failure->summary));
@@ -64,7 +65,7 @@ static bool take_findings(const struct trial *trial, struct try_row *row,
 /* A script that clears a node's data, or fails the second time, may be one-time setup. */
 static void excuse_script(const struct trial *trial, struct try_row *row)
 {
-    for (size_t i = 0; i < TRY_FINDINGS; i++) {
+    for (size_t i = 0; i < FINDING_CLASSES; i++) {
         if (!row->reason.length)
             text_append(&row->reason, "%s", text_get(&row->findings[i]));
         text_clear(&row->findings[i]);
@@ -72,7 +73,7 @@ static void excuse_script(const struct trial *trial, struct try_row *row)
     text_append(&row->reason,
                 ". The script %s may be one-time setup. If it runs at every start, add "
                 "--restarts script, which counts this result.",
-                string_of(trial->survey, "skipped_script"));
+                trial->facts.skipped_script);
     row->state = TRY_SKIPPED;
 }
 
@@ -140,9 +141,9 @@ enum verdict_outcome rows_decide(const struct trial *trial)
     }
 }
 
-struct try_minority rows_count_minority(const struct trial *trial)
+struct minority_counts rows_count_minority(const struct trial *trial)
 {
-    struct try_minority minority = {0};
+    struct minority_counts minority = {0};
     for (size_t i = 0; i < trial->row_count; i++) {
         const struct try_row *row = &trial->rows[i];
         enum effect_state service = row_state_of(row, "affected", "service");
@@ -153,7 +154,7 @@ struct try_minority rows_count_minority(const struct trial *trial)
         if (service == EFFECT_NO_REQUESTS)
             continue;
         minority.partitions++;
-        minority.losses += row->findings[TRY_LOSS].length > 0;
+        minority.losses += row->findings[FINDING_LOSS].length > 0;
         minority.undecided_losses += !row->knows_loss;
         if (row_find_exit(row)) {
             minority.shutdowns++;

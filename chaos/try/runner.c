@@ -90,13 +90,6 @@ static void follow_run(void *context)
     text_free(&what);
 }
 
-static uint64_t next_run(void *context, uint64_t number, size_t running)
-{
-    (void)context;
-    (void)running;
-    return number == 0 ? CHILDREN_NO_LIMIT : 0; /* The child has time limits of its own. */
-}
-
 static struct run_result do_run(void *context, uint64_t number)
 {
     const struct runner *runner = context;
@@ -185,7 +178,8 @@ static bool take_run(void *context, struct child_result *child)
     bool has_started = result->operations > 0 || runner->effects > 0;
     runner->is_held = false;
     runner->took_ns += child->took_ns;
-    if (row->fault != TRY_SCRIPTS) /* Its losses would not count either. */
+    /* This row cannot fail, so its writes do not count as checked. */
+    if (row->fault != TRY_SCRIPTS)
         trial->writes_checked += number_of(result->audit, "writes_checked");
     collect_warnings(trial, text_get(&result->warnings));
     /* The table shows whether the others took over. */
@@ -228,12 +222,13 @@ static void run_pending_rows(struct runner *runner, uint64_t first_step_ns)
         try_set_error(trial, &error);
         return;
     }
-    children_run(&(struct planner){.context = runner,
-                                   .next = next_run,
-                                   .work = do_run,
-                                   .take = take_run,
-                                   .show_progress = follow_run,
-                                   .jobs = 1});
+    children_run(
+        &(struct planner){.context = runner,
+                          .limit_ns = CHILDREN_NO_LIMIT, /* The child has limits of its own. */
+                          .work = do_run,
+                          .take = take_run,
+                          .show_progress = follow_run,
+                          .jobs = 1});
 }
 
 static bool lacks_writes(const struct trial *trial)

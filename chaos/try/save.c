@@ -1,7 +1,6 @@
 /* Turns the rows into tests that expect what was seen. */
 #include <errno.h>
 #include <fcntl.h>
-#include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/stat.h>
@@ -10,9 +9,6 @@
 #include "chaos/try/internal.h"
 
 #define SEARCH_NAME "random"
-#define DEADLINE_FACTOR 3 /* A deadline is this many times what was measured, plus a margin. */
-#define RECOVERY_MARGIN_S 15
-#define MINORITY_MARGIN_S 4
 
 /* Each test has a range of the faults. Which node leads differs between runs, so a fault can also
  * show the findings of similar ones. Those are the second range. */
@@ -35,11 +31,6 @@ static const struct test {
 };
 enum { TESTS = sizeof(tests) / sizeof(tests[0]) };
 
-struct observed { /* the longest times in the rows of a test */
-    uint64_t failover_ns, exit_ns, recovery_ns, length_ns;
-    bool has_unmeasured_recovery, has_unserved_majority, has_total_outage, may_diverge;
-};
-
 static bool belongs_to(const struct test *test, const struct try_row *row)
 {
     bool has_verdict = row->state == TRY_PASS || row->state == TRY_FAIL;
@@ -53,9 +44,9 @@ static void note_known_failures(const struct trial *trial, enum try_fault first,
         const struct try_row *row = &trial->rows[i];
         if (row->fault != TRY_FINAL_AUDIT && (row->fault < first || row->fault > last))
             continue;
-        for (size_t k = 0; k < TRY_FINDINGS; k++)
-            file->is_known[k] |= row->findings[k].length > 0;
-        file->is_known[TRY_LOSS] |= row->is_forgetful_cache;
+        for (size_t k = 0; k < FINDING_CLASSES; k++)
+            file->basis.is_known[k] |= row->findings[k].length > 0;
+        file->basis.is_known[FINDING_LOSS] |= row->is_forgetful_cache;
     }
 }
 
@@ -65,9 +56,12 @@ static void raise_to(uint64_t *longest_ns, const json_t *object, const char *key
         *longest_ns = number_of(object, key);
 }
 
-static struct observed observe(const struct trial *trial, const struct test *test)
+static struct table_basis observe(const struct trial *trial, const struct test *test)
 {
-    struct observed observed = {0};
+    struct table_basis observed = {.is_measured = true,
+                                   .leaves_minority = plan_leaves_minority(test->first),
+                                   .has_majority = plan_has_majority(trial),
+                                   .minority = rows_count_minority(trial)};
     for (size_t i = 0; i < trial->row_count; i++) {
         const struct try_row *row = &trial->rows[i];
         if (row->fault >= test->first_similar && row->fault <= test->last_similar)
@@ -89,57 +83,18 @@ static struct observed observe(const struct trial *trial, const struct test *tes
     return observed;
 }
 
-static uint64_t deadline_s(uint64_t measured_ns, uint64_t margin_s)
-{
-    return DEADLINE_FACTOR * measured_ns / NS_PER_S + margin_s;
-}
-
-/* The partitions have to outlast the deadlines, and to be mostly spent after the failover. */
-static void expect_sides(const struct trial *trial, const struct observed *observed,
-                         struct try_file *file)
-{
-    struct try_minority minority = rows_count_minority(trial);
-    struct text *out = &file->expectations;
-    uint64_t stop_s = deadline_s(observed->exit_ns ?: observed->failover_ns, MINORITY_MARGIN_S);
-    file->timeline.partition_ns = (stop_s + MINORITY_MARGIN_S) * NS_PER_S;
-    const char *requests = plan_checks_writes(trial) ? "of writes " : "";
-    bool has_serving_majority = plan_has_majority(trial) && !observed->has_unserved_majority;
-    if (has_serving_majority)
-        text_append(out, "  - if tested, availability %sof majority during faults at least 60%%\n",
-                    requests);
-    else if (!observed->has_total_outage) /* One side has always served, as in a pair. */
-        text_append(out, "  - if tested, availability %sduring faults at least 25%%\n", requests);
-    if (minority.partitions == 0)
-        return;
-    if (minority.shutdowns == minority.partitions)
-        text_append(out, "  - if tested, minority shuts down within %" PRIu64 "s\n", stop_s);
-    else if (minority.writes == minority.partitions)
-        text_append(out, "  - if tested, availability of minority during faults at least 20%%\n");
-    else if (!minority.writes && !minority.reads && !file->is_known[TRY_LOSS])
-        text_append(out, "  - if tested, minority stops within %" PRIu64 "s\n", stop_s);
-}
-
 static int save_test(const struct trial *trial, const struct test *test, struct error *error)
 {
     struct try_file file = {.name = test->name, .comment = test->comment, .is_portable = true};
-    struct observed observed = observe(trial, test);
+    file.basis = observe(trial, test);
     note_known_failures(trial, test->first_similar, test->last_similar, &file);
     note_known_failures(trial, test->first, test->last, &file);
-    bool stays_healthy = !file.is_known[TRY_CRASH] && !file.is_known[TRY_OUTAGE];
-    file.is_replicated = stays_healthy && !file.is_known[TRY_LOSS] && !observed.may_diverge;
-    if (stays_healthy && plan_leaves_minority(test->first))
-        expect_sides(trial, &observed, &file);
-    /* After a partition, TCP may pause for as long as that has lasted. */
-    uint64_t backoff_s = (observed.length_ns + file.timeline.partition_ns) / NS_PER_S;
-    if (stays_healthy && !observed.has_unmeasured_recovery)
-        text_append(&file.expectations, "  - if tested, recovers within %" PRIu64 "s\n",
-                    deadline_s(observed.recovery_ns, RECOVERY_MARGIN_S + backoff_s));
+    file.timeline.partition_ns = expectations_partition_ns(&file.basis);
     for (size_t i = 0; i < trial->row_count; i++)
         if (belongs_to(test, &trial->rows[i]))
             plan_add_step(trial, &trial->rows[i], &file.timeline);
     if (file.timeline.steps.length)
         return try_file_write(trial, &file, trial->save_fd, trial->options.save, error);
-    text_free(&file.expectations);
     return 0;
 }
 

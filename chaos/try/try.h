@@ -15,6 +15,7 @@
 
 #include <jansson.h>
 
+#include "chaos/draft/saved.h"
 #include "chaos/verdict/outcome.h"
 #include "chaos/verdict/result.h"
 #include "proxy/base/error.h"
@@ -44,8 +45,6 @@ enum try_fault {
     TRY_FAULTS,
 };
 
-enum try_finding { TRY_LOSS, TRY_CRASH, TRY_OUTAGE, TRY_FINDINGS };
-
 /* The worst state of any row, which is the last in this order, decides the exit status. */
 enum try_state { TRY_PENDING, TRY_SKIPPED, TRY_PASS, TRY_UNKNOWN, TRY_CANNOT_RUN, TRY_FAIL };
 
@@ -59,14 +58,14 @@ struct try_row {
     unsigned run;       /* the number of its experiment, from 1, or 0 */
     bool knows_loss;
     uint64_t writes_checked, writes_lost;
-    bool is_forgetful_cache;            /* The loss is behaviour, and no finding. */
-    struct text findings[TRY_FINDINGS]; /* the summary of each failed expectation */
-    struct text again;                  /* the command that repeats them */
+    bool is_forgetful_cache;               /* The loss is behaviour, and no finding. */
+    struct text findings[FINDING_CLASSES]; /* the summary of each failed expectation */
+    struct text again;                     /* the command that repeats them */
 };
 
 struct trial {
     struct try_options options;
-    json_t *survey; /* See chaos/cli/survey.h. */
+    struct cluster_facts facts;
     char *directory, *absolute;
     int directory_fd, save_fd;
     struct try_row *rows;
@@ -93,8 +92,5 @@ void try_print_cluster(const struct trial *trial);
 void try_show_progress(struct trial *trial, const char *what);
 /* Writes the reports, prints what follows the table, and returns the exit status. */
 enum verdict_outcome try_conclude(struct trial *trial);
-
-/* Appends a map as YAML. Each entry gets one line, unless it is a map that would not fit. */
-void try_append_entries(json_t *map, int indent, struct text *out);
 
 #endif

@@ -91,7 +91,7 @@ static void append_affected(const struct try_row *row, struct text *out)
                     seconds_of(exit, "after_ns"));
     else if (exit)
         text_append(out, "shut down after %.1f s", seconds_of(exit, "after_ns"));
-    else if (row->findings[TRY_CRASH].length)
+    else if (row->findings[FINDING_CRASH].length)
         text_append(out, "crash");
     else if (row->is_forgetful_cache)
         text_append(out, "forget writes, as a cache may");
@@ -107,7 +107,7 @@ static void append_affected(const struct try_row *row, struct text *out)
 
 static void append_return(const struct try_row *row, struct text *out)
 {
-    if (row->findings[TRY_OUTAGE].length)
+    if (row->findings[FINDING_OUTAGE].length)
         text_append(out, "not back");
     else if (json_object_get(row->effect, "back_after_ns"))
         text_append(out, "%.1f s", seconds_of(row->effect, "back_after_ns"));
@@ -119,7 +119,7 @@ static void append_loss(const struct trial *trial, const struct try_row *row, st
 {
     if (row->knows_loss)
         text_append(out, "%" PRIu64 " of %" PRIu64, row->writes_lost, row->writes_checked);
-    else if (row->findings[TRY_LOSS].length)
+    else if (row->findings[FINDING_LOSS].length)
         text_append(out, "some");
     else if (plan_checks_writes(trial) && row->state != TRY_PASS)
         text_append(out, "unknown");
@@ -173,16 +173,17 @@ void words_append_findings(const struct try_row *row, struct text *out)
 {
     const json_t *exit = row_find_exit(row);
     json_int_t status = json_integer_value(json_object_get(exit, "status"));
-    for (size_t i = 0; i < TRY_FINDINGS; i++)
+    for (size_t i = 0; i < FINDING_CLASSES; i++)
         if (row->findings[i].length)
             text_append(out, "%s\n", text_get(&row->findings[i]));
-    if (row->findings[TRY_CRASH].length && status > 0 &&
+    if (row->findings[FINDING_CRASH].length && status > 0 &&
         json_is_true(json_object_get(exit, "without_quorum")))
         text_append(out, "If that exit is intended, add the option --minority-exit %d.\n",
                     (int)status);
 }
 
-static const char *describe_minority(const struct trial *trial, const struct try_minority *minority)
+static const char *describe_minority(const struct trial *trial,
+                                     const struct minority_counts *minority)
 {
     if (minority->partitions == 0)
         return "No partition was played against a node that gets requests, so this table does not "
@@ -219,7 +220,7 @@ static const char *describe_minority(const struct trial *trial, const struct try
 
 void words_append_conclusion(const struct trial *trial, struct text *out)
 {
-    struct try_minority minority = rows_count_minority(trial);
+    struct minority_counts minority = rows_count_minority(trial);
     text_append(out, "%s", describe_minority(trial, &minority));
     if (minority.majority_stops)
         text_append(out, " In %zu partition%s, the other nodes did not fully serve.",

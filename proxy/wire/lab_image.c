@@ -112,16 +112,6 @@ struct lab_image *lab_image_find(pid_t pid)
     return image;
 }
 
-void lab_image_free(struct lab_image *image)
-{
-    if (!image)
-        return;
-    for (char **word = image->environment; *word; word++)
-        free(*word);
-    free(image->environment);
-    free(image);
-}
-
 /* The root is shared, so that a volume that is mounted again in the node reaches the container. */
 int lab_image_create_container(const struct lab_image *image)
 {

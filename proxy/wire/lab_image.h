@@ -43,8 +43,6 @@ struct lab_image *lab_image_decode(const char *text);
 /* Returns the image of the node with this init process, or NULL if it has none. Call
  * lab_entry_join first. */
 struct lab_image *lab_image_find(pid_t pid);
-/* Frees the result of the previous two functions. */
-void lab_image_free(struct lab_image *image);
 
 /* Completes the container. Call it as PID 1 of a new namespace. Returns 0 or -errno. */
 int lab_image_create_container(const struct lab_image *image);

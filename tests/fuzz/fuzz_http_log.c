@@ -2,7 +2,7 @@
 #include <netinet/ip.h>
 #include <netinet/tcp.h>
 
-#include "chaos/cluster/http_commands.h"
+#include "chaos/wrap/http_commands.h"
 #include "tests/fuzz/fuzz.h"
 
 static struct http_log seen;

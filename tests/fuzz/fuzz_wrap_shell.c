@@ -1,8 +1,8 @@
 /* The input is the history of the shell of `sever wrap`. */
 #include "tests/fuzz/fuzz.h"
 
-#include "chaos/cli/wrap_secrets.h"
-#include "chaos/cli/wrap_shell.h"
+#include "chaos/wrap/secrets.h"
+#include "chaos/wrap/shell.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t size)
 {

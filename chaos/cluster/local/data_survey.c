@@ -263,20 +263,21 @@ static void free_findings(struct findings *findings)
     text_free(&findings->refusal);
 }
 
-void data_survey(const struct real_cluster *cluster, json_t *survey)
+void data_survey(const struct real_cluster *cluster, struct cluster_facts *facts)
 {
     struct findings findings = {.cluster = cluster,
                                 .manages_directories = manages_directories(localhost_of(cluster))};
     json_t *outside = examine_processes(&findings);
     data_places_of_view(&findings.changed);
     add_outside(cluster, &findings.changed, outside);
-    json_object_set_new(survey, "outside", outside);
+    facts_set_text(facts->outside, json_string_value(json_array_get(outside, 0)));
+    json_decref(outside);
     check_fuse(&findings.refusal);
     json_t *data = choose_directories(&findings);
     if (findings.refusal.length)
-        json_object_set_new(survey, "no_power", json_string(findings.refusal.data));
+        facts_set_text(facts->no_power, findings.refusal.data);
     else
-        json_object_set(survey, "data", data);
+        facts->data = json_incref(data);
     json_decref(data);
     free_findings(&findings);
 }

@@ -20,22 +20,21 @@
 #define UPDATE_NS (2 * NS_PER_S) /* Obstacles are updated at least this often during startup. */
 #define IDLE_NS (NS_PER_S / 2)   /* A launcher may look idle between two of its commands. */
 #define SETUP_NS (15 * NS_PER_S) /* A launcher that stays busy for longer is doing other work. */
-enum { PAUSE_MS = 100, CLIENT_WORDS = 2, USERS = 2 };
+enum { PAUSE_MS = 100, USERS = 2 };
 
 static const struct protocol {
     const char *system; /* Without a system file, this is also the name of the program. */
     handshake_fn *shake_hands;
-    const char *client_words[CLIENT_WORDS]; /* A command of its client contains one of these. */
     const char *users[USERS]; /* These settings are tried if the default user is refused. */
     bool reports_mode;        /* The handshake takes the place of the file's `unless`. */
 } protocols[] = {
-    {"etcd", handshake_etcd, .client_words = {"etcdctl", "/v3/kv/"}},
-    {"mongodb", handshake_mongodb, .client_words = {"mongo"}},
-    {"postgres", handshake_postgres, .client_words = {"psql"}, .users = {"$PGUSER", "$USER"}},
-    {"redis", handshake_redis, .client_words = {"redis-cli", "valkey-cli"}, .reports_mode = true},
-    {"valkey", handshake_redis, .client_words = {"redis-cli", "valkey-cli"}, .reports_mode = true},
-    {"raftkv", handshake_raftkv, .client_words = {"redis-cli"}},
-    {"apkv", handshake_apkv, .client_words = {"redis-cli"}},
+    {"etcd", .shake_hands = handshake_etcd},
+    {"mongodb", .shake_hands = handshake_mongodb},
+    {"postgres", .shake_hands = handshake_postgres, .users = {"$PGUSER", "$USER"}},
+    {"redis", .shake_hands = handshake_redis, .reports_mode = true},
+    {"valkey", .shake_hands = handshake_redis, .reports_mode = true},
+    {"raftkv", .shake_hands = handshake_raftkv},
+    {"apkv", .shake_hands = handshake_apkv},
 };
 enum { PROTOCOLS = sizeof(protocols) / sizeof(protocols[0]) };
 
@@ -54,14 +53,6 @@ struct candidate {
 
 /* ---- programs -------------------------------------------------------------------------------- */
 
-const struct document_node *recognition_open_file(const char *system, struct document *document)
-{
-    for (size_t i = 0; i < system_bundle_count; i++)
-        if (strcmp(system_bundles[i].name, system) == 0)
-            return system_file_open(&system_bundles[i], document);
-    return NULL;
-}
-
 static bool detect_lists(const struct document_node *file, const char *key, const char *word)
 {
     const struct document_node *list = document_get(document_get(file, "detect"), key);
@@ -76,7 +67,7 @@ static const struct protocol *find_protocol(const char *program)
     const struct protocol *found = NULL;
     struct document document = {0};
     for (size_t i = 0; !found && i < PROTOCOLS; i++) {
-        const struct document_node *file = recognition_open_file(protocols[i].system, &document);
+        const struct document_node *file = system_file_open_named(protocols[i].system, &document);
         bool matches = file ? detect_lists(file, "programs", program) ||
                                   detect_lists(file, "sentinels", program)
                             : strcmp(protocols[i].system, program) == 0;
@@ -99,7 +90,7 @@ static bool is_ruled_out(const struct protocol *protocol, pid_t pid)
     struct text words = {0};
     char path[64];
     bool found = false;
-    const struct document_node *file = recognition_open_file(protocol->system, &document);
+    const struct document_node *file = system_file_open_named(protocol->system, &document);
     snprintf(path, sizeof(path), "/proc/%d/cmdline", (int)pid);
     if (file && !protocol->reports_mode)
         text_file_read(path, EXPERIMENT_TEXT_MAX, &words, NULL);
@@ -166,15 +157,6 @@ bool recognition_is_sentinel(const struct real_cluster *cluster, size_t node)
     return sentinels && servers == sentinels;
 }
 
-bool recognition_is_client(const char *system, const char *command)
-{
-    for (const struct protocol *each = protocols; each < protocols + PROTOCOLS; each++)
-        for (size_t i = 0; i < CLIENT_WORDS && each->client_words[i]; i++)
-            if (strcmp(each->system, system) == 0 && strstr(command, each->client_words[i]))
-                return true;
-    return false;
-}
-
 /* ---- protocols ------------------------------------------------------------------------------- */
 
 static struct experiment_server find_ports(const struct experiment_cluster *section, size_t node)
@@ -198,7 +180,7 @@ static struct experiment_server find_usual_port(const struct protocol *protocol)
 {
     struct experiment_server server = {0};
     struct document document = {0};
-    const struct document_node *file = recognition_open_file(protocol->system, &document);
+    const struct document_node *file = system_file_open_named(protocol->system, &document);
     if (file)
         server.ports[server.port_count++] =
             (uint16_t)strtoul(system_file_default_port(file), NULL, 10);

@@ -7,33 +7,7 @@
 #define SEVER_CHAOS_CLUSTER_LOCAL_RECOGNITION_H
 
 #include "chaos/cluster/cluster.h"
-
-struct document;
-struct document_node;
-
-struct recognized_store {
-    const char *system;  /* the value for the cluster's key `system` */
-    const char *user;    /* This setting has the user of the login. NULL means the default user. */
-    node_set nodes;      /* These nodes hold the data. */
-    node_set witnesses;  /* These nodes only vote, as Redis Sentinels and MongoDB's arbiters do. */
-    bool is_cache;       /* No node is configured to be durable. */
-    bool delays_commits; /* It is configured to acknowledge a write before it stores it. */
-    bool may_evict;      /* A node may delete any key when its memory is full. */
-    uint64_t loss_window_ns; /* the longest that a handshake has reported */
-    bool is_sharded; /* It runs in Redis's cluster mode, which the driver does not support. */
-    /* If no node would accept the client's writes after startup, this says why one of them would
-     * not. Otherwise it is NULL. */
-    const char *obstacle;
-    size_t obstacle_node;
-};
-
-struct recognition {
-    struct recognized_store stores[EXPERIMENT_NODES_MAX];
-    size_t store_count;
-    uint16_t ports[EXPERIMENT_NODES_MAX]; /* the client port of each node of a store */
-    struct text problems;                 /* Each line says why a candidate was not confirmed. */
-    bool needs_login;                     /* A candidate has refused the login. */
-};
+#include "chaos/draft/stores.h"
 
 /* Fills the zeroed result, whose `problems` the caller frees. It asks each candidate again until
  * that responds or the deadline passes. It fails only if it is interrupted or a node exits. */
@@ -58,9 +32,5 @@ const char *recognition_find_candidate(const struct real_cluster *cluster, size_
 /* Returns whether the node's only recognizable servers are Redis Sentinels. It sends no request,
  * because a Compose file need not declare their port. */
 bool recognition_is_sentinel(const struct real_cluster *cluster, size_t node);
-/* Returns whether a shell command seems to use the system's own client. */
-bool recognition_is_client(const char *system, const char *command);
-/* Returns the resolved map of the system's bundled file, or NULL. It belongs to the document. */
-const struct document_node *recognition_open_file(const char *system, struct document *document);
 
 #endif

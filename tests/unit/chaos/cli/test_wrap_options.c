@@ -5,8 +5,9 @@
 
 #include "chaos/cli/wrap_options.h"
 #include "chaos/experiment/experiment.h"
+#include "chaos/wrap/wrap.h"
 
-static struct wrap_options options;
+static struct cluster_options options;
 static struct error error;
 
 /* The parsed arguments stay valid until the next call. */
@@ -95,7 +96,7 @@ static void the_command_line_is_converted_to_a_cluster(void **state)
                            "--peers", "{name}=http://{address}:{port.2380}", "--", "etcd",
                            "{peers}", "a \"quoted\": {{word}}"),
                      0);
-    assert_int_equal(wrap_make_cluster(&options, &experiment, &error), 0);
+    assert_int_equal(options_make_cluster(&options, &experiment, &error), 0);
     const struct experiment_cluster *cluster = &experiment.cluster;
     assert_int_equal(cluster->network, EXPERIMENT_LAB);
     assert_int_equal(cluster->node_count, 2);
@@ -111,7 +112,7 @@ static void the_command_line_is_converted_to_a_cluster(void **state)
     assert_int_equal(PARSE("--file", "/etc/x.conf", "--private", "/run", "--private=/tmp", "--user",
                            "mysql", "--privileged", "--", "true"),
                      0);
-    assert_int_equal(wrap_make_cluster(&options, &experiment, &error), 0);
+    assert_int_equal(options_make_cluster(&options, &experiment, &error), 0);
     assert_string_equal(cluster->launches[2].files.items[0], "/etc/x.conf");
     assert_int_equal(cluster->private_directories.count, 2);
     assert_string_equal(cluster->private_directories.items[1], "/tmp");
@@ -120,7 +121,7 @@ static void the_command_line_is_converted_to_a_cluster(void **state)
     experiment_free(&experiment);
 
     assert_int_equal(PARSE("--", "true"), 0);
-    assert_int_equal(wrap_make_cluster(&options, &experiment, &error), 0);
+    assert_int_equal(options_make_cluster(&options, &experiment, &error), 0);
     assert_false(experiment.cluster.privileged);
     assert_int_equal(experiment.cluster.node_count, 3);
     assert_int_equal(experiment.cluster.port_count, 0);
@@ -149,7 +150,7 @@ static void invalid_clusters_are_refused(void **state)
     for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
         struct experiment experiment;
         assert_int_equal(parse(cases[i]), 0);
-        assert_int_equal(wrap_make_cluster(&options, &experiment, &error), -EINVAL);
+        assert_int_equal(options_make_cluster(&options, &experiment, &error), -EINVAL);
         assert_compare(strlen(error.message), >, 10);
         assert_string_equal(error.place, "");
     }

@@ -5,20 +5,23 @@
 
 static struct trial survey_nodes(int count)
 {
-    struct trial trial = {
-        .survey = json_pack("{s:{s:{s:s, s:i, s:s, s:s, s:{s:i}}, s:{s:s, s:i}}, s:[]}",
-                            "experiment", "cluster", "network", "lab", "nodes", count, "system",
-                            "etcd", "command", "etcd '# not: a comment'", "ports", "client", 2379,
-                            "workload", "kind", "unique-keys", "clients", count, "nodes")};
-    for (int i = 1; i <= count; i++)
-        json_array_append_new(json_object_get(trial.survey, "nodes"),
-                              json_pack("{s:o, s:b}", "name", json_sprintf("n%d", i), "votes", 1));
+    struct trial trial = {.facts = {.node_count = (size_t)count, .checks_writes = true}};
+    trial.facts.sections =
+        json_pack("{s:{s:s, s:i, s:s, s:s, s:{s:i}}, s:{s:s, s:i}}", "cluster", "network", "lab",
+                  "nodes", count, "system", "etcd", "command", "etcd '# not: a comment'", "ports",
+                  "client", 2379, "workload", "kind", "unique-keys", "clients", count);
+    for (int i = 0; i < count; i++) {
+        snprintf(trial.facts.nodes[i].name, RULESET_NAME_MAX, "n%d", i + 1);
+        trial.facts.nodes[i].votes = true;
+    }
     return trial;
 }
 
 static void check_plan(struct trial *trial)
 {
-    struct try_file file = {.name = "all", .comment = "", .is_known = {true, true, true}};
+    struct try_file file = {.name = "all",
+                            .comment = "",
+                            .basis = {.checks_writes = true, .is_known = {true, true, true}}};
     struct experiment experiment;
     struct error error = {0};
     struct text text = {0};
@@ -26,7 +29,7 @@ static void check_plan(struct trial *trial)
     for (size_t i = 0; i < trial->row_count; i++)
         if (trial->rows[i].state == TRY_PENDING)
             plan_add_steps_for_any_leader(trial, &trial->rows[i], &file.timeline);
-    try_file_format(trial, &file, &text);
+    draft_append_try_file(&trial->facts, &file, &text);
     if (experiment_parse(text_get(&text), text.length, "all.yaml", &experiment, &error) < 0)
         fail_msg("%s: %s", error.place, error.message);
     assert_true(experiment.expected.may_pass);
@@ -44,8 +47,8 @@ static void every_size_of_cluster_gets_a_valid_experiment(void **state)
         struct trial trial = survey_nodes(count);
         check_plan(&trial);
         trial = survey_nodes(count);
-        json_object_set_new(json_object_get(json_object_get(trial.survey, "experiment"), "cluster"),
-                            "leader", json_string("role:leader"));
+        json_object_set_new(json_object_get(trial.facts.sections, "cluster"), "leader",
+                            json_string("role:leader"));
         check_plan(&trial);
     }
 }
@@ -55,8 +58,7 @@ static void a_node_that_cannot_restart_is_not_killed(void **state)
     (void)state;
     struct trial trial = survey_nodes(2);
     trial.options = (struct try_options){.only = {"kill"}, .only_count = 1};
-    json_object_set_new(json_array_get(json_object_get(trial.survey, "nodes"), 0), "cannot_restart",
-                        json_string("it was forked"));
+    facts_set_text(trial.facts.nodes[0].cannot_restart, "it was forked");
     assert_int_equal(try_plan(&trial, &(struct error){0}), 0);
     assert_int_equal(trial.row_count, 2);
     assert_string_equal(text_get(&trial.rows[0].name), "kill n2");
@@ -70,7 +72,7 @@ static void each_service_of_an_application_is_killed(void **state)
     (void)state;
     struct trial trial = survey_nodes(3);
     trial.options = (struct try_options){.only = {"kill"}, .only_count = 1};
-    json_object_set_new(trial.survey, "checks_writes", json_false());
+    trial.facts.checks_writes = false;
     assert_int_equal(try_plan(&trial, &(struct error){0}), 0);
     assert_int_equal(trial.row_count, 4);
     assert_string_equal(text_get(&trial.rows[2].name), "kill n3");
@@ -104,7 +106,7 @@ static void a_cache_may_forget_only_when_it_restarts(void **state)
     struct run_result result = {.expectations = &loss, .expectation_count = 1, .is_complete = true};
     text_append(&loss.text, "no acknowledged write lost");
     text_append(&loss.summary, "3 writes were lost");
-    json_object_set_new(trial.survey, "is_cache", json_true());
+    trial.facts.store.is_cache = true;
     row_take_result(&trial, plan_insert_row(&trial, 0, TRY_KILL_ALL, ""), &result);
     assert_int_equal(rows_decide(&trial), VERDICT_PASS);
     row_take_result(&trial, plan_insert_row(&trial, 0, TRY_ISOLATE, "n1"), &result);

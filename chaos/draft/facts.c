@@ -1,0 +1,56 @@
+#include "chaos/draft/facts.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#define PLAIN_BYTES offsetof(struct cluster_facts, sections) /* These contain no pointer. */
+
+void facts_set_text(char field[FACT_TEXT_MAX], const char *text)
+{
+    snprintf(field, FACT_TEXT_MAX, "%s", text ?: "");
+}
+
+json_t *facts_find_key(const struct cluster_facts *facts, const char *section, const char *key)
+{
+    return json_object_get(json_object_get(facts->sections, section), key);
+}
+
+void facts_pack(const struct cluster_facts *facts, struct text *out)
+{
+    json_t *parts = json_pack("{s:O*, s:O*, s:O*, s:O*, s:O*}", "sections", facts->sections, "data",
+                              facts->data, "paths", facts->paths, "absolute_paths",
+                              facts->absolute_paths, "warnings", facts->warnings);
+    char *text = memory_must(json_dumps(parts, JSON_COMPACT));
+    text_append_bytes(out, facts, PLAIN_BYTES);
+    text_append(out, "%s", text);
+    free(text);
+    json_decref(parts);
+}
+
+bool facts_unpack(const char *bytes, size_t length, struct cluster_facts *facts)
+{
+    if (length < PLAIN_BYTES)
+        return false;
+    json_t *parts = json_loadb(bytes + PLAIN_BYTES, length - PLAIN_BYTES, 0, NULL);
+    if (!parts)
+        return false;
+    memcpy(facts, bytes, PLAIN_BYTES);
+    facts->sections = json_incref(json_object_get(parts, "sections"));
+    facts->data = json_incref(json_object_get(parts, "data"));
+    facts->paths = json_incref(json_object_get(parts, "paths"));
+    facts->absolute_paths = json_incref(json_object_get(parts, "absolute_paths"));
+    facts->warnings = json_incref(json_object_get(parts, "warnings"));
+    json_decref(parts);
+    return true;
+}
+
+void facts_free(struct cluster_facts *facts)
+{
+    json_decref(facts->sections);
+    json_decref(facts->data);
+    json_decref(facts->paths);
+    json_decref(facts->absolute_paths);
+    json_decref(facts->warnings);
+    memset(facts, 0, sizeof(*facts));
+}

@@ -1,0 +1,60 @@
+/* Describes a cluster for the commands that write experiments.
+ *
+ * Theory of operation
+ *
+ * `sever try`, `sever init` and `sever wrap` all write a test in three steps. They collect facts
+ * (chaos/survey), let this module decide, and then write the file once. This module does no I/O, so
+ * that each decision has a unit test. requests.h chooses the requests, loss.h says when a lost
+ * write counts, and expectations.h chooses the expectations. first.h, saved.h and recorded.h lay
+ * out the files of the three commands with the writer in yaml.h. */
+#ifndef SEVER_CHAOS_DRAFT_FACTS_H
+#define SEVER_CHAOS_DRAFT_FACTS_H
+
+#include <jansson.h>
+
+#include "chaos/experiment/experiment.h"
+
+enum { FACT_TEXT_MAX = 1024 }; /* A longer text is cut. An empty one means that there is none. */
+
+struct node_facts {
+    char name[RULESET_NAME_MAX], description[FACT_TEXT_MAX];
+    char cannot_restart[FACT_TEXT_MAX], cannot_shift_clock[FACT_TEXT_MAX]; /* These are reasons. */
+    bool votes, gets_requests;
+};
+
+struct store_facts { /* This is the store that gets all requests, if there is one. */
+    char name[RULESET_NAME_MAX];
+    char sentence[FACT_TEXT_MAX]; /* such as "Found etcd in n1 to n5." */
+    bool is_cache;
+    bool is_asynchronous; /* It has replicas that may lack acknowledged writes. */
+};
+
+struct cluster_facts {
+    struct node_facts nodes[EXPERIMENT_NODES_MAX]; /* The jobs of a Procfile are left out. */
+    size_t node_count;
+    struct store_facts store;
+    bool checks_writes; /* `no acknowledged write lost` applies to the workload. */
+    /* This script starts one node, and the user has not said whether restarts run it. */
+    char skipped_script[FACT_TEXT_MAX];
+    char outside[FACT_TEXT_MAX];  /* This directory has data, and is not in the private view. */
+    char no_power[FACT_TEXT_MAX]; /* why a power loss would not reach the data of every node */
+
+    /* These are parts of an experiment. Each may be NULL. */
+    json_t *sections; /* `cluster` and `workload`, and perhaps `probes`, `audit` and `arguments` */
+    json_t *data;     /* the cluster's key `data` for a power loss */
+    json_t *paths;    /* the key `paths` for a file in any checkout of the project */
+    json_t *absolute_paths; /* the same for a file that lies anywhere on this machine */
+    json_t *warnings;       /* a list of lines */
+};
+
+/* The text may be NULL. */
+void facts_set_text(char field[FACT_TEXT_MAX], const char *text);
+/* Returns the value of a key in one of the sections, or NULL. */
+json_t *facts_find_key(const struct cluster_facts *facts, const char *section, const char *key);
+/* These carry the facts from a child process to its parent. The second returns false if the bytes
+ * are incomplete. */
+void facts_pack(const struct cluster_facts *facts, struct text *out);
+bool facts_unpack(const char *bytes, size_t length, struct cluster_facts *facts);
+void facts_free(struct cluster_facts *facts); /* It leaves the structure zeroed. */
+
+#endif

@@ -1,0 +1,97 @@
+/* Chooses the client of a recorded test. The first rule that applies decides:
+ *
+ * 1. The test drops the writes of a load if they would change real data.
+ * 2. It has no client for a suitable store that refuses writes, unless the user has given commands.
+ * 3. It keeps a load that was chosen before the start.
+ * 4. It gets the user's commands, or else the client of a suitable store.
+ * 5. It keeps the requests that it has, which may be none.
+ *
+ * A store is suitable if it can serve at the end of the timeline, because a client needs responses
+ * to reach a verdict. On localhost, the test must have no other requests. In a lab, the store needs
+ * a built-in driver, and must have served joined clients, unless it is plain: it forms the whole
+ * cluster, declares its port, and has no login. */
+#include <assert.h>
+
+#include "chaos/draft/recorded.h"
+#include "chaos/draft/yaml.h"
+
+static bool may_end_without_service(const struct session_end *end, node_set nodes)
+{
+    if (end->section->localhost)
+        return 2 * node_set_count(nodes & end->running) <= node_set_count(nodes);
+    return end->has_network_fault || (nodes & ~end->running);
+}
+
+/* An experiment gives the system of a stack a single port. */
+static bool has_one_port(const struct recognition *found, const struct recognized_store *store)
+{
+    for (node_set rest = store->nodes; rest; rest &= rest - 1)
+        if (found->ports[node_set_first(rest)] != found->ports[node_set_first(store->nodes)])
+            return false;
+    return true;
+}
+
+/* In a lab, a client would change which nodes vote, unless all of them form the store. The
+ * handshake cannot check the login that MongoDB's client takes from an image's settings. */
+static bool is_suitable(const struct session_end *end, const struct recognized_store *store)
+{
+    const struct experiment_cluster *section = end->section;
+    if (may_end_without_service(end, store->nodes))
+        return false;
+    if (section->localhost)
+        return !end->has_requests;
+    if (end->clients_joined && (!has_one_port(end->found, store) || end->clients_were_refused))
+        return false;
+    bool is_plain =
+        !end->has_login && section->port_count && store->nodes == node_set_all(section->node_count);
+    return draft_has_driver(store) && (is_plain || end->clients_recovered);
+}
+
+enum recorded_client recorded_choose_client(const struct session_end *end)
+{
+    const struct recognized_store *store = draft_choose_store(end->found, NULL);
+    bool uses_store = store && is_suitable(end, store);
+    bool has_commands = end->has_write || end->has_check;
+    assert(end->has_load || !end->is_chosen_load);
+    if (end->has_load && end->would_change_real_data)
+        return RECORDED_DROPS_WRITES;
+    if (uses_store && store->obstacle && !has_commands)
+        return RECORDED_STORE_REFUSES;
+    if (end->is_chosen_load)
+        return RECORDED_KEEPS_REQUESTS;
+    return uses_store || has_commands ? RECORDED_GETS_SURVEYED : RECORDED_KEEPS_REQUESTS;
+}
+
+void recorded_append_surveyed(const char *text, json_t *sections, const struct load_basis *basis,
+                              struct text *out)
+{
+    json_t *file = draft_yaml_parse(text);
+    json_t *whole =
+        json_pack("{s:i, s:s, s:s, s:O*, s:O*, s:O*, s:o}", "format", EXPERIMENT_FORMAT, "name",
+                  basis->original->name, "duration", "1h", "paths", json_object_get(file, "paths"),
+                  "seed", json_object_get(file, "seed"), "requires",
+                  json_object_get(file, "requires"), "expect", expectations_for_load(basis));
+    json_object_update(whole, sections);
+    draft_yaml_append_typed(whole, out);
+    json_decref(whole);
+    json_decref(file);
+}
+
+void recorded_append_only_check(const char *text, const json_t *sections,
+                                const struct load_basis *basis, struct text *out)
+{
+    struct load_basis reduced = *basis;
+    json_t *experiment = json_deep_copy(sections);
+    json_t *cluster = json_object_get(experiment, "cluster");
+    json_t *role = json_object_get(json_object_get(cluster, "client"), "role");
+    if (role) {
+        json_object_set_new(cluster, "client", json_pack("{s:O}", "role", role));
+    } else {
+        json_object_del(cluster, "system");
+        json_object_del(cluster, "client");
+    }
+    json_object_set_new(experiment, "workload", json_pack("{s:s}", "side", "all"));
+    reduced.loss = LOSS_IS_NORMAL;
+    recorded_append_surveyed(text, experiment, &reduced, out);
+    json_decref(experiment);
+}

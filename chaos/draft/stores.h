@@ -1,0 +1,49 @@
+/* Describes the stores that Sever has recognized, and chooses the one that gets the requests. */
+#ifndef SEVER_CHAOS_DRAFT_STORES_H
+#define SEVER_CHAOS_DRAFT_STORES_H
+
+#include <jansson.h>
+
+#include "chaos/experiment/experiment.h"
+
+struct recognized_store {
+    const char *system;  /* the value for the cluster's key `system` */
+    const char *user;    /* This setting has the user of the login. NULL means the default user. */
+    node_set nodes;      /* These nodes hold the data. */
+    node_set witnesses;  /* These nodes only vote, as Redis Sentinels and MongoDB's arbiters do. */
+    bool is_cache;       /* No node is configured to be durable. */
+    bool delays_commits; /* It is configured to acknowledge a write before it stores it. */
+    bool may_evict;      /* A node may delete any key when its memory is full. */
+    uint64_t loss_window_ns; /* the longest that a handshake has reported */
+    bool is_sharded; /* It runs in Redis's cluster mode, which the driver does not support. */
+    /* If no node would accept the client's writes after startup, this says why one of them would
+     * not. Otherwise it is NULL. */
+    const char *obstacle;
+    size_t obstacle_node;
+};
+
+struct recognition {
+    struct recognized_store stores[EXPERIMENT_NODES_MAX];
+    size_t store_count;
+    uint16_t ports[EXPERIMENT_NODES_MAX]; /* the client port of each node of a store */
+    struct text problems;                 /* Each line says why a candidate was not confirmed. */
+    bool needs_login;                     /* A candidate has refused the login. */
+};
+
+/* Returns the store that gets the requests, or NULL. Unless `command` is NULL, only the stores
+ * whose client it uses are considered. */
+const struct recognized_store *draft_choose_store(const struct recognition *found,
+                                                  const char *command);
+/* Returns the driver of a recognized system. */
+enum experiment_system draft_find_driver(const char *system);
+/* Returns whether a built-in driver can read and write the store, without a client program. */
+bool draft_has_driver(const struct recognized_store *store);
+/* Returns a new reference to a key of the system's bundled file, or NULL. */
+json_t *draft_read_system_key(const char *system, const char *key);
+/* Appends a sentence such as "Found etcd in n1 to n5." */
+void draft_describe_store(const struct experiment_cluster *section,
+                          const struct recognized_store *store, struct text *out);
+/* Returns a new list of the nodes' names. */
+json_t *draft_encode_names(const struct experiment_cluster *section, node_set nodes);
+
+#endif

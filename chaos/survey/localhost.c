@@ -1,0 +1,128 @@
+/* Starts a cluster on localhost once. It may grow as in a wrap, but it works in a private view and
+ * opens no port on the host, as in a run. */
+#include <stdlib.h>
+#include <string.h>
+
+#include "chaos/cluster/local/data_survey.h"
+#include "chaos/cluster/local/discovery.h"
+#include "chaos/cluster/local/recognition.h"
+#include "chaos/run/localhost.h"
+#include "chaos/run/project.h"
+#include "chaos/run/timeline.h"
+#include "chaos/run/wrap.h"
+#include "chaos/survey/internal.h"
+#include "chaos/terminal/signals.h"
+#include "proxy/base/monotonic.h"
+
+/* The second limit applies if the user has given the requests. */
+#define RECOGNITION_NS (20 * NS_PER_S)
+#define OPTIONAL_RECOGNITION_NS (3 * NS_PER_S)
+
+static void describe_node(const struct real_cluster *cluster, size_t node, struct node_facts *facts)
+{
+    struct text line = {0}, evidence = {0};
+    discovery_describe_node(cluster, node, &line);
+    const char *description = text_get(&line) + strlen(cluster_node_name(cluster, node));
+    const char *no_clock = discovery_refuse_clock(cluster, node);
+    if (!no_clock &&
+        !cluster_reads_clock(cluster, node, &(struct experiment_programs){0}, &evidence))
+        no_clock = text_get(&evidence);
+    facts_set_text(facts->description, description + strspn(description, " "));
+    facts_set_text(facts->cannot_restart, discovery_refuse_restart(cluster, node));
+    facts_set_text(facts->cannot_shift_clock, no_clock);
+    text_free(&line);
+    text_free(&evidence);
+}
+
+/* Without a script for each node, both kinds of restart are the same. The experiment then gets the
+ * kind that would also test a script that the project adds later. */
+static void choose_restarts(struct cluster_survey *survey, const struct real_cluster *cluster)
+{
+    struct experiment_localhost *own = survey->section->localhost;
+    if (!own->launcher.count || own->restarts != RESTARTS_UNSTATED)
+        return;
+    bool can_repeat = false;
+    char *script = discovery_find_script(cluster, &can_repeat);
+    if (!script)
+        own->restarts = RESTARTS_SCRIPT;
+    else if (can_repeat)
+        facts_set_text(survey->facts->skipped_script, script);
+    free(script);
+}
+
+static int examine(struct cluster_survey *survey, struct real_cluster *cluster, struct error *error)
+{
+    bool has_commands = survey->source->options->write || survey->source->options->check;
+    uint64_t limit_ns = has_commands ? OPTIONAL_RECOGNITION_NS : RECOGNITION_NS;
+    uint64_t deadline_ns = monotonic_now_ns() + limit_ns;
+    int code = recognition_run(cluster, deadline_ns, &survey->choice.recognition, error);
+    if (code < 0)
+        return code;
+    for (size_t i = 0; i < cluster_node_count(cluster); i++)
+        if (!node_set_has(survey->section->localhost->jobs, i))
+            describe_node(cluster, i, &survey->facts->nodes[i]);
+    choose_restarts(survey, cluster);
+    data_survey(cluster, survey->facts);
+    discovery_take_notices(cluster, &survey->choice.warnings);
+    return 0;
+}
+
+static int start(struct cluster_survey *survey, const struct run *run, struct error *error)
+{
+    uint64_t began_ns = monotonic_now_ns(), opened_ns = began_ns;
+    uint64_t deadline_ns =
+        began_ns + (survey->options->limit_ns ?: survey->section->ready_within_ns);
+    int64_t wall_ns = wall_now_ns();
+    int code = cluster_start_nodes(run->cluster, deadline_ns, error)
+                   ?: discovery_settle(run->cluster, deadline_ns, &opened_ns, error);
+    if (code < 0)
+        run_save_server_logs(run, wall_ns, error);
+    return code;
+}
+
+/* Without a list of nodes, the options describe a single one, which stands for any number. */
+static bool has_unknown_nodes(const struct cluster_options *options)
+{
+    bool lists_nodes = options->node_count || options->data_count || options->nodes;
+    return options->localhost && !options->procfile && !lists_nodes;
+}
+
+int survey_localhost(struct cluster_survey *survey, struct error *error)
+{
+    struct run_context *context = survey->source->run;
+    struct run_wrap *hooks = context->options.wrap;
+    struct run run = {.context = context, .file_directory = survey->directory};
+    struct cluster_setup setup = {.experiment = &context->experiment,
+                                  .discovered = &context->experiment,
+                                  .may_grow = true,
+                                  .directory = context->absolute,
+                                  .directory_fd = context->directory_fd,
+                                  .file_directory = survey->directory,
+                                  .extra_arguments = context->options.extra,
+                                  .extra_count = context->options.extra_count,
+                                  .abort_fd = signals_open(error),
+                                  .is_unattended = true};
+    if (setup.abort_fd < 0)
+        return setup.abort_fd;
+    signals_catch(true);
+    if (has_unknown_nodes(survey->source->options))
+        survey->section->node_count = 0;
+    if (survey->options->limit_ns) /* Older formats wait longer for a worker to open a port. */
+        context->experiment.format = EXPERIMENT_FORMAT;
+    survey->section->has_disks = false;
+    run_wrap_adapt(context, 1);
+    context->options.wrap = NULL; /* A wrap would stay in the real project. */
+    char *repository = project_find_repository(survey->directory);
+    setup.repository = repository;
+    int code = run_enter_guarded_project(&run, survey->options->is_offline, error)
+                   ?: cluster_create(&setup, &run.cluster, error);
+    if (code == 0) {
+        code = start(survey, &run, error) ?: examine(survey, run.cluster, error);
+        cluster_end_nodes(run.cluster);
+        cluster_destroy(run.cluster);
+    }
+    context->options.wrap = hooks;
+    run_wrap_restore(context);
+    free(repository);
+    return code;
+}

@@ -1,0 +1,31 @@
+/* Finds out what an experiment needs to know about the user's cluster: its nodes, the store that
+ * they run, and the requests to send. A cluster on localhost is started once for this, in a private
+ * view and without writes or faults. Other clusters are described from their files. */
+#ifndef SEVER_CHAOS_SURVEY_SURVEY_H
+#define SEVER_CHAOS_SURVEY_SURVEY_H
+
+#include "chaos/draft/facts.h"
+#include "chaos/draft/stores.h"
+#include "chaos/survey/source.h"
+
+struct survey_options {
+    const struct cluster_options *cluster; /* For a launcher, `localhost` must be set. */
+    bool needs_no_requests; /* An unknown cluster gets an empty workload instead of an error. */
+    bool is_offline;        /* A cluster on localhost reaches no service outside itself. */
+    uint64_t limit_ns;      /* Unless it is 0, this limits the start. */
+    const char *directory;  /* a new directory for the logs */
+    void (*show_progress)(void *context, const char *what); /* It is called often, if it is set. */
+    void *context;
+};
+
+/* Works in a child process, and prints only the problems of a Compose file. The caller catches
+ * signals, and has no other threads. It fills the zeroed facts, which the caller frees. They stay
+ * zeroed after an error. */
+int survey_run(const struct survey_options *options, struct cluster_facts *facts,
+               struct error *error);
+/* Does the same in this process for a wrap that is running, and starts nothing. The facts do not
+ * describe the nodes' programs or, on localhost, their data. */
+int survey_session(struct survey_source *source, const struct recognition *found,
+                   struct cluster_facts *facts, struct error *error);
+
+#endif
