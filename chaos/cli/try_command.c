@@ -6,6 +6,7 @@
 
 #include "chaos/cli/localhost_options.h"
 #include "chaos/cli/request_options.h"
+#include "chaos/experiment/allow.h"
 #include "chaos/run/directory.h"
 #include "chaos/survey/survey.h"
 #include "chaos/terminal/signals.h"
@@ -19,6 +20,8 @@ struct try_arguments {
         cluster; /* It comes first, because wrap_shared_options points into it. */
     struct try_options trial;
     const char *out;
+    const char *allowed[TRY_LIST_MAX];
+    size_t allowed_count;
     bool allows_real_data;
 };
 
@@ -36,8 +39,12 @@ static const struct option_row try_options[] = {
      "Play only the rows that begin with these words, such as isolate. Can be repeated.",
      LIST(trial.only, trial.only_count)},
     {.name = "--localhost"}, /* A launcher implies it, but users of wrap will type it. */
+    {"--allow", "SERVER",
+     "Let the cluster reach a server that it has not started, given as HOST:PORT or as the path of "
+     "a Unix socket. Can be repeated.",
+     LIST(allowed, allowed_count)},
     {"--allow-real-data", NULL,
-     "Go on even if the writes and faults would change data that Sever cannot keep private.",
+     "Let the cluster reach every server, and change data that Sever cannot keep private.",
      option_read_flag, AT(allows_real_data)},
     {"--out", "DIR",
      "A new or empty directory for the reports. The default is a new directory, "
@@ -76,6 +83,12 @@ static int parse(int argc, char **argv, struct try_arguments *arguments, struct 
         return code;
     if (!words.operand_count && !words.rest_count)
         return COMMAND_USAGE;
+    for (size_t i = 0; i < arguments->allowed_count; i++) {
+        if (experiment_check_allowed(arguments->allowed[i], error) < 0) {
+            error_prefix_place(error, "--allow");
+            return error->code;
+        }
+    }
     cluster->file = words.operand_count ? words.operands[0] : NULL;
     cluster->command = words.rest;
     cluster->command_count = words.rest_count;
@@ -109,6 +122,9 @@ static int survey(struct try_arguments *arguments, struct trial *trial, struct e
     options.directory = text_get(&directory);
     options.show_progress = show_progress;
     options.context = trial;
+    options.reach = arguments->allows_real_data ? SURVEY_REACH_OPEN : SURVEY_REACH_CLOSED;
+    options.allowed = arguments->allowed;
+    options.allowed_count = arguments->allowed_count;
     int code = survey_run(&options, &trial->facts, error);
     text_free(&directory);
     const json_t *warnings = trial->facts.warnings;

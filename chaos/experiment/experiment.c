@@ -417,6 +417,16 @@ static void free_launch(struct experiment_launch *launch)
     experiment_free_settings(&launch->settings);
 }
 
+static void free_cluster_words(struct experiment_cluster *cluster)
+{
+    experiment_free_words(&cluster->private_directories);
+    for (size_t i = 0; i < EXPERIMENT_ACTIONS; i++)
+        experiment_free_words(&cluster->membership.requests[i]);
+    experiment_free_words(&cluster->membership.members);
+    experiment_free_words(&cluster->once);
+    experiment_free_words(&cluster->allowed);
+}
+
 void experiment_free(struct experiment *experiment)
 {
     struct experiment_cluster *cluster = &experiment->cluster;
@@ -426,12 +436,7 @@ void experiment_free(struct experiment *experiment)
         free(cluster->environment[i].key);
         free(cluster->environment[i].value);
     }
-    experiment_free_words(&cluster->private_directories);
-    for (size_t i = 0; i < EXPERIMENT_ACTIONS; i++)
-        experiment_free_words(&cluster->membership.requests[i]);
-    experiment_free_words(&cluster->membership.members);
-    experiment_free_words(&cluster->once);
-    experiment_free_words(&cluster->allowed);
+    free_cluster_words(cluster);
     experiment_free_words(&cluster->targets);
     experiment_free_words(&cluster->kubernetes.files);
     experiment_free_words(&cluster->kubernetes.groups);

@@ -6,6 +6,7 @@
 #include "chaos/cluster/local/data_survey.h"
 #include "chaos/cluster/local/discovery.h"
 #include "chaos/cluster/local/recognition.h"
+#include "chaos/process/reach.h"
 #include "chaos/run/localhost.h"
 #include "chaos/run/project.h"
 #include "chaos/run/timeline.h"
@@ -118,6 +119,8 @@ int survey_localhost(struct cluster_survey *survey, struct error *error)
                    ?: cluster_create(&setup, &run.cluster, error);
     if (code == 0) {
         code = start(survey, &run, error) ?: examine(survey, run.cluster, error);
+        code = reach_explain(code, error);
+        reach_append_warnings(&survey->choice.warnings);
         cluster_end_nodes(run.cluster);
         cluster_destroy(run.cluster);
     }

@@ -19,6 +19,7 @@
 #include "chaos/survey/internal.h"
 #include "chaos/terminal/signals.h"
 #include "chaos/terminal/terminal.h"
+#include "proxy/base/array.h"
 #include "proxy/base/file_tree.h"
 #include "proxy/base/kernel.h"
 #include "proxy/base/text_file.h"
@@ -79,6 +80,27 @@ static int read_input(struct cluster_survey *survey, struct run_wrap *hooks, str
     code = code ?: survey_source_read(survey->source, error);
     survey->section = &run->experiment.cluster;
     return code ?: read_original(survey, error);
+}
+
+static void set_reach(struct cluster_survey *survey)
+{
+    const struct survey_options *options = survey->options;
+    struct experiment_words *allowed = &survey->section->allowed;
+    json_t *cluster = json_object_get(survey->original, "cluster");
+    if (options->reach == SURVEY_REACH_AS_WRITTEN)
+        return;
+    survey->section->is_closed = options->reach == SURVEY_REACH_CLOSED;
+    if (!survey->section->is_closed) {
+        json_object_del(cluster, "allow");
+        return;
+    }
+    if (!json_object_get(cluster, "allow"))
+        json_object_set_new(cluster, "allow", json_array());
+    for (size_t i = 0; i < options->allowed_count; i++) {
+        const char *server = options->allowed[i];
+        ARRAY_APPEND(allowed->items, allowed->count, memory_copy_text(server));
+        json_array_append_new(json_object_get(cluster, "allow"), json_string(server));
+    }
 }
 
 static int begin_facts(struct cluster_survey *survey, struct error *error)
@@ -179,6 +201,7 @@ static int examine(struct cluster_survey *survey, struct run_wrap *hooks, struct
                                        &run->absolute, error);
     if (run->directory_fd < 0)
         return run->directory_fd;
+    set_reach(survey);
     code = begin_facts(survey, error);
     if (code < 0)
         return code;

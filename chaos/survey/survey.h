@@ -16,6 +16,11 @@ struct survey_options {
     const char *directory;  /* a new directory for the logs */
     void (*show_progress)(void *context, const char *what); /* It is called often, if it is set. */
     void *context;
+    /* This sets the cluster's key `allow`, for the survey's start and in the facts. A closed
+     * cluster may reach the servers in its file, and those in `allowed`. */
+    enum { SURVEY_REACH_AS_WRITTEN, SURVEY_REACH_CLOSED, SURVEY_REACH_OPEN } reach;
+    const char *const *allowed;
+    size_t allowed_count;
 };
 
 /* Works in a child process, and prints only the problems of a Compose file. The caller catches

@@ -175,7 +175,7 @@ static bool take_run(void *context, struct child_result *child)
     const struct run_result *result = &child->run;
     read_effects(runner);
     struct try_row *row = find_last_row(runner, result);
-    bool has_started = result->operations > 0 || runner->effects > 0;
+    bool has_started = (result->operations > 0 && !result->lacks_server) || runner->effects > 0;
     runner->is_held = false;
     runner->took_ns += child->took_ns;
     /* This row cannot fail, so its writes do not count as checked. */

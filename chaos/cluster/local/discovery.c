@@ -283,7 +283,8 @@ static int await_servers(struct real_cluster *cluster, uint64_t deadline_ns, str
                            (cluster->node_count || self->view.other_count) &&
                            find_missing(cluster, is_patient) == cluster->node_count;
         bool is_late = now_ns >= deadline_ns && (!is_attended || self->view.changed_ns);
-        if ((code = cluster_check_alive(cluster, error)) < 0)
+        code = cluster_check_alive(cluster, error) ?: localhost_check_idle_start(cluster, error);
+        if (code < 0)
             return code;
         if (is_attended && !self->section->once.count && launcher_has_called(cluster))
             return 0; /* The launcher is waiting for us. */

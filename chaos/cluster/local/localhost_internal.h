@@ -11,6 +11,11 @@
 #include "chaos/localhost/census.h"
 #include "chaos/localhost/procfile.h"
 
+struct localhost_activity {
+    uint64_t at_ns, cpu_ns;
+    uint64_t pid_sum; /* It changes when a process starts or ends. */
+};
+
 struct localhost {
     struct experiment *experiment;
     struct experiment_cluster *section;
@@ -25,6 +30,7 @@ struct localhost {
     struct hidden_terminal *hidden_terminal;
     struct census *census;
     struct census_view view;
+    struct localhost_activity activity; /* the latest sign of work during the start */
     struct text log_path, notices;
     struct text failed_restart; /* See discovery_check_restarts. */
     size_t pinned_steps;        /* See discovery_note_steps. */
@@ -53,6 +59,9 @@ bool localhost_is_vacated(const struct real_cluster *cluster, size_t node);
 int localhost_follow_regrouping(struct real_cluster *cluster, struct error *error);
 /* Returns whether a restart has failed by Sever's fault (census_take_failed_restart). */
 bool localhost_note_failed_restart(struct real_cluster *cluster, size_t node, bool is_final);
+
+/* Fails if the cluster was refused a server, has no port, and has long been idle. */
+int localhost_check_idle_start(struct real_cluster *cluster, struct error *error);
 
 /* These implement the operations of struct cluster_backend. */
 int localhost_start(struct real_cluster *cluster, uint64_t deadline_ns, struct error *error);

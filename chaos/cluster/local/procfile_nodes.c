@@ -243,6 +243,7 @@ int procfile_nodes_await(struct real_cluster *cluster, uint64_t deadline_ns, str
     explain_files(cluster);
     for (;;) {
         int code = cluster_pause(cluster, PAUSE_MS, error) ?: cluster_check_alive(cluster, error);
+        code = code ?: localhost_check_idle_start(cluster, error);
         if (code < 0)
             return code;
         census_read(self->census, &self->view, &self->notices);

@@ -1,0 +1,243 @@
+"""Tests that `sever try` reaches no server that it has not started.
+
+Each case has a network and a /run of its own, in which it sets up the servers of a developer."""
+import contextlib
+import ctypes
+import glob
+import json
+import os
+import select
+import shutil
+import socket
+import subprocess
+import threading
+from pathlib import Path
+
+import pytest
+
+from harness import CANNOT_RUN, NOBODY, PASS, sever, wait_until
+
+REQUIRES = ['root', 'namespaces', 'redis-server', 'psql']
+CLONE_NEWNS, CLONE_NEWNET = 0x20000, 0x40000000
+AS_NOBODY = f'setpriv --reuid {NOBODY} --regid {NOBODY} --clear-groups'
+SERVER = 'exec python3 -m http.server -b 127.0.0.1 7001'
+CHECK = ('--check', 'curl -f localhost:7001')
+OWN_ADDRESS, OTHER_MACHINE = '192.0.2.1', '192.0.2.2'
+REDIS_SOCKET = '/run/redis/redis.sock'
+as_both_users = pytest.mark.parametrize('prefix', ['', AS_NOBODY], ids=['root', 'nobody'])
+
+CARELESS_SCRIPTS = [
+    'redis-cli flushall',
+    f'redis-cli -h {OWN_ADDRESS} shutdown nosave',
+    f'redis-cli -s /var{REDIS_SOCKET} set mine overwritten',
+    'psql -h localhost -c "drop table orders"',
+    'psql -c "insert into orders values (2)"',
+    'psql -h "$PWD/sockets" -c "delete from orders"',
+    'psql -h /var/spool -c "truncate orders"',
+    'kill $(cat /run/redis/redis.pid); echo 1 >/run/redis/redis.pid',
+    'pg_ctl -D ../postgres stop -m immediate -W',
+    'bash -c "echo metric >/dev/udp/127.0.0.1/8125"',
+    'curl -m 5 --abstract-unix-socket developer http://localhost/',
+    'rm -rf notes.txt sockets ../postgres/base /run/postgresql/.s.PGSQL.*',
+    f'redis-server --port 0 --unixsocket {REDIS_SOCKET} --pidfile /run/redis/redis.pid & '
+    f'until redis-cli -s {REDIS_SOCKET} shutdown nosave; do sleep 0.05; done; wait',
+]
+
+
+def shell(command):
+    return subprocess.run(command, shell=True, text=True, stdout=subprocess.PIPE).stdout.strip()
+
+
+def setup_function():
+    assert ctypes.CDLL(None).unshare(CLONE_NEWNS | CLONE_NEWNET) == 0
+    subprocess.check_call(['sh', '-ec', f'''
+        mount --make-rprivate /
+        mount -t tmpfs -o mode=755 tmpfs /run
+        mount -t tmpfs tmpfs /var/spool
+        install -d -o {NOBODY} -g {NOBODY} /run/redis /run/postgresql . sockets
+        ip link set lo up
+        ip link add near type veth peer name far
+        ip address add {OWN_ADDRESS}/24 dev near
+        ip link set near up'''])
+    for name in list(os.environ):
+        if name == 'CI' or name.lower().endswith('_proxy'):
+            del os.environ[name]
+    os.environ.update(PGUSER='developer', PGDATABASE='postgres')
+    os.environ['PATH'] += ':' + ':'.join(glob.glob('/usr/lib/postgresql/*/bin'))
+
+
+@contextlib.contextmanager
+def running(command, is_ready):
+    with subprocess.Popen(f'exec {command}', shell=True) as process:
+        try:
+            wait_until(is_ready)
+            yield process
+        finally:
+            process.terminate()
+
+
+@pytest.fixture
+def redis():
+    with running(f'{AS_NOBODY} redis-server --save "" --protected-mode no --unixsocket '
+                 f'{REDIS_SOCKET} --pidfile /run/redis/redis.pid',
+                 lambda: shell('redis-cli set mine precious') == 'OK'):
+        yield
+
+
+@pytest.fixture
+def postgres():
+    shell(f'{AS_NOBODY} initdb --no-sync -A trust -U developer ../postgres')
+    with running(f'{AS_NOBODY} postgres -F -D ../postgres -c autovacuum=off '
+                 f'-k /run/postgresql,/var/spool,{Path.cwd()}/sockets',
+                 lambda: shell('psql -c "create table orders as select 1"')):
+        yield
+
+
+def listen(address, family=socket.AF_UNIX, kind=socket.SOCK_STREAM):
+    server = socket.socket(family, kind)
+    server.bind(address)
+    if kind == socket.SOCK_STREAM:
+        server.listen()
+    return server
+
+
+def find_reached(servers):
+    return select.select(servers, [], [], 0)[0]
+
+
+def run_try(status, script, *options, client=CHECK, prefix='', **variables):
+    if prefix and subprocess.call([*prefix.split(), 'unshare', '-Urn', 'test', '-x',
+                                   str(shutil.which('sever'))]):
+        pytest.skip('this user cannot create a network namespace')
+    shutil.rmtree('../out', ignore_errors=True)
+    output = sever(status, 'try', *client, '--only', 'kill all', '--out', '../out', *options, '--',
+                   'sh', '-c', script, before=prefix.split(), **variables)
+    return ' '.join(output.split())
+
+
+def describe_machine():
+    """PostgreSQL writes to its own files at any time, so its dump stands for their contents."""
+    files = {path: (path.lstat().st_ino, path.is_file() and path.read_bytes())
+             for top in ('.', '/run', '/var/spool') for path in Path(top).rglob('*')}
+    dump = [line for line in shell('pg_dump').splitlines() if not line.startswith('\\')]
+    keys = shell(f'redis-cli keys "*"; redis-cli -s {REDIS_SOCKET} get mine')
+    assert '1' in dump and keys == 'mine\nprecious'
+    return files, dump, sorted(Path('../postgres').rglob('*'))
+
+
+@as_both_users
+def test_careless_scripts_change_nothing(redis, postgres, prefix):
+    others = [listen('\0developer'), listen(('127.0.0.1', 8125), socket.AF_INET, socket.SOCK_DGRAM)]
+    shell(f'{AS_NOBODY} sh -c "echo precious >notes.txt"')
+    for number, script in enumerate(CARELESS_SCRIPTS):
+        Path(f'{number:02}.sh').write_text(script)
+    before = describe_machine()
+    client = ('--check', 'redis-cli incr checks; curl -f localhost:7001',
+              '--once', 'redis-cli incr once; true')
+    output = run_try(PASS, f'for script in *.sh; do sh $script; done; {SERVER}', client=client,
+                     prefix=prefix)
+    assert describe_machine() == before and not find_reached(others)
+    for server in ('127.0.0.1:6379', f'{OWN_ADDRESS}:6379', '127.0.0.1:5432', '127.0.0.1:8125',
+                   '/var/spool/.s.PGSQL.5432'):
+        assert server in output
+
+
+@as_both_users
+@pytest.mark.parametrize('option, server',
+                         [('', '127.0.0.1:6379'), (f'-s {REDIS_SOCKET}', REDIS_SOCKET)],
+                         ids=['tcp', 'unix'])
+def test_a_wanted_server_is_named_and_can_be_allowed(redis, option, server, prefix):
+    script = f'redis-cli {option} incr starts; exit 1'
+    output = run_try(CANNOT_RUN, script, prefix=prefix)
+    assert f'--allow {server}, or --allow-real-data' in output
+    assert shell('redis-cli get starts') == ''
+    assert '--allow' not in run_try(CANNOT_RUN, script, '--allow', server, prefix=prefix)
+    run_try(CANNOT_RUN, script, '--allow-real-data', prefix=prefix)
+    run_try(CANNOT_RUN, script, prefix=prefix, CI='true')
+    assert shell('redis-cli get starts') == '3'
+
+
+@pytest.mark.parametrize('script, reason', [
+    ('until redis-cli ping; do sleep 0.5; done', 'kept trying'),
+    ('redis-cli ping || sleep 600', 'idle')], ids=['retries', 'idles'])
+def test_a_launcher_that_waits_for_a_server_is_stopped(redis, script, reason):
+    output = run_try(CANNOT_RUN, f'{script}; {SERVER}')
+    assert '--allow 127.0.0.1:6379' in output and reason in output
+
+
+def test_requests_that_need_a_server_get_no_fault(redis):
+    output = run_try(CANNOT_RUN, SERVER, '--only', 'pause',
+                     client=('--check', f'redis-cli -s {REDIS_SOCKET} ping'))
+    assert f'--allow {REDIS_SOCKET}' in output
+    assert not list(Path('../out').rglob('faults.json')) and not Path('../out/run-2').exists()
+
+
+def test_a_saved_test_keeps_what_was_allowed(redis):
+    script = f'redis-cli incr allowed; redis-cli -s {REDIS_SOCKET} incr other; {SERVER}'
+    output = run_try(PASS, script, '--allow', 'localhost:6379', '--save', 'saved', CI='true')
+    assert f'because CI is set, the cluster could reach {REDIS_SOCKET},' in output
+    assert shell('redis-cli del allowed other') == '2'
+    sever(PASS, 'run saved/kill-all.yaml')
+    assert shell('redis-cli mget allowed other') == '1'
+
+
+@pytest.mark.parametrize('write, read', [
+    ('redis-cli set {key} {value}', 'curl -I localhost:{port}; redis-cli get {key}'),
+    (f'redis-cli -s {REDIS_SOCKET} set {{key}} {{value}} # {{port}}', 'redis-cli get {key}'),
+    ('echo {value} | tee /run/{key}', 'cat /run/{key}')], ids=['tcp', 'unix', 'file'])
+def test_writes_that_reach_no_node_do_not_pass_in_ci(redis, write, read):
+    output = run_try(CANNOT_RUN, SERVER, client=('--write', write, '--read', read), CI='true')
+    assert 'the writes reach no node' in output
+
+
+@as_both_users
+def test_sockets_that_appear_later_are_closed_too(prefix):
+    paths = ['/run/redis/late', '/var/spool/late', f'{Path.cwd()}/late']
+    os.mkdir('/run/nslcd')
+    gate, late = listen('/run/nslcd/gate'), []  # A socket for user lookups stays reachable.
+    os.chmod('/run/nslcd/gate', 0o666)
+
+    def open_sockets():
+        with gate.accept()[0]:
+            for path in paths:
+                late.append(listen(path))
+                os.chmod(path, 0o666)
+    threading.Thread(target=open_sockets, daemon=True).start()
+    run_try(CANNOT_RUN, f'for path in /run/nslcd/gate {" ".join(paths)}; do '
+            'timeout 10 redis-cli -s $path ping; done; exit 1', prefix=prefix)
+    assert len(late) == len(paths) and not find_reached(late)
+
+
+def test_only_downloads_reach_other_machines():
+    shell(f'''ip netns add other; ip link set far netns other; ip -n other link set far up
+              ip -n other address add {OTHER_MACHINE}/24 dev far
+              echo nameserver {OTHER_MACHINE} >resolver; mount --bind resolver /etc/resolv.conf''')
+    servers = [listen(address, socket.AF_INET) for address in
+               [(OWN_ADDRESS, 80), (OWN_ADDRESS, 53), ('127.0.0.1', 443), ('127.0.0.1', 3128)]]
+    with open('/proc/self/ns/net') as own, open('/run/netns/other') as other:
+        assert ctypes.CDLL(None).setns(other.fileno(), CLONE_NEWNET) == 0
+        servers += [listen((OTHER_MACHINE, port), socket.AF_INET)
+                    for port in (53, 80, 443, 5432, 9000)]
+        assert ctypes.CDLL(None).setns(own.fileno(), CLONE_NEWNET) == 0
+    script = ''.join('bash -c "echo >/dev/tcp/%s/%d"; ' % server.getsockname()
+                     for server in servers)
+    output = run_try(CANNOT_RUN, f'{script} exit 1', '--allow', f'{OTHER_MACHINE}:9000',
+                     HTTPS_PROXY='http://user:word@localhost:3128/')
+    assert {server.getsockname() for server in find_reached(servers)} == \
+        {('127.0.0.1', 3128), *((OTHER_MACHINE, port) for port in (53, 80, 443, 9000))}
+    assert f'--allow {OTHER_MACHINE}:5432' in output
+
+
+def test_a_lab_is_closed_too(redis):
+    Path('lab.yaml').write_text(json.dumps({'cluster': {
+        'network': 'lab', 'nodes': 1, 'ports': {'client': 7001},
+        'command': f'redis-cli -s {REDIS_SOCKET} incr starts'}}))
+    assert f'--allow {REDIS_SOCKET}' in sever(CANNOT_RUN, 'try', *CHECK, 'lab.yaml')
+    assert shell('redis-cli get starts') == ''
+    assert 'no route' in sever(CANNOT_RUN, 'try', *CHECK, '--allow', 'localhost:6379', 'lab.yaml')
+
+
+def test_a_server_that_cannot_be_allowed_is_refused():
+    for server, advice in [('6379', 'HOST:PORT'), ('@name', 'abstract'),
+                           ('/run/postgresql', 'not a Unix socket')]:
+        assert advice in run_try(CANNOT_RUN, SERVER, '--allow', server)
