@@ -1,8 +1,9 @@
 /* Stops a wrapped cluster gently, and names whatever is left to be killed.
  *
  * A launcher gets the user's signal first, because its traps may need the servers, and because a
- * supervisor would otherwise start them again. The nodes follow, then their helpers, and at last
- * all other processes. Each wait has a limit, and another signal ends all of them. */
+ * supervisor would otherwise start them again. If it has exited, the workers without a port follow,
+ * while they can still reach the servers. Then come the nodes, their helpers, and at last all other
+ * processes. Each wait has a limit, and another signal ends all of them. */
 #include <poll.h>
 #include <signal.h>
 #include <stdio.h>
@@ -22,12 +23,14 @@ struct stop {
     struct real_cluster *cluster;
     unsigned earlier_signals; /* These have only asked for the stop. */
     uint64_t deadline_ns, printed_ns;
+    bool announces_kill; /* The next progress report says what follows this wait. */
 };
 
 static void begin_wait(struct stop *stop, uint64_t timeout_ns)
 {
     stop->printed_ns = monotonic_now_ns();
     stop->deadline_ns = stop->printed_ns + timeout_ns;
+    stop->announces_kill = false;
 }
 
 /* Pauses for the nodes or processes with these names. Returns false once the wait is over. */
@@ -41,6 +44,11 @@ static bool keep_waiting(struct stop *stop, const struct text *names)
         stop->printed_ns = now_ns;
         wrap_print_line("", "Waiting for %s to exit. Press Ctrl-C again to send SIGKILL.",
                         names->data);
+        if (stop->announces_kill)
+            wrap_print_line("",
+                            "Sever waits %.0f s more for %s, and kills what is left at the end.",
+                            (double)(stop->deadline_ns - now_ns) / (double)NS_PER_S, names->data);
+        stop->announces_kill = false;
         fflush(stdout);
     }
     poll(NULL, 0, PAUSE_MS);
@@ -63,6 +71,7 @@ static void stop_nodes(struct stop *stop, node_set nodes)
     struct text names = {0};
     cluster_terminate(stop->cluster, nodes);
     begin_wait(stop, STOP_TIMEOUT_NS);
+    stop->announces_kill = true;
     do {
         text_clear(&names);
         append_running(stop->cluster, nodes, " ", &names);
@@ -102,6 +111,8 @@ static void stop_localhost(struct stop *stop, const struct experiment_cluster *s
         stop_processes(stop, LAUNCHER_FOREGROUND, SIGINT, STOP_TIMEOUT_NS);
     else if (!is_shell)
         stop_processes(stop, LAUNCHER_SCRIPTS, number, SHORT_TIMEOUT_NS);
+    if (!discovery_launcher_runs(stop->cluster, &(int){0}))
+        stop_processes(stop, LAUNCHER_WORKERS, SIGTERM, STOP_TIMEOUT_NS);
     stop_nodes(stop, ~section->non_voters);
     stop_nodes(stop, section->non_voters);
     if (is_shell) /* An interactive shell ignores SIGTERM. */
@@ -117,13 +128,13 @@ void wrap_stop(struct wrap *wrap)
     struct stop stop = {wrap->cluster,
                         .earlier_signals = signals_ask_to_finish() ? 0 : signals_count()};
     struct text names = {0};
-    if (!section->localhost) {
+    if (section->localhost)
+        stop_localhost(&stop, section);
+    else
         stop_nodes(&stop, node_set_all(section->node_count));
-        return;
-    }
-    stop_localhost(&stop, section);
     append_running(wrap->cluster, node_set_all(section->node_count), ", ", &names);
-    launcher_append_names(wrap->cluster, LAUNCHER_OTHERS, &names);
+    if (section->localhost)
+        launcher_append_names(wrap->cluster, LAUNCHER_OTHERS, &names);
     if (names.length)
         wrap_print_line("warning: ", "Sever sends SIGKILL to what has not exited: %s", names.data);
     text_free(&names);

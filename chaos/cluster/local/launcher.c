@@ -144,6 +144,27 @@ static bool ignores_interrupt(pid_t pid)
     return line && strtoull(line + strlen(key), NULL, 16) >> (SIGINT - 1) & 1;
 }
 
+/* Such a process may copy a server's output, as tee does. */
+static bool reads_pipe(pid_t pid)
+{
+    char path[64];
+    struct stat input;
+    snprintf(path, sizeof(path), "/proc/%d/fd/0", (int)pid);
+    return stat(path, &input) == 0 && S_ISFIFO(input.st_mode);
+}
+
+static bool is_above_node(pid_t pid, const struct census_process *processes, size_t count)
+{
+    struct proc_tree below;
+    bool is_above = false;
+    proc_read_tree(&pid, 1, &below);
+    for (size_t i = 0; i < below.count; i++)
+        for (size_t k = 0; k < count; k++)
+            is_above |= processes[k].node >= 0 && processes[k].stat.pid == below.items[i].stat.pid;
+    proc_tree_free(&below);
+    return is_above;
+}
+
 static bool is_in_scope(const struct real_cluster *cluster, const struct census_process *process,
                         enum launcher_scope scope)
 {
@@ -151,6 +172,8 @@ static bool is_in_scope(const struct real_cluster *cluster, const struct census_
     size_t node = (size_t)process->node;
     if (scope == LAUNCHER_OTHERS)
         return !has_node || cluster_node_state(cluster, node) == CLUSTER_DOWN;
+    if (scope == LAUNCHER_WORKERS)
+        return !has_node && !reads_pipe(process->stat.pid);
     if (scope == LAUNCHER_SCRIPTS)
         return process->is_foreground && !has_node;
     bool is_helper = has_node && node_set_has(cluster->experiment->cluster.non_voters, node);
@@ -161,10 +184,16 @@ static bool is_in_scope(const struct real_cluster *cluster, const struct census_
 static size_t list_scope(struct real_cluster *cluster, enum launcher_scope scope,
                          struct census_process **processes)
 {
-    size_t all = census_list_processes(localhost_of(cluster)->census, processes), count = 0;
-    for (size_t i = 0; i < all; i++)
-        if (is_in_scope(cluster, &(*processes)[i], scope))
-            (*processes)[count++] = (*processes)[i];
+    struct census_process *all;
+    size_t total = census_list_processes(localhost_of(cluster)->census, &all), count = 0;
+    *processes = memory_allocate_zeroed(total + 1, sizeof(**processes));
+    for (size_t i = 0; i < total; i++) {
+        if (!is_in_scope(cluster, &all[i], scope))
+            continue;
+        if (scope != LAUNCHER_WORKERS || !is_above_node(all[i].stat.pid, all, total))
+            (*processes)[count++] = all[i];
+    }
+    free(all);
     return count;
 }
 

@@ -20,6 +20,7 @@ bool launcher_has_called(const struct real_cluster *cluster);
 enum launcher_scope {
     LAUNCHER_FOREGROUND, /* its process group, without helpers and whatever ignores SIGINT */
     LAUNCHER_SCRIPTS,    /* its process group, without the nodes */
+    LAUNCHER_WORKERS,    /* the processes outside the nodes, unless a node may depend on them */
     LAUNCHER_OTHERS,     /* all processes that belong to no running node */
 };
 /* Sends a signal to these processes unless `number` is 0, and returns how many there are. */

@@ -34,6 +34,7 @@ struct localhost {
     struct text log_path, notices;
     struct text failed_restart; /* See discovery_check_restarts. */
     size_t pinned_steps;        /* See discovery_note_steps. */
+    uint64_t port_warning_ns;   /* when to warn of a Procfile without ports, or 0 */
     unsigned warned;            /* one bit for each check of localhost_bypasses.c */
 };
 

@@ -12,7 +12,7 @@
 #define UNKNOWN_WAIT_NS (15 * NS_PER_S) /* for a line that may be a server or a worker */
 #define ANNOUNCE_NS (3 * NS_PER_S)
 #define UNLIMITED_NS UINT64_MAX /* The startup fails if its own time ends first. */
-enum { PAUSE_MS = 50 };
+enum { PAUSE_MS = 50, PORT_WARNING_S = 20 };
 
 static const struct procfile_line *line_of(const struct real_cluster *cluster, size_t node)
 {
@@ -232,6 +232,19 @@ static node_set begin_lines(struct real_cluster *cluster)
     return lines;
 }
 
+void procfile_nodes_warn_without_ports(struct real_cluster *cluster)
+{
+    struct localhost *self = localhost_of(cluster);
+    if (!self->port_warning_ns || monotonic_now_ns() < self->port_warning_ns)
+        return;
+    self->port_warning_ns = 0;
+    if (!self->view.changed_ns)
+        print_notice(cluster,
+                     "warning: no line has opened a port after %d s, and a Procfile needs at least "
+                     "one that does: if all lines are workers, add the server that they use",
+                     PORT_WARNING_S);
+}
+
 int procfile_nodes_await(struct real_cluster *cluster, uint64_t deadline_ns, struct error *error)
 {
     struct localhost *self = localhost_of(cluster);
@@ -241,6 +254,7 @@ int procfile_nodes_await(struct real_cluster *cluster, uint64_t deadline_ns, str
     if (!awaited)
         return 0;
     explain_files(cluster);
+    self->port_warning_ns = began_ns + PORT_WARNING_S * NS_PER_S;
     for (;;) {
         int code = cluster_pause(cluster, PAUSE_MS, error) ?: cluster_check_alive(cluster, error);
         code = code ?: localhost_check_idle_start(cluster, error);
@@ -261,6 +275,7 @@ int procfile_nodes_await(struct real_cluster *cluster, uint64_t deadline_ns, str
         size_t first = node_set_first(awaited);
         if (monotonic_now_ns() >= deadline_ns)
             return report_timeout(cluster, first, error);
+        procfile_nodes_warn_without_ports(cluster);
         cluster_report_wait_with_log(cluster, &wait, cluster->nodes[first].log_path);
     }
 }

@@ -23,5 +23,7 @@ bool procfile_nodes_are_settled(const struct real_cluster *cluster);
 void procfile_nodes_classify(struct real_cluster *cluster);
 /* If the node is a line that has finished or has no port, appends its row and returns true. */
 bool procfile_nodes_describe(const struct real_cluster *cluster, size_t node, struct text *out);
+/* Call this while the startup waits. It warns once if no line has opened a port for a long time. */
+void procfile_nodes_warn_without_ports(struct real_cluster *cluster);
 
 #endif

@@ -58,6 +58,20 @@ def test_a_run_lets_the_launcher_clean_up():
         assert 'cleaned' in Path(directory, 'launcher.log').read_text()
 
 
+def test_a_worker_stops_while_its_server_still_runs():
+    Path('worker.py').write_text("""import member, pathlib, signal
+signal.pthread_sigmask(signal.SIG_BLOCK, {signal.SIGTERM})
+pathlib.Path('saved').touch()
+signal.sigwait({signal.SIGTERM})
+pathlib.Path('saved').write_text(str(member.reach(7001, timeout=30)))
+""")
+    with wrap(script='python3 worker.py & python3 member.py 7001 | cat & wait') as process:
+        wait_until(Path('saved').exists)
+        process.send_signal(signal.SIGINT)
+        process.wait(timeout=100)
+    assert Path('saved').read_text() == '7001'
+
+
 def test_what_has_to_be_killed_is_named():
     script = 'trap "" TERM; sleep 600 & sleep 600 & python3 member.py 7001; true'
     with wrap(script=script) as process:
