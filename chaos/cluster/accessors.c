@@ -62,9 +62,15 @@ void cluster_append_log_tail(const struct real_cluster *cluster, const char *pat
     process_append_log_tail(cluster_own_path(cluster, path, own), message);
 }
 
+int cluster_check_view(const struct real_cluster *cluster, struct error *error)
+{
+    const struct text *failure = &cluster->view_failure;
+    return failure->length ? error_set(error, -EOPNOTSUPP, "%s", failure->data) : 0;
+}
+
 int cluster_check_severd(struct real_cluster *cluster, struct error *error)
 {
-    int code = severd_check(&cluster->severd, error);
+    int code = severd_check(&cluster->severd, error) ?: cluster_check_view(cluster, error);
     return code < 0 || !cluster->owned ? code : cluster->owned->check_disks(cluster, error);
 }
 

@@ -254,6 +254,7 @@ void cluster_destroy(struct real_cluster *cluster)
     experiment_free_words(&cluster->log_patterns);
     free(cluster->directory);
     free(cluster->nodes);
+    text_free(&cluster->view_failure);
     free(cluster);
 }
 

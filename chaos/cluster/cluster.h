@@ -221,6 +221,8 @@ void cluster_halt_nodes(struct real_cluster *cluster, node_set nodes);
 int cluster_poll_crash(struct real_cluster *cluster, char *what, size_t size);
 /* Fails with -ECHILD if severd has ended, and with -EIO if the server of a disk has. */
 int cluster_check_severd(struct real_cluster *cluster, struct error *error);
+/* Fails if a limit of the private view has ended a node. The previous function includes this. */
+int cluster_check_view(const struct real_cluster *cluster, struct error *error);
 /* Fails with -EREMOTE if an established TCP connection bypasses severd. On routes, that is one from
  * a node to another node's private address, or to a route from an address that is not the node's
  * own. A lab cannot be bypassed. */

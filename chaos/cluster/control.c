@@ -18,6 +18,7 @@
 #include "chaos/cluster/rules.h"
 #include "chaos/experiment/experiment.h"
 #include "chaos/process/log_file.h"
+#include "chaos/process/view_limits.h"
 #include "proxy/base/array.h"
 #include "proxy/wire/codec.h"
 
@@ -145,6 +146,19 @@ static bool has_ended_entirely(const struct real_cluster *cluster, size_t node)
     return !cluster->backend->has_processes || !cluster->backend->has_processes(cluster, node);
 }
 
+/* `check` reports such an exit as an error of the run. */
+static bool note_limit_of_view(struct real_cluster *cluster, size_t node, const char *what)
+{
+    struct text limit = {0};
+    if (!view_limits_explain(what, &limit))
+        return false;
+    if (!cluster->view_failure.length)
+        text_append(&cluster->view_failure, "%s; %s %s", limit.data,
+                    cluster_node_name(cluster, node), what);
+    text_free(&limit);
+    return true;
+}
+
 static bool poll_exit(void *context, struct cluster_exit *exit)
 {
     struct real_cluster *cluster = cluster_of(context);
@@ -178,7 +192,8 @@ static bool poll_exit(void *context, struct cluster_exit *exit)
         (exit->status == 128 + SIGSEGV || (WIFSIGNALED(status) && WTERMSIG(status) == SIGSEGV));
     excuse_suites_stop(cluster, status, exit);
     excuse_deliberate_stop(cluster, (size_t)node, status, exit);
-    return true;
+    bool has_failed = exit->node_survives || (status && !exit->is_intended && !exit->was_killed);
+    return !has_failed || !note_limit_of_view(cluster, exit->node, exit->what);
 }
 
 static void plan_restart(void *context, size_t node, uint64_t at_ns)

@@ -159,6 +159,7 @@ struct real_cluster {
     struct programs *programs; /* the client programs of `system: client`, or NULL */
     struct store_roles store_roles;
     struct address *client_addresses; /* the source address of each client, or NULL */
+    struct text view_failure;         /* See cluster_check_view. */
 };
 
 /* Index 0 is the node's command, and the sidecar processes follow it. */

@@ -5,6 +5,7 @@
 #include "chaos/cluster/internal.h"
 #include "chaos/experiment/experiment.h"
 #include "chaos/process/reach.h"
+#include "chaos/process/view_limits.h"
 
 enum { LOOP_RESTARTS = 5 };
 
@@ -51,6 +52,7 @@ int cluster_check_alive(struct real_cluster *cluster, struct error *error)
     if (!cluster->type->adopts_nodes)
         error_append_details(error, " (its log: %s)", cluster->nodes[node].log_path);
     cluster_explain_busy_port(cluster, (size_t)node, error);
+    view_limits_explain_start(what, error);
     services_explain_early_exit(cluster, (size_t)node, error);
     return -ECHILD;
 }

@@ -15,6 +15,7 @@
 #include "chaos/experiment/placeholders.h"
 #include "chaos/localhost/internal.h"
 #include "chaos/process/streams.h"
+#include "chaos/process/view_renames.h"
 #include "proxy/base/kernel.h"
 #include "proxy/base/kernel_file.h"
 #include "proxy/base/monotonic.h"
@@ -233,6 +234,21 @@ static int take_exec(struct census *census, struct call *call)
     return pass_to_tracer(call, page_provide(census, program));
 }
 
+static int take_rename(const struct call *call)
+{
+    const struct seccomp_data *data = &call->notice.data;
+    bool has_directories = data->nr == SYS_renameat || data->nr == SYS_renameat2;
+    char *old_name = peek_string(call->pid, data->args[has_directories ? 1 : 0]);
+    char *new_name = peek_string(call->pid, data->args[has_directories ? 3 : 1]);
+    struct view_rename_path from = {has_directories ? (int)data->args[0] : AT_FDCWD, old_name};
+    struct view_rename_path to = {has_directories ? (int)data->args[2] : AT_FDCWD, new_name};
+    unsigned flags = data->nr == SYS_renameat2 ? (unsigned)data->args[4] : 0;
+    bool is_done = view_renames_perform(call->pid, from, to, flags);
+    free(old_name);
+    free(new_name);
+    return is_done ? 0 : CONTINUES;
+}
+
 static int handle(struct census *census, struct call *call)
 {
     const struct seccomp_data *data = &call->notice.data;
@@ -242,6 +258,8 @@ static int handle(struct census *census, struct call *call)
         return take_socket(census, call);
     if (data->nr == SYS_sync || data->nr == SYS_syncfs)
         return *disk ? pass_to_tracer(call, disk) : CONTINUES;
+    if (clock_filter_is_rename(data->nr))
+        return take_rename(call);
     if (clock_filter_is_wait(data->nr))
         return pass_to_tracer(call, NULL);
     call->pid = (pid_t)program_read_status(call->pid, "\nTgid:");

@@ -3,12 +3,11 @@
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
-#include <fts.h>
+#include <fnmatch.h>
 #include <glob.h>
 #include <libgen.h>
 #include <limits.h>
 #include <linux/capability.h>
-#include <mntent.h>
 #include <sched.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -16,7 +15,6 @@
 #include <sys/mount.h>
 #include <sys/syscall.h>
 #include <sys/wait.h>
-#include <sys/xattr.h>
 #include <unistd.h>
 
 #include "chaos/process/host_sockets.h"
@@ -24,6 +22,7 @@
 #include "chaos/process/outside_links.h"
 #include "chaos/process/reach.h"
 #include "chaos/process/tree_copy.h"
+#include "chaos/process/view_layers.h"
 #include "chaos/process/write_limit.h"
 #include "proxy/base/array.h"
 #include "proxy/base/file_tree.h"
@@ -31,16 +30,15 @@
 #include "proxy/base/subordinate.h"
 #include "proxy/base/text_file.h"
 
-enum { PROJECT_ENTRIES = 10000, PROJECT_BYTES = 8 << 20, OTHER_ENTRIES = 2000, NAME_BYTES = 160 };
-enum { MOUNT_SET_ATTRIBUTES = 442, RECURSIVELY = 0x8000 }; /* Older headers lack these. */
+enum { PROJECT_ENTRIES = 10000, PROJECT_BYTES = 8 << 20, OTHER_ENTRIES = 2000 };
 
 /* These directories are private by now. Each comes after those that contain it. */
 static struct covered_root {
     char *path;
     bool is_project, is_system_data;
-    int upper; /* a descriptor of its overlay's upper layer, or -1 */
 } * covered;
 static size_t covered_count;
+static glob_t service_directories; /* such as /var/lib/redis, if the view covers them */
 
 /* ---- preparing ------------------------------------------------------------------------------- */
 
@@ -166,20 +164,6 @@ static void drop_capabilities(void)
 
 /* ---- covering the directories ---------------------------------------------------------------- */
 
-static bool would_hide_mount(const struct private_view *view, const char *root)
-{
-    char buffer[2 * PATH_MAX];
-    struct mntent entry;
-    bool hides = false;
-    FILE *table = setmntent("/proc/self/mounts", "re");
-    while (table && getmntent_r(table, &entry, buffer, sizeof(buffer)))
-        hides |= file_tree_is_within(entry.mnt_dir, root) && strcmp(entry.mnt_dir, root) != 0 &&
-                 !file_tree_is_within(entry.mnt_dir, view->results);
-    if (table)
-        endmntent(table);
-    return hides;
-}
-
 /* A root of its own would make a target a mount point, so it gets one only if no overlay has it. */
 static int add_link_targets(struct private_view *view)
 {
@@ -191,7 +175,7 @@ static int add_link_targets(struct private_view *view)
         for (size_t i = 0; i < view->count; i++)
             if (file_tree_is_within(target, view->roots[i].path))
                 nearest = view->roots[i].path;
-        if (nearest && !would_hide_mount(view, nearest))
+        if (nearest && !view_layers_has_mount_below(nearest, view->results))
             continue;
         if (view->count == PRIVATE_VIEW_ROOTS)
             return -EMLINK;
@@ -208,137 +192,112 @@ static bool is_in_root(const struct private_view *view, const char *path)
     return false;
 }
 
-/* Each directory gets its own overlay, because its parent often has mounts or another owner. */
-static void add_system_data(struct private_view *view)
+static bool may_hold_data(const char *path)
+{
+    struct stat status;
+    return fnmatch("/@(.|..|dev|proc|run|sys)", path, FNM_EXTMATCH) != 0 &&
+           lstat(path, &status) == 0 && S_ISDIR(status.st_mode);
+}
+
+static void add_system_roots(struct private_view *view)
 {
     glob_t found = {0};
-    glob("{/var/lib,/var/db,/var/opt,/var/local,/usr/local/var}/*/", GLOB_BRACE, NULL, &found);
+    glob("{/*,/dev/shm,/run/media}", GLOB_BRACE | GLOB_PERIOD, NULL, &found);
     for (size_t i = 0; i < found.gl_pathc; i++) {
-        char path[PATH_MAX];
-        if (!realpath(found.gl_pathv[i], path) || access(path, W_OK) < 0)
-            continue;
-        if (is_in_root(view, path) || would_hide_mount(view, path))
+        const char *path = found.gl_pathv[i];
+        if (!may_hold_data(path) || is_in_root(view, path))
             continue;
         add_root(view, path, false, 0);
         for (size_t k = 0; k < view->count; k++)
             view->roots[k].is_system_data |= strcmp(view->roots[k].path, path) == 0;
     }
     globfree(&found);
+    glob("{/var/lib,/var/db,/var/opt,/var/local,/usr/local/var}/*", GLOB_BRACE | GLOB_ONLYDIR, NULL,
+         &service_directories);
 }
 
-static bool may_be_unmapped(const struct stat *status)
+/* An ordinary user may own a directory such as /var/lib/store, but not its parents. */
+static void list_writable_system_directories(struct text *list)
 {
-    enum { OVERFLOW_ID = 65534 };
-    return status->st_uid == OVERFLOW_ID || status->st_gid == OVERFLOW_ID;
+    glob_t found = {0};
+    glob("{/etc,/opt,/srv,/usr,/usr/local,/var,/var/lib}/{*,*/*}",
+         GLOB_BRACE | GLOB_ONLYDIR | GLOB_NOSORT, NULL, &found);
+    for (size_t i = 0; i < found.gl_pathc; i++)
+        if (access(found.gl_pathv[i], W_OK) == 0)
+            text_append(list, "%s%c", found.gl_pathv[i], '\0');
+    globfree(&found);
 }
 
-/* Creates a directory and its ancestors in the upper layer, with the access that we have to them.
- * Unless `is_needed` is set, it begins at the last one whose owner is unmapped. */
-static void copy_up(int lower, int upper, const char *path, bool is_needed)
+static struct view_layers_plan plan_layers(const struct private_view *view)
 {
-    struct stat status;
-    if (faccessat(upper, path, F_OK, 0) == 0 || faccessat(lower, path, X_OK, 0) < 0 ||
-        fstatat(lower, path, &status, AT_SYMLINK_NOFOLLOW) < 0 || !S_ISDIR(status.st_mode))
-        return;
-    is_needed |= may_be_unmapped(&status);
-    char *copy = memory_copy_text(path);
-    copy_up(lower, upper, dirname(copy), is_needed);
-    free(copy);
-    mode_t denied = faccessat(lower, path, W_OK, 0) < 0 ? S_IWUSR : 0;
-    if (is_needed && mkdirat(upper, path, 0700) == 0)
-        fchmodat(upper, path, status.st_mode & ALLPERMS & ~denied, 0);
+    struct view_layers_plan plan = {0};
+    text_append(&plan.separate, "%s%c", view->results, '\0');
+    text_append_bytes(&plan.writable, text_get(&view->targets), view->targets.length);
+    for (size_t i = 0; i < view->count; i++) {
+        const struct private_root *root = &view->roots[i];
+        text_append(&plan.separate, "%s%c", root->path, '\0');
+        text_append(&plan.writable, "%s%c", root->path, '\0');
+        for (size_t k = 1; k < root->snapshot.count; k++)
+            if (S_ISDIR(root->snapshot.entries[k].mode))
+                text_append(&plan.writable, "%s/%s%c", root->path, root->snapshot.entries[k].path,
+                            '\0');
+    }
+    if (view->guards_system_data && subordinate_is_in_namespace())
+        list_writable_system_directories(&plan.writable);
+    return plan;
 }
 
-static void copy_up_within(const char *root, int lower, int upper, const char *path)
+/* Copies a project into the scratch directory. Returns a descriptor or -errno. */
+static int copy_project(const struct private_view *view, size_t index)
 {
-    if (file_tree_is_within(path, root) && path[strlen(root)])
-        copy_up(lower, upper, path + strlen(root) + 1, false);
-}
-
-/* An overlay cannot copy up a directory whose owner has no ID in our user namespace, so every write
- * below it would fail with EOVERFLOW. */
-static void copy_up_unmapped(const struct private_view *view, const struct private_root *root,
-                             int lower, const char *upper_path)
-{
-    int upper = open(upper_path, O_PATH | O_DIRECTORY | O_CLOEXEC);
-    if (upper < 0)
-        return;
-    for (size_t i = 0; i < root->snapshot.count; i++)
-        if (S_ISDIR(root->snapshot.entries[i].mode))
-            copy_up(lower, upper, root->snapshot.entries[i].path, false);
-    for (size_t i = 0; i < view->count; i++)
-        copy_up_within(root->path, lower, upper, view->roots[i].path);
-    for (size_t at = 0; at < view->targets.length; at += strlen(view->targets.data + at) + 1)
-        copy_up_within(root->path, lower, upper, view->targets.data + at);
-    close(upper);
-}
-
-/* Without extended attributes, an overlay cannot replace a directory. In a user namespace it needs
- * those of users, which tmpfs has only since Linux 6.6. Returns NULL if there are none. */
-static const char *choose_options(void)
-{
-    if (setxattr("layers", "trusted.sever", "1", 1, 0) == 0)
-        return ",redirect_dir=on";
-    return setxattr("layers", "user.sever", "1", 1, 0) == 0 ? ",userxattr" : NULL;
-}
-
-/* The working directory is the scratch directory. The changes go to a file system in memory. */
-static bool mount_overlay(const struct private_view *view, const struct private_root *root,
-                          const char *target, const char *extra)
-{
-    char upper[NAME_BYTES / 4], work[NAME_BYTES / 4], options[NAME_BYTES];
-    struct stat status;
-    int lower = open(root->path, O_PATH | O_DIRECTORY | O_CLOEXEC);
-    snprintf(upper, sizeof(upper), "layers/upper%.8s", target);
-    snprintf(work, sizeof(work), "layers/work%.8s", target);
-    bool is_ready = lower >= 0 && fstat(lower, &status) == 0 && mkdir(upper, 0700) == 0 &&
-                    mkdir(work, 0700) == 0 && chmod(upper, status.st_mode & ALLPERMS) == 0 &&
-                    (chown(upper, status.st_uid, status.st_gid) == 0 || errno == EINVAL) &&
-                    mkdir(target, 0700) == 0;
-    if (is_ready && subordinate_is_in_namespace())
-        copy_up_unmapped(view, root, lower, upper);
-    snprintf(options, sizeof(options), "lowerdir=/proc/self/fd/%d,upperdir=%s,workdir=%s%s", lower,
-             upper, work, extra);
-    bool is_mounted = is_ready && mount("overlay", target, "overlay", 0, options) == 0;
-    if (!is_mounted)
-        rmdir(target);
-    kernel_close(&lower);
-    return is_mounted;
-}
-
-/* Makes the private version of a root in the scratch directory. Returns a descriptor or -errno. */
-static int stage(struct private_view *view, size_t index, bool has_layers)
-{
-    const struct private_root *root = &view->roots[index];
+    const char *path = view->roots[index].path;
     char name[TEXT_DECIMAL_MAX];
     text_format_decimal((int64_t)index, name);
-    if (!root->path[1])
+    if (!path[1] || !tree_fits(path, view->results, tree_copy_max, &(struct tree_size){0}))
         return -EFBIG;
-    const char *extra = has_layers ? choose_options() : NULL;
-    if (!has_layers || (!extra && root->is_project) || would_hide_mount(view, root->path) ||
-        !mount_overlay(view, root, name, extra ?: "")) {
-        /* The user could not delete the files that we give away in a user namespace. */
-        bool keeps_owners = !subordinate_is_in_namespace();
-        int code =
-            root->is_project ? tree_copy(root->path, name, view->results, keeps_owners) : -ENOTSUP;
-        if (code < 0)
-            return code;
-    }
+    /* The user could not delete the files that we give away in a user namespace. */
+    int code = tree_copy(path, name, view->results, !subordinate_is_in_namespace());
+    if (code < 0)
+        return code;
     int fd = open(name, O_PATH | O_DIRECTORY | O_CLOEXEC);
-    if (fd < 0)
-        return -errno;
-    bool is_restored = tree_snapshot_restore(&root->snapshot, fd);
-    view->is_inexact |=
-        root->is_project &&
-        (!is_restored || tree_snapshot_misses_change(&root->snapshot, root->path, view->results));
-    return fd;
+    return fd < 0 ? -errno : fd;
 }
 
-static int bind_at(int fd, const char *path, unsigned long flags)
+/* Sets `copy` unless layers are to cover the project. A copy is better than layers around mounts,
+ * because all of its directories can be removed. */
+static int copy_project_if_needed(const struct private_view *view, size_t index, int original,
+                                  int *copy)
 {
-    char source[NAME_BYTES];
-    snprintf(source, sizeof(source), "/proc/self/fd/%d", fd);
-    return mount(source, path, NULL, MS_BIND | flags, NULL) < 0 ? -errno : 0;
+    const char *path = view->roots[index].path;
+    bool has_mounts = view_layers_has_mount_below(path, view->results);
+    bool allows_layers = path[1] && view_layers_can_replace();
+    if (allows_layers && !has_mounts && view_layers_can_overlay(original))
+        return 0;
+    int fd = copy_project(view, index);
+    if (fd == -EFBIG && allows_layers && has_mounts)
+        return 0;
+    if (fd < 0)
+        return fd;
+    *copy = fd;
+    return 0;
+}
+
+/* `fd` is the private version of the root. */
+static void restore(struct private_view *view, const struct private_root *root, int fd)
+{
+    bool is_restored = tree_snapshot_restore(&root->snapshot, fd);
+    view->is_inexact |= root->is_project && !is_restored;
+}
+
+static bool snapshots_miss_change(const struct private_view *view)
+{
+    for (size_t i = 0; i < view->count; i++) {
+        const struct private_root *root = &view->roots[i];
+        if (root->is_project &&
+            tree_snapshot_misses_change(&root->snapshot, root->path, view->results))
+            return true;
+    }
+    return false;
 }
 
 static bool is_bound(const struct private_root *root, const char *name)
@@ -396,85 +355,106 @@ static void share_channels(const struct private_view *view, const struct private
         struct text path = {0};
         text_append(&path, "%s/%s", root->path, entry->path);
         mknod(text_get(&path), S_IFIFO | 0600, 0); /* A copy lacks the mount point. */
-        bind_at(fd, text_get(&path), 0);
+        view_layers_bind(fd, text_get(&path), 0);
         text_free(&path);
         close(fd);
     }
 }
 
-/* A run needs its temporary directory, so that one stays writable. */
-static void make_read_only(const char *path)
+/* A snapshot lists nothing in the system's directories or in a mount. */
+static void share_unlisted_sockets(const struct private_root *root, int original)
 {
-    const uint64_t attributes[4] = {MS_RDONLY};
-    if (strcmp(path, "/tmp") == 0 || strcmp(path, getenv("TMPDIR") ?: "") == 0 ||
-        mount(path, path, NULL, MS_BIND | MS_REC, NULL) < 0)
-        return;
-    if (syscall(MOUNT_SET_ATTRIBUTES, (long)AT_FDCWD, path, (long)RECURSIVELY, attributes,
-                sizeof(attributes)) < 0)
-        mount(NULL, path, NULL, MS_REMOUNT | MS_BIND | MS_RDONLY, NULL);
-}
-
-/* The private roots are mounted on top afterwards, so they stay writable. */
-static void make_all_read_only(void)
-{
-    static const char *const transient[] = {"/dev", "/proc", "/run", "/sys"};
-    glob_t found = {0};
-    glob("{/*,/run/media}", GLOB_BRACE, NULL, &found);
-    for (size_t i = 0; i < found.gl_pathc; i++) {
-        struct stat status;
-        bool may_hold_data = lstat(found.gl_pathv[i], &status) == 0 && !S_ISLNK(status.st_mode);
-        for (size_t k = 0; k < sizeof(transient) / sizeof(transient[0]); k++)
-            may_hold_data &= strcmp(found.gl_pathv[i], transient[k]) != 0;
-        if (may_hold_data)
-            make_read_only(found.gl_pathv[i]);
+    struct text table = {0};
+    size_t length = strlen(root->path);
+    text_file_read("/proc/self/net/unix", SIZE_MAX / 2, &table, NULL);
+    for (char *rest = table.data; rest;) {
+        const char *path = strchr(strsep(&rest, "\n"), '/');
+        struct stat real;
+        if (!path || !file_tree_is_within(path, root->path) || !path[length])
+            continue;
+        int fd = openat(original, path + length + 1, O_PATH | O_NOFOLLOW | O_CLOEXEC);
+        bool is_socket = fd >= 0 && fstat(fd, &real) == 0 && S_ISSOCK(real.st_mode);
+        if (is_socket) {
+            mknod(path, S_IFSOCK | 0600, 0); /* A copy lacks the mount point. */
+            view_layers_bind(fd, path, 0);
+        }
+        kernel_close(&fd);
     }
-    globfree(&found);
+    text_free(&table);
 }
 
-static void note_covered(const struct private_root *root, size_t index)
+static int cover_root(struct private_view *view, const struct view_layers_plan *plan,
+                      const struct private_root *root, int original, int copy)
 {
-    char upper[NAME_BYTES];
-    snprintf(upper, sizeof(upper), "layers/upper%zu", index);
+    int code = copy >= 0 ? view_layers_bind(copy, root->path, 0)
+                         : view_layers_cover(plan, original, root->path);
+    if (code < 0)
+        return code;
+    int fd = open(root->path, O_PATH | O_DIRECTORY | O_CLOEXEC);
+    restore(view, root, fd);
+    kernel_close(&fd);
     ARRAY_APPEND(covered, covered_count,
                  (struct covered_root){memory_copy_text(root->path), root->is_project,
-                                       root->is_system_data,
-                                       open(upper, O_PATH | O_DIRECTORY | O_CLOEXEC)});
+                                       root->is_system_data});
+    if (view->is_offline)
+        return 0;
+    share_channels(view, root, original);
+    bool has_mounts = copy < 0 && view_layers_has_mount_below(root->path, view->results);
+    if (!view->is_closed && (root->is_system_data || has_mounts))
+        share_unlisted_sockets(root, original);
+    return 0;
 }
 
-/* Everything is opened first, because each mount hides the paths below it. */
-static int cover(struct private_view *view)
+/* Everything is opened and copied first, because each mount hides the paths below it. */
+static int cover_roots(struct private_view *view, const char **failed)
 {
-    int staged[PRIVATE_VIEW_ROOTS], originals[PRIVATE_VIEW_ROOTS], code = 0;
-    int results = open(view->results, O_PATH | O_DIRECTORY | O_CLOEXEC);
-    int cache = view->cache ? open(view->cache, O_PATH | O_DIRECTORY | O_CLOEXEC) : -1;
-    bool has_layers = mkdir("layers", 0700) == 0 && mount("tmpfs", "layers", "tmpfs", 0, NULL) == 0;
-    if (view->guards_system_data)
-        add_system_data(view);
+    int copies[PRIVATE_VIEW_ROOTS], originals[PRIVATE_VIEW_ROOTS], code = 0;
+    struct view_layers_plan plan = plan_layers(view);
     size_t count = view->count;
     for (size_t i = 0; i < count; i++) {
         originals[i] = open(view->roots[i].path, O_PATH | O_DIRECTORY | O_CLOEXEC);
-        staged[i] = stage(view, i, has_layers);
+        copies[i] = -1;
+        if (originals[i] < 0 && (errno == EMFILE || view->roots[i].is_project))
+            code = -errno;
+        if (code == 0 && view->roots[i].is_project)
+            code = copy_project_if_needed(view, i, originals[i], &copies[i]);
     }
-    if (view->is_offline)
-        make_all_read_only();
     for (size_t i = 0; i < count; i++) {
-        int bound = staged[i] < 0 ? staged[i] : bind_at(staged[i], view->roots[i].path, 0);
-        if (bound == 0)
-            note_covered(&view->roots[i], i);
-        else if (view->roots[i].is_project)
-            code = bound;
-        else
-            make_read_only(view->roots[i].path);
-        if (bound == 0 && !view->is_offline)
-            share_channels(view, &view->roots[i], originals[i]);
-        kernel_close(&staged[i]);
+        const struct private_root *root = &view->roots[i];
+        /* A root may be gone, or newer than the snapshot of the one that contains it. */
+        bool exists = root->is_project || (originals[i] >= 0 && access(root->path, F_OK) == 0);
+        if (code == 0 && exists) {
+            code = cover_root(view, &plan, root, originals[i], copies[i]);
+            *failed = code < 0 ? root->path : *failed;
+        }
+        kernel_close(&copies[i]);
         kernel_close(&originals[i]);
     }
+    text_free(&plan.separate);
+    text_free(&plan.writable);
+    return code;
+}
+
+/* After an error, `failed` may be set to the directory that has caused it. */
+static int cover(struct private_view *view, const char **failed)
+{
+    int code = view_layers_begin() ?: add_link_targets(view);
+    if (code < 0)
+        return code;
+    if (view->guards_system_data)
+        add_system_roots(view);
+    if (view->count == PRIVATE_VIEW_ROOTS)
+        return -EMLINK;
+    int results = open(view->results, O_PATH | O_DIRECTORY | O_CLOEXEC);
+    int cache = view->cache ? open(view->cache, O_PATH | O_DIRECTORY | O_CLOEXEC) : -1;
+    code = cover_roots(view, failed);
     if (cache >= 0)
-        bind_at(cache, view->cache, MS_REC);
-    code = code ?: bind_at(results, view->results, MS_REC);
+        view_layers_bind(cache, view->cache, MS_REC);
+    code = code ?: view_layers_bind(results, view->results, MS_REC);
     kernel_close(&results);
     kernel_close(&cache);
+    if (code == 0 && view->guards_system_data && (code = view_layers_cover_top()) < 0)
+        *failed = "the root directory";
     return code;
 }
 
@@ -510,9 +490,10 @@ static int move_to_copies(struct private_view *view, const char *scratch, const 
         struct text copy = {0};
         if (!root->is_project)
             continue;
-        int fd = stage(view, i, false);
+        int fd = copy_project(view, i);
         if (fd < 0)
             return fd;
+        restore(view, root, fd);
         close(fd);
         text_append(&copy, "%s/%zu", scratch, i);
         root->copy = copy.data;
@@ -543,7 +524,7 @@ int private_view_enter(struct private_view *view, const char *scratch, const cha
     bool closes = view->is_closed && !reach_is_closed(); /* An outer view may have done so. */
     if (closes && reach_close(text_get(&view->allowed), error) < 0)
         return error->code;
-    if (closes && view->count && !reach_only_warns()) /* Only overlays hide later sockets. */
+    if (closes && view->count)
         view->guards_system_data = true;
     char *work = realpath(".", NULL);
     bool mounts = can_mount(view->needs_users);
@@ -554,9 +535,10 @@ int private_view_enter(struct private_view *view, const char *scratch, const cha
                    : 0;
     if (code == 0 && closes)
         code = mounts ? host_sockets_find(view, &sockets) : -EPERM;
+    const char *failed = "the project";
+    view->is_inexact |= snapshots_miss_change(view);
     if (code == 0)
-        code = mounts ? add_link_targets(view) ?: cover(view)
-                      : move_to_copies(view, scratch, commands);
+        code = mounts ? cover(view, &failed) : move_to_copies(view, scratch, commands);
     /* The results may lie in the project, where the user's tools would find the staged copies. */
     if (code == 0 && mounts && mount("tmpfs", scratch, "tmpfs", 0, "mode=755") < 0)
         code = -errno;
@@ -589,8 +571,10 @@ int private_view_enter(struct private_view *view, const char *scratch, const cha
         return error_set(error, code,
                          "the project cannot be protected without mount namespaces or Landlock: %s",
                          strerror(-code));
-    return code < 0 ? error_set(error, code, "the project cannot be covered: %s", strerror(-code))
-                    : 0;
+    if (code < 0)
+        return error_set(error, code, "%s cannot be covered, so nothing was started: %s", failed,
+                         strerror(-code));
+    return 0;
 }
 
 bool private_view_keeps_paths(struct private_view *view, const char *scratch)
@@ -622,6 +606,9 @@ const char *private_view_find_root(const char *path)
 bool private_view_hide(const char *path)
 {
     const char *root = private_view_find_root(path);
+    const char *layer = view_layers_find(path);
+    if (layer && (!root || file_tree_is_within(layer, root)))
+        root = layer;
     if (!root || !path[strlen(root)])
         return false;
     char *relative = memory_copy_text(path + strlen(root) + 1);
@@ -634,19 +621,23 @@ bool private_view_hide(const char *path)
     return is_hidden;
 }
 
+struct change_visitor {
+    void (*visit)(void *context, const char *path);
+    void *context;
+};
+
+/* Elsewhere in the system's directories, a launcher has probably installed software. */
+static void visit_if_data(void *argument, const char *path)
+{
+    const struct change_visitor *visitor = argument;
+    bool counts = private_view_find_root(path) != NULL;
+    for (size_t i = 0; i < service_directories.gl_pathc; i++)
+        counts |= file_tree_is_within(path, service_directories.gl_pathv[i]);
+    if (counts)
+        visitor->visit(visitor->context, path);
+}
+
 void private_view_each_change(void (*visit)(void *context, const char *path), void *context)
 {
-    for (size_t i = 0; i < covered_count; i++) {
-        char upper[NAME_BYTES], path[PATH_MAX], *roots[] = {upper, NULL};
-        if (covered[i].upper < 0)
-            continue;
-        int length = snprintf(upper, sizeof(upper), "/proc/self/fd/%d/.", covered[i].upper);
-        FTS *walk = memory_must(fts_open(roots, FTS_PHYSICAL | FTS_NOCHDIR, NULL));
-        for (const FTSENT *entry; (entry = fts_read(walk));) {
-            snprintf(path, sizeof(path), "%s%s", covered[i].path, entry->fts_path + length);
-            if (entry->fts_info == FTS_F)
-                visit(context, path);
-        }
-        fts_close(walk);
-    }
+    view_layers_each_change(visit_if_data, &(struct change_visitor){visit, context});
 }

@@ -13,7 +13,7 @@
  *
  * In each case, the snapshot then undoes what has happened since it was taken. The working
  * directory counts as a project. The temporary and home directories, and all top-level directories
- * but those of the system, get an overlay too, or else become read-only. The first two also lose
+ * but those of the system, are covered too (view_layers.h). The first two also lose
  * their new entries. The targets of the project's symbolic links are protected in the same way. */
 #ifndef SEVER_CHAOS_PROCESS_PRIVATE_VIEW_H
 #define SEVER_CHAOS_PROCESS_PRIVATE_VIEW_H
@@ -31,10 +31,9 @@ struct private_view {
     bool needs_users;    /* It sets this if an ordinary user's subordinate IDs are needed. */
 
     bool replaces_sockets; /* It sets this if servers may remove their stale Unix sockets. */
-    /* It sets this to cover the writable directories in places such as /var/lib too. */
+    /* It sets this to cover everything else too, apart from /dev, /proc, /run and /sys. */
     bool guards_system_data;
-    /* It sets this to hide the host's services (offline.h), and to make the files outside the view
-     * read-only. That needs mounts. */
+    /* It sets this to hide the host's services (offline.h). That needs mounts. */
     bool is_offline;
     struct private_root {
         char *path;
@@ -80,7 +79,8 @@ bool private_view_covers(const char *path);
 const char *private_view_find_root(const char *path);
 /* Removes a file from the view, while the original stays. Returns false if that is impossible. */
 bool private_view_hide(const char *path);
-/* Calls the function with each regular file that has been written under an overlay of the view. */
+/* Calls the function with each regular file that has been written in the view. Of the system's
+ * directories, only those of services count, such as /var/lib/redis. */
 void private_view_each_change(void (*visit)(void *context, const char *path), void *context);
 
 #endif

@@ -15,6 +15,30 @@
 
 enum { ENTRIES_MAX = 200000, BYTES_MAX = 1 << 30 };
 
+const struct tree_size tree_copy_max = {ENTRIES_MAX, BYTES_MAX};
+
+bool tree_fits(const char *path, const char *skipped, struct tree_size limit,
+               struct tree_size *size)
+{
+    FTS *walk =
+        fts_open((char *[]){(char *)(uintptr_t)path, NULL}, FTS_PHYSICAL | FTS_NOCHDIR, NULL);
+    bool fits = walk != NULL;
+    *size = (struct tree_size){0};
+    for (FTSENT *entry; fits && (entry = fts_read(walk));) {
+        if (entry->fts_info == FTS_DP)
+            continue;
+        if (strcmp(entry->fts_path, skipped) == 0)
+            fts_set(walk, entry, FTS_SKIP);
+        size->entries++;
+        if (entry->fts_info == FTS_F)
+            size->bytes += (uint64_t)entry->fts_statp->st_size;
+        fits = size->entries <= limit.entries && size->bytes <= limit.bytes;
+    }
+    if (walk)
+        fts_close(walk);
+    return fits;
+}
+
 static int copy_file(const char *from, const char *to, mode_t mode)
 {
     int source = open(from, O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC);

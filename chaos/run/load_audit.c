@@ -58,7 +58,7 @@ static int wait_until(void *context, uint64_t until_ns, const char *reason)
     show_progress(access);
     uint64_t from_ns = monotonic_now_ns(), left_ns = until_ns > from_ns ? until_ns - from_ns : 0;
     poll(&interruption, 1, (int)(left_ns / NS_PER_MS) + 1); /* A signal may end this with EINTR. */
-    return is_interrupted(access) ? -ECANCELED : 0;
+    return is_interrupted(access) ? -ECANCELED : cluster_check_view(access->load->cluster, NULL);
 }
 
 static node_set find_exits(void *context, node_set *crashed)

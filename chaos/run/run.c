@@ -305,7 +305,7 @@ static int play(struct run *run, struct error *error)
         code = nemesis_finish(run->nemesis, error);
     if (code == 0)
         code = audit_cluster(run, error);
-    code = run_check_restarts(run, code, error);
+    code = cluster_check_view(run->cluster, error) ?: run_check_restarts(run, code, error);
     if (code == 0) {
         events_print_audit(&run->printer, &run->load.audit, &run->load.history.final);
         report->observed.audit = &run->load.audit;
@@ -335,7 +335,7 @@ static int play(struct run *run, struct error *error)
             run->context->holds ? nemesis_check_exits(run->nemesis, error) : end_nodes(run, error);
     orphans_append_warnings(run->cluster, &report->verdicts.warnings);
     report->observed.exits = nemesis_exits(run->nemesis, &report->observed.exit_count);
-    return code;
+    return code ?: cluster_check_view(run->cluster, error);
 }
 
 static void collect_log_tails(struct run *run)

@@ -4,7 +4,6 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "chaos/process/private_view.h"
 #include "chaos/run/localhost.h"
 #include "chaos/run/start.h"
 #include "chaos/run/timeline.h"
@@ -40,9 +39,7 @@ static struct run_result start_cluster(void *argument, uint64_t number)
         .file_directory = context->experiment.file_directory,
         .printer = {.event_log = &context->event_log, .experiment = &context->experiment},
         .roles_lock = PTHREAD_MUTEX_INITIALIZER};
-    /* A view that cannot cover /tmp leaves it writable, and a launcher may clear its data there. */
-    bool is_private =
-        run_enter_guarded_project(&run, true, &error) == 0 && private_view_find_root("/tmp");
+    bool is_private = run_enter_guarded_project(&run, true, &error) == 0;
     /* Data that outlives the session would make a GET succeed here, but not on another machine. */
     if (is_private && wrap_files_hide_changes(start->files))
         run_bring_up(&run, &error);

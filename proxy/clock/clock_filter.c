@@ -28,6 +28,12 @@
 #define NATIVE_ARCHITECTURE MACHINE_ARCHITECTURE
 #endif
 
+#ifdef SYS_rename
+#define CALL_RENAME SYS_rename
+#else
+#define CALL_RENAME SYS_renameat
+#endif
+
 /* With this flag (Linux 5.19), only a fatal signal interrupts a call once its notification has been
  * read. */
 enum { WAIT_KILLABLE_RECV = 1 << 5 };
@@ -50,9 +56,9 @@ static const struct wait {
 };
 enum {
     WAITS = sizeof(waits) / sizeof(waits[0]),
-    SYNC_LENGTH = 7,
-    SERVERS_AT = 10,
-    HEAD_LENGTH = 27,
+    SYNC_LENGTH = 11,
+    SERVERS_AT = 14,
+    HEAD_LENGTH = 31,
     WAIT_LENGTH = 14
 };
 
@@ -103,6 +109,10 @@ int clock_filter_install(unsigned parts)
         EQUALS(NATIVE_ARCHITECTURE, 1, 0),
         RETURN(SECCOMP_RET_ALLOW),
         LOAD(nr, 0),
+        EQUALS(CALL_RENAME, 2, 0),
+        EQUALS(SYS_renameat, 1, 0),
+        EQUALS(SYS_renameat2, 0, 1),
+        RETURN(parts & CLOCK_FILTER_RENAMES ? SECCOMP_RET_USER_NOTIF : SECCOMP_RET_ALLOW),
         EQUALS(SYS_sync, 1, 0),
         EQUALS(SYS_syncfs, 0, 1),
         RETURN(parts & CLOCK_FILTER_SYNC ? SECCOMP_RET_USER_NOTIF : SECCOMP_RET_ALLOW),
@@ -152,4 +162,11 @@ bool clock_filter_is_wait(long number)
         if (number == (long)waits[i].number)
             return true;
     return false;
+}
+
+bool clock_filter_is_rename(long number)
+{
+    if (number == CALL_RENAME)
+        return true;
+    return number == SYS_renameat || number == SYS_renameat2;
 }

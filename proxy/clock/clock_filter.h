@@ -6,9 +6,14 @@
 #include <stdbool.h>
 
 /* These flags select what the filter reports. */
-enum { CLOCK_FILTER_CLOCK = 1, CLOCK_FILTER_SYNC = 2, CLOCK_FILTER_SERVERS = 4 };
+enum {
+    CLOCK_FILTER_CLOCK = 1,
+    CLOCK_FILTER_SYNC = 2,
+    CLOCK_FILTER_SERVERS = 4,
+    CLOCK_FILTER_RENAMES = 8
+};
 
-/* The last flag adds execs, IP sockets, bind, listen, the sending of SIGTERM, SIGINT and SIGQUIT,
+/* The third flag adds execs, IP sockets, bind, listen, the sending of SIGTERM, SIGINT and SIGQUIT,
  * and before Linux 6.15 the exits of static programs. If the variable is set, the preload library
  * announces the exit of another server with listen(CLOCK_FILTER_EXIT_DESCRIPTOR, status). */
 enum { CLOCK_FILTER_EXIT_DESCRIPTOR = -0x5e5e };
@@ -24,5 +29,6 @@ bool clock_filter_holds_calls(void);
 
 /* Returns whether the filter reports this system call when it has a wall-clock deadline. */
 bool clock_filter_is_wait(long number);
+bool clock_filter_is_rename(long number);
 
 #endif

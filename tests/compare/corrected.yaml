@@ -146,3 +146,10 @@
   jobs: ["*/test_recorded::test_data_outside_the_project_would_mislead_the_fresh_start"]
   subject: verdict
   defect: The test demands that an HTTP 500 is excused for a GET that needs no data.
+
+- releases: [01ee7725, 1ecc059a, 6fa201c5]
+  jobs: ["*/test_repetitions::test_a_home_directory_with_a_mount_becomes_read_only"]
+  subject: verdict
+  defect: >-
+    The test demands that a check which always fails is blamed on the fault, because a read-only
+    home directory changed its message in the control run.

@@ -14,6 +14,7 @@
 #include "chaos/cluster/local/procfile_nodes.h"
 #include "chaos/localhost/launcher.h"
 #include "chaos/process/log_tail.h"
+#include "chaos/process/view_limits.h"
 
 /* Servers that open their ports within the first of these times are numbered together. A launcher
  * that is still at work gets one of the other two after its latest server. */
@@ -258,6 +259,7 @@ static int report_absence(const struct real_cluster *cluster, int launcher_statu
                              text_get(&why), log);
     else
         error_append_details(error, " (its log: %s)%s", log, text_get(&why));
+    view_limits_explain_start(text_get(&why), error);
     text_free(&why);
     return -ECHILD;
 }
@@ -294,6 +296,7 @@ static int await_servers(struct real_cluster *cluster, uint64_t deadline_ns, str
                              : is_patient && self->view.other_count && !status;
         if (is_late || (is_idle && !may_come))
             return report_absence(cluster, status, error);
+        procfile_nodes_warn_without_ports(cluster);
         cluster_report_wait_with_log(cluster, &wait, self->log_path.data);
         if ((code = cluster_pause(cluster, PAUSE_MS, error)) < 0)
             return code;

@@ -129,13 +129,13 @@ def test_a_leftover_in_the_temporary_directory_does_not_break_the_test():
     assert run(FAIL)['control']['verdict'] == 'pass'
 
 
-def test_a_home_directory_with_a_mount_becomes_read_only():
+def test_a_home_directory_with_a_mount_stays_unchanged():
     home = Path.cwd() / 'home'
     (home / 'volume').mkdir(parents=True)
     os.mkdir('project')
     os.chdir('project')
     write(KILL, check('wc -l <{dir}/n1/data/starts >$HOME/report; false'))
-    run(FAIL, HOME=str(home), **in_user_namespace('mount -t tmpfs tmpfs ~/volume'))
+    run(CANNOT_RUN, HOME=str(home), **in_user_namespace('mount -t tmpfs tmpfs ~/volume'))
     assert (home / 'report').read_text() == '2\n'
 
 
