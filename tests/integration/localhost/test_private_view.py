@@ -2,10 +2,11 @@
 import json
 import os
 import socket
+import subprocess
 from pathlib import Path
 
 import pytest
-from harness import CANNOT_RUN, PASS, also_as_nobody, only_as_nobody, sever
+from harness import CANNOT_RUN, PASS, also_as_nobody, only_as_nobody, sever, skip
 from localhost import prepare
 
 REQUIRES = ['namespaces']
@@ -107,3 +108,25 @@ def test_a_socket_in_a_mount_stays_reachable():
         server.listen()
         run(PASS, """python3 -c 'from socket import *; socket(AF_UNIX).connect("../volume/s")'""",
             before=with_mounts('mount --bind ../volume ../volume'))
+
+
+def test_a_try_leaves_the_directories_of_the_system_alone():
+    if os.geteuid() != 0:
+        skip('this needs root')
+    places = ['/var/lib', '/var/log', '/srv', '/usr/src', '/dev/shm']
+    create(*(f'../real{place}/store/old' for place in places))
+    new = [f'{parent}/sever-test-{os.getpid()}' for parent in ('', '/etc', '/var')]
+    Path('recover.py').touch()
+    Path('start.sh').write_text(f'''set -e; mkdir {' '.join(new)}
+        for place in {' '.join(places)}; do rm -r $place/store; echo new >$place/file; done
+        python3 server.py & wait''')
+    before = read_tree('../real')
+    mounts = with_mounts(';'.join(f'mount --bind ../real{place} {place}' for place in places))
+    try:
+        sever(PASS, 'try', '--only', 'kill', '--check', 'curl localhost:{port}/', '--save', 'saved',
+              '--', 'sh', 'start.sh', before=mounts)
+        sever(PASS, 'run', min(Path('saved').glob('*kill*.yaml')), before=mounts)
+        assert not any(map(os.path.exists, new))
+    finally:
+        subprocess.run(['rm', '-df', *new], check=True)
+    assert read_tree('../real') == before
