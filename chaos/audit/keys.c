@@ -354,7 +354,10 @@ int audit_spot_check(const struct audit_setup *setup, uint64_t from_ns,
     do {
         keys_read_pending(&search, NS_PER_S);
     } while (keys_count_pending(&search) &&
-             keys_retry(&search, search.found_ns + SPOT_NS, "Sever is reading the writes back"));
+             keys_retry(&search, search.found_ns + SPOT_NS,
+                        keys_count(&search, KEYS_MISSING)
+                            ? "acknowledged writes are missing, and may be lost"
+                            : "Sever is reading the writes back"));
     size_t unread = keys_count(&search, KEYS_UNREAD);
     *result = (struct audit_spot_check){.checked = search.count - unread,
                                         .missing = keys_count_pending(&search) - unread,

@@ -32,8 +32,8 @@ static const struct option_row try_options[] = {
     {"--save", "DIR", "Keep the faults as tests in this directory.", option_read_nonempty,
      AT(trial.save)},
     {"--for", "TIME",
-     "The length of each partition. By default, it lasts until the other nodes serve, from 5s to "
-     "30s.",
+     "The length of each partition, and the longest wait for a failover after a pause or kill. By "
+     "default, a fault lasts until the cluster has reacted, up to 90s.",
      option_read_duration, AT(trial.partition_ns), .minimum = NS_PER_S, .maximum = 600 * NS_PER_S},
     {"--only", "FAULT",
      "Play only the rows that begin with these words, such as isolate. Can be repeated.",
@@ -164,7 +164,8 @@ static int perform(struct try_arguments *arguments, struct trial *trial, struct 
         return code;
     try_print_cluster(trial);
     try_run(trial);
-    return trial->options.save && !trial->error.length ? try_save(trial, error) : 0;
+    bool has_rows = !trial->error.length || trial->is_interrupted;
+    return trial->options.save && has_rows ? try_save(trial, error) : 0;
 }
 
 int cli_try(int argc, char **argv)

@@ -54,6 +54,7 @@ json_t *expectations_for_session(const struct experiment_cluster *section,
 struct minority_counts { /* Each member counts the partitions in which that has happened. */
     size_t partitions;
     size_t writes, reads, stale_reads, shutdowns, losses;
+    size_t early_writes; /* The minority has accepted writes for a while, and then stopped. */
     size_t majority_stops, undecided_losses;
 };
 

@@ -10,6 +10,7 @@ static void append_sections(const struct cluster_facts *facts, const struct try_
     json_t *cluster = json_object_get(sections, "cluster");
     json_t *data = facts->data;
     json_t *paths = file->is_portable ? facts->paths : facts->absolute_paths;
+    json_object_set_new(cluster, "rehearse", json_true());
     if (file->timeline.loses_power && data)
         json_object_set(cluster, "data", data);
     if (file->timeline.loses_power) /* The cluster was set up long before a real power loss. */

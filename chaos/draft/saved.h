@@ -12,6 +12,9 @@ struct try_timeline {
     /* A partition that was extended is followed by this pause. It may have cost a node its vote,
      * which a cluster such as Consul restores only some time after that node serves again. */
     uint64_t rest_ns;
+    /* Unless this is NULL, the steps wait only for the failover that a table has shown. */
+    const struct steady_memory *reactions;
+    bool follows_isolations; /* Each node has been isolated, so other partitions may be short. */
     bool loses_power, runs_scripts;
 };
 

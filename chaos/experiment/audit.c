@@ -68,7 +68,7 @@ int experiment_check_pacing(const struct reader *reader, const struct document_n
     if (!has_requests || workload_type_of(experiment->workload.kind)->runs_command)
         return reader_refuse(reader, timeline,
                              "'%s' needs clients or probes, and a workload without a command",
-                             audits ? "each_fault" : "until: others serve");
+                             audits ? "each_fault" : "until");
     for (size_t i = 0; audits && i < experiment->step_count; i++)
         if (step_lasts(&experiment->steps[i]) && !experiment->steps[i].for_ns)
             return reader_refuse(reader, timeline->items[i],

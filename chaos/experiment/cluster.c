@@ -92,6 +92,11 @@ static int read_silent_power_off(const struct reader *reader, const struct docum
     return result;
 }
 
+static int read_rehearse(const struct reader *reader, const struct document_node *node)
+{
+    return reader_flag(reader, node, "rehearse", &reader->experiment->cluster.rehearses);
+}
+
 static int read_synced_start(const struct reader *reader, const struct document_node *node)
 {
     bool is_synced = false;
@@ -267,6 +272,7 @@ static int read_optional(const struct reader *reader, const struct document_node
                  {"silent_power_off", read_silent_power_off},
                  {"disk_model", read_disk_model},
                  {"synced_start", read_synced_start},
+                 {"rehearse", read_rehearse},
                  {"private", read_private},
                  {"allow", experiment_read_allow},
                  {"subnet", read_subnet},
@@ -320,6 +326,7 @@ static const char *const cluster_keys[] = {"nodes",
                                            "silent_power_off",
                                            "disk_model",
                                            "synced_start",
+                                           "rehearse",
                                            "image",
                                            "launcher",
                                            "procfile",

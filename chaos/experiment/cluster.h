@@ -141,6 +141,7 @@ struct experiment_cluster {
     /* It says whether the disks are synced when the workload begins. The seed may still change
      * after the file has been read, so experiment_has_synced_start makes the draw. */
     enum { DISK_START_UNSYNCED, DISK_START_SYNCED, DISK_START_DRAWN } disk_start;
+    bool rehearses; /* No fault comes before a successful rehearsal (chaos/run/rehearsal.h). */
     struct disk_options disk;
     struct experiment_membership membership;
     struct experiment_kubernetes kubernetes;

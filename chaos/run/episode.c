@@ -13,7 +13,11 @@ struct effect_scope episode_select_requests(const struct run *run, const struct 
 {
     const struct experiment *experiment = &run->context->experiment;
     bool has_writes = run->load.clients && experiment_workload_has_writes(&experiment->workload);
-    return (struct effect_scope){history, &experiment->cluster, !has_writes, begin_ns, end_ns};
+    const struct experiment_workload *sender = run->load.clients || !experiment->probe_count
+                                                   ? &experiment->workload
+                                                   : &experiment->probes->workload;
+    return (struct effect_scope){history, &experiment->cluster, !has_writes, begin_ns,
+                                 end_ns,  sender->timeout_ns};
 }
 
 bool episode_has_crash(const struct run *run, const struct episode *episode)
@@ -55,12 +59,23 @@ static json_t *encode_names(const struct experiment_cluster *cluster, node_set n
     return names;
 }
 
+static json_t *encode_phases(const struct effect *effect)
+{
+    json_t *phases = json_array();
+    for (size_t i = 0; i < effect->phase_count; i++)
+        json_array_append_new(
+            phases, json_pack("{s:s, s:I}", "service", effect_state_name(effect->phases[i].state),
+                              "length_ns", (json_int_t)effect->phases[i].length_ns));
+    return phases;
+}
+
 static json_t *encode_group(const struct run *run, struct effect_scope scope, node_set nodes)
 {
     struct effect service = effect_of_group(&scope, nodes);
     json_t *group =
         json_pack("{s:o, s:s, s:I}", "nodes", encode_names(scope.cluster, nodes), "service",
                   effect_state_name(service.state), "after_ns", (json_int_t)service.after_ns);
+    json_object_set_new(group, "phases", encode_phases(&service));
     if (scope.selects_reads)
         return group;
     scope.selects_reads = true;
@@ -126,6 +141,7 @@ json_t *episode_encode(const struct run *run, const struct episode *episode,
     if (episode->is_back && load_has_unique_keys(&run->load))
         json_object_set_new(entry, "writes_checked",
                             json_integer((json_int_t)episode->writes.checked));
+    json_object_set_new(entry, "writes_missing", json_integer((json_int_t)episode->writes.missing));
     json_object_set_new(entry, "lagging", encode_names(scope.cluster, episode->writes.lagging));
     json_object_set_new(entry, "lacking", encode_names(scope.cluster, episode->writes.lacking));
     json_object_set_new(entry, "converged", json_boolean(episode->writes.has_converged));

@@ -314,6 +314,19 @@ void load_copy_requests(const struct load *load, struct history *copy)
     for (size_t i = 0; !load->clients && i < load->experiment->probe_count; i++)
         threads_copy_operations(load->probes[i], copy);
     history_sort(copy);
+    watch_note_history(load->watch, copy);
+}
+
+int load_watch_requests(const struct load *load, struct nemesis *nemesis, struct history *copy,
+                        struct error *error)
+{
+    uint64_t until_ns = monotonic_now_ns() + 100 * NS_PER_MS, next_ns;
+    int code = 0;
+    while (code == 0 && monotonic_now_ns() < until_ns)
+        code = nemesis_advance(nemesis, &next_ns, error)
+                   ?: nemesis_await_turn(nemesis, next_ns ?: until_ns, error);
+    load_copy_requests(load, copy);
+    return code;
 }
 
 bool load_have_probes_succeeded(const struct load *load)

@@ -10,6 +10,7 @@
 #include "chaos/nemesis/nemesis.h"
 #include "chaos/report/event_log.h"
 #include "chaos/report/report.h"
+#include "chaos/run/watch.h"
 
 struct audit_spot_check;
 struct experiment;
@@ -30,6 +31,7 @@ struct load {
     /* This implements the audit's operation of the same name. */
     void (*find_failures)(void *owner, bool *has_failed);
     void *owner;
+    struct run_watch *watch;                                 /* This may be NULL. */
     struct threads *clients, *probes[EXPERIMENT_PROBES_MAX]; /* NULL unless they run */
     struct load_tally tallies[EXPERIMENT_PROBES_MAX];
     uint64_t start_ns; /* when the clients and the probes began */
@@ -63,6 +65,9 @@ void load_tick(struct load *load, struct workload_counts *counts);
 void load_note_probes(struct load *load, node_set *served, node_set *failed);
 /* Replaces *copy with the sorted requests of the clients so far, or else those of the probes. */
 void load_copy_requests(const struct load *load, struct history *copy);
+/* Lets the nemesis watch the nodes for a moment, and then does the same. */
+int load_watch_requests(const struct load *load, struct nemesis *nemesis, struct history *copy,
+                        struct error *error);
 /* Returns whether each of the running probes has succeeded on some node. */
 bool load_have_probes_succeeded(const struct load *load);
 bool load_has_unique_keys(const struct load *load);

@@ -40,6 +40,7 @@ static uint64_t now_ns(void *context)
 
 static void show_progress(const struct access *access)
 {
+    watch_note_activity(access->load->watch, "%s", access->progress.message);
     if (monotonic_now_ns() - access->began_ns >= PROGRESS_NS)
         access->setup->on_waiting(access->setup->waiting_context, &access->progress);
 }
@@ -78,7 +79,10 @@ static int send_request(void *context, size_t node, struct workload_request *req
 {
     const struct access *access = context;
     show_progress(access);
-    return direct_send(access->setup, driver_of(access->setup->system), node, request, deadline_ns);
+    int code =
+        direct_send(access->setup, driver_of(access->setup->system), node, request, deadline_ns);
+    watch_note_response(access->load->watch, access->setup->nodes[node], &request->operation);
+    return code;
 }
 
 static int send_probe(void *context, size_t probe, size_t node, struct workload_request *request,
@@ -87,7 +91,9 @@ static int send_probe(void *context, size_t probe, size_t node, struct workload_
     const struct access *access = context;
     struct driver_setup setup = *access->setup;
     cluster_set_up_probe(access->load->cluster, probe, &setup);
-    return direct_send(&setup, setup.driver, node, request, deadline_ns);
+    int code = direct_send(&setup, setup.driver, node, request, deadline_ns);
+    watch_note_response(access->load->watch, setup.nodes[node], &request->operation);
+    return code;
 }
 
 static bool responds(void *context, size_t node, struct history_operation *outcome)

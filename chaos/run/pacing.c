@@ -4,16 +4,16 @@
 #include <stdlib.h>
 
 #include "chaos/nemesis/external.h"
-#include "chaos/process/reach.h"
 #include "chaos/run/episode.h"
+#include "chaos/run/lessons.h"
 #include "chaos/run/timeline.h"
 #include "proxy/base/monotonic.h"
 
-#define FIRST_SERVICE_NS (20 * NS_PER_S) /* After this, the verdict reports the missing baseline. */
-#define POLL_NS (100 * NS_PER_MS)
 /* The others must serve for this long, so that hanging requests show and reads become stale. */
 #define SERVICE_NS (2500 * NS_PER_MS)
-#define LEAD_NS (500 * NS_PER_MS) /* The timeline halts this long before the fault would end. */
+#define LEAD_NS (500 * NS_PER_MS)
+#define STEADY_LEAD_NS (200 * NS_PER_MS)
+#define PROGRESS_NS (500 * NS_PER_MS)
 #define LAST_CHANCE_NS (10 * NS_PER_S) /* the final audit's wait after a whole wait here */
 
 struct pacing {
@@ -24,7 +24,15 @@ struct pacing {
     uint64_t halt_ns;       /* when the next `until` has to halt the timeline, or 0 */
     uint64_t first_fault_ns, checked_ns;
     json_t *entries;
+    struct steady_memory *reactions;
+    uint64_t copied_ns; /* when the requests were last copied for the progress line */
 };
+
+static const struct check_period *present_period(const struct run *run)
+{
+    const struct periods *periods = nemesis_periods(run->nemesis);
+    return &periods->items[periods->count - 1];
+}
 
 static bool gets_requests(const struct pacing *pacing, node_set nodes)
 {
@@ -33,17 +41,9 @@ static bool gets_requests(const struct pacing *pacing, node_set nodes)
     return effect_of_group(&scope, nodes).state != EFFECT_NO_REQUESTS;
 }
 
-/* Lets the nemesis watch the nodes for a while, and then copies the requests again. */
 static int watch(struct pacing *pacing, struct error *error)
 {
-    struct nemesis *nemesis = pacing->run->nemesis;
-    uint64_t until_ns = monotonic_now_ns() + POLL_NS, next_ns;
-    int code = 0;
-    while (code == 0 && monotonic_now_ns() < until_ns)
-        code = nemesis_advance(nemesis, &next_ns, error)
-                   ?: nemesis_await_turn(nemesis, next_ns ?: until_ns, error);
-    load_copy_requests(&pacing->run->load, &pacing->history);
-    return code;
+    return load_watch_requests(&pacing->run->load, pacing->run->nemesis, &pacing->history, error);
 }
 
 /* ---- during an episode ----------------------------------------------------------------------- */
@@ -89,6 +89,13 @@ static void follow_episode(struct pacing *pacing)
         episode->end_ns = last_end_ns ?: monotonic_now_ns();
 }
 
+/* The timeline halts this long before the fault would end. */
+static uint64_t find_lead_ns(const struct experiment_step *step)
+{
+    uint64_t lead_ns = step->awaits_steady ? STEADY_LEAD_NS : LEAD_NS;
+    return step->for_ns / 2 < lead_ns ? step->for_ns / 2 : lead_ns;
+}
+
 static int await_others(struct pacing *pacing, uint64_t deadline_ns, struct error *error)
 {
     struct run *run = pacing->run;
@@ -111,7 +118,52 @@ static int await_others(struct pacing *pacing, uint64_t deadline_ns, struct erro
     return code;
 }
 
-/* Halts the timeline if a fault with `until: others serve` is about to end. */
+static struct steady_fault describe_fault(const struct pacing *pacing,
+                                          const struct nemesis_record *record)
+{
+    const struct run *run = pacing->run;
+    const struct episode *episode = &pacing->episode;
+    const struct experiment_step *step = record->step;
+    node_set asked = 0;
+    for (size_t i = 0; i < cluster_node_count(run->cluster); i++)
+        node_set_put(&asked, i, gets_requests(pacing, node_set_of(i)));
+    bool is_partition = step_is_partition(step->action);
+    return (struct steady_fault){
+        .scope = episode_select_requests(run, &pacing->history, episode->begin_ns,
+                                         episode->end_ns ?: monotonic_now_ns()),
+        .affected = is_partition ? asked & episode->affected : 0,
+        .others = asked & ~episode->affected,
+        .minimum_ns = step->for_ns,
+        .limit_ns = step->limit_ns ?: step->for_ns,
+        .is_partition = is_partition,
+        .is_isolation = is_partition && record->nodes};
+}
+
+static int await_steady(struct pacing *pacing, const struct nemesis_record *record,
+                        struct error *error)
+{
+    struct run *run = pacing->run;
+    enum steady_wait wait;
+    int code = 0;
+    nemesis_halt(run->nemesis, true);
+    load_copy_requests(&run->load, &pacing->history);
+    struct steady_fault fault = describe_fault(pacing, record);
+    fault.minimum_ns -= find_lead_ns(record->step); /* That time follows the halt. */
+    while (code == 0 && (wait = steady_decide(&fault, pacing->reactions)) != STEADY_ENDS) {
+        if (wait == STEADY_AWAITS_FAILOVER)
+            watch_note_activity(run->load.watch, "waiting up to %.0f s for the others to serve",
+                                (double)steady_find_wait_ns(&fault, pacing->reactions) /
+                                    (double)NS_PER_S);
+        else
+            watch_note_activity(run->load.watch, "waiting for steady responses");
+        code = watch(pacing, error);
+        fault.scope.end_ns = monotonic_now_ns();
+    }
+    nemesis_halt(run->nemesis, false);
+    return code;
+}
+
+/* Halts the timeline if a fault with `until: others serve` or `until: steady` is about to end. */
 static int prolong_fault(struct pacing *pacing, struct error *error)
 {
     size_t count;
@@ -121,25 +173,21 @@ static int prolong_fault(struct pacing *pacing, struct error *error)
         const struct experiment_step *step = record->step;
         if (!step->awaits_service || external_has_ended(pacing->run->nemesis, pacing->prolonged))
             continue;
-        uint64_t rest_ns = step->for_ns / 2 < LEAD_NS ? step->for_ns / 2 : LEAD_NS;
+        uint64_t rest_ns = find_lead_ns(step);
         uint64_t halt_ns = record->done_ns + step->for_ns - rest_ns;
         if (monotonic_now_ns() < halt_ns) {
             pacing->halt_ns = halt_ns;
             return 0;
         }
         pacing->prolonged++;
+        if (step->awaits_steady)
+            return await_steady(pacing, record, error);
         return await_others(pacing, record->done_ns + step->limit_ns - rest_ns, error);
     }
     return 0;
 }
 
 /* ---- after an episode ------------------------------------------------------------------------ */
-
-static const struct check_period *present_period(const struct run *run)
-{
-    const struct periods *periods = nemesis_periods(run->nemesis);
-    return &periods->items[periods->count - 1];
-}
 
 /* Restarts the nodes that have exited, as an operator would. Returns false if one of them has
  * crashed again. */
@@ -214,6 +262,7 @@ static int audit_episode(struct pacing *pacing, struct error *error)
     event_log_print(&run->context->event_log, monotonic_now_ns(), EVENT_LOG_PROGRESS,
                     "the timeline halts until the cluster serves again");
     nemesis_halt(run->nemesis, true);
+    watch_note_activity(run->load.watch, "waiting for the cluster to serve again");
     int code = await_return(pacing, error);
     uint64_t from_ns = pacing->checked_ns;
     pacing->checked_ns = monotonic_now_ns();
@@ -223,6 +272,35 @@ static int audit_episode(struct pacing *pacing, struct error *error)
     nemesis_halt(run->nemesis, false);
     run->stops |= !episode_ended_well(run, episode);
     return code ?: record_episode(pacing, error);
+}
+
+static void remember_reaction(struct pacing *pacing)
+{
+    const struct episode *episode = &pacing->episode;
+    size_t count, exit_count;
+    const struct nemesis_record *records = nemesis_records(pacing->run->nemesis, &count);
+    const struct nemesis_exit *exits = nemesis_exits(pacing->run->nemesis, &exit_count);
+    const struct nemesis_record *record = &records[episode->first_record];
+    uint64_t exit_ns = 0;
+    if (!record->step->awaits_steady && !step_is_partition(record->step->action))
+        return;
+    for (size_t i = episode->first_exit; i < exit_count; i++)
+        if (exits[i].at_ns > episode->begin_ns)
+            exit_ns = exits[i].at_ns - episode->begin_ns;
+    load_copy_requests(&pacing->run->load, &pacing->history);
+    const struct steady_fault fault = describe_fault(pacing, record);
+    steady_remember(&fault, exit_ns, pacing->reactions);
+}
+
+static void show_progress(struct pacing *pacing)
+{
+    struct load *load = &pacing->run->load;
+    if (!load->watch || monotonic_now_ns() < pacing->copied_ns + PROGRESS_NS)
+        return;
+    pacing->copied_ns = monotonic_now_ns();
+    load_copy_requests(load, &pacing->history);
+    watch_note_activity(load->watch, pacing->episode.begin_ns ? "waiting for the cluster to react"
+                                                              : "sending requests");
 }
 
 static void begin_next_episode(struct pacing *pacing)
@@ -246,45 +324,25 @@ static int take_turn(struct pacing *pacing, uint64_t *next_ns, struct error *err
     if (code < 0)
         return code;
     follow_episode(pacing);
+    show_progress(pacing);
     if (!pacing->episode.end_ns)
         return prolong_fault(pacing, error);
+    remember_reaction(pacing);
     if (pacing->run->context->experiment.audit.follows_each_fault)
         code = audit_episode(pacing, error);
     begin_next_episode(pacing);
     return code;
 }
 
-/* If the cluster did not serve before a fault, that fault would get the blame. */
-static int await_first_service(struct pacing *pacing, struct error *error)
-{
-    struct run *run = pacing->run;
-    uint64_t deadline_ns = monotonic_now_ns() + FIRST_SERVICE_NS;
-    int code = 0;
-    nemesis_halt(run->nemesis, true);
-    bool serves = false;
-    while (code == 0 && !serves && monotonic_now_ns() < deadline_ns) {
-        code = watch(pacing, error);
-        struct effect_scope scope =
-            episode_select_requests(run, &pacing->history, 0, monotonic_now_ns());
-        serves = effect_count_serving(&scope) > 0;
-        if (reach_has_refused())
-            serves = serves && load_have_probes_succeeded(&run->load);
-    }
-    nemesis_halt(run->nemesis, false);
-    if (code == 0 && reach_has_refused() && episode_has_crash(run, &(struct episode){0}))
-        code = error_set(error, -ECHILD, "a node has exited, so no fault was injected");
-    if (code == 0 && reach_has_refused() && !serves)
-        code = error_set(error, -EPERM, "its requests fail, so no fault was injected");
-    return reach_explain(code, error);
-}
-
 int pacing_play(struct run *run, struct error *error)
 {
-    struct pacing pacing = {.run = run, .entries = json_array()};
+    struct run_lessons *lessons = run->context->options.lessons;
+    struct steady_memory reactions = {0};
+    struct pacing pacing = {.run = run,
+                            .entries = json_array(),
+                            .reactions = lessons ? &lessons->reactions : &reactions};
     uint64_t next_ns = 0;
-    bool audits = run->context->experiment.audit.follows_each_fault;
-    int code = audits ? await_first_service(&pacing, error) : 0;
-    code = code ?: take_turn(&pacing, &next_ns, error);
+    int code = take_turn(&pacing, &next_ns, error);
     while (code == 0 && next_ns && !run->stops)
         code =
             nemesis_await_turn(run->nemesis, next_ns, error) ?: take_turn(&pacing, &next_ns, error);

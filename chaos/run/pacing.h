@@ -4,7 +4,8 @@
  *
  * An episode lasts from the beginning of a fault until no fault is left. With `until: others
  * serve`, the timeline halts shortly before the fault ends, until the nodes that it has spared
- * serve. With `audit: {each_fault: true}`, it also halts after each episode, until as many nodes
+ * serve. `until: steady` does the same with the rule in chaos/check/liveness/steady.h. With
+ * `audit: {each_fault: true}`, the timeline also halts after each episode, until as many nodes
  * serve as before the faults and the recent writes can be read back. The episode is then added to
  * faults.json.
  *

@@ -40,6 +40,7 @@
 #include "chaos/run/pacing.h"
 #include "chaos/run/pod/kubernetes.h"
 #include "chaos/run/publish.h"
+#include "chaos/run/rehearsal.h"
 #include "chaos/run/roles.h"
 #include "chaos/run/start.h"
 #include "chaos/run/store_load.h"
@@ -260,6 +261,9 @@ static int play_without_load(struct run *run, struct error *error)
 
 static int play_timeline(struct run *run, struct error *error)
 {
+    int code = rehearsal_perform(run, error);
+    if (code < 0)
+        return code;
     if (experiment_is_paced(&run->context->experiment))
         return pacing_play(run, error);
     return load_play(&run->load, run->nemesis, error);
@@ -273,6 +277,7 @@ static int play(struct run *run, struct error *error)
                               .cluster = run->cluster,
                               .find_failures = run_find_failures,
                               .owner = run,
+                              .watch = run->context->options.watch,
                               .silent = &run->context->options.silent,
                               .is_wrapped = run->context->options.wrap != NULL};
     orphans_begin_watching(run->cluster);

@@ -60,6 +60,8 @@ struct run_options { /* The strings are borrowed. */
     size_t extra_count;
     const struct run_origin *origin; /* This is NULL outside a pod or guest. */
     struct run_wrap *wrap;           /* This is NULL unless the cluster is wrapped (wrap.h). */
+    struct run_lessons *lessons;     /* Only `sever try` sets these (lessons.h and watch.h). */
+    struct run_watch *watch;
     struct virtual_options virtual;
     struct check_silent_links silent; /* Only a control run has any. */
 };

@@ -43,6 +43,8 @@ static void print_waiting(void *argument, const struct error *error)
     const char *reason = brief.message;
     uint64_t now_ns = monotonic_now_ns();
     bool same = strcmp(reason, run->waiting) == 0;
+    if (*reason)
+        watch_note_activity(run->context->options.watch, "%s", reason);
     if (run->is_recovering && *reason && !same) { /* The user has pressed Ctrl-C in a wrap. */
         event_log_print(&run->context->event_log, now_ns, EVENT_LOG_PLAIN,
                         "waiting: %s; press Ctrl-C again to skip the final checks", reason);

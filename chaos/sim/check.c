@@ -133,9 +133,9 @@ static int check_built_in(const struct experiment *experiment, struct error *err
         return error_set_at(error, -EOPNOTSUPP, "expect",
                             "sever sim cannot check that traffic resumes: use sever run");
     if (experiment_is_paced(experiment))
-        return error_set_at(
-            error, -EOPNOTSUPP, "timeline",
-            "sever sim has neither 'until: others serve' nor 'each_fault': use sever run");
+        return error_set_at(error, -EOPNOTSUPP, "timeline",
+                            "sever sim has neither 'until: others serve', 'until: steady' nor "
+                            "'each_fault': use sever run");
     if (experiment->startup_ns)
         return error_set_at(error, -EOPNOTSUPP, "startup",
                             "this key is for sever run: for sever sim, write 'simulate_startup: "

@@ -7,11 +7,17 @@
 #include "chaos/try/try.h"
 #include "proxy/base/monotonic.h"
 
+#define TRY_PHASE_MIN_NS (1500 * NS_PER_MS) /* The table omits shorter phases. */
+
 /* ---- plan.c ---------------------------------------------------------------------------------- */
 
 /* Returns a word for the fault that can be a file's name. */
 const char *plan_fault_name(enum try_fault fault);
 bool plan_leaves_minority(enum try_fault fault);
+/* Returns whether two faults are of one kind, such as partitions or crashes. */
+bool plan_are_alike(enum try_fault one, enum try_fault other);
+/* Returns whether another node might take over from those that the row hits. */
+bool plan_expects_failover(const struct trial *trial, enum try_fault fault, const char *target);
 bool plan_restarts_nodes(enum try_fault fault);
 bool plan_checks_writes(const struct trial *trial);
 /* Returns whether the others are still a majority if one node is isolated. */
@@ -39,10 +45,21 @@ void row_take_effect(struct try_row *row, json_t *effect);
 bool row_is_needed_for(const struct run_result *result);
 void row_take_result(const struct trial *trial, struct try_row *row,
                      const struct run_result *result);
+bool row_has_ended_well(const struct try_row *row);
+bool row_has_stale_reads(const struct try_row *row);
+enum effect_state row_parse_state(const json_t *object, const char *member);
 /* Returns a state of "others" or "affected". The member is "service" or "reads". */
 enum effect_state row_state_of(const struct try_row *row, const char *group, const char *member);
 /* Returns the first crash, or else the first allowed exit, or NULL. */
 const json_t *row_find_exit(const struct try_row *row);
+/* Returns how long the affected nodes have accepted requests before they stopped, or 0. */
+uint64_t row_find_accepting_ns(const struct try_row *row);
+/* Returns whether the others never served, although they might have taken over. */
+bool row_lacks_failover(const struct trial *trial, const struct try_row *row);
+/* Skips the pending rows of each kind in which two rows have had the same finding. */
+void rows_leave_out_repeats(struct trial *trial);
+/* Returns whether the rows that wait for their verdicts may yet cause this row to be left out. */
+bool row_may_be_repeat(const struct trial *trial, const struct try_row *row);
 enum verdict_outcome rows_decide(const struct trial *trial);
 
 struct minority_counts rows_count_minority(const struct trial *trial);
@@ -54,7 +71,7 @@ extern const char *const try_headings[COLUMNS];
 void words_append_cell(const struct trial *trial, const struct try_row *row, enum try_column column,
                        struct text *out);
 /* Appends what the cells cannot say, if there is anything. */
-void words_append_remark(const struct try_row *row, struct text *out);
+void words_append_remark(const struct trial *trial, const struct try_row *row, struct text *out);
 /* Appends a line for each finding of the row, with advice. */
 void words_append_findings(const struct try_row *row, struct text *out);
 void words_append_conclusion(const struct trial *trial, struct text *out);
@@ -66,6 +83,9 @@ int reports_write(const struct trial *trial, struct error *error);
 
 /* Appends the lines of a row, or those of the headings for NULL. */
 void output_append_row(const struct trial *trial, const struct try_row *row, struct text *out);
-void output_print_row(struct trial *trial, const struct try_row *row);
+/* Prints the rows that have finished since the last call, and the headings before the first. */
+void output_print_rows(struct trial *trial);
+/* Lets the next progress line appear at once, even in a log. */
+void output_hurry_progress(struct trial *trial);
 
 #endif

@@ -31,10 +31,11 @@ static void move_to(size_t start, size_t *used, struct text *out)
 }
 
 /* Ends the row's last line. */
-static void append_remark(const struct try_row *row, size_t used, struct text *out)
+static void append_remark(const struct trial *trial, const struct try_row *row, size_t used,
+                          struct text *out)
 {
     struct text remark = {0};
-    words_append_remark(row, &remark);
+    words_append_remark(trial, row, &remark);
     char *plain = plain_copy(text_get(&remark), PLAIN_LINES);
     if (remark.length) {
         move_to(column_starts[COLUMN_OTHERS], &used, out);
@@ -46,7 +47,9 @@ static void append_remark(const struct try_row *row, size_t used, struct text *o
     text_free(&remark);
 }
 
-void output_append_row(const struct trial *trial, const struct try_row *row, struct text *out)
+/* A long cell moves the others to the right. On a terminal, they move to the next line instead. */
+static void append_row(const struct trial *trial, const struct try_row *row, bool wraps,
+                       struct text *out)
 {
     size_t used = 0;
     for (enum try_column column = 0; column < COLUMNS; column++) {
@@ -56,26 +59,56 @@ void output_append_row(const struct trial *trial, const struct try_row *row, str
         else if (column != COLUMN_LOST || plan_checks_writes(trial))
             text_append(&cell, "%s", try_headings[column]);
         if (cell.length) {
-            move_to(column_starts[column], &used, out);
-            text_append(out, "%.*s", (int)(TABLE_WIDTH - used), text_get(&cell));
+            bool overflows = !wraps && used > 0 && used >= column_starts[column];
+            move_to(overflows ? used + 2 : column_starts[column], &used, out);
+            if (wraps) {
+                text_append_wrapped(out, cell.data, used, TABLE_WIDTH);
+                out->data[--out->length] = '\0'; /* The line goes on. */
+            } else {
+                text_append(out, "%s", cell.data);
+            }
             used += cell.length;
         }
         text_free(&cell);
     }
     if (row)
-        append_remark(row, used, out);
+        append_remark(trial, row, used, out);
     else
         text_append(out, "\n");
 }
 
-void output_print_row(struct trial *trial, const struct try_row *row)
+void output_append_row(const struct trial *trial, const struct try_row *row, struct text *out)
+{
+    append_row(trial, row, false, out);
+}
+
+/* A row that was never played waits for its turn. */
+void output_print_rows(struct trial *trial)
 {
     struct text lines = {0};
-    if (trial->options.json)
-        return;
-    trial->progress_ns = monotonic_now_ns();
-    output_append_row(trial, row, &lines);
-    print(&lines);
+    bool has_headings = false, follows_pending = false, wraps = terminal_is_interactive(stdout);
+    for (size_t i = 0; i < trial->row_count; i++)
+        has_headings |= trial->rows[i].is_printed;
+    for (size_t i = 0; !trial->options.json && i < trial->row_count; i++) {
+        struct try_row *row = &trial->rows[i];
+        bool is_open = row->state == TRY_PENDING || row->is_held;
+        follows_pending |= is_open;
+        if (is_open || row->is_printed || (follows_pending && !row->run))
+            continue;
+        if (!has_headings)
+            append_row(trial, NULL, wraps, &lines);
+        append_row(trial, row, wraps, &lines);
+        row->is_printed = has_headings = true;
+        trial->progress_ns = monotonic_now_ns();
+    }
+    if (lines.length)
+        print(&lines);
+}
+
+void output_hurry_progress(struct trial *trial)
+{
+    if (!terminal_is_interactive(stderr))
+        trial->progress_ns = monotonic_now_ns() - LOG_INTERVAL_NS;
 }
 
 void try_show_progress(struct trial *trial, const char *what)
@@ -120,13 +153,39 @@ static void append_findings(const struct try_row *row, struct text *out)
     text_free(&findings);
 }
 
+static size_t count_verdicts(const struct trial *trial)
+{
+    size_t count = 0;
+    for (size_t i = 0; i < trial->row_count; i++) {
+        const struct try_row *row = &trial->rows[i];
+        count += row->effect && (row->state == TRY_PASS || row->state == TRY_FAIL);
+    }
+    return count;
+}
+
+static void append_verdict(const struct trial *trial, struct text *out)
+{
+    enum verdict_outcome outcome = rows_decide(trial);
+    text_append(out, "\nverdict: %s", verdict_outcome_name(outcome));
+    if (trial->is_interrupted)
+        text_append(out, " (interrupted after %zu of %zu rows)", count_verdicts(trial),
+                    trial->row_count);
+    else if (trial->writes_checked)
+        text_append(out, " (%" PRIu64 " writes checked)", trial->writes_checked);
+    if (outcome == VERDICT_PASS && trial->writes_checked && trial->writes_checked < TRY_WRITES_MIN)
+        text_append(out, ", but so few writes can miss a rare loss");
+    text_append(out, "\n");
+}
+
 static void append_next_step(const struct trial *trial, struct text *out)
 {
-    if (trial->options.save) {
+    if (trial->has_saved) {
         text_append(out, "next:    sever test ");
         report_append_shell_word(out, trial->options.save);
         text_append(out, "\n");
-    } else {
+    } else if (trial->options.save) {
+        text_append(out, "No test was saved, because no fault has had a verdict.\n");
+    } else if (count_verdicts(trial)) {
         text_append(out, "next:    To keep these faults as tests for CI, add --save DIRECTORY.\n");
     }
 }
@@ -157,7 +216,8 @@ static void append_ending(const struct trial *trial, struct text *out)
     struct text conclusion = {0};
     const char *warning;
     const json_t *unused;
-    if (!trial->error.length)
+    bool has_table = !trial->error.length || (trial->is_interrupted && count_verdicts(trial));
+    if (has_table)
         text_append(out, "\n");
     for (size_t i = 0; i < trial->row_count; i++)
         if (trial->rows[i].state == TRY_FAIL)
@@ -167,14 +227,11 @@ static void append_ending(const struct trial *trial, struct text *out)
     {
         terminal_append_wrapped(out, "warning: ", "%s", warning);
     }
-    if (trial->error.length)
+    if (!has_table)
         return;
     words_append_conclusion(trial, &conclusion);
     terminal_append_wrapped(out, "", "%s", text_get(&conclusion));
-    text_append(out, "\nverdict: %s", verdict_outcome_name(rows_decide(trial)));
-    if (trial->writes_checked)
-        text_append(out, " (%" PRIu64 " writes checked)", trial->writes_checked);
-    text_append(out, "\n");
+    append_verdict(trial, out);
     plain_append_line(out, "page:    %s/report.html", trial->directory);
     append_next_step(trial, out);
     text_free(&conclusion);

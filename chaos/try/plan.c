@@ -5,12 +5,11 @@
 #include "proxy/base/array.h"
 #include "proxy/base/units.h"
 
-#define BASELINE_NS (2 * NS_PER_S)
-/* Without a driver, Sever cannot ask whether the replicas have caught up with the start. */
-#define SETTLING_NS (6 * NS_PER_S)
+#define BASELINE_NS (500 * NS_PER_MS) /* This follows the rehearsal. */
 #define GAP_NS (200 * NS_PER_MS)
 #define REST_MAX_NS (30 * NS_PER_S)
-#define PARTITION_LIMIT_NS (30 * NS_PER_S)
+#define FAILOVER_LIMIT_NS (90 * NS_PER_S)
+#define SHORT_PARTITION_NS (2 * NS_PER_S)
 
 enum { STEPS_MAX = 2 };
 
@@ -36,6 +35,7 @@ static const struct {
     [TRY_POWER] = {"power-off", "power-off all", {"power-off: all"}, 1, false},
     [TRY_SCRIPTS] = {"node-scripts", "restart by script", {"kill: all"}, 1, false},
     [TRY_FINAL_AUDIT] = {"final-audit", "final audit", {NULL}, 0, false},
+    [TRY_NO_FAULT] = {"no-fault", "no fault", {NULL}, 0, false},
 };
 
 const char *plan_fault_name(enum try_fault fault)
@@ -53,6 +53,13 @@ bool plan_restarts_nodes(enum try_fault fault)
     return fault == TRY_KILL || fault == TRY_KILL_ALL || fault == TRY_POWER || fault == TRY_SCRIPTS;
 }
 
+bool plan_are_alike(enum try_fault one, enum try_fault other)
+{
+    if (faults[one].is_partition)
+        return faults[other].is_partition;
+    return plan_restarts_nodes(one) ? plan_restarts_nodes(other) : one == other;
+}
+
 bool plan_checks_writes(const struct trial *trial)
 {
     return facts_find_key(&trial->facts, "workload", "kind") && trial->facts.checks_writes;
@@ -61,6 +68,41 @@ bool plan_checks_writes(const struct trial *trial)
 static bool has_roles(const struct trial *trial)
 {
     return facts_find_key(&trial->facts, "cluster", "leader") != NULL;
+}
+
+/* Replicas differ only in their ports, in other numbers, and in their options. */
+static bool run_same_program(const char *one, const char *other)
+{
+    static const char ignored[] = ": 0123456789";
+    for (;; one++, other++) {
+        one += strspn(one, ignored);
+        other += strspn(other, ignored);
+        if (*one != *other || !*one || strncmp(one, "--", 2) == 0)
+            return *one == *other;
+    }
+}
+
+static bool has_replica(const struct trial *trial, const struct node_facts *node)
+{
+    for (size_t i = 0; i < trial->facts.node_count; i++) {
+        const struct node_facts *other = &trial->facts.nodes[i];
+        bool is_in_same_store = plan_checks_writes(trial) && node->votes && other->votes;
+        bool has_same_job = is_in_same_store || (node->gets_requests && other->gets_requests);
+        if (other != node &&
+            (has_same_job || run_same_program(node->description, other->description)))
+            return true;
+    }
+    return false;
+}
+
+bool plan_expects_failover(const struct trial *trial, enum try_fault fault, const char *target)
+{
+    if (!faults[fault].is_partition && fault != TRY_PAUSE && fault != TRY_KILL)
+        return false;
+    for (size_t i = 0; i < trial->facts.node_count; i++)
+        if (strcmp(trial->facts.nodes[i].name, target) == 0)
+            return has_replica(trial, &trial->facts.nodes[i]);
+    return true;
 }
 
 static void append_pattern(const char *pattern, const char *target, struct text *out)
@@ -186,10 +228,15 @@ static void add_split_row(struct trial *trial)
     text_free(&minority);
 }
 
+/* A whole table begins with a crash, because a partition may wait long for a failover. Between two
+ * isolations, it could move the leader to a node that has had its turn. */
 static void add_all_rows(struct trial *trial)
 {
     const char *no_restart = find_any_obstacle(trial, TRY_KILL_ALL);
     bool has_links = trial->facts.node_count > 1;
+    bool is_whole = trial->options.only_count == 0;
+    if (is_whole)
+        add_row(trial, TRY_KILL_ALL, "", no_restart);
     for (size_t i = 0; i < trial->facts.node_count; i++)
         add_row(trial, TRY_ISOLATE, trial->facts.nodes[i].name,
                 has_links ? "" : "network faults need a second node");
@@ -202,7 +249,8 @@ static void add_all_rows(struct trial *trial)
     add_process_rows(trial, TRY_PAUSE);
     if (has_links)
         add_process_rows(trial, TRY_KILL);
-    add_row(trial, TRY_KILL_ALL, "", no_restart);
+    if (!is_whole)
+        add_row(trial, TRY_KILL_ALL, "", no_restart);
     add_row(trial, TRY_POWER, "", *no_restart ? no_restart : trial->facts.no_power);
     if (*trial->facts.skipped_script)
         add_row(trial, TRY_SCRIPTS, "", "");
@@ -275,9 +323,24 @@ void try_free(struct trial *trial)
 
 /* ---- the steps ------------------------------------------------------------------------------- */
 
-static uint64_t choose_first_step_ns(const struct trial *trial)
+static uint64_t choose_length_ns(const struct trial *trial, enum try_fault fault,
+                                 const struct try_timeline *timeline)
 {
-    return facts_find_key(&trial->facts, "cluster", "client") ? SETTLING_NS : BASELINE_NS;
+    if (faults[fault].is_partition && trial->options.partition_ns)
+        return trial->options.partition_ns;
+    if (faults[fault].is_partition && fault != TRY_ISOLATE && timeline->follows_isolations)
+        return SHORT_PARTITION_NS;
+    return faults[fault].seconds * NS_PER_S;
+}
+
+/* Returns the longest wait for a failover. */
+static uint64_t choose_limit_ns(const struct trial *trial, const struct try_timeline *timeline)
+{
+    const struct steady_fault fault = {.limit_ns =
+                                           trial->options.partition_ns ?: FAILOVER_LIMIT_NS};
+    if (!timeline->reactions)
+        return fault.limit_ns;
+    return steady_find_wait_ns(&fault, timeline->reactions) / NS_PER_S * NS_PER_S;
 }
 
 static void add_step(const struct trial *trial, enum try_fault fault, const char *target,
@@ -285,11 +348,10 @@ static void add_step(const struct trial *trial, enum try_fault fault, const char
 {
     struct text *out = &timeline->steps;
     char duration[UNITS_TEXT_MAX];
-    uint64_t at_ns = (timeline->next_ns ?: choose_first_step_ns(trial)) + timeline->rest_ns;
-    uint64_t for_ns = faults[fault].seconds * NS_PER_S;
-    bool awaits_others = faults[fault].is_partition && !trial->options.partition_ns;
-    if (faults[fault].is_partition && trial->options.partition_ns)
-        for_ns = trial->options.partition_ns;
+    uint64_t at_ns = (timeline->next_ns ?: BASELINE_NS) + timeline->rest_ns;
+    uint64_t for_ns = choose_length_ns(trial, fault, timeline);
+    uint64_t limit_ns =
+        plan_expects_failover(trial, fault, target) ? choose_limit_ns(trial, timeline) : 0;
     bool is_extended = faults[fault].is_partition && timeline->partition_ns > for_ns;
     uint64_t extension_ns = is_extended ? timeline->partition_ns - for_ns : 0;
     for_ns += extension_ns;
@@ -298,9 +360,9 @@ static void add_step(const struct trial *trial, enum try_fault fault, const char
         text_append(out, "  - {at: %s, ", units_format_duration(at_ns, duration));
         append_pattern(faults[fault].steps[i], target, out);
         text_append(out, ", for: %s", units_format_duration(for_ns, duration));
-        if (awaits_others && for_ns < PARTITION_LIMIT_NS)
-            text_append(out, ", until: others serve, limit: %s",
-                        units_format_duration(PARTITION_LIMIT_NS, duration));
+        if (for_ns < limit_ns)
+            text_append(out, ", until: steady, limit: %s",
+                        units_format_duration(limit_ns, duration));
         text_append(out, "}\n");
     }
     timeline->next_ns = at_ns + for_ns + GAP_NS;

@@ -129,7 +129,7 @@ static void append_page_row(const struct trial *trial, const struct try_row *row
         text_append(out, "<a href=\"run-%u/report.html\">run %u</a>", row->run, row->run);
     text_append(out, "</td></tr>\n");
     append_details(row, &words);
-    words_append_remark(row, &words);
+    words_append_remark(trial, row, &words);
     if (words.length) {
         text_append(out, "<tr><td></td><td colspan=\"%d\"><pre class=\"text\">", COLUMNS + 1);
         html_append_text(out, text_get(&words));

@@ -1,6 +1,13 @@
 /* Fills the rows from the results of runs, and sums them up. */
 #include "chaos/try/internal.h"
 
+enum { REPEATS_MAX = 2 };
+
+bool row_has_ended_well(const struct try_row *row)
+{
+    return json_is_true(json_object_get(row->effect, "ended_well"));
+}
+
 void row_take_effect(struct try_row *row, json_t *effect)
 {
     row->effect = json_incref(effect);
@@ -83,7 +90,7 @@ void row_take_result(const struct trial *trial, struct try_row *row,
     const struct result_expectation *doubt = find_doubt(result);
     take_writes(row, result);
     bool has_finding = take_findings(trial, row, result);
-    bool ended_well = json_is_true(json_object_get(row->effect, "ended_well"));
+    bool ended_well = row_has_ended_well(row);
     /* A fault without an effect leaves the expectations untested, which is no further news. */
     if (row->state == TRY_SKIPPED && !has_finding && (ended_well || !row_is_needed_for(result)))
         return;
@@ -105,13 +112,18 @@ void row_take_result(const struct trial *trial, struct try_row *row,
         excuse_script(trial, row);
 }
 
-enum effect_state row_state_of(const struct try_row *row, const char *group, const char *member)
+enum effect_state row_parse_state(const json_t *object, const char *member)
 {
-    const char *name = string_of(json_object_get(row->effect, group), member);
+    const char *name = string_of(object, member);
     for (enum effect_state state = 0; state < EFFECT_STATES; state++)
         if (strcmp(name, effect_state_name(state)) == 0)
             return state;
     return EFFECT_NO_REQUESTS;
+}
+
+enum effect_state row_state_of(const struct try_row *row, const char *group, const char *member)
+{
+    return row_parse_state(json_object_get(row->effect, group), member);
 }
 
 const json_t *row_find_exit(const struct try_row *row)
@@ -121,6 +133,68 @@ const json_t *row_find_exit(const struct try_row *row)
         if (json_is_false(json_object_get(json_array_get(exits, i), "excused")))
             return json_array_get(exits, i);
     return json_array_get(exits, 0);
+}
+
+bool row_has_stale_reads(const struct try_row *row)
+{
+    return number_of(json_object_get(row->effect, "affected"), "stale_reads") > 0;
+}
+
+uint64_t row_find_accepting_ns(const struct try_row *row)
+{
+    const json_t *phases = json_object_get(json_object_get(row->effect, "affected"), "phases");
+    const json_t *first = json_array_get(phases, 0);
+    bool has_stopped = row_state_of(row, "affected", "service") < EFFECT_SERVES_IN_PART;
+    if (!has_stopped || row_parse_state(first, "service") < EFFECT_SERVES_IN_PART)
+        return 0;
+    return number_of(first, "length_ns");
+}
+
+bool row_lacks_failover(const struct trial *trial, const struct try_row *row)
+{
+    enum effect_state others = row_state_of(row, "others", "service");
+    if (row->state <= TRY_SKIPPED || (others != EFFECT_REFUSES && others != EFFECT_BLOCKS))
+        return false;
+    return plan_expects_failover(trial, row->fault, text_get(&row->target));
+}
+
+/* Returns how many rows of this row's kind share a finding. */
+static size_t count_repeats(const struct trial *trial, const struct try_row *row)
+{
+    size_t most = 0;
+    for (size_t finding = 0; finding < FINDING_CLASSES; finding++) {
+        size_t count = 0;
+        for (size_t i = 0; i < trial->row_count; i++)
+            if (plan_are_alike(trial->rows[i].fault, row->fault))
+                count += trial->rows[i].findings[finding].length > 0;
+        most = count > most ? count : most;
+    }
+    return most;
+}
+
+void rows_leave_out_repeats(struct trial *trial)
+{
+    for (size_t i = 0; !trial->options.only_count && i < trial->row_count; i++) {
+        struct try_row *row = &trial->rows[i];
+        if (row->state != TRY_PENDING || row->run || count_repeats(trial, row) < REPEATS_MAX)
+            continue;
+        row->state = TRY_SKIPPED;
+        row->is_left_out = true;
+        text_append(&row->reason,
+                    "two similar rows had the same finding; --only '%s' plays this one",
+                    text_get(&row->name));
+    }
+}
+
+bool row_may_be_repeat(const struct trial *trial, const struct try_row *row)
+{
+    size_t count = count_repeats(trial, row);
+    for (size_t i = 0; i < trial->row_count; i++) {
+        const struct try_row *other = &trial->rows[i];
+        if (other->is_held && plan_are_alike(other->fault, row->fault))
+            count += !row_has_ended_well(other);
+    }
+    return !trial->options.only_count && count >= REPEATS_MAX;
 }
 
 enum verdict_outcome rows_decide(const struct trial *trial)
@@ -162,8 +236,8 @@ struct minority_counts rows_count_minority(const struct trial *trial)
         }
         minority.writes += service >= EFFECT_SERVES_IN_PART;
         minority.reads += row_state_of(row, "affected", "reads") >= EFFECT_SERVES_IN_PART;
-        minority.stale_reads +=
-            number_of(json_object_get(row->effect, "affected"), "stale_reads") > 0;
+        minority.stale_reads += row_has_stale_reads(row);
+        minority.early_writes += row_find_accepting_ns(row) >= TRY_PHASE_MIN_NS;
     }
     return minority;
 }

@@ -1,9 +1,21 @@
-/* Runs experiments until no row is pending. */
+/* Runs experiments until no row is pending.
+ *
+ * 1. One run at a time plays faults. It gets all pending rows, except for those that the rows under
+ *    suspicion may make unnecessary, and those that need a cluster of their own.
+ * 2. Its timeline ends at the first trouble. That row is held until the run's verdict, and the rows
+ *    that it has not reached are free again.
+ * 3. The next run may start during that final audit, unless both could reach the same real data.
+ * 4. The try ends if a cluster never starts, or loses writes without a fault. */
+#include <assert.h>
 #include <inttypes.h>
 #include <stdio.h>
+#include <stdlib.h>
+#include <sys/mman.h>
 
 #include "chaos/report/warnings.h"
+#include "chaos/run/lessons.h"
 #include "chaos/run/pacing.h"
+#include "chaos/run/watch.h"
 #include "chaos/search/children.h"
 #include "chaos/search/single.h"
 #include "chaos/terminal/signals.h"
@@ -11,139 +23,32 @@
 #include "chaos/verdict/failover.h"
 #include "proxy/base/text_file.h"
 
-/* These limit the loads that make up for missing writes. The first limit is low, because the writes
- * were slower during the faults than they will be without them. */
-enum { FIRST_LOAD_S = 90, SECOND_LOAD_S = 600 };
+enum { CLUSTERS_MAX = 4, NEW_STARTS_MAX = 8, RUN_NAME_MAX = 32 };
+
+struct shared { /* The runs write to this memory. */
+    struct run_lessons lessons;
+    struct run_watch watches[CLUSTERS_MAX];
+};
+
+struct active_run {
+    unsigned number; /* The rows of this run have this number. It is 0 if the place is free. */
+    char name[RUN_NAME_MAX];
+    size_t effects; /* This many entries of the run's faults.json are in their rows. */
+    struct run_watch *watch;
+};
 
 struct runner {
     struct trial *trial;
-    unsigned number; /* The rows of the present run have this number. */
-    char name[32];
-    size_t effects;   /* This many entries of the run's faults.json are in their rows. */
-    size_t latest;    /* the row of the last of them */
-    size_t printed;   /* The rows before this one have been printed. */
-    bool is_held;     /* That row waits for the run's verdict. */
-    bool has_started; /* The previous run has started its cluster. */
-    uint64_t took_ns; /* the length of all runs */
+    struct shared *shared;
+    struct active_run runs[CLUSTERS_MAX];
+    unsigned new_starts;
+    bool has_started; /* The previous run has got as far as its faults. */
 };
-
-/* Returns the number of rows if none is pending. */
-static size_t find_pending(const struct trial *trial)
-{
-    size_t index = 0;
-    while (index < trial->row_count && trial->rows[index].state != TRY_PENDING)
-        index++;
-    return index;
-}
-
-static bool run_has_pending_row(const struct runner *runner)
-{
-    size_t index = find_pending(runner->trial);
-    return index < runner->trial->row_count && runner->trial->rows[index].run == runner->number;
-}
-
-static void print_finished_rows(struct runner *runner)
-{
-    size_t end = runner->is_held ? runner->latest : find_pending(runner->trial);
-    for (; runner->printed < end; runner->printed++) {
-        if (runner->printed == 0)
-            output_print_row(runner->trial, NULL);
-        output_print_row(runner->trial, &runner->trial->rows[runner->printed]);
-    }
-}
-
-static void read_effects(struct runner *runner)
-{
-    struct trial *trial = runner->trial;
-    struct text content = {0};
-    char path[sizeof(runner->name) + sizeof(PACING_FILE)];
-    snprintf(path, sizeof(path), "%s/" PACING_FILE, runner->name);
-    text_file_read_beneath(trial->directory_fd, trial->directory, path, REPORT_FILE_MAX, &content,
-                           &(struct error){0}); /* It appears after the first fault. */
-    json_t *effects = json_loads(text_get(&content), 0, NULL);
-    while (runner->effects < json_array_size(effects) && run_has_pending_row(runner)) {
-        json_t *effect = json_array_get(effects, runner->effects++);
-        runner->latest = find_pending(trial);
-        row_take_effect(&trial->rows[runner->latest], effect);
-        runner->is_held =
-            json_is_false(json_object_get(effect, "ended_well")) || !run_has_pending_row(runner);
-    }
-    json_decref(effects);
-    text_free(&content);
-}
-
-static void follow_run(void *context)
-{
-    struct runner *runner = context;
-    struct trial *trial = runner->trial;
-    struct text what = {0};
-    read_effects(runner);
-    if (runner->effects)
-        print_finished_rows(runner);
-    if (runner->is_held)
-        text_append(&what, "auditing the cluster after '%s'",
-                    text_get(&trial->rows[runner->latest].name));
-    else
-        text_append(&what, "%strying '%s'", runner->effects ? "" : "starting the cluster and ",
-                    text_get(&trial->rows[find_pending(trial)].name));
-    try_show_progress(trial, text_get(&what));
-    text_free(&what);
-}
-
-static struct run_result do_run(void *context, uint64_t number)
-{
-    const struct runner *runner = context;
-    struct text file = {0}, out = {0};
-    (void)number;
-    text_append(&out, "%s/%s", runner->trial->directory, runner->name);
-    text_append(&file, "%s.yaml", text_get(&out));
-    single_run_as_child(&(struct run_options){.file = text_get(&file),
-                                              .out = text_get(&out),
-                                              .results = runner->trial->absolute,
-                                              .ends_at_lag = true,
-                                              .protects_files = true},
-                        NULL);
-}
 
 void try_set_error(struct trial *trial, const struct error *error)
 {
     char message[ERROR_MESSAGE_MAX + ERROR_PLACE_MAX];
     text_append(&trial->error, "%s", error_text(error, message, sizeof(message)));
-}
-
-/* A finding of the final audit may need all the faults of its run. */
-static void write_repetition(const struct runner *runner, struct try_row *row)
-{
-    struct trial *trial = runner->trial;
-    struct try_file file = {.name = runner->name,
-                            .comment = "This experiment repeats a finding of sever try."};
-    struct error error = {0};
-    struct text path = {0};
-    if (row->fault != TRY_FINAL_AUDIT) {
-        file.name = plan_fault_name(row->fault);
-        plan_add_steps_for_any_leader(trial, row, &file.timeline);
-        if (try_file_write(trial, &file, trial->directory_fd, trial->directory, &error) < 0)
-            try_set_error(trial, &error);
-    }
-    text_append(&path, "%s/%s.yaml", trial->directory, file.name);
-    text_append(&row->again, "sever run ");
-    report_append_shell_word(&row->again, text_get(&path));
-    text_free(&path);
-}
-
-/* Returns the row in which the run has ended. */
-static struct try_row *find_last_row(struct runner *runner, const struct run_result *result)
-{
-    struct trial *trial = runner->trial;
-    if (!runner->is_held)
-        return &trial->rows[find_pending(trial)];
-    struct try_row *row = &trial->rows[runner->latest];
-    bool ended_well = json_is_true(json_object_get(row->effect, "ended_well"));
-    if (!ended_well || runner->effects == 1 || !row_is_needed_for(result))
-        return row;
-    row = plan_insert_row(trial, runner->latest + 1, TRY_FINAL_AUDIT, "");
-    row->run = runner->number;
-    return row;
 }
 
 static bool has_similar_warning(const struct trial *trial, const char *line)
@@ -168,16 +73,229 @@ static void collect_warnings(struct trial *trial, const char *lines)
     }
 }
 
+static struct active_run *find_run(struct runner *runner, uint64_t number)
+{
+    struct active_run *run = runner->runs;
+    while (run->number != number) {
+        run++;
+        assert(run < runner->runs + CLUSTERS_MAX);
+    }
+    return run;
+}
+
+/* Returns the row that the run is playing or auditing. Every active run has one. */
+static struct try_row *find_present_row(const struct trial *trial, const struct active_run *run)
+{
+    for (size_t i = 0; i < trial->row_count; i++) {
+        struct try_row *row = &trial->rows[i];
+        if (row->run == run->number && (row->is_held || row->state == TRY_PENDING))
+            return row;
+    }
+    return NULL;
+}
+
+static void release_rows(struct trial *trial, const struct active_run *run)
+{
+    for (size_t i = 0; i < trial->row_count; i++)
+        if (trial->rows[i].run == run->number && trial->rows[i].state == TRY_PENDING)
+            trial->rows[i].run = 0;
+}
+
+/* ---- starting a run -------------------------------------------------------------------------- */
+
+static bool is_playing(const struct trial *trial)
+{
+    for (size_t i = 0; i < trial->row_count; i++)
+        if (trial->rows[i].state == TRY_PENDING && trial->rows[i].run)
+            return true;
+    return false;
+}
+
+/* Two rows get runs of their own, because they change the cluster: the power loss needs another
+ * file system, and the scripts need another kind of restart. */
+static void assign_rows(struct trial *trial, unsigned number, struct try_timeline *timeline)
+{
+    for (size_t i = 0; i < trial->row_count; i++) {
+        struct try_row *row = &trial->rows[i];
+        if ((row->fault == TRY_POWER || row->fault == TRY_SCRIPTS) && timeline->steps.length)
+            break;
+        if (row->state != TRY_PENDING || row_may_be_repeat(trial, row))
+            continue;
+        row->run = number;
+        plan_add_step(trial, row, timeline);
+    }
+}
+
+static uint64_t next_run(void *context, uint64_t index, size_t running)
+{
+    struct runner *runner = context;
+    struct trial *trial = runner->trial;
+    struct active_run *run = find_run(runner, 0);
+    struct try_file file = {.name = run->name,
+                            .comment = "sever try has run this experiment.",
+                            .timeline.follows_isolations = trial->options.only_count == 0};
+    struct error error = {0};
+    (void)running;
+    if (trial->error.length || runner->shared->lessons.loses_without_fault || is_playing(trial))
+        return 0;
+    assign_rows(trial, (unsigned)index + 1, &file.timeline);
+    if (!file.timeline.steps.length)
+        return 0;
+    snprintf(run->name, sizeof(run->name), "run-%" PRIu64, index + 1);
+    if (try_file_write(trial, &file, trial->directory_fd, trial->directory, &error) < 0) {
+        try_set_error(trial, &error);
+        return 0;
+    }
+    run->number = (unsigned)index + 1;
+    run->effects = 0;
+    *run->watch = (struct run_watch){.activity = "starting the cluster"};
+    return CHILDREN_NO_LIMIT; /* The child has time limits of its own. */
+}
+
+static struct run_result do_run(void *context, uint64_t index)
+{
+    struct runner *runner = context;
+    const struct active_run *run = find_run(runner, index + 1);
+    struct text file = {0}, out = {0};
+    text_append(&out, "%s/%s", runner->trial->directory, run->name);
+    text_append(&file, "%s.yaml", text_get(&out));
+    single_run_as_child(&(struct run_options){.file = text_get(&file),
+                                              .out = text_get(&out),
+                                              .results = runner->trial->absolute,
+                                              .lessons = &runner->shared->lessons,
+                                              .watch = run->watch,
+                                              .ends_at_lag = true,
+                                              .protects_files = true},
+                        NULL);
+}
+
+/* ---- following the runs ---------------------------------------------------------------------- */
+
+static void read_effects(struct runner *runner, struct active_run *run)
+{
+    struct trial *trial = runner->trial;
+    struct text content = {0};
+    char path[sizeof(run->name) + sizeof(PACING_FILE)];
+    snprintf(path, sizeof(path), "%s/" PACING_FILE, run->name);
+    text_file_read_beneath(trial->directory_fd, trial->directory, path, REPORT_FILE_MAX, &content,
+                           &(struct error){0}); /* It appears after the first fault. */
+    json_t *effects = json_loads(text_get(&content), 0, NULL);
+    struct try_row *row;
+    while (run->effects < json_array_size(effects) &&
+           !(row = find_present_row(trial, run))->is_held) {
+        row_take_effect(row, json_array_get(effects, run->effects++));
+        if (!row_has_ended_well(row))
+            release_rows(trial, run);
+        row->is_held = !find_present_row(trial, run);
+        runner->has_started = true;
+        output_print_rows(trial);
+        if (number_of(row->effect, "writes_missing"))
+            output_hurry_progress(trial);
+    }
+    json_decref(effects);
+    text_free(&content);
+}
+
+static void show_progress(struct trial *trial, const struct active_run *run)
+{
+    const struct run_watch watch = *run->watch;
+    const struct try_row *suspect = NULL;
+    struct text line = {0};
+    size_t left = 0;
+    for (size_t i = 0; i < trial->row_count; i++) {
+        const struct try_row *row = &trial->rows[i];
+        left += row->state == TRY_PENDING || row->is_held;
+        if (row->is_held && number_of(row->effect, "writes_missing"))
+            suspect = row;
+    }
+    if (suspect)
+        text_append(&line, "'%s' may have lost writes; ", text_get(&suspect->name));
+    text_append(&line, "%s, %zu row%s left: %s", text_get(&find_present_row(trial, run)->name),
+                left, left == 1 ? "" : "s", watch.activity);
+    if (*watch.response)
+        text_append(&line, "; %s", watch.response);
+    try_show_progress(trial, text_get(&line));
+    text_free(&line);
+}
+
+static void follow_runs(void *context)
+{
+    struct runner *runner = context;
+    const struct active_run *newest = runner->runs;
+    for (struct active_run *run = runner->runs; run < runner->runs + CLUSTERS_MAX; run++) {
+        if (run->number)
+            read_effects(runner, run);
+        if (run->number > newest->number)
+            newest = run;
+    }
+    show_progress(runner->trial, newest);
+}
+
+/* ---- the end of a run ------------------------------------------------------------------------ */
+
+/* A finding that belongs to no fault may need the whole run. */
+static void write_repetition(const struct runner *runner, const struct active_run *run,
+                             struct try_row *row)
+{
+    struct trial *trial = runner->trial;
+    struct try_file file = {.name = run->name,
+                            .comment = "This experiment repeats a finding of sever try."};
+    struct error error = {0};
+    struct text path = {0};
+    if (row->fault != TRY_FINAL_AUDIT && row->fault != TRY_NO_FAULT) {
+        file.name = plan_fault_name(row->fault);
+        plan_add_steps_for_any_leader(trial, row, &file.timeline);
+        if (try_file_write(trial, &file, trial->directory_fd, trial->directory, &error) < 0)
+            try_set_error(trial, &error);
+    }
+    text_append(&path, "%s/%s.yaml", trial->directory, file.name);
+    text_append(&row->again, "sever run ");
+    report_append_shell_word(&row->again, text_get(&path));
+    text_free(&path);
+}
+
+/* Gives the result to the row in which the run has ended, or to a new one. */
+static void take_verdict(struct runner *runner, const struct active_run *run, struct try_row *row,
+                         const struct run_result *result)
+{
+    struct trial *trial = runner->trial;
+    size_t index = (size_t)(row - trial->rows);
+    if (!run->effects && runner->shared->lessons.loses_without_fault)
+        row = plan_insert_row(trial, index, TRY_NO_FAULT, "");
+    else if (row_has_ended_well(row) && run->effects > 1 && row_is_needed_for(result))
+        row = plan_insert_row(trial, index + 1, TRY_FINAL_AUDIT, "");
+    row->run = run->number;
+    row_take_result(trial, row, result);
+    if (row->state == TRY_FAIL)
+        write_repetition(runner, run, row);
+}
+
+/* A row whose own check was clean keeps its result. Any other would need the final audit. */
+static void take_interruption(struct trial *trial, struct try_row *row)
+{
+    struct text warning = {0};
+    if (row_has_ended_well(row))
+        return;
+    row->state = TRY_PENDING;
+    if (row->effect)
+        text_append(&warning,
+                    "'%s' did not end well, and its audit was interrupted; --only plays it again\n",
+                    text_get(&row->name));
+    collect_warnings(trial, text_get(&warning));
+    text_free(&warning);
+}
+
 static bool take_run(void *context, struct child_result *child)
 {
     struct runner *runner = context;
     struct trial *trial = runner->trial;
+    struct run_lessons *lessons = &runner->shared->lessons;
+    struct active_run *run = find_run(runner, child->number + 1);
     const struct run_result *result = &child->run;
-    read_effects(runner);
-    struct try_row *row = find_last_row(runner, result);
-    bool has_started = (result->operations > 0 && !result->lacks_server) || runner->effects > 0;
-    runner->is_held = false;
-    runner->took_ns += child->took_ns;
+    read_effects(runner, run);
+    struct try_row *row = find_present_row(trial, run);
+    bool has_started = run->effects > 0 || result->is_complete || lessons->loses_without_fault;
+    row->is_held = false;
     /* This row cannot fail, so its writes do not count as checked. */
     if (row->fault != TRY_SCRIPTS)
         trial->writes_checked += number_of(result->audit, "writes_checked");
@@ -185,90 +303,50 @@ static bool take_run(void *context, struct child_result *child)
     /* The table shows whether the others took over. */
     json_object_del(trial->warnings, failover_warning(FAILOVER_UNTESTED));
     if (child->cancelled) {
-        row->state = TRY_PENDING;
+        take_interruption(trial, row);
+    } else if (!run->effects && lessons->wants_new_start && runner->new_starts++ < NEW_STARTS_MAX) {
+        lessons->wants_new_start = false;
     } else if (!has_started && !runner->has_started && row->fault != TRY_SCRIPTS) {
         text_append(&trial->error, "%s", run_result_describe_error(result));
     } else {
-        row_take_result(trial, row, result);
-        if (row->state == TRY_FAIL)
-            write_repetition(runner, row);
-        print_finished_rows(runner);
+        take_verdict(runner, run, row, result);
+        runner->has_started = has_started;
     }
-    runner->has_started = has_started;
+    release_rows(trial, run);
+    run->number = 0;
+    rows_leave_out_repeats(trial);
+    if (run->effects || !trial->error.length)
+        output_print_rows(trial);
     return true;
 }
 
-/* Two rows get runs of their own, because they change the cluster: the power loss needs another
- * file system, and the scripts need another kind of restart. */
-static void run_pending_rows(struct runner *runner, uint64_t first_step_ns)
+/* Two clusters could disturb each other through a real server or directory. */
+static bool is_isolated(const struct cluster_facts *facts)
 {
-    struct trial *trial = runner->trial;
-    struct try_file file = {.name = runner->name,
-                            .comment = "sever try has run this experiment.",
-                            .timeline.next_ns = first_step_ns};
-    struct error error = {0};
-    runner->effects = 0;
-    snprintf(runner->name, sizeof(runner->name), "run-%u", ++runner->number);
-    for (size_t i = find_pending(trial); i < trial->row_count; i++) {
-        struct try_row *row = &trial->rows[i];
-        if ((row->fault == TRY_POWER || row->fault == TRY_SCRIPTS) && file.timeline.steps.length)
-            break;
-        if (row->state != TRY_PENDING)
-            continue;
-        row->run = runner->number;
-        plan_add_step(trial, row, &file.timeline);
-    }
-    if (try_file_write(trial, &file, trial->directory_fd, trial->directory, &error) < 0) {
-        try_set_error(trial, &error);
-        return;
-    }
-    children_run(
-        &(struct planner){.context = runner,
-                          .limit_ns = CHILDREN_NO_LIMIT, /* The child has limits of its own. */
-                          .work = do_run,
-                          .take = take_run,
-                          .show_progress = follow_run,
-                          .jobs = 1});
-}
-
-static bool lacks_writes(const struct trial *trial)
-{
-    if (signals_count() || trial->options.only_count || rows_decide(trial) != VERDICT_PASS)
-        return false;
-    return trial->writes_checked > 0 && trial->writes_checked < TRY_WRITES_MIN;
-}
-
-/* A clean table with few writes would say little. The last fault that was played is therefore
- * repeated after a longer load. */
-static void make_up_writes(struct runner *runner, uint64_t limit_s)
-{
-    struct trial *trial = runner->trial;
-    if (!lacks_writes(trial))
-        return;
-    uint64_t write_ns = runner->took_ns / trial->writes_checked;
-    uint64_t load_s = 2 + (TRY_WRITES_MIN - trial->writes_checked) * write_ns / NS_PER_S;
-    const struct try_row *last = &trial->rows[trial->row_count - 1];
-    while (last->state != TRY_PASS || last->fault == TRY_SCRIPTS) {
-        if (last == trial->rows)
-            return;
-        last--;
-    }
-    plan_insert_row(trial, trial->row_count, last->fault, text_get(&last->target));
-    text_append(&trial->rows[trial->row_count - 1].name, " again");
-    run_pending_rows(runner, (load_s < limit_s ? load_s : limit_s) * NS_PER_S);
+    const json_t *allowed = facts_find_key(facts, "cluster", "allow");
+    return allowed && !json_array_size(allowed) && !*facts->outside && !getenv("CI");
 }
 
 void try_run(struct trial *trial)
 {
-    struct runner runner = {.trial = trial};
-    while (!signals_count() && !trial->error.length && find_pending(trial) < trial->row_count)
-        run_pending_rows(&runner, 0);
-    make_up_writes(&runner, FIRST_LOAD_S);
-    make_up_writes(&runner, SECOND_LOAD_S);
-    if (lacks_writes(trial))
-        collect_warnings(trial, "the client is so slow that fewer than 300 writes were checked\n");
-    if (signals_count())
+    struct shared *shared =
+        mmap(NULL, sizeof(*shared), PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
+    struct runner runner = {.trial = trial,
+                            .shared = memory_must(shared == MAP_FAILED ? NULL : shared)};
+    for (size_t i = 0; i < CLUSTERS_MAX; i++)
+        runner.runs[i].watch = &shared->watches[i];
+    children_run(&(struct planner){.context = &runner,
+                                   .next = next_run,
+                                   .work = do_run,
+                                   .take = take_run,
+                                   .show_progress = follow_runs,
+                                   .takes_any_order = true,
+                                   .jobs = is_isolated(&trial->facts) ? CLUSTERS_MAX : 1});
+    trial->reactions = shared->lessons.reactions;
+    munmap(shared, sizeof(*shared));
+    trial->is_interrupted = signals_count() && !trial->error.length;
+    if (trial->is_interrupted)
         text_append(&trial->error, "interrupted");
     if (!trial->error.length)
-        print_finished_rows(&runner);
+        output_print_rows(trial);
 }

@@ -69,6 +69,8 @@ static struct table_basis observe(const struct trial *trial, const struct test *
         if (!belongs_to(test, row))
             continue;
         raise_to(&observed.failover_ns, json_object_get(row->effect, "others"), "after_ns");
+        if (row_find_accepting_ns(row) > observed.failover_ns)
+            observed.failover_ns = row_find_accepting_ns(row);
         raise_to(&observed.exit_ns, row_find_exit(row), "after_ns");
         raise_to(&observed.recovery_ns, row->effect, "back_after_ns");
         raise_to(&observed.length_ns, row->effect, "length_ns");
@@ -83,16 +85,18 @@ static struct table_basis observe(const struct trial *trial, const struct test *
     return observed;
 }
 
-static int save_test(const struct trial *trial, const struct test *test, struct error *error)
+static int save_test(struct trial *trial, const struct test *test, struct error *error)
 {
     struct try_file file = {.name = test->name, .comment = test->comment, .is_portable = true};
     file.basis = observe(trial, test);
     note_known_failures(trial, test->first_similar, test->last_similar, &file);
     note_known_failures(trial, test->first, test->last, &file);
+    file.timeline.reactions = &trial->reactions;
     file.timeline.partition_ns = expectations_partition_ns(&file.basis);
     for (size_t i = 0; i < trial->row_count; i++)
         if (belongs_to(test, &trial->rows[i]))
             plan_add_step(trial, &trial->rows[i], &file.timeline);
+    trial->has_saved |= file.timeline.steps.length > 0;
     if (file.timeline.steps.length)
         return try_file_write(trial, &file, trial->save_fd, trial->options.save, error);
     return 0;
@@ -126,7 +130,7 @@ static int save_search(const struct trial *trial, struct error *error)
     return code;
 }
 
-int try_save(const struct trial *trial, struct error *error)
+int try_save(struct trial *trial, struct error *error)
 {
     int code = 0;
     for (size_t i = 0; code == 0 && i < TESTS; i++)

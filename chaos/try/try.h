@@ -6,7 +6,7 @@
  * experiment plays as many rows as possible, because only within one cluster does isolating each
  * node in turn reach the leader. It audits the cluster after each fault, and ends at the first
  * trouble (chaos/run/pacing.h). Its failures therefore belong to its last row. The remaining rows
- * then get a new experiment, and with it a new cluster.
+ * get a new experiment, and with it a new cluster, while the final audit of the old one goes on.
  *
  * plan.c chooses the rows, file.c writes experiments, and runner.c runs them. rows.c fills the rows
  * from their results, words.c words them, output.c prints them, and save.c writes the tests. */
@@ -15,6 +15,7 @@
 
 #include <jansson.h>
 
+#include "chaos/check/liveness/steady.h"
 #include "chaos/draft/saved.h"
 #include "chaos/verdict/outcome.h"
 #include "chaos/verdict/result.h"
@@ -23,7 +24,7 @@
 enum { TRY_LIST_MAX = 16, TRY_WRITES_MIN = 300 };
 
 struct try_options {       /* The strings are borrowed. */
-    uint64_t partition_ns; /* With 0, a partition lasts until the others serve. */
+    uint64_t partition_ns; /* With 0, a partition lasts until the cluster has reacted. */
     const char *only[TRY_LIST_MAX];
     size_t only_count;
     const char *save;
@@ -42,6 +43,7 @@ enum try_fault {
     TRY_POWER,
     TRY_SCRIPTS, /* All nodes are killed, and restart through the scripts that other rows skip. */
     TRY_FINAL_AUDIT, /* This row has what a run has found after its last fault had ended well. */
+    TRY_NO_FAULT,    /* This row has the writes that a rehearsal has lost. */
     TRY_FAULTS,
 };
 
@@ -56,6 +58,9 @@ struct try_row {
     struct text reason; /* why it was skipped, is unknown or could not run */
     json_t *effect;     /* its entry in faults.json, or NULL */
     unsigned run;       /* the number of its experiment, from 1, or 0 */
+    bool is_held;       /* It has been played, and waits for the verdict of its run. */
+    bool is_printed;
+    bool is_left_out; /* Other rows of its kind have had the same finding. */
     bool knows_loss;
     uint64_t writes_checked, writes_lost;
     bool is_forgetful_cache;               /* The loss is behaviour, and no finding. */
@@ -73,7 +78,10 @@ struct trial {
     uint64_t writes_checked; /* the total of all final audits */
     json_t *warnings;        /* The keys of this object are the lines. */
     struct text error;       /* It has ended the command early. */
-    uint64_t progress_ns;    /* when a row or the progress was last shown */
+    bool is_interrupted;     /* That error is only a signal. */
+    bool has_saved;
+    struct steady_memory reactions; /* This is set when the rows have been played. */
+    uint64_t progress_ns;           /* when a row or the progress was last shown */
 };
 void try_free(struct trial *trial);
 void try_set_error(struct trial *trial, const struct error *error);
@@ -85,7 +93,7 @@ void try_run(struct trial *trial);
 /* Creates the directory for --save, and returns its descriptor. It fails if try_save would replace
  * a file there. */
 int try_open_tests(const char *directory, struct error *error);
-int try_save(const struct trial *trial, struct error *error);
+int try_save(struct trial *trial, struct error *error);
 
 void try_print_cluster(const struct trial *trial);
 /* Shows what the command is waiting for. It may be called often. */

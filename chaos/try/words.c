@@ -16,6 +16,26 @@ static bool hits_all_nodes(const struct try_row *row)
     return row->fault == TRY_KILL_ALL || row->fault == TRY_POWER || row->fault == TRY_SCRIPTS;
 }
 
+/* Appends the earlier phases of a group, as in "accept writes for 13 s, then ". */
+static void append_phases(const json_t *group, const char *const *phrases, struct text *out)
+{
+    const json_t *phases = json_object_get(group, "phases");
+    const char *last = phrases[row_parse_state(group, "service")];
+    struct text earlier = {0};
+    bool differs = false;
+    for (size_t i = 0; i + 1 < json_array_size(phases); i++) {
+        const json_t *phase = json_array_get(phases, i);
+        const char *phrase = phrases[row_parse_state(phase, "service")];
+        if (number_of(phase, "length_ns") < TRY_PHASE_MIN_NS)
+            continue;
+        text_append(&earlier, "%s for %.0f s, ", phrase, seconds_of(phase, "length_ns"));
+        differs |= strcmp(phrase, last) != 0;
+    }
+    if (differs)
+        text_append(out, "%sthen ", text_get(&earlier));
+    text_free(&earlier);
+}
+
 static void append_service(const struct try_row *row, const char *key, struct text *out)
 {
     static const char *const phrases[EFFECT_STATES] = {
@@ -24,6 +44,8 @@ static void append_service(const struct try_row *row, const char *key, struct te
         [EFFECT_SERVES] = "serve",
     };
     const json_t *group = json_object_get(row->effect, key);
+    if (row_state_of(row, key, "service") != EFFECT_SERVES)
+        append_phases(group, phrases, out);
     text_append(out, "%s", phrases[row_state_of(row, key, "service")]);
     if (number_of(group, "after_ns"))
         text_append(out, " after %.1f s", seconds_of(group, "after_ns"));
@@ -65,8 +87,10 @@ static void append_writes_and_reads(const struct try_row *row, struct text *out)
         text_append(out, "%s", reads == EFFECT_BLOCKS ? "block requests" : "");
         return;
     }
+    bool stops_reads = reads == EFFECT_REFUSES || reads == EFFECT_BLOCKS;
+    append_phases(json_object_get(row->effect, "affected"), phrases, out);
     text_append(out, "%s", phrases[writes]);
-    if (number_of(json_object_get(row->effect, "affected"), "stale_reads"))
+    if (row_has_stale_reads(row) && !stops_reads)
         text_append(out, ", stale reads");
     else if (reads == writes)
         text_append(out, " and reads");
@@ -74,6 +98,8 @@ static void append_writes_and_reads(const struct try_row *row, struct text *out)
         text_append(out, ", serve reads");
     else if (reads != EFFECT_NO_REQUESTS)
         text_append(out, ", %s reads", effect_state_name(reads));
+    if (row_has_stale_reads(row) && stops_reads)
+        text_append(out, ", after stale reads");
 }
 
 /* Returns whether all requests go to the node that the fault has hit. */
@@ -147,12 +173,22 @@ void words_append_cell(const struct trial *trial, const struct try_row *row, enu
 
 static const char *label_reason(const struct try_row *row)
 {
+    if (row->is_left_out)
+        return "left out";
     if (row->fault == TRY_SCRIPTS)
         return "not counted";
     return row->state == TRY_UNKNOWN ? "unknown" : "not tested";
 }
 
-void words_append_remark(const struct try_row *row, struct text *out)
+static const struct try_row *find_first_without_failover(const struct trial *trial)
+{
+    for (size_t i = 0; i < trial->row_count; i++)
+        if (row_lacks_failover(trial, &trial->rows[i]))
+            return &trial->rows[i];
+    return NULL;
+}
+
+void words_append_remark(const struct trial *trial, const struct try_row *row, struct text *out)
 {
     const json_t *lagging = json_object_get(row->effect, "lagging");
     const char *lacking =
@@ -167,6 +203,10 @@ void words_append_remark(const struct try_row *row, struct text *out)
         text_append(out, " had not caught up after 15 s, and still served stale reads");
     else if (lacking)
         text_append(out, "after 10 s, %s still lacked a write that another node returned", lacking);
+    else if (row->fault == TRY_NO_FAULT && row->findings[FINDING_LOSS].length)
+        text_append(out, "writes vanish without any fault, so Sever has injected none");
+    else if (row == find_first_without_failover(trial))
+        text_append(out, "no other node took over in this time; --for sets a longer wait");
 }
 
 void words_append_findings(const struct try_row *row, struct text *out)
@@ -182,6 +222,21 @@ void words_append_findings(const struct try_row *row, struct text *out)
                     (int)status);
 }
 
+/* Returns whether some partition has needed a failover, and none has caused one. */
+static bool has_never_reacted(const struct trial *trial)
+{
+    bool lacks_failover = false;
+    for (size_t i = 0; i < trial->row_count; i++) {
+        const struct try_row *row = &trial->rows[i];
+        if (!plan_leaves_minority(row->fault))
+            continue;
+        if (number_of(json_object_get(row->effect, "others"), "after_ns"))
+            return false;
+        lacks_failover |= row_lacks_failover(trial, row);
+    }
+    return lacks_failover;
+}
+
 static const char *describe_minority(const struct trial *trial,
                                      const struct minority_counts *minority)
 {
@@ -190,6 +245,10 @@ static const char *describe_minority(const struct trial *trial,
                "show what a minority does.";
     if (minority->shutdowns == minority->partitions && !minority->losses)
         return "The minority shut down. In the terms of CAP, it gave up availability (CP).";
+    if (has_never_reacted(trial) && !minority->losses)
+        return "The cluster never reacted with a failover, so this table does not show what it "
+               "would then give up. If it needs more time to notice a partition, use a longer "
+               "--for.";
     if (!plan_checks_writes(trial) && minority->writes)
         return "Nodes that were cut off kept serving. In the terms of CAP, they stayed available, "
                "but their consistency was not checked.";
@@ -211,7 +270,10 @@ static const char *describe_minority(const struct trial *trial,
     if (minority->losses)
         return "The minority stopped accepting writes, and yet acknowledged writes were lost. In "
                "the terms of CAP, the cluster was neither available nor consistent.";
-    if (minority->stale_reads || minority->reads)
+    if (minority->early_writes)
+        return "The minority accepted writes for a while, and then stopped. In the terms of CAP, "
+               "it chose consistency for writes (CP) only once it had noticed the partition.";
+    if (minority->reads)
         return "The minority accepted no writes, but served reads, which can be stale. In the "
                "terms of CAP, it chose consistency for writes (CP), and availability for reads.";
     return "The minority stopped serving. In the terms of CAP, it chose consistency over "

@@ -1,19 +1,18 @@
 #include "chaos/check/liveness/effect.h"
 
+#include <stdlib.h>
 #include <string.h>
 
+#include "proxy/base/array.h"
 #include "proxy/base/monotonic.h"
+#include "proxy/base/sorted.h"
 
-/* A node that keeps failing some requests, as with a dead shard, has short series by chance. */
-enum { SHORT_SERIES = 4, LONG_SERIES = 20, FEW_OUTAGES = 2 };
+enum { SERIES = 4 }; /* This many successes in a row show that a node is back after a failure. */
 #define PROMPT_NS (NS_PER_S / 2)
-#define HUNG_NS NS_PER_S
 
-struct tally {
-    size_t outages; /* Each is a series of failures. */
-    size_t series;  /* the number of successes since the last failure */
-    const struct history_operation *series_start, *last_success, *last;
-    bool is_waiting; /* The last failure is a timeout. */
+struct requests { /* Their times count from the beginning of the interval. */
+    struct phase_request *items;
+    size_t count;
 };
 
 const char *effect_state_name(enum effect_state state)
@@ -28,109 +27,218 @@ const char *effect_state_name(enum effect_state state)
     return names[state];
 }
 
-/* A request that outlasts the interval counts only if it had been hanging before its end. */
+/* ---- the requests of a node ------------------------------------------------------------------ */
+
 static bool is_in_scope(const struct effect_scope *scope, size_t node,
                         const struct history_operation *operation)
 {
-    if (operation->invoke_ns < scope->begin_ns)
-        return false;
-    if (operation->settled_ns > scope->end_ns && operation->invoke_ns + HUNG_NS > scope->end_ns)
+    if (operation->invoke_ns < scope->begin_ns || operation->invoke_ns > scope->end_ns)
         return false;
     return history_reads(operation->function) == scope->selects_reads &&
            strcmp(operation->node, scope->cluster->nodes[node]) == 0;
 }
 
-static struct tally count_requests(const struct effect_scope *scope, size_t node)
+static struct phase_request describe(const struct effect_scope *scope,
+                                     const struct history_operation *operation)
 {
-    struct tally tally = {0};
-    for (size_t i = 0; i < scope->history->count; i++) {
-        const struct history_operation *operation = &scope->history->operations[i];
-        if (!is_in_scope(scope, node, operation))
-            continue;
-        bool is_late = operation->settled_ns > scope->end_ns;
-        if ((history_is_answered(operation) || operation->is_doubtful) && !is_late) {
-            if (tally.series++ == 0)
-                tally.series_start = operation;
-            tally.last_success = operation;
-        } else {
-            tally.outages += tally.series > 0 || !tally.last;
-            tally.series = 0;
-            tally.is_waiting = operation->timed_out || is_late;
-        }
-        tally.last = operation;
-    }
-    return tally;
+    bool is_late = operation->settled_ns > scope->end_ns;
+    struct phase_request request = {.sent_ns = operation->invoke_ns - scope->begin_ns,
+                                    .ended_ns = (is_late ? scope->end_ns : operation->settled_ns) -
+                                                scope->begin_ns,
+                                    .outcome = EFFECT_REFUSES};
+    if (is_late || operation->timed_out)
+        request.outcome = EFFECT_BLOCKS;
+    else if (history_is_answered(operation) || operation->is_doubtful)
+        request.outcome = EFFECT_SERVES;
+    return request;
 }
 
-static uint64_t latency_ns(const struct history_operation *operation)
+static uint64_t latency_of(const struct phase_request *request)
 {
-    return operation->settled_ns - operation->invoke_ns;
+    return request->ended_ns - request->sent_ns;
 }
 
-static bool is_steady(const struct tally *tally, size_t long_series)
+/* The end of the interval or a watchdog may cut a request short. It then counts as blocked only if
+ * it has waited for half of the timeout, and for longer than the node's latest response took. */
+static struct requests collect(const struct effect_scope *scope, size_t node)
 {
-    if (tally->outages == 0)
-        return tally->series >= 2;
-    return tally->series >= (tally->outages > FEW_OUTAGES ? long_series : SHORT_SERIES);
-}
-
-static struct effect effect_of_node(const struct effect_scope *scope, size_t node,
-                                    size_t long_series)
-{
-    struct tally tally = count_requests(scope, node);
-    uint64_t middle_ns = scope->begin_ns + (scope->end_ns - scope->begin_ns) / 2;
+    struct requests all = {0};
+    uint64_t response_ns = 0;
     /* If the calibration has found no port, the node's operations fail without being sent. */
-    bool has_no_port =
-        scope->cluster->client.calibrates && node_set_has(scope->cluster->clientless, node);
-    if (!tally.last || has_no_port)
-        return (struct effect){EFFECT_NO_REQUESTS, 0};
-    if (!tally.last_success || tally.last_success->settled_ns < middle_ns) {
-        bool hangs = tally.is_waiting || tally.series > 0; /* The next request is in flight. */
-        return (struct effect){hangs ? EFFECT_BLOCKS : EFFECT_REFUSES, 0};
+    if (scope->cluster->client.calibrates && node_set_has(scope->cluster->clientless, node))
+        return all;
+    for (size_t i = 0; i < scope->history->count; i++) {
+        if (!is_in_scope(scope, node, &scope->history->operations[i]))
+            continue;
+        struct phase_request request = describe(scope, &scope->history->operations[i]);
+        uint64_t waited_ns = latency_of(&request);
+        if (request.outcome != EFFECT_BLOCKS)
+            response_ns = waited_ns;
+        else if (waited_ns < scope->timeout_ns / 2 || waited_ns < response_ns)
+            continue;
+        ARRAY_APPEND(all.items, all.count, request);
     }
-    if (!is_steady(&tally, long_series))
-        return (struct effect){EFFECT_SERVES_IN_PART, 0};
-    uint64_t after_ns = tally.series_start->settled_ns - scope->begin_ns;
-    bool was_prompt = after_ns <= PROMPT_NS + 2 * latency_ns(tally.last);
-    return (struct effect){EFFECT_SERVES, was_prompt && tally.outages == 0 ? 0 : after_ns};
+    return all;
+}
+
+static int compare_times(const void *left, const void *right)
+{
+    return COMPARE(*(const uint64_t *)left, *(const uint64_t *)right);
+}
+
+static uint64_t find_median_latency_ns(const struct requests *all)
+{
+    uint64_t *times_ns = memory_allocate_zeroed(all->count + 1, sizeof(*times_ns));
+    size_t count = 0;
+    for (size_t i = 0; i < all->count; i++)
+        if (all->items[i].outcome == EFFECT_SERVES)
+            times_ns[count++] = latency_of(&all->items[i]);
+    qsort(times_ns, count, sizeof(*times_ns), compare_times);
+    uint64_t median_ns = times_ns[count ? (count - 1) / 2 : 0];
+    free(times_ns);
+    return median_ns;
+}
+
+/* Returns the earliest end of a success from this request on, or UINT64_MAX. */
+static uint64_t find_next_success_ns(const struct requests *all, size_t first)
+{
+    uint64_t next_ns = UINT64_MAX;
+    for (size_t i = first; i < all->count && all->items[i].sent_ns < next_ns; i++) {
+        const struct phase_request *request = &all->items[i];
+        if (request->outcome == EFFECT_SERVES && request->ended_ns < next_ns)
+            next_ns = request->ended_ns;
+    }
+    return next_ns;
+}
+
+/* Returns the end of the last interruption, or 0. That is a phase of failures, or a time in which
+ * a request has failed or waited and no other has succeeded. Many stores merely queue their
+ * requests during an election. */
+static uint64_t find_resumption_ns(const struct requests *all, uint64_t latency_ns)
+{
+    for (size_t i = all->count; i-- > 0;) {
+        const struct phase_request *request = &all->items[i];
+        uint64_t next_ns = find_next_success_ns(all, i);
+        bool is_slow = next_ns > request->sent_ns + PROMPT_NS + 2 * latency_ns;
+        if (next_ns != UINT64_MAX && (is_slow || request->phase != EFFECT_SERVES))
+            return next_ns;
+    }
+    return 0;
+}
+
+/* ---- during a fault -------------------------------------------------------------------------- */
+
+static void add_phase(struct effect *effect, enum effect_state state, uint64_t begin_ns,
+                      uint64_t end_ns)
+{
+    if (effect->phase_count < EFFECT_PHASES_MAX)
+        effect->phase_count++;
+    effect->phases[effect->phase_count - 1] = (struct effect_phase){state, end_ns - begin_ns};
+    effect->state = state;
+    effect->changed_ns = begin_ns;
+    if (state >= EFFECT_SERVES_IN_PART)
+        effect->accepted_ns = end_ns;
+}
+
+/* A request that ends a time of blocking may have waited for most of its timeout. */
+static uint64_t find_change_ns(const struct phase_request *next)
+{
+    return next[-1].phase == EFFECT_BLOCKS ? next->ended_ns : next->sent_ns;
+}
+
+static struct effect effect_of_node(const struct effect_scope *scope, size_t node)
+{
+    struct requests all = collect(scope, node);
+    struct effect effect = {.latency_ns = find_median_latency_ns(&all)};
+    uint64_t begin_ns = 0;
+    phases_assign(all.items, all.count);
+    for (size_t i = 0; i < all.count; i++) {
+        const struct phase_request *request = &all.items[i];
+        if (request->outcome == request->phase || request->phase == EFFECT_SERVES_IN_PART)
+            effect.seen_ns = request->ended_ns;
+        if (i + 1 == all.count) {
+            add_phase(&effect, request->phase, begin_ns, scope->end_ns - scope->begin_ns);
+        } else if (request[1].phase != request->phase && find_change_ns(request + 1) > begin_ns) {
+            add_phase(&effect, request->phase, begin_ns, find_change_ns(request + 1));
+            begin_ns = find_change_ns(request + 1);
+        }
+    }
+    if (effect.state == EFFECT_SERVES)
+        effect.changed_ns = effect.after_ns = find_resumption_ns(&all, effect.latency_ns);
+    free(all.items);
+    return effect;
+}
+
+static bool serves_better(const struct effect *one, const struct effect *other)
+{
+    if (one->accepted_ns != other->accepted_ns)
+        return one->accepted_ns > other->accepted_ns;
+    if (one->state != other->state)
+        return one->state > other->state;
+    return one->after_ns < other->after_ns;
 }
 
 struct effect effect_of_group(const struct effect_scope *scope, node_set nodes)
 {
     struct effect best = {0};
     for (; nodes; nodes &= nodes - 1) {
-        struct effect own = effect_of_node(scope, node_set_first(nodes), LONG_SERIES);
-        if (own.state > best.state || (own.state == best.state && own.after_ns < best.after_ns))
+        struct effect own = effect_of_node(scope, node_set_first(nodes));
+        if (serves_better(&own, &best))
             best = own;
     }
     return best;
 }
 
+/* ---- after a fault --------------------------------------------------------------------------- */
+
+/* Returns the number of successes with which the requests end. */
+static size_t measure_series(const struct requests *all)
+{
+    size_t length = 0;
+    while (length < all->count && all->items[all->count - 1 - length].outcome == EFFECT_SERVES)
+        length++;
+    return length;
+}
+
 size_t effect_count_serving(const struct effect_scope *scope)
 {
     size_t count = 0;
-    for (size_t node = 0; node < scope->cluster->node_count; node++)
-        count += count_requests(scope, node).series > 0;
+    for (size_t node = 0; node < scope->cluster->node_count; node++) {
+        struct requests all = collect(scope, node);
+        count += measure_series(&all) > 0;
+        free(all.items);
+    }
     return count;
 }
 
-/* A store that always fails some requests would rarely have a long series on all nodes at once.
- * The audit finds a dead shard anyway. */
+/* A short series is enough, because a store that always fails some requests would rarely have a
+ * long one on all nodes at once. The audit finds a dead shard anyway. */
+static bool find_return(const struct effect_scope *scope, size_t node, uint64_t *after_ns)
+{
+    struct requests all = collect(scope, node);
+    size_t series = measure_series(&all);
+    bool has_failed = series < all.count;
+    bool is_back = series >= (has_failed ? SERIES : SERIES / 2) &&
+                   all.items[all.count - 1].ended_ns >= (scope->end_ns - scope->begin_ns) / 2;
+    if (is_back) {
+        *after_ns = all.items[all.count - series].ended_ns;
+        if (!has_failed && *after_ns <= PROMPT_NS + 2 * latency_of(&all.items[all.count - 1]))
+            *after_ns = 0;
+    }
+    free(all.items);
+    return is_back;
+}
+
 bool effect_find_return(const struct effect_scope *scope, size_t count, uint64_t *after_ns)
 {
-    uint64_t sorted_ns[EXPERIMENT_NODES_MAX] = {0};
+    uint64_t times_ns[EXPERIMENT_NODES_MAX] = {0};
     size_t serving = 0;
-    for (size_t node = 0; node < scope->cluster->node_count; node++) {
-        struct effect own = effect_of_node(scope, node, SHORT_SERIES);
-        if (own.state != EFFECT_SERVES)
-            continue;
-        size_t place = serving++;
-        for (; place > 0 && sorted_ns[place - 1] > own.after_ns; place--)
-            sorted_ns[place] = sorted_ns[place - 1];
-        sorted_ns[place] = own.after_ns;
-    }
+    for (size_t node = 0; node < scope->cluster->node_count; node++)
+        if (find_return(scope, node, &times_ns[serving]))
+            serving++;
     if (serving < count)
         return false;
-    *after_ns = count ? sorted_ns[count - 1] : 0;
+    qsort(times_ns, serving, sizeof(*times_ns), compare_times);
+    *after_ns = count ? times_ns[count - 1] : 0;
     return true;
 }

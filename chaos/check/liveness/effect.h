@@ -3,18 +3,10 @@
 #ifndef SEVER_CHAOS_CHECK_LIVENESS_EFFECT_H
 #define SEVER_CHAOS_CHECK_LIVENESS_EFFECT_H
 
+#include "chaos/check/liveness/phases.h"
 #include "chaos/experiment/cluster.h"
 #include "chaos/history/history.h"
 
-/* The states are ordered. A group has the highest state of any of its nodes. */
-enum effect_state {
-    EFFECT_NO_REQUESTS,
-    EFFECT_REFUSES,
-    EFFECT_BLOCKS,         /* Its requests time out. */
-    EFFECT_SERVES_IN_PART, /* Some requests succeed in the second half of the interval. */
-    EFFECT_SERVES,         /* The interval ends with a series of successes. */
-    EFFECT_STATES,
-};
 const char *effect_state_name(enum effect_state state);
 
 struct effect_scope {
@@ -22,15 +14,28 @@ struct effect_scope {
     const struct experiment_cluster *cluster;
     bool selects_reads; /* Otherwise only writes count. Probes are reads. */
     uint64_t begin_ns, end_ns;
+    uint64_t timeout_ns; /* that of the requests */
 };
 
-struct effect {
-    enum effect_state state;
-    /* With EFFECT_SERVES, the final series began this long into the interval. It is 0 if the
-     * service was never interrupted. */
+enum { EFFECT_PHASES_MAX = 4 };
+
+struct effect {              /* Its times count from the beginning of the interval. */
+    enum effect_state state; /* that of the last phase */
+    /* With EFFECT_SERVES, the service resumed at this time. It is 0 if it was never interrupted. */
     uint64_t after_ns;
+    uint64_t changed_ns;  /* when the last phase began, or the service resumed */
+    uint64_t seen_ns;     /* when the latest request ended that fits the last phase */
+    uint64_t accepted_ns; /* when the last phase with successes ended, or 0 */
+    uint64_t latency_ns;  /* the median of the successes */
+    /* If there are more phases, those before the last one are left out. */
+    struct effect_phase {
+        enum effect_state state;
+        uint64_t length_ns;
+    } phases[EFFECT_PHASES_MAX];
+    size_t phase_count;
 };
 
+/* Returns the effect of the node that serves best, or else of the one that has served longest. */
 struct effect effect_of_group(const struct effect_scope *scope, node_set nodes);
 /* Returns the number of nodes whose last request has succeeded. */
 size_t effect_count_serving(const struct effect_scope *scope);

@@ -92,7 +92,8 @@ static int check_step(const struct experiment *experiment, const struct experime
                          "a step that is sent to a running cluster cannot have a command: run it "
                          "with severctl lab exec");
     if (step->awaits_service)
-        return error_set(error, -EINVAL, "'until: others serve' works only in a timeline");
+        return error_set(error, -EINVAL, "'until: %s' works only in a timeline",
+                         step_name_until(step));
     if (needs_disks && !experiment->cluster.has_disks)
         return error_set(error, -EINVAL, STEP_DISKS_ADVICE);
     return 0;

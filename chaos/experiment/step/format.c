@@ -131,7 +131,7 @@ void step_format(const struct experiment_step *step, struct text *out)
     trigger_format(step, out);
     step_format_action(step, out);
     if (step->limit_ns)
-        text_append(out, ", until: %s", step->awaits_service ? "others serve" : "new leader");
+        text_append(out, ", until: %s", step_name_until(step));
     if (step->limit_ns && step->limit_ns != STEP_UNTIL_LIMIT_NS) {
         text_append(out, ", limit: ");
         step_format_number(out, RULESET_PARAMETER_NS, step->limit_ns);

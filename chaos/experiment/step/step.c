@@ -262,10 +262,11 @@ bool step_equal(const struct experiment_step *a, const struct experiment_step *b
                 a->both_ways == b->both_ways && a->command.count == b->command.count &&
                 a->within_ns == b->within_ns && a->retry_ns == b->retry_ns &&
                 a->needs_fault == b->needs_fault && a->limit_ns == b->limit_ns &&
-                a->awaits_service == b->awaits_service && a->is_final == b->is_final &&
-                same_fault(&a->fault, &b->fault) && clock_rule_same(&a->clock, &b->clock) &&
-                a->except.count == b->except.count && same_disk(&a->disk, &b->disk) &&
-                same_trigger(&a->when, &b->when) && strcmp(a->workload, b->workload) == 0;
+                a->awaits_service == b->awaits_service && a->awaits_steady == b->awaits_steady &&
+                a->is_final == b->is_final && same_fault(&a->fault, &b->fault) &&
+                clock_rule_same(&a->clock, &b->clock) && a->except.count == b->except.count &&
+                same_disk(&a->disk, &b->disk) && same_trigger(&a->when, &b->when) &&
+                strcmp(a->workload, b->workload) == 0;
     for (size_t i = 0; same && i < a->group_count; i++)
         same = same_group(&a->groups[i], &b->groups[i]);
     for (size_t i = 0; same && i < a->command.count; i++)
@@ -297,4 +298,11 @@ uint64_t step_find_end_ns(const struct experiment_step *steps, size_t count, siz
         if (step_ends_entirely(&steps[i], step))
             return steps[i].at_ns;
     return UINT64_MAX;
+}
+
+const char *step_name_until(const struct experiment_step *step)
+{
+    if (step->awaits_steady)
+        return "steady";
+    return step->awaits_service ? "others serve" : "new leader";
 }

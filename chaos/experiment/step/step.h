@@ -74,6 +74,7 @@ struct experiment_step {
     /* With `until`, for_ns counts from when another node leads, and the whole fault lasts at most
      * this long. Otherwise this is 0. */
     uint64_t limit_ns;
+    bool awaits_steady;  /* With `until: steady`, the next member is set too. */
     bool awaits_service; /* With `until: others serve`, for_ns is the least length instead. */
     struct experiment_trigger when;
     enum experiment_action action;
@@ -193,5 +194,8 @@ void step_format_action(const struct experiment_step *step, struct text *out);
 void step_append_quoted(struct text *out, const char *string);
 /* Returns true if the two steps do the same at the same time, however they were written. */
 bool step_equal(const struct experiment_step *a, const struct experiment_step *b);
+
+/* Returns the value of the key `until` of a step that has it. */
+const char *step_name_until(const struct experiment_step *step);
 
 #endif

@@ -290,11 +290,12 @@ static int read_until(const struct reader *reader, const struct document_node *n
         limit = NULL;
     if (!until)
         return limit ? reader_refuse(reader, limit, "'limit' needs 'until: new leader'") : 0;
-    step->awaits_service = strcmp(until->text ?: "", "others serve") == 0;
+    step->awaits_steady = strcmp(until->text ?: "", "steady") == 0;
+    step->awaits_service = step->awaits_steady || strcmp(until->text ?: "", "others serve") == 0;
     if (!step->awaits_service && strcmp(until->text ?: "", "new leader") != 0)
-        return reader_refuse(
-            reader, until,
-            "'until' must be 'new leader' or 'others serve': use 'for' to give a fixed length");
+        return reader_refuse(reader, until,
+                             "'until' must be 'new leader', 'others serve' or 'steady': use 'for' "
+                             "to give a fixed length");
     const char *reason = why_no_takeover(reader->experiment, step);
     if (reason)
         return reader_refuse(reader, until, "%s", reason);

@@ -4,10 +4,11 @@
 
 #include <string.h>
 
-#include "chaos/check/liveness/effect.h"
+#include "chaos/check/liveness/steady.h"
 #include "proxy/base/monotonic.h"
 
 #define SLOT_NS (200 * NS_PER_MS)
+#define TIMEOUT_NS (4 * SLOT_NS)
 
 static char names[][RULESET_NAME_MAX] = {"n1", "n2"};
 static const struct experiment_cluster cluster = {.nodes = names, .node_count = 2};
@@ -19,10 +20,11 @@ static struct effect_scope scope_of(const char *first, const char *second)
     for (size_t node = 0; node < 2; node++) {
         const char *pattern = node == 0 ? first : second;
         for (size_t i = 0; pattern[i]; i++) {
-            struct history_operation write = {.function = HISTORY_WRITE,
-                                              .invoke_ns = i * SLOT_NS,
-                                              .settled_ns = i * SLOT_NS + NS_PER_MS,
-                                              .timed_out = pattern[i] == 'T'};
+            struct history_operation write = {
+                .function = HISTORY_WRITE,
+                .invoke_ns = i * SLOT_NS,
+                .settled_ns = i * SLOT_NS + (pattern[i] == 'T' ? TIMEOUT_NS : NS_PER_MS),
+                .timed_out = pattern[i] == 'T'};
             write.outcome = pattern[i] == '+' ? HISTORY_OK : HISTORY_UNKNOWN;
             memcpy(write.node, cluster.nodes[node], sizeof("n1"));
             if (pattern[i] != '.')
@@ -30,7 +32,7 @@ static struct effect_scope scope_of(const char *first, const char *second)
         }
     }
     history_sort(&history);
-    return (struct effect_scope){&history, &cluster, false, 0, strlen(first) * SLOT_NS};
+    return (struct effect_scope){&history, &cluster, false, 0, strlen(first) * SLOT_NS, TIMEOUT_NS};
 }
 
 static void expect(const char *first, const char *second, enum effect_state state, uint64_t slots)
@@ -53,16 +55,15 @@ static void early_successes_are_no_service(void **state)
 {
     (void)state;
     expect("+++-------", "", EFFECT_REFUSES, 0);
-    expect("+++T....T.", "", EFFECT_BLOCKS, 0);
-    expect("++++......", "", EFFECT_BLOCKS, 0);
+    expect("+++T...T...", "", EFFECT_BLOCKS, 0);
     expect("..........", "", EFFECT_NO_REQUESTS, 0);
 }
 
 static void a_lucky_series_does_not_hide_a_dead_shard(void **state)
 {
     (void)state;
-    expect("++-+-++-+++++", "", EFFECT_SERVES_IN_PART, 0);
-    expect("++-+-++-++++++++++++++++++++", "", EFFECT_SERVES, 8);
+    expect("++-+-++--+-+++++", "", EFFECT_SERVES_IN_PART, 0);
+    expect("++-+--+-++++++++++++++++++++", "", EFFECT_SERVES, 8);
 }
 
 static void the_slowest_node_that_is_needed_ends_a_recovery(void **state)
@@ -81,10 +82,79 @@ static void the_slowest_node_that_is_needed_ends_a_recovery(void **state)
     assert_false(effect_find_return(&scope, 2, &after_ns));
 }
 
+static void no_single_request_decides(void **state)
+{
+    (void)state;
+    expect("--------T....", "", EFFECT_REFUSES, 0);
+    expect("--------T", "", EFFECT_REFUSES, 0);
+    expect("++++++++++T++", "", EFFECT_SERVES, 0);
+    expect("++++++++++++-", "", EFFECT_SERVES, 0);
+}
+
+static void a_group_has_the_phases_of_the_node_that_served_longest(void **state)
+{
+    (void)state;
+    struct effect_scope scope = scope_of("+++++++++++++-----", "TTTTTTTTTTTTTT");
+    struct effect effect = effect_of_group(&scope, node_set_all(2));
+    assert_int_equal(effect.phase_count, 2);
+    assert_int_equal(effect.phases[0].state, EFFECT_SERVES);
+    assert_int_equal(effect.phases[0].length_ns, 13 * SLOT_NS);
+    assert_int_equal(effect.state, EFFECT_REFUSES);
+}
+
+enum { NEVER = 500, MINIMUM = 25, LIMIT = 450 };
+
+/* Isolates n1, which stops in one slot, while n2 begins to serve in another. Returns the slot in
+ * which the fault ends. */
+static size_t isolate(size_t stop, size_t failover, struct steady_memory *memory)
+{
+    char first[NEVER] = "", second[NEVER] = "";
+    struct steady_fault fault = {.affected = 1,
+                                 .others = 2,
+                                 .minimum_ns = MINIMUM * SLOT_NS,
+                                 .limit_ns = LIMIT * SLOT_NS,
+                                 .is_partition = true,
+                                 .is_isolation = true};
+    size_t slot = 0;
+    do {
+        first[slot] = slot < stop ? '+' : '-';
+        second[slot] = slot < failover ? '-' : '+';
+        slot++;
+        fault.scope = scope_of(first, second);
+    } while (steady_decide(&fault, memory) != STEADY_ENDS);
+    steady_remember(&fault, 0, memory);
+    return slot;
+}
+
+static void a_fault_lasts_until_every_node_is_steady(void **state)
+{
+    (void)state;
+    assert_int_equal(isolate(0, 5, &(struct steady_memory){0}), MINIMUM);
+    assert_int_equal(isolate(0, 30, &(struct steady_memory){0}), 38);
+    assert_int_equal(isolate(35, 30, &(struct steady_memory){0}), 43);
+    assert_int_equal(isolate(0, 300, &(struct steady_memory){0}), 338);
+}
+
+static void the_long_wait_for_a_failover_happens_once(void **state)
+{
+    (void)state;
+    struct steady_memory none = {0}, slow = {0};
+    assert_int_equal(isolate(0, NEVER, &none), LIMIT);
+    assert_int_equal(isolate(0, NEVER, &none), MINIMUM);
+    assert_int_equal(isolate(0, 3, &slow), MINIMUM);
+    assert_int_equal(isolate(65, 100, &slow), 113);
+    assert_int_equal(isolate(NEVER, 0, &slow), 73);
+    assert_int_equal(isolate(0, NEVER, &slow), 241);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_group_serves_once_one_node_does),
+        cmocka_unit_test(no_single_request_decides),
+        cmocka_unit_test(a_group_has_the_phases_of_the_node_that_served_longest),
+        cmocka_unit_test(a_fault_lasts_until_every_node_is_steady),
+        cmocka_unit_test(the_long_wait_for_a_failover_happens_once),
         cmocka_unit_test(early_successes_are_no_service),
         cmocka_unit_test(a_lucky_series_does_not_hide_a_dead_shard),
         cmocka_unit_test(the_slowest_node_that_is_needed_ends_a_recovery),

@@ -1,0 +1,91 @@
+#include "chaos/check/liveness/steady.h"
+
+#include <assert.h>
+
+#include "proxy/base/monotonic.h"
+
+#define WINDOW_MIN_NS (1500 * NS_PER_MS)  /* In this time, a minority's reads become stale. */
+#define FAILOVER_MARGIN_NS (8 * NS_PER_S) /* An election may need several rounds. */
+enum { WINDOW_LATENCIES = 3, WINDOWS_PER_FAILOVER = 8, ERRATIC_WINDOWS = 3, FAILOVER_FACTOR = 2 };
+
+static uint64_t longer(uint64_t one_ns, uint64_t other_ns)
+{
+    return one_ns > other_ns ? one_ns : other_ns;
+}
+
+uint64_t steady_find_wait_ns(const struct steady_fault *fault, const struct steady_memory *memory)
+{
+    bool knows_pace = memory->has_waited || (memory->failover_ns && !fault->is_isolation);
+    if (!knows_pace)
+        return fault->limit_ns;
+    if (!memory->failover_ns)
+        return fault->minimum_ns;
+    uint64_t allowed_ns = FAILOVER_FACTOR * memory->failover_ns + FAILOVER_MARGIN_NS;
+    return allowed_ns < fault->limit_ns ? allowed_ns : fault->limit_ns;
+}
+
+/* The history lacks the requests in flight, so a node that has fallen silent may be blocking. */
+static bool is_steady(const struct effect_scope *scope, const struct effect *effect,
+                      uint64_t window_ns)
+{
+    uint64_t elapsed_ns = scope->end_ns - scope->begin_ns;
+    if (effect->state == EFFECT_SERVES && elapsed_ns > effect->seen_ns + window_ns)
+        return false;
+    return elapsed_ns >= effect->changed_ns + window_ns;
+}
+
+/* A client that waits for its writes may not get to read at all. */
+static bool are_all_steady(const struct steady_fault *fault, uint64_t window_ns)
+{
+    struct effect_scope of_reads = fault->scope;
+    of_reads.selects_reads = true;
+    for (node_set left = fault->affected | fault->others; left; left &= left - 1) {
+        node_set node = node_set_of(node_set_first(left));
+        struct effect service = effect_of_group(&fault->scope, node);
+        struct effect reads = effect_of_group(&of_reads, node);
+        if (service.state == EFFECT_NO_REQUESTS || !is_steady(&fault->scope, &service, window_ns))
+            return false;
+        if (of_reads.end_ns < of_reads.begin_ns + reads.changed_ns + window_ns)
+            return false;
+    }
+    return true;
+}
+
+enum steady_wait steady_decide(const struct steady_fault *fault, const struct steady_memory *memory)
+{
+    uint64_t elapsed_ns = fault->scope.end_ns - fault->scope.begin_ns;
+    uint64_t minimum_ns = fault->minimum_ns;
+    assert(minimum_ns <= fault->limit_ns && !(fault->affected & fault->others));
+    if (fault->is_partition && memory->reaction_ns)
+        minimum_ns = longer(minimum_ns, memory->reaction_ns + WINDOW_MIN_NS);
+    if (elapsed_ns >= fault->limit_ns)
+        return STEADY_ENDS;
+    if (elapsed_ns < minimum_ns)
+        return STEADY_AWAITS_MINIMUM;
+    struct effect others = effect_of_group(&fault->scope, fault->others);
+    bool lacks_service = fault->others && others.state != EFFECT_SERVES;
+    if (lacks_service && elapsed_ns < steady_find_wait_ns(fault, memory))
+        return STEADY_AWAITS_FAILOVER;
+    uint64_t window_ns = longer(WINDOW_MIN_NS, WINDOW_LATENCIES * others.latency_ns);
+    window_ns = longer(window_ns, others.after_ns / WINDOWS_PER_FAILOVER);
+    uint64_t extension_ns = fault->scope.timeout_ns + ERRATIC_WINDOWS * window_ns;
+    if (elapsed_ns >= longer(minimum_ns, others.after_ns) + extension_ns)
+        return STEADY_ENDS;
+    return are_all_steady(fault, window_ns) ? STEADY_ENDS : STEADY_AWAITS_NODES;
+}
+
+void steady_remember(const struct steady_fault *fault, uint64_t exit_ns,
+                     struct steady_memory *memory)
+{
+    struct effect others = effect_of_group(&fault->scope, fault->others);
+    struct effect affected = effect_of_group(&fault->scope, fault->affected);
+    bool lacked_service =
+        fault->others && (others.state != EFFECT_SERVES || others.after_ns > fault->minimum_ns);
+    memory->failover_ns = longer(memory->failover_ns, others.after_ns);
+    memory->has_waited |= lacked_service && fault->limit_ns > fault->minimum_ns;
+    if (!fault->is_partition)
+        return;
+    memory->reaction_ns = longer(memory->reaction_ns, exit_ns);
+    if (affected.state < EFFECT_SERVES_IN_PART)
+        memory->reaction_ns = longer(memory->reaction_ns, affected.accepted_ns);
+}

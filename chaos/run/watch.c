@@ -1,0 +1,32 @@
+#include "chaos/run/watch.h"
+
+#include <stdarg.h>
+#include <stdio.h>
+
+void watch_note_activity(struct run_watch *watch, const char *format, ...)
+{
+    va_list arguments;
+    if (!watch)
+        return;
+    va_start(arguments, format);
+    vsnprintf(watch->activity, sizeof(watch->activity), format, arguments);
+    va_end(arguments);
+}
+
+void watch_note_response(struct run_watch *watch, const char *node,
+                         const struct history_operation *operation)
+{
+    if (watch)
+        snprintf(watch->response, sizeof(watch->response), "%s: %s", node,
+                 history_is_answered(operation) ? "ok" : operation->reason);
+}
+
+void watch_note_history(struct run_watch *watch, const struct history *history)
+{
+    const struct history_operation *last = NULL;
+    for (size_t i = 0; watch && i < history->count; i++)
+        if (!last || history->operations[i].settled_ns > last->settled_ns)
+            last = &history->operations[i];
+    if (last)
+        watch_note_response(watch, last->node, last);
+}

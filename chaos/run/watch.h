@@ -1,0 +1,23 @@
+/* Shows what a run is doing to the command that has started it. They share this memory without a
+ * lock, because a torn line is soon replaced. The last byte of each text stays 0. */
+#ifndef SEVER_CHAOS_RUN_WATCH_H
+#define SEVER_CHAOS_RUN_WATCH_H
+
+#include "chaos/history/history.h"
+
+enum { WATCH_TEXT_MAX = 200 };
+
+struct run_watch {
+    char activity[WATCH_TEXT_MAX]; /* what the run is waiting for */
+    char response[WATCH_TEXT_MAX]; /* the latest response, with its node */
+};
+
+/* Each of these accepts NULL as the watch. */
+void watch_note_activity(struct run_watch *watch, const char *format, ...)
+    __attribute__((format(printf, 2, 3)));
+void watch_note_response(struct run_watch *watch, const char *node,
+                         const struct history_operation *operation);
+/* Notes the response that has arrived last. */
+void watch_note_history(struct run_watch *watch, const struct history *history);
+
+#endif
