@@ -241,3 +241,12 @@ def test_a_server_that_cannot_be_allowed_is_refused():
     for server, advice in [('6379', 'HOST:PORT'), ('@name', 'abstract'),
                            ('/run/postgresql', 'not a Unix socket')]:
         assert advice in run_try(CANNOT_RUN, SERVER, '--allow', server)
+
+
+def test_a_second_postgres_gets_its_own_socket_and_lock_file(redis, postgres):
+    before = describe_machine()
+    run_try(CANNOT_RUN, 'initdb --no-sync -A trust -U developer data && pg_ctl -D data -l log start'
+            ' && psql -c "create table orders as select 2"; pg_ctl -D data stop; exit 1',
+            prefix=AS_NOBODY)
+    assert 'SELECT 1' in Path('../out/survey/launcher.log').read_text()
+    assert describe_machine() == before
