@@ -119,8 +119,8 @@ struct experiment_cluster {
     struct experiment_words private_directories; /* absolute paths, private to each lab node */
     char subnet[128];                            /* the lab's subnet, or "" for the default */
     char dns[RULESET_NAME_MAX]; /* In a lab, this node is the name server. "" means none. */
-    bool is_closed;             /* The file has the key `allow`, whose list may be empty. */
     struct experiment_words allowed;
+    bool is_closed;  /* The file has the key `allow`, whose list may be empty. */
     bool privileged; /* Programs in a lab keep capabilities that reach beyond their node. */
     struct experiment_port ports[EXPERIMENT_PORTS_MAX];
     size_t port_count;
