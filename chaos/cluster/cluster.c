@@ -170,6 +170,7 @@ int cluster_create(const struct cluster_setup *setup, struct real_cluster **out,
         return error_set_at(error, -EOPNOTSUPP, "cluster.network",
                             "power loss and disk faults need a mount namespace for each node: "
                             "write 'network: lab'");
+    cluster_load_secrets(setup->experiment);
     node_settings_log_in(setup->experiment, setup->file_directory ?: ".", 0);
     int code = cluster_raise_file_limit(setup->experiment, error);
     if (code == 0)

@@ -24,10 +24,11 @@ static const struct experiment_launch *launch_of(const struct node_settings *nod
 }
 
 /* A text with variables such as {address} stays as it is. */
-static char *expand(const char *template)
+static char *expand(const struct node_settings *node, const char *template)
 {
     char *text = NULL;
-    experiment_expand(template, NULL, 0, &text, &(struct error){0});
+    experiment_expand(template, node->cluster->secrets, node->cluster->secret_count, &text,
+                      &(struct error){0});
     return text ?: memory_copy_text(template);
 }
 
@@ -50,11 +51,12 @@ static char *read_file(const char *path)
 
 /* ---- variables ------------------------------------------------------------------------------- */
 
-static char *find_in_pairs(const struct experiment_pair *pairs, size_t count, const char *name)
+static char *find_in_pairs(const struct node_settings *node, const struct experiment_pair *pairs,
+                           size_t count, const char *name)
 {
     for (size_t i = 0; i < count; i++)
         if (strcmp(pairs[i].key, name) == 0 && *pairs[i].value)
-            return expand(pairs[i].value);
+            return expand(node, pairs[i].value);
     return NULL;
 }
 
@@ -89,8 +91,9 @@ static char *find_in_environment(const struct node_settings *node, const char *n
 {
     const struct experiment_cluster *cluster = node->cluster;
     const struct experiment_settings *own = &launch_of(node)->settings;
-    char *value = find_in_pairs(own->environment, own->environment_count, name)
-                      ?: find_in_pairs(cluster->environment, cluster->environment_count, name);
+    char *value =
+        find_in_pairs(node, own->environment, own->environment_count, name)
+            ?: find_in_pairs(node, cluster->environment, cluster->environment_count, name);
     if (value)
         return value;
     return cluster->localhost ? find_inherited(name) : find_in_image(launch_of(node)->image, name);
@@ -232,7 +235,7 @@ static char *evaluate(const struct node_settings *node, const char *script, cons
 static char *find_in_script(const struct node_settings *node, const char *template,
                             const char *option)
 {
-    char *script = expand(template), *value = NULL;
+    char *script = expand(node, template), *value = NULL;
     for (const char *at = script; *at && !value; at += strspn(at, BLANKS)) {
         value = skip_name(at, option) ? evaluate(node, script, skip_name(at, option)) : NULL;
         at += strcspn(at, BLANKS);
@@ -251,9 +254,9 @@ static char *find_in_words(const struct node_settings *node, const struct experi
             rest = skip_name(words->items[i], option + strspn(option, "-"));
         const char *next = i + 1 < words->count ? words->items[i + 1] : "";
         if (rest && *rest == '=')
-            value = expand(rest + 1);
+            value = expand(node, rest + 1);
         else if (rest && !*rest)
-            value = expand(strncmp(next, "--", 2) == 0 ? "" : next);
+            value = expand(node, strncmp(next, "--", 2) == 0 ? "" : next);
         else
             value = find_in_script(node, words->items[i], option);
     }
@@ -344,11 +347,12 @@ static char *find_in_files(const struct node_settings *node, const char *name)
     return value;
 }
 
-static char *find_url(const struct experiment_words *words, const char *scheme)
+static char *find_url(const struct node_settings *node, const struct experiment_words *words,
+                      const char *scheme)
 {
     for (size_t i = 0; i < words->count; i++)
         if (strncmp(words->items[i], scheme, strlen(scheme)) == 0)
-            return expand(words->items[i]);
+            return expand(node, words->items[i]);
     return NULL;
 }
 
@@ -384,7 +388,7 @@ char *node_settings_find(const struct node_settings *node, const char *setting)
     if (setting[0] == '$')
         return find_image_variable(node, setting + 1);
     if (strstr(setting, "://"))
-        return find_url(&launch->command, setting);
+        return find_url(node, &launch->command, setting);
     if (setting[0] != '-')
         return find_call(node, setting);
     char *value = find_in_words(node, &launch->command, setting);

@@ -20,6 +20,16 @@ const char *cluster_find_secret(const char *name)
     return strcmp(name, "SEVER_PASSWORD") == 0 ? driver_password() : getenv(name);
 }
 
+void cluster_load_secrets(const struct experiment *experiment)
+{
+    for (size_t i = 0; i < experiment->cluster.secret_count; i++) {
+        struct experiment_pair *secret = &experiment->cluster.secrets[i];
+        const char *value = cluster_find_secret(secret->key + strlen(TEMPLATE_SECRET));
+        free(secret->value);
+        secret->value = memory_copy_text(value ?: "");
+    }
+}
+
 /* CI systems set a secret that is not available to the empty string. */
 int cluster_check_secrets(const struct experiment *experiment, struct error *error)
 {
@@ -31,7 +41,7 @@ int cluster_check_secrets(const struct experiment *experiment, struct error *err
         if (length == 0)
             return error_set(
                 error, -EINVAL,
-                "an HTTP request uses {env.%s}, but that variable is unset, empty or not UTF-8: "
+                "the experiment uses {env.%s}, but that variable is unset, empty or not UTF-8: "
                 "set it in Sever's environment",
                 name);
     }

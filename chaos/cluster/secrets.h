@@ -1,4 +1,4 @@
-/* Provides the values of {env.NAME} in HTTP requests.
+/* Provides the values of {env.NAME} in HTTP requests and commands.
  *
  * An experiment holds only the names, so nothing that is derived from it can reveal a value. The
  * values go to `sever answer` in its environment, and to a guest or a pod with the run's request.
@@ -14,6 +14,8 @@ struct experiment;
 
 /* Returns the value that Sever was started with, or NULL. */
 const char *cluster_find_secret(const char *name);
+/* Fills in the values of the cluster's `secrets`, for the placeholders of commands. */
+void cluster_load_secrets(const struct experiment *experiment);
 /* Returns -EINVAL if one of the experiment's secrets has no usable value. */
 int cluster_check_secrets(const struct experiment *experiment, struct error *error);
 /* Checks the secrets, and has them masked from now on. Call it before any thread starts. */

@@ -66,6 +66,11 @@ const char *driver_user(void)
     return user ?: tried_user ?: own_user;
 }
 
+const char *driver_exported_password(void)
+{
+    return password;
+}
+
 const char *driver_password(void)
 {
     return password ?: own_password;

@@ -119,6 +119,8 @@ void driver_set_login(const char *user, const char *password, const char *databa
 const char *driver_database(void);
 const char *driver_user(void);
 const char *driver_password(void);
+/* Returns the value of SEVER_PASSWORD or NULL, and never a password from the nodes' settings. */
+const char *driver_exported_password(void);
 
 /* ---- Pure functions ------------------------------------------------------------------------- */
 

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "chaos/experiment/reader.h"
+#include "chaos/experiment/secrets.h"
 #include "chaos/experiment/shorthand.h"
 #include "chaos/experiment/type.h"
 #include "proxy/base/secret.h"
@@ -210,14 +211,16 @@ static int read_secrets(const struct reader *reader, const struct document_node 
     return 0;
 }
 
-/* A secret in a script would be visible in the list of processes. */
+/* A secret in a script is visible in the list of processes, so the file has to ask for that. */
 static int read_script(const struct reader *reader, const struct document_node *node,
                        const char *what, const char *const *more, char **text)
 {
     int result = read_template(reader, node, what, more, text);
-    if (!result && find_variable(*text, SECRET_OPENING))
-        return reader_refuse(
-            reader, node, "{env.NAME} is only for HTTP requests: write $NAME in a shell command");
+    for (const char *at = *text; !result && (at = find_variable(at, SECRET_OPENING)); at++)
+        if (!experiment_find_secret(&reader->experiment->cluster, at))
+            return reader_refuse(reader, node,
+                                 "write $NAME in a shell command, or list the NAME of {env.NAME} "
+                                 "in the cluster's 'secrets'");
     return result;
 }
 

@@ -7,6 +7,7 @@
 #include "chaos/experiment/allow.h"
 #include "chaos/experiment/image.h"
 #include "chaos/experiment/reader.h"
+#include "chaos/experiment/secrets.h"
 #include "chaos/experiment/type.h"
 #include "proxy/base/monotonic.h"
 #include "proxy/base/text.h"
@@ -333,6 +334,7 @@ static const char *const cluster_keys[] = {"nodes",
                                            "data",
                                            "fresh",
                                            "terminal",
+                                           "secrets",
                                            "allow",
                                            "restarts"};
 enum { KEYS = sizeof(cluster_keys) / sizeof(cluster_keys[0]), REQUIRED = 1 };
@@ -344,6 +346,8 @@ int experiment_read_cluster(const struct reader *reader, const struct document_n
     cluster->disk.memory_bytes = DISK_MEMORY_DEFAULT;
     const char *text;
     int result = reader_check_map(reader, node, "the cluster", cluster_keys, KEYS, 0);
+    if (!result)
+        result = experiment_read_secrets(reader, node);
     if (!result && experiment_names_image(node))
         result = experiment_parse_network("lab", &cluster->network, reader->error);
     if (!result)

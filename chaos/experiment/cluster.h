@@ -119,9 +119,9 @@ struct experiment_cluster {
     struct experiment_words private_directories; /* absolute paths, private to each lab node */
     char subnet[128];                            /* the lab's subnet, or "" for the default */
     char dns[RULESET_NAME_MAX]; /* In a lab, this node is the name server. "" means none. */
-    struct experiment_words allowed;
-    bool is_closed;  /* The file has the key `allow`, whose list may be empty. */
+    bool is_closed;             /* The file has the key `allow`, whose list may be empty. */
     bool privileged; /* Programs in a lab keep capabilities that reach beyond their node. */
+    struct experiment_words allowed;
     struct experiment_port ports[EXPERIMENT_PORTS_MAX];
     size_t port_count;
     uint64_t override_ports;             /* one bit for each port that only overrides name */
@@ -147,6 +147,9 @@ struct experiment_cluster {
     struct experiment_kubernetes kubernetes;
     struct experiment_localhost *localhost; /* This is NULL in other kinds of cluster. */
     struct experiment_named_groups groups;
+    /* Each key is "env.NAME". Its value is the placeholder itself until cluster_load_secrets. */
+    struct experiment_pair *secrets;
+    size_t secret_count;
     /* The nodes of `without_clients` are not required to serve. The other two sets are subsets. */
     node_set clientless;
     node_set non_voters; /* These do not count for a majority. */

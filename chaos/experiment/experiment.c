@@ -13,6 +13,7 @@
 #include "chaos/experiment/image.h"
 #include "chaos/experiment/probes.h"
 #include "chaos/experiment/reader.h"
+#include "chaos/experiment/secrets.h"
 #include "chaos/experiment/variables.h"
 #include "proxy/base/array.h"
 #include "proxy/base/monotonic.h"
@@ -425,6 +426,7 @@ static void free_cluster_words(struct experiment_cluster *cluster)
     experiment_free_words(&cluster->membership.members);
     experiment_free_words(&cluster->once);
     experiment_free_words(&cluster->allowed);
+    experiment_free_secrets(cluster);
 }
 
 void experiment_free(struct experiment *experiment)

@@ -7,9 +7,10 @@
 
 #include "chaos/experiment/cluster_type.h"
 #include "chaos/experiment/shell.h"
+#include "proxy/base/secret.h"
 #include "proxy/base/text.h"
 
-enum { VARIABLES_MAX = 7 + EXPERIMENT_PORTS_MAX + EXPERIMENT_NODES_MAX };
+enum { VARIABLES_MAX = 7 + EXPERIMENT_PORTS_MAX + EXPERIMENT_NODES_MAX + SECRETS_MAX };
 
 struct variables {
     struct experiment_pair pairs[VARIABLES_MAX];
@@ -103,6 +104,8 @@ static int make_variables(const struct experiment_cluster *cluster,
     add_common(variables, cluster, node, places[node].own);
     add(variables, "dir", directory);
     add_places(variables, cluster, places, node);
+    for (size_t i = 0; i < cluster->secret_count; i++)
+        add(variables, cluster->secrets[i].key, cluster->secrets[i].value);
     if (!cluster->peer_template)
         return 0;
     char *peers;

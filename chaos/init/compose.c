@@ -12,6 +12,7 @@
 #include "chaos/init/workers.h"
 #include "chaos/run/directory.h"
 #include "chaos/run/project.h"
+#include "chaos/run/saved_secrets.h"
 #include "chaos/survey/stack_stores.h"
 #include "chaos/terminal/terminal.h"
 #include "proxy/base/text_file.h"
@@ -121,6 +122,7 @@ static void compose_files(const char *file, const char *directory, json_t *side,
     for (size_t i = 0; i <= stores->count; i++) {
         struct text stated = {0};
         format_append_stated(text_get(&files[i].content), &stated);
+        saved_secrets_check_and_print(&stated, true, text_get(&files[i].name));
         text_free(&files[i].content);
         files[i].content = stated;
         show_path(directory, &files[i]);

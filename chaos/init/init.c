@@ -9,6 +9,7 @@
 #include "chaos/init/compose.h"
 #include "chaos/init/localhost.h"
 #include "chaos/run/directory.h"
+#include "chaos/run/saved_secrets.h"
 #include "chaos/terminal/terminal.h"
 
 /* Writes the files and the schema. files[0] is the experiment, which gets a first line that refers
@@ -118,13 +119,15 @@ static int write_for_command(const struct cluster_options *options,
     const char *program = options->command[0], *slash = strrchr(program, '/');
     directory_append_slug(slash ? slash + 1 : program, &name);
     append_experiment(options, client, text_get(&name), &experiment);
-    const struct init_file files[INIT_FILES_MAX] = {
-        {"experiment.yaml", text_get(&experiment), false}, client->program};
     int code = experiment_parse(text_get(&experiment), experiment.length, "", &parsed, &cause);
     if (code < 0) /* The mistake is on the command line, so a place in the file would mislead. */
         error_set(error, code, "%s", cause.message);
-    if (code == 0)
+    if (code == 0) {
+        saved_secrets_check_and_print(&experiment, true, "the experiment");
+        const struct init_file files[INIT_FILES_MAX] = {
+            {"experiment.yaml", text_get(&experiment), false}, client->program};
         code = write_files(options->out, text_get(&name), files, error);
+    }
     experiment_free(&parsed);
     text_free(&experiment);
     text_free(&name);

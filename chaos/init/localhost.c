@@ -8,6 +8,7 @@
 
 #include "chaos/draft/first.h"
 #include "chaos/init/workers.h"
+#include "chaos/run/saved_secrets.h"
 #include "chaos/survey/survey.h"
 #include "chaos/terminal/signals.h"
 #include "chaos/terminal/terminal.h"
@@ -121,6 +122,7 @@ static int write_files(struct draft *draft, struct experiment *parsed,
     text_free(&warning);
     node_set workers = init_workers_of_procfile(parsed, &draft->procfile);
     workers = first_append_localhost(&file, &parsed->cluster, workers, &text);
+    saved_secrets_check_and_print(&text, true, EXPERIMENT_FILE);
     int code =
         init_write_file(AT_FDCWD, &(struct init_file){EXPERIMENT_FILE, text.data, false}, error);
     if (code == 0 && program)

@@ -20,6 +20,7 @@
 #include "chaos/report/json_fields.h"
 #include "chaos/run/directory.h"
 #include "chaos/run/guest/virtual_record.h"
+#include "chaos/run/saved_secrets.h"
 #include "chaos/run/sim/heap.h"
 #include "chaos/run/sim/report.h"
 #include "chaos/search/candidate.h"
@@ -143,6 +144,15 @@ static bool save(struct shrink *shrink)
     }
     text_free(&text);
     return !shrink->error.code;
+}
+
+/* Nothing is replaced, because an edit would change the history of a run in virtual time. */
+static void warn_of_secrets(struct shrink *shrink)
+{
+    struct text text = {0};
+    if (shrink->minimizer.reproduced && write_best(shrink, &text) == 0)
+        saved_secrets_check_and_print(&text, false, shrink->file);
+    text_free(&text);
 }
 
 /* ---- a batch of attempts --------------------------------------------------------------------- */
@@ -559,7 +569,8 @@ static json_t *perform(struct shrink *shrink)
     allow_time(shrink, shrink->verdicts ? time_ns / 6 * 5 : time_ns);
     shrink->rate = minimizer_confirm(minimizer);
     shrink->saved = NULL;
-    save(shrink);
+    if (save(shrink))
+        warn_of_secrets(shrink);
     summarize(shrink, &shrink->rate, summary);
     allow_time(shrink, time_ns);
     if (shrink->verdicts)

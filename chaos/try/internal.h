@@ -4,6 +4,7 @@
 
 #include "chaos/check/liveness/effect.h"
 #include "chaos/report/json_fields.h"
+#include "chaos/run/saved_secrets.h"
 #include "chaos/try/try.h"
 #include "proxy/base/monotonic.h"
 
@@ -34,9 +35,10 @@ void plan_add_steps_for_any_leader(const struct trial *trial, const struct try_r
 
 /* ---- file.c ---------------------------------------------------------------------------------- */
 
-/* Writes NAME.yaml into the directory, and frees the file's texts. */
+/* Writes NAME.yaml into the directory, and frees the file's texts. Unless `secrets` is NULL, the
+ * file is checked for them. */
 int try_file_write(const struct trial *trial, struct try_file *file, int directory_fd,
-                   const char *directory, struct error *error);
+                   const char *directory, struct draft_secrets *secrets, struct error *error);
 
 /* ---- rows.c ---------------------------------------------------------------------------------- */
 

@@ -142,7 +142,7 @@ static uint64_t next_run(void *context, uint64_t index, size_t running)
     if (!file.timeline.steps.length)
         return 0;
     snprintf(run->name, sizeof(run->name), "run-%" PRIu64, index + 1);
-    if (try_file_write(trial, &file, trial->directory_fd, trial->directory, &error) < 0) {
+    if (try_file_write(trial, &file, trial->directory_fd, trial->directory, NULL, &error) < 0) {
         try_set_error(trial, &error);
         return 0;
     }
@@ -245,7 +245,7 @@ static void write_repetition(const struct runner *runner, const struct active_ru
     if (row->fault != TRY_FINAL_AUDIT && row->fault != TRY_NO_FAULT) {
         file.name = plan_fault_name(row->fault);
         plan_add_steps_for_any_leader(trial, row, &file.timeline);
-        if (try_file_write(trial, &file, trial->directory_fd, trial->directory, &error) < 0)
+        if (try_file_write(trial, &file, trial->directory_fd, trial->directory, NULL, &error) < 0)
             try_set_error(trial, &error);
     }
     text_append(&path, "%s/%s.yaml", trial->directory, file.name);

@@ -85,7 +85,8 @@ static struct table_basis observe(const struct trial *trial, const struct test *
     return observed;
 }
 
-static int save_test(struct trial *trial, const struct test *test, struct error *error)
+static int save_test(struct trial *trial, const struct test *test, struct draft_secrets *secrets,
+                     struct error *error)
 {
     struct try_file file = {.name = test->name, .comment = test->comment, .is_portable = true};
     file.basis = observe(trial, test);
@@ -98,12 +99,13 @@ static int save_test(struct trial *trial, const struct test *test, struct error 
             plan_add_step(trial, &trial->rows[i], &file.timeline);
     trial->has_saved |= file.timeline.steps.length > 0;
     if (file.timeline.steps.length)
-        return try_file_write(trial, &file, trial->save_fd, trial->options.save, error);
+        return try_file_write(trial, &file, trial->save_fd, trial->options.save, secrets, error);
     return 0;
 }
 
 /* Random faults are limited to the kinds that have had a verdict. */
-static int save_search(const struct trial *trial, struct error *error)
+static int save_search(const struct trial *trial, struct draft_secrets *secrets,
+                       struct error *error)
 {
     static const struct test kinds[] = {{"partition", .first = TRY_ISOLATE, .last = TRY_ONE_WAY},
                                         {"pause", .first = TRY_PAUSE, .last = TRY_PAUSE},
@@ -125,17 +127,21 @@ static int save_search(const struct trial *trial, struct error *error)
     text_append(&nemesis, "], interval: 1s}");
     file.nemesis = text_get(&nemesis);
     note_known_failures(trial, TRY_ISOLATE, TRY_KILL_ALL, &file);
-    int code = try_file_write(trial, &file, trial->save_fd, trial->options.save, error);
+    int code = try_file_write(trial, &file, trial->save_fd, trial->options.save, secrets, error);
     text_free(&nemesis);
     return code;
 }
 
 int try_save(struct trial *trial, struct error *error)
 {
+    struct draft_secrets secrets = {0};
     int code = 0;
     for (size_t i = 0; code == 0 && i < TESTS; i++)
-        code = save_test(trial, &tests[i], error);
-    return code ?: save_search(trial, error);
+        code = save_test(trial, &tests[i], &secrets, error);
+    code = code ?: save_search(trial, &secrets, error);
+    saved_secrets_print(&secrets, "the saved tests");
+    draft_secrets_free(&secrets);
+    return code;
 }
 
 /* Returns a descriptor or a negative errno. */

@@ -5,6 +5,7 @@
 #include "chaos/cluster/cluster.h"
 #include "chaos/cluster/local/recognition.h"
 #include "chaos/draft/recorded.h"
+#include "chaos/run/saved_secrets.h"
 #include "chaos/run/wrap.h"
 #include "chaos/survey/survey.h"
 #include "chaos/wrap/files.h"
@@ -72,7 +73,8 @@ struct wrap {
     struct survey_source source;
     struct http_tap *tap;
     struct recorded_test test;
-    struct text write, read; /* These commands imitate the user's requests, or are empty. */
+    struct draft_secrets secrets; /* These were found in the test. */
+    struct text write, read;      /* These commands imitate the user's requests, or are empty. */
     int output_fd; /* With --json or --until-exit, this is the original standard output. */
     struct wrap_record record;
     struct wrap_inspection inspection;
@@ -156,8 +158,8 @@ int wrap_launcher_prepare(struct wrap *wrap, struct error *error);
 int wrap_launcher_start(struct wrap *wrap, struct error *error);
 /* The next two ignore other clusters. This one stops the launcher and its nodes. */
 void wrap_launcher_end(void *context);
-/* Prints what the user must know about the recorded launcher. Returns whether it may contain
- * secrets. */
+/* Prints what the user must know about the recorded launcher. Returns whether it consists of
+ * typed commands. */
 bool wrap_launcher_warn_of_test(const struct wrap *wrap);
 
 #endif

@@ -10,7 +10,6 @@
 #include "chaos/cluster/local/discovery.h"
 #include "chaos/cluster/local/launcher.h"
 #include "chaos/wrap/internal.h"
-#include "chaos/wrap/secrets.h"
 #include "chaos/wrap/shell.h"
 #include "proxy/base/kernel.h"
 
@@ -80,21 +79,9 @@ void wrap_launcher_end(void *context)
     own->exit_status = WIFSIGNALED(status) ? SIGNALLED + WTERMSIG(status) : WEXITSTATUS(status);
 }
 
-static void find_secrets(const struct experiment_words *words, struct wrap_secrets *found)
-{
-    struct text command = {0};
-    for (size_t i = 0; i < words->count; i++)
-        text_append(&command, "%s ", words->items[i]);
-    wrap_secrets_find(text_get(&command), found);
-    if (words->count) /* A script comes last, and may begin with a space. */
-        wrap_secrets_find(words->items[words->count - 1], found);
-    text_free(&command);
-}
-
 bool wrap_launcher_warn_of_test(const struct wrap *wrap)
 {
     const struct experiment_cluster *cluster = &wrap->run.experiment.cluster;
-    struct wrap_secrets found = {0};
     if (!cluster->localhost)
         return false;
     if (wrap->localhost.has_answers)
@@ -103,20 +90,13 @@ bool wrap_launcher_warn_of_test(const struct wrap *wrap)
     if (wrap->localhost.script_has_called)
         wrap_print_line("warning: ", "the launcher controls Sever itself, which it cannot do under "
                                      "sever run: to run it in CI, use sever wrap --until-exit");
-    if (!wrap->options.file) {
-        find_secrets(&cluster->localhost->launcher, &found);
-        find_secrets(&cluster->once, &found);
-    }
-    if (cluster->localhost->is_shell)
-        wrap_print_line("", "The test contains the commands that you typed%s%s.",
-                        found.variables.length ? ", with the values of " : "",
-                        text_get(&found.variables));
-    if (found.suspects.length)
-        wrap_print_line("warning: ",
-                        "the test and its report may contain secrets: %s. Replace each secret by "
-                        "a variable, which the launcher inherits from sever run.",
-                        found.suspects.data);
-    bool needs_review = found.suspects.length || cluster->localhost->is_shell;
-    wrap_secrets_free(&found);
-    return needs_review;
+    if (!cluster->localhost->is_shell)
+        return false;
+    struct text variables = {0};
+    for (size_t i = 0; i < wrap->secrets.assigned.count; i++)
+        text_append(&variables, ", %s%s", i ? "" : "with the values of ",
+                    wrap->secrets.assigned.items[i]);
+    wrap_print_line("", "The test contains the commands that you typed%s.", text_get(&variables));
+    text_free(&variables);
+    return true;
 }

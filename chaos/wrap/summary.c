@@ -145,7 +145,9 @@ static void print_test(struct wrap *wrap, const char *file)
     if (faccessat(wrap->run.directory_fd, WRAP_TEST_FILE, F_OK, 0) == 0) {
         print_test_command(&word);
         warn_of_gaps(wrap);
-        if (wrap_launcher_warn_of_test(wrap))
+        bool has_typed_commands = wrap_launcher_warn_of_test(wrap);
+        saved_secrets_print(&wrap->secrets, "the test");
+        if (has_typed_commands || wrap->secrets.remaining.count)
             wrap_print_line("",
                             "Check that file for secrets before you copy it into your project.");
         else

@@ -143,6 +143,8 @@ int wrap_test_write(struct wrap *wrap, const char *name, struct error *error)
     struct text text = {0};
     replay_file_fill(&wrap->run, &replay);
     int code = recorded_append_test(&session, &wrap->test, &wrap->run.text, &replay, &text, error);
+    if (code == 0)
+        saved_secrets_check(&text, true, &wrap->secrets);
     code = code ?: report_write_file(&wrap->run.report, name, &text, error);
     replay_file_release(&replay);
     text_free(&text);

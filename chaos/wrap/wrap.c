@@ -280,6 +280,7 @@ static enum verdict_outcome perform(struct wrap *wrap, bool had_directory)
     recorded_free(&wrap->test);
     text_free(&wrap->write);
     text_free(&wrap->read);
+    draft_secrets_free(&wrap->secrets);
     run_wrap_restore(run);
     if (!wrap->hooks.has_begun)
         directory_discard(run->directory_fd, run->absolute, had_directory);

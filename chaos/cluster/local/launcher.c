@@ -11,6 +11,8 @@
 
 #include "chaos/cluster/environment.h"
 #include "chaos/cluster/local/localhost_internal.h"
+#include "chaos/experiment/secrets.h"
+#include "chaos/experiment/shell.h"
 #include "chaos/localhost/launcher.h"
 #include "chaos/process/hidden_terminal.h"
 #include "chaos/process/interpreter.h"
@@ -35,8 +37,16 @@ static int make_arguments(const struct real_cluster *cluster, char ***words, str
     if (shell)
         placeholders_add_word(words, shell);
     placeholders_add_word(words, program);
-    for (size_t i = 1; i < command->count; i++)
-        placeholders_add_word(words, memory_copy_text(command->items[i]));
+    struct shell_command earlier = {0};
+    for (size_t i = 1; i < command->count; i++) {
+        char *word;
+        shell_command_add(&earlier, command->items[i - 1]);
+        int code = experiment_insert_secrets(self->section, command->items[i],
+                                             shell_command_expects_script(&earlier), &word, error);
+        if (code < 0)
+            return code;
+        placeholders_add_word(words, word);
+    }
     for (size_t i = 0; i < cluster->extra_count; i++)
         placeholders_add_word(words, memory_copy_text(cluster->extra_arguments[i]));
     return 0;
