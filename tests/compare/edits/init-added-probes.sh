@@ -11,4 +11,4 @@ probes:
   command: {shell: "curl -fs localhost:{port}", nodes: web, every: 500ms}
 END
 sed -i 's/^nemesis: random/timeline: [{at: 2s, restart: web}, {at: 4s, restart: db}]/' chaos.yaml
-sever run chaos.yaml --duration 6s
+sever run chaos.yaml --duration 15s

@@ -8,4 +8,4 @@ sed -Ei 's/^# (probes:|  health:)/\1/' chaos.yaml
 grep -q ^probes: chaos.yaml
 echo '  - all nodes come back' >>chaos.yaml
 sed -i 's/^nemesis: random/timeline: [{at: 2s, restart: web}, {at: 4s, restart: db}]/' chaos.yaml
-sever run chaos.yaml --duration 6s
+sever run chaos.yaml --duration 15s
