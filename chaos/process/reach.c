@@ -31,7 +31,7 @@ struct outside_server {
 };
 
 static struct {
-    bool is_closed, has_started, has_explained;
+    bool is_closed, has_started;
     struct address *addresses; /* those of rules 1 and 2 */
     char **paths;
     size_t address_count, path_count;
@@ -376,7 +376,6 @@ int reach_explain(int code, struct error *error)
     pthread_mutex_unlock(&lock);
     if (code == 0 || code == -ECANCELED || list_refused(&options) == 0)
         return code;
-    reach.has_explained = true;
     const struct error cause = *error;
     error_fill(error, code, cause.place,
                "the cluster wanted a server that Sever did not start: if its data may change, give "
@@ -385,11 +384,6 @@ int reach_explain(int code, struct error *error)
     error_append_details(error, "; without that server, %s", cause.message);
     text_free(&options);
     return code;
-}
-
-bool reach_has_explained(void)
-{
-    return reach.has_explained;
 }
 
 void reach_append_warnings(struct text *warnings)

@@ -41,8 +41,6 @@ int reach_check_start(struct error *error);
 /* Takes the result of a phase before the first fault, and returns it. If the phase has failed, the
  * error gets the servers that were refused. After this call, reach_check_start never fails. */
 int reach_explain(int code, struct error *error);
-/* Returns whether that function has named a server. */
-bool reach_has_explained(void);
 /* Returns whether rule 5 has applied to a server that the cluster still lacks. */
 bool reach_has_refused(void);
 /* Returns a number that grows whenever a reachable Unix socket of the host has been used. The

@@ -76,6 +76,8 @@ static void follow_episode(struct pacing *pacing)
             last_end_ns = records[i].played_ns;
         if (!records[i].step->for_ns || records[i].is_skipped)
             continue;
+        if (!pacing->first_fault_ns) /* A kill fails requests before it is done. */
+            pacing->first_fault_ns = records[i].played_ns;
         if (!episode->begin_ns)
             episode->begin_ns = records[i].done_ns;
         if (records[i].done_ns && external_has_ended(pacing->run->nemesis, i))
@@ -83,8 +85,6 @@ static void follow_episode(struct pacing *pacing)
         is_active = true;
         episode->affected |= find_affected(pacing->run, &records[i]);
     }
-    if (!pacing->first_fault_ns)
-        pacing->first_fault_ns = episode->begin_ns;
     if (episode->begin_ns && !is_active)
         episode->end_ns = last_end_ns ?: monotonic_now_ns();
 }

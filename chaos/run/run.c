@@ -427,7 +427,6 @@ static void perform(struct run *run)
     if (origin && origin->prepare_report)
         origin->prepare_report(run->context);
     run_context_conclude(run->context);
-    run->context->result.lacks_server = reach_has_explained();
     if (shows_verdict)
         live_show_verdict(run->live, &run->context->result);
     if (shows_verdict && !run->context->holds) {

@@ -71,7 +71,6 @@ static const struct field detail_fields[] = {
     {"faults", AT(faults), TYPE_JSON, EMPTY_OMITTED},
     {"succeeded_steps", AT(succeeded_steps), TYPE_JSON, EMPTY_OMITTED},
     {"refused", AT(was_refused), TYPE_FLAG, EMPTY_OMITTED},
-    {"lacks_server", AT(lacks_server), TYPE_FLAG, EMPTY_OMITTED},
     {"saw_leftovers", AT(saw_leftovers), TYPE_FLAG, EMPTY_OMITTED},
     {"complete", AT(is_complete), TYPE_FLAG, EMPTY_OMITTED},
     {"lost_data", AT(has_lost_data), TYPE_FLAG, EMPTY_OMITTED},

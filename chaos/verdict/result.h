@@ -79,7 +79,6 @@ struct run_result {
     bool has_lost_data;       /* The audit has found that. */
     bool ends_in_outage;      /* The cluster should have served at the end, and did not. */
     bool was_refused;         /* This control run did not begin, for lack of a private view. */
-    bool lacks_server;        /* A closed cluster did not work without a server outside it. */
     bool saw_leftovers;       /* The files of this control run were not as before the first run. */
     bool drew_unsynced_start; /* The seed chose `synced_start: false`, and a node lost power. */
     uint64_t crashes, thread_stalls;

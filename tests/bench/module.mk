@@ -63,3 +63,7 @@ bench-localhost: all ## compare a cluster on localhost with plain loopback
 .PHONY: bench-overhead
 bench-overhead: all ## measure how much longer than its duration a healthy run takes
 	@PATH="$(abspath $(BUILD))/bin:$$PATH" tests/bench/overhead.py $(BENCH_ARGS)
+
+.PHONY: bench-try
+bench-try: all ## measure how long the table of `sever try` takes, and what it costs
+	@PATH="$(abspath $(BUILD))/bin:$$PATH" tests/bench/try_table.py $(BENCH_ARGS)

@@ -99,31 +99,42 @@ static uint64_t find_median_latency_ns(const struct requests *all)
     return median_ns;
 }
 
-/* Returns the earliest end of a success from this request on, or UINT64_MAX. */
-static uint64_t find_next_success_ns(const struct requests *all, size_t first)
+/* Returns the earliest end of a success that was sent at this time or later, or 0. */
+static uint64_t find_next_success_ns(const struct requests *all, uint64_t from_ns)
 {
-    uint64_t next_ns = UINT64_MAX;
-    for (size_t i = first; i < all->count && all->items[i].sent_ns < next_ns; i++) {
+    uint64_t next_ns = 0;
+    for (size_t i = all->count; i-- > 0 && all->items[i].sent_ns >= from_ns;) {
         const struct phase_request *request = &all->items[i];
-        if (request->outcome == EFFECT_SERVES && request->ended_ns < next_ns)
+        if (request->outcome == EFFECT_SERVES && (!next_ns || request->ended_ns < next_ns))
             next_ns = request->ended_ns;
     }
     return next_ns;
 }
 
-/* Returns the end of the last interruption, or 0. That is a phase of failures, or a time in which
- * a request has failed or waited and no other has succeeded. Many stores merely queue their
- * requests during an election. */
-static uint64_t find_resumption_ns(const struct requests *all, uint64_t latency_ns)
+/* Returns the end of the last interruption, or 0. That is a phase of failures, or a time without
+ * any success that has begun with a failure or a wait. Many stores merely queue their requests
+ * during an election, and a client that waits for a read sends no write. */
+static uint64_t find_resumption_ns(const struct effect_scope *scope, size_t node,
+                                   const struct requests *all, uint64_t latency_ns)
 {
-    for (size_t i = all->count; i-- > 0;) {
-        const struct phase_request *request = &all->items[i];
-        uint64_t next_ns = find_next_success_ns(all, i);
-        bool is_slow = next_ns > request->sent_ns + PROMPT_NS + 2 * latency_ns;
-        if (next_ns != UINT64_MAX && (is_slow || request->phase != EFFECT_SERVES))
-            return next_ns;
+    uint64_t slow_ns = PROMPT_NS + 2 * latency_ns, resumed_ns = 0;
+    for (size_t i = all->count; !resumed_ns && i-- > 0;)
+        if (all->items[i].phase != EFFECT_SERVES)
+            resumed_ns = find_next_success_ns(all, all->items[i].sent_ns);
+    for (size_t i = scope->history->count; i-- > 0;) {
+        const struct history_operation *operation = &scope->history->operations[i];
+        uint64_t from_ns =
+            operation->invoke_ns > scope->begin_ns ? operation->invoke_ns : scope->begin_ns;
+        bool has_failed = is_in_scope(scope, node, operation) && !history_is_answered(operation);
+        bool has_waited = operation->settled_ns > from_ns + slow_ns &&
+                          strcmp(operation->node, scope->cluster->nodes[node]) == 0;
+        if (!has_failed && !has_waited)
+            continue;
+        uint64_t next_ns = find_next_success_ns(all, from_ns - scope->begin_ns);
+        if (scope->begin_ns + next_ns > from_ns + slow_ns)
+            return next_ns > resumed_ns ? next_ns : resumed_ns;
     }
-    return 0;
+    return resumed_ns;
 }
 
 /* ---- during a fault -------------------------------------------------------------------------- */
@@ -164,7 +175,8 @@ static struct effect effect_of_node(const struct effect_scope *scope, size_t nod
         }
     }
     if (effect.state == EFFECT_SERVES)
-        effect.changed_ns = effect.after_ns = find_resumption_ns(&all, effect.latency_ns);
+        effect.changed_ns = effect.after_ns =
+            find_resumption_ns(scope, node, &all, effect.latency_ns);
     free(all.items);
     return effect;
 }

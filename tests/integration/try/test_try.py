@@ -160,10 +160,12 @@ def test_real_data_in_a_lab_needs_permission():
 
 def test_an_interruption_keeps_the_finished_rows():
     write_project()
-    command = ['sever', 'try', *CLIENT, '--for', '2s', '--out', 'out', '--', 'sh', 'start.sh']
-    with subprocess.Popen(command) as process:
+    command = ['sever', 'try', *CLIENT, '--save', 'saved', '--out', 'out', '--', 'sh', 'start.sh']
+    with subprocess.Popen(command, stdout=subprocess.PIPE, text=True) as process:
         wait_until(Path('out/run-1/faults.json').exists)
         process.send_signal(signal.SIGTERM)
+        assert 'out/report.html' in process.stdout.read()
+    sever(PASS, 'validate saved/kill-all.yaml')
     assert process.returncode == -signal.SIGTERM
     result = json.loads(Path('out/try.json').read_text())
     assert result['verdict'] == 'cannot run'

@@ -128,6 +128,63 @@ static void the_error_of_a_complete_run_prevents_a_pass(void **state)
     try_free(&trial);
 }
 
+static void two_equal_findings_leave_out_the_rest_of_their_kind(void **state)
+{
+    (void)state;
+    struct trial trial = survey_nodes(3);
+    assert_int_equal(try_plan(&trial, &(struct error){0}), 0);
+    struct try_row *rows = trial.rows;
+    assert_string_equal(text_get(&rows[0].name), "kill all");
+    rows[0].state = rows[1].state = rows[2].state = TRY_FAIL;
+    text_append(&rows[0].findings[FINDING_LOSS], "lost");
+    text_append(&rows[1].findings[FINDING_LOSS], "lost");
+    text_append(&rows[2].findings[FINDING_CRASH], "crashed");
+    assert_false(row_may_be_repeat(&trial, &rows[3]));
+    rows[2].is_held = true;
+    assert_true(row_may_be_repeat(&trial, &rows[3]));
+    text_append(&rows[2].findings[FINDING_LOSS], "lost");
+    rows_leave_out_repeats(&trial);
+    for (size_t i = 3; i < trial.row_count; i++)
+        assert_int_equal(rows[i].is_left_out, rows[i].fault <= TRY_ONE_WAY);
+    assert_non_null(strstr(text_get(&rows[3].reason), "--only 'isolate n3'"));
+    try_free(&trial);
+}
+
+static void only_a_node_with_a_replica_can_fail_over(void **state)
+{
+    (void)state;
+    struct trial trial = survey_nodes(3);
+    trial.facts.checks_writes = false;
+    facts_set_text(trial.facts.nodes[0].description, ":5000  python3 web.py");
+    facts_set_text(trial.facts.nodes[1].description, ":6379  redis-server --port 6379");
+    facts_set_text(trial.facts.nodes[2].description, ":6380  redis-server --replicaof db 6379");
+    assert_false(plan_expects_failover(&trial, TRY_KILL, "n1"));
+    assert_true(plan_expects_failover(&trial, TRY_KILL, "n2"));
+    try_free(&trial);
+}
+
+static void a_row_has_phases_and_says_that_nobody_took_over(void **state)
+{
+    (void)state;
+    struct trial trial = survey_nodes(3);
+    struct text text = {0};
+    json_t *effect =
+        json_pack("{s:{s:s}, s:{s:s, s:s, s:[{s:s, s:I}, {s:s}]}}", "others", "service", "block",
+                  "affected", "service", "refuse", "reads", "refuse", "phases", "service", "serve",
+                  "length_ns", (json_int_t)(13 * NS_PER_S), "service", "refuse");
+    row_take_effect(plan_insert_row(&trial, 0, TRY_ISOLATE, "n1"), effect);
+    output_append_row(&trial, trial.rows, &text);
+    assert_non_null(strstr(text.data, "accept writes for 13 s, then refuse writes and reads"));
+    assert_non_null(strstr(text.data, "--for"));
+    text_clear(&text);
+    words_append_conclusion(&trial, &text);
+    assert_non_null(strstr(text.data, "never reacted"));
+    assert_null(strstr(text.data, "CAP"));
+    json_decref(effect);
+    text_free(&text);
+    try_free(&trial);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -136,6 +193,9 @@ int main(void)
         cmocka_unit_test(each_service_of_an_application_is_killed),
         cmocka_unit_test(the_error_of_a_complete_run_prevents_a_pass),
         cmocka_unit_test(only_an_extended_partition_is_followed_by_a_rest),
+        cmocka_unit_test(two_equal_findings_leave_out_the_rest_of_their_kind),
+        cmocka_unit_test(only_a_node_with_a_replica_can_fail_over),
+        cmocka_unit_test(a_row_has_phases_and_says_that_nobody_took_over),
         cmocka_unit_test(a_cache_may_forget_only_when_it_restarts),
     };
     return cmocka_run_group_tests_name("try/plan", tests, NULL, NULL);
