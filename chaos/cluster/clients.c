@@ -23,6 +23,7 @@
 #include "chaos/driver/calibration/output.h"
 #include "chaos/driver/driver.h"
 #include "chaos/driver/external/answer.h"
+#include "chaos/driver/external/check_status.h"
 #include "chaos/experiment/experiment.h"
 #include "chaos/experiment/type.h"
 #include "chaos/process/log_tail.h"
@@ -108,8 +109,10 @@ static int use_builtin_client(const struct real_cluster *cluster,
     if (code < 0)
         return code;
     cluster_encode_secrets(cluster->experiment, TEMPLATE_SECRET, variables);
-    char *requests = answer_encode(
-        client, variables, workload_type_of(cluster->experiment->workload.kind)->reads_lists);
+    bool is_check = section->rehearses && client != &section->client;
+    char *requests =
+        answer_encode(client, variables,
+                      workload_type_of(cluster->experiment->workload.kind)->reads_lists, is_check);
     placeholders_add_word(words, memory_copy_text(self));
     placeholders_add_word(words, memory_copy_text(ANSWER_COMMAND));
     placeholders_add_word(environment, join(ANSWER_ENVIRONMENT, "=", requests));
@@ -167,7 +170,7 @@ static int check_visible(const struct real_cluster *cluster, const struct experi
     return code;
 }
 
-/* Gives curl a configuration file beside the log, with which it prints the HTTP status. */
+/* Gives curl a configuration file beside the log, in place of the user's. */
 static int configure_curl(const struct real_cluster *cluster, const char *log_path,
                           char ***environment, struct error *error)
 {
@@ -296,6 +299,13 @@ void cluster_set_up_probe(const struct real_cluster *cluster, size_t probe,
     setup->programs = cluster->clients[1 + probe].programs;
     setup->probe = &cluster->experiment->probes[probe];
     setup->driver = choose_driver(setup->probe);
+}
+
+void cluster_end_probe_rehearsal(struct real_cluster *cluster)
+{
+    for (size_t i = 1; cluster->clients && i < CLIENT_SETS; i++)
+        if (cluster->clients[i].programs)
+            programs_check_statuses(cluster->clients[i].programs)->has_rehearsed = true;
 }
 
 int cluster_clients_move(struct real_cluster *cluster, size_t node, int network,

@@ -162,12 +162,32 @@ static bool ends_with_curl(const struct text *script)
     return is_word;
 }
 
+/* A check that examines the output of its only curl may expect an error, which -f would hide. In a
+ * try, the rehearsal decides instead (chaos/driver/external/check_status.h). */
+static bool examines_response(const char *command)
+{
+    const char *curl = strstr(command, "curl ");
+    if (!curl || strstr(curl + 1, "curl "))
+        return false;
+    struct shell_syntax syntax;
+    shell_scan(command, &syntax);
+    bool examines = strstr(command, "$(curl ") != NULL;
+    for (size_t i = 0; i < syntax.stage_count; i++) {
+        const struct shell_stage *stage = &syntax.stages[i];
+        if (command + stage->begin <= curl && curl < command + stage->end)
+            examines |= !stage->last;
+    }
+    shell_syntax_free(&syntax);
+    return examines;
+}
+
 /* Plain curl exits with 0 after an HTTP error. Many web frameworks accept only the host name that
  * the user has typed. Unless `port` is 0, it replaces the variable. */
 static json_t *encode_check(const struct request_choice *choice, const char *command, uint16_t port)
 {
     bool handles_status =
         strstr(command, "curl -f") || strstr(command, "--fail") || strstr(command, "http_code");
+    handles_status |= !choice->is_optional && examines_response(command);
     bool needs_host = choice->stack && strstr(choice->options.check, "localhost") &&
                       !strcasestr(command, "Host:");
     struct text script = {0};

@@ -11,6 +11,7 @@
 #include "chaos/driver/driver.h"
 #include "chaos/driver/external/answer.h"
 #include "chaos/driver/external/calibrated.h"
+#include "chaos/driver/external/check_status.h"
 #include "chaos/driver/external/programs.h"
 #include "chaos/driver/external/write_first.h"
 #include "chaos/driver/protocol.h"
@@ -469,6 +470,17 @@ const struct driver driver_client = {
     .prepare_timeout_ns = 15 * NS_PER_S,
 };
 
+static void check_http_status(const struct client *self, const json_t *response,
+                              struct history_operation *operation)
+{
+    int status = (int)json_integer_value(json_object_get(response, ANSWER_CURL_STATUS));
+    if (check_status_accept(programs_check_statuses(self->endpoint.programs), self->endpoint.node,
+                            status, monotonic_now_ns()))
+        return;
+    operation->outcome = HISTORY_FAIL;
+    snprintf(operation->reason, sizeof(operation->reason), "HTTP %d", status);
+}
+
 /* A probe changes nothing, so every result but a success is a definite failure. */
 static int send_probe(void *client, struct history_operation *operation, uint64_t deadline_ns)
 {
@@ -484,6 +496,8 @@ static int send_probe(void *client, struct history_operation *operation, uint64_
     operation->timed_out = json_is_true(json_object_get(response, ANSWER_TIMED_OUT));
     if (operation->outcome == HISTORY_FAIL)
         outcome_set_reason(operation, reason, strlen(reason));
+    else
+        check_http_status(client, response, operation);
     json_decref(response);
     return code;
 }

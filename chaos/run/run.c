@@ -20,6 +20,7 @@
 
 #include "chaos/cluster/cold_standby.h"
 #include "chaos/cluster/condition.h"
+#include "chaos/cluster/load.h"
 #include "chaos/cluster/local/disks.h"
 #include "chaos/cluster/local/image_warnings.h"
 #include "chaos/cluster/local/orphans.h"
@@ -264,6 +265,7 @@ static int play_timeline(struct run *run, struct error *error)
     int code = rehearsal_perform(run, error);
     if (code < 0)
         return code;
+    cluster_end_probe_rehearsal(run->cluster);
     if (experiment_is_paced(&run->context->experiment))
         return pacing_play(run, error);
     return load_play(&run->load, run->nemesis, error);

@@ -84,17 +84,6 @@ static size_t line_length(const char *line)
     return length + (line[length] == '\n');
 }
 
-int output_take_http_status(char *text)
-{
-    int last = 0;
-    for (char *at = text; (at = strstr(at, OUTPUT_STATUS_LABEL));) {
-        last = read_digits(at + strlen(OUTPUT_STATUS_LABEL), STATUS_DIGITS);
-        const char *rest = at + line_length(at);
-        memmove(at, rest, strlen(rest) + 1);
-    }
-    return last < 0 ? 0 : last;
-}
-
 const char *output_skip_headers(const char *text, int *status)
 {
     while (strncmp(text, "HTTP/", strlen("HTTP/")) == 0) {
@@ -107,6 +96,13 @@ const char *output_skip_headers(const char *text, int *status)
     return text;
 }
 
+static bool is_progress_meter(const char *line)
+{
+    const char *text = line + strspn(line, " ");
+    return line[0] == '\r' || strncmp(text, "% Total ", strlen("% Total ")) == 0 ||
+           strncmp(text, "Dload ", strlen("Dload ")) == 0;
+}
+
 void output_remove_trace(char *text)
 {
     char *out = text;
@@ -114,7 +110,7 @@ void output_remove_trace(char *text)
         size_t length = line_length(line);
         bool is_header = strchr("*<>", line[0]) && line[1] == ' ';
         bool is_data = strchr("{}", line[0]) && strncmp(line + 1, " [", 2) == 0;
-        if (!is_header && !is_data) {
+        if (!is_header && !is_data && !is_progress_meter(line)) {
             memmove(out, line, length);
             out += length;
         }

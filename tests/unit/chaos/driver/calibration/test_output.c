@@ -24,13 +24,12 @@ static void base64_is_found_at_any_alignment(void **state)
         assert_int_equal(output_find_value(texts[i], TAG), 12345678900042);
 }
 
-static void the_status_is_separated_from_the_trace_of_curl(void **state)
+static void the_trace_and_the_progress_meter_of_curl_are_removed(void **state)
 {
     (void)state;
-    char text[] =
-        "* Trying\n> GET /\r\n< \r\n{ [2 bytes data]\nwarning\n" OUTPUT_STATUS_LABEL "503\n";
+    char text[] = "* Trying\n> GET /\r\n< \r\n{ [2 bytes data]\nwarning\n  % Total  %\n  Dload  "
+                  "Up\n\r 0\r100\n";
     output_remove_trace(text);
-    assert_int_equal(output_take_http_status(text), 503);
     assert_string_equal(text, "warning\n");
 }
 
@@ -49,7 +48,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(the_highest_version_of_the_tag_is_found),
         cmocka_unit_test(base64_is_found_at_any_alignment),
-        cmocka_unit_test(the_status_is_separated_from_the_trace_of_curl),
+        cmocka_unit_test(the_trace_and_the_progress_meter_of_curl_are_removed),
         cmocka_unit_test(the_headers_of_all_redirects_are_skipped),
     };
     return cmocka_run_group_tests_name("output", tests, NULL, NULL);

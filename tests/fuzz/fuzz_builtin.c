@@ -1,0 +1,43 @@
+/* Fuzzes the parsers of the built-in curl and redis-cli. Nothing is sent. */
+#include "tests/fuzz/fuzz.h"
+
+#include "chaos/driver/external/curl_command.h"
+#include "chaos/driver/external/redis_command.h"
+#include "chaos/driver/external/simple_command.h"
+
+static void try_command(const char *script)
+{
+    struct simple_command command;
+    struct curl_command curl = {0};
+    struct redis_command redis;
+    if (simple_command_parse(script, &command)) {
+        require(command.words[0] && !command.words[command.count]);
+        require(!curl_command_parse(command.words + 1, &curl) || curl.url.length > 0);
+        require(!redis_command_parse(command.words + 1, &redis) || redis.words[0]);
+    }
+    curl_command_free(&curl);
+    simple_command_free(&command);
+}
+
+static void try_reply(const char *data, size_t length)
+{
+    struct text out = {0};
+    for (uint64_t pending = 1; pending > 0;) {
+        long used = redis_command_print_element(data, length, &pending, &out);
+        if (used <= 0)
+            break;
+        require((size_t)used <= length);
+        data += used;
+        length -= (size_t)used;
+    }
+    text_free(&out);
+}
+
+int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t size)
+{
+    char *input = memory_must(strndup(size ? (const char *)bytes : "", size));
+    try_command(input);
+    try_reply((const char *)bytes, size);
+    free(input);
+    return 0;
+}
