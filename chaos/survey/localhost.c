@@ -1,8 +1,11 @@
 /* Starts a cluster on localhost once. It may grow as in a wrap, but it works in a private view and
  * opens no port on the host, as in a run. */
+#include <errno.h>
+#include <poll.h>
 #include <stdlib.h>
 #include <string.h>
 
+#include "chaos/cluster/activity.h"
 #include "chaos/cluster/local/data_survey.h"
 #include "chaos/cluster/local/discovery.h"
 #include "chaos/cluster/local/recognition.h"
@@ -18,6 +21,10 @@
 /* The second limit applies if the user has given the requests. */
 #define RECOGNITION_NS (20 * NS_PER_S)
 #define OPTIONAL_RECOGNITION_NS (3 * NS_PER_S)
+/* A start is over once nothing new has happened for one of these times. */
+#define QUIET_NS (1100 * NS_PER_MS)
+#define COORDINATED_QUIET_NS (12 * NS_PER_S)
+enum { PAUSE_MS = 150 };
 
 static void describe_node(const struct real_cluster *cluster, size_t node, struct node_facts *facts)
 {
@@ -51,10 +58,14 @@ static void choose_restarts(struct cluster_survey *survey, const struct real_clu
     free(script);
 }
 
+static bool has_commands(const struct cluster_survey *survey)
+{
+    return survey->source->options->write || survey->source->options->check;
+}
+
 static int examine(struct cluster_survey *survey, struct real_cluster *cluster, struct error *error)
 {
-    bool has_commands = survey->source->options->write || survey->source->options->check;
-    uint64_t limit_ns = has_commands ? OPTIONAL_RECOGNITION_NS : RECOGNITION_NS;
+    uint64_t limit_ns = has_commands(survey) ? OPTIONAL_RECOGNITION_NS : RECOGNITION_NS;
     uint64_t deadline_ns = monotonic_now_ns() + limit_ns;
     int code = recognition_run(cluster, deadline_ns, &survey->choice.recognition, error);
     if (code < 0)
@@ -68,14 +79,55 @@ static int examine(struct cluster_survey *survey, struct real_cluster *cluster, 
     return 0;
 }
 
+/* Returns how long the cluster has to be quiet. Known stores need no time, because their handshakes
+ * show when they have started. Several unknown servers beside etcd may be agents such as Patroni,
+ * which start the real store in a later turn of their loop. */
+static uint64_t choose_quiet_ns(const struct cluster_survey *survey,
+                                const struct real_cluster *cluster)
+{
+    size_t unknown = 0;
+    bool has_etcd = false;
+    for (size_t i = 0; i < cluster_node_count(cluster); i++) {
+        const char *system = recognition_find_candidate(cluster, i);
+        has_etcd |= system && strcmp(system, "etcd") == 0;
+        unknown += !system && survey->section->localhost->servers[i].port_count;
+    }
+    if (has_etcd && unknown > 1 && !has_commands(survey))
+        return COORDINATED_QUIET_NS;
+    return unknown ? QUIET_NS : 0;
+}
+
+/* Takes further servers and ports for as long as the cluster is starting. */
+static int follow_start(const struct cluster_survey *survey, struct real_cluster *cluster,
+                        uint64_t deadline_ns, struct error *error)
+{
+    struct activity *activity = activity_create(cluster);
+    uint64_t opened_ns = 0;
+    int code;
+    while ((code = discovery_settle(cluster, deadline_ns, &opened_ns, error)) == 0) {
+        uint64_t quiet_ns = choose_quiet_ns(survey, cluster), now_ns = monotonic_now_ns();
+        if (!quiet_ns || now_ns >= deadline_ns || survey->options->needs_no_requests)
+            break;
+        if (!activity_is_starting(activity, quiet_ns) && now_ns >= opened_ns + quiet_ns)
+            break;
+        poll(NULL, 0, PAUSE_MS);
+        code = signals_count() ? error_set(error, -ECANCELED, "interrupted")
+                               : cluster_check_alive(cluster, error);
+        if (code < 0)
+            break;
+    }
+    activity_destroy(activity);
+    return code;
+}
+
 static int start(struct cluster_survey *survey, const struct run *run, struct error *error)
 {
-    uint64_t began_ns = monotonic_now_ns(), opened_ns = began_ns;
+    uint64_t began_ns = monotonic_now_ns();
     uint64_t deadline_ns =
         began_ns + (survey->options->limit_ns ?: survey->section->ready_within_ns);
     int64_t wall_ns = wall_now_ns();
     int code = cluster_start_nodes(run->cluster, deadline_ns, error)
-                   ?: discovery_settle(run->cluster, deadline_ns, &opened_ns, error);
+                   ?: follow_start(survey, run->cluster, deadline_ns, error);
     if (code < 0)
         run_save_server_logs(run, wall_ns, error);
     return code;

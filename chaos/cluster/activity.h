@@ -1,0 +1,24 @@
+/* Detects whether a cluster is still starting. It is while a node runs a program, opens a TCP port
+ * or logs a kind of line for the first time. Lines are of one kind if they differ only in words with
+ * digits, so heartbeats, retries and access logs soon stop counting.
+ *
+ * Only the thread that created the cluster may call these functions. They may move it into the
+ * network of a node. */
+#ifndef SEVER_CHAOS_CLUSTER_ACTIVITY_H
+#define SEVER_CHAOS_CLUSTER_ACTIVITY_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+struct activity;
+struct real_cluster;
+
+/* What the cluster has done before this call does not count as new. */
+struct activity *activity_create(struct real_cluster *cluster);
+/* Looks at the cluster, and returns whether any call has seen something new within the last
+ * `quiet_ns`. Call it a few times a second. A long start has long pauses, so the time grows by half
+ * of the time for which the cluster has been active, but by at most 10 s. */
+bool activity_is_starting(struct activity *activity, uint64_t quiet_ns);
+void activity_destroy(struct activity *activity); /* It accepts NULL. */
+
+#endif
