@@ -91,6 +91,36 @@ static bool labels_result(const char *word)
     return false;
 }
 
+/* The label may be the end of a name, as in raft_term, and may be followed by "id". */
+static bool labels_incidental(const char *word)
+{
+    static const char *const labels[] = {"leader", "primary", "master",  "coordinator", "node",
+                                         "server", "member",  "host",    "localhost",   "port",
+                                         "term",   "epoch",   "version", "revision"};
+    size_t end = strlen(word);
+    if (end > 2 && strcasecmp(word + end - 2, "id") == 0)
+        end -= word[end - 3] == '_' ? 3 : 2;
+    for (size_t i = 0; i < sizeof(labels) / sizeof(labels[0]); i++) {
+        size_t length = strlen(labels[i]);
+        if (length > end)
+            continue;
+        const char *last = word + end - length;
+        bool is_word = last == word || last[-1] == '_' || isupper((unsigned char)*last);
+        if (is_word && strncasecmp(last, labels[i], length) == 0)
+            return true;
+    }
+    return false;
+}
+
+/* Matches words such as 127.0.0.1:7001 and 1.5ms. */
+static bool is_address_or_duration(const char *word)
+{
+    size_t length = strspn(word, "0123456789."), dots = 0;
+    for (size_t i = 0; i < length; i++)
+        dots += word[i] == '.';
+    return dots == 3 || strcmp(word + length, "ms") == 0;
+}
+
 struct success_shape success_shape_of(const struct success_response *response)
 {
     struct success_shape shape = {
@@ -101,7 +131,7 @@ struct success_shape success_shape_of(const struct success_response *response)
     };
     if (response->http_status >= HTTP_REDIRECT)
         shape.error_signs |= response->http_status >= HTTP_ERROR ? SIGN_HTTP_ERROR : SIGN_REDIRECT;
-    bool is_result = false;
+    bool is_result = false, is_incidental = false;
     for (const char *at = response->text; *(at += strspn(at, " \t\r\n"));) {
         size_t length = word_length(at);
         shape.is_blank = false;
@@ -110,11 +140,15 @@ struct success_shape success_shape_of(const struct success_response *response)
             continue;
         }
         char *word = memory_must(strndup(at, length));
+        size_t field = shape.field_count;
         if (is_echo(response, word))
             shape.skeleton = random_key_fold(shape.skeleton, MARK_ECHO);
         else
             add_word(&shape, word, is_result);
+        if (shape.field_count > field && (is_incidental || is_address_or_duration(word)))
+            shape.incidental |= UINT64_C(1) << field;
         at += length;
+        is_incidental = labels_incidental(word);
         is_result = labels_result(word) && *at && strchr("\"':=", *at);
         free(word);
     }
@@ -124,6 +158,11 @@ struct success_shape success_shape_of(const struct success_response *response)
 bool success_has_good_status(const struct success_shape *shape)
 {
     return !(shape->error_signs & (SIGN_HTTP_ERROR | SIGN_REDIRECT | SIGN_EXIT));
+}
+
+bool success_needs_samples(const struct success_shape *shape)
+{
+    return shape->incidental != (UINT64_C(1) << shape->field_count) - 1;
 }
 
 /* Returns the model's count if it has no pattern with this skeleton. */
@@ -173,9 +212,9 @@ static bool is_error(const struct success_model *model, const struct success_sha
 static uint64_t hash_unfamiliar(const struct success_pattern *pattern,
                                 const struct success_shape *shape)
 {
-    uint64_t hash = 0;
+    uint64_t hash = 0, ignored = pattern->ignores_incidental ? shape->incidental : 0;
     for (size_t i = 0; i < shape->field_count; i++)
-        if (!fits(&pattern->fields[i], shape->fields[i]))
+        if (!(ignored >> i & 1) && !fits(&pattern->fields[i], shape->fields[i]))
             hash = random_key_fold(hash + i, shape->fields[i]) | 1;
     return hash;
 }
@@ -208,6 +247,16 @@ enum success_match success_classify(const struct success_model *model,
     return hash_unfamiliar(&model->patterns[index], shape) ? SUCCESS_UNFAMILIAR : SUCCESS_FAMILIAR;
 }
 
+/* Returns whether a field may be all that distinguishes a refusal from this success. */
+static bool has_similar_refusal(const struct success_pattern *pattern,
+                                const struct success_sample *samples, size_t count)
+{
+    for (size_t i = 0; i < count; i++)
+        if (!samples[i].is_stored && samples[i].shape.skeleton == pattern->skeleton)
+            return true;
+    return false;
+}
+
 /* A write may be stored although the server reports an error, such as a timeout. */
 void success_learn(struct success_model *model, const struct success_sample *samples, size_t count)
 {
@@ -230,6 +279,9 @@ void success_learn(struct success_model *model, const struct success_sample *sam
         has_lost_blank |= samples[i].shape.is_blank;
     }
     model->distrusts_blank = has_lost_blank;
+    for (size_t i = 0; i < model->count; i++)
+        model->patterns[i].ignores_incidental =
+            !has_similar_refusal(&model->patterns[i], samples, count);
 }
 
 void success_confirm(struct success_model *model, const struct success_sample *sample)

@@ -3,7 +3,10 @@
  * A response is split into fields and a skeleton. A field is a word with a digit, such as an index
  * or an identifier. The skeleton is everything else, with the exit status and the HTTP status. A
  * response is a success if earlier successes had its skeleton and the values of its fields. A field
- * that has had four values may have any, so a counter is ignored, but a status code is not. */
+ * that has had four values may have any, so a counter is ignored, but a status code is not.
+ *
+ * A field is incidental if it names a server, a term, a version or a duration. It may have any value
+ * too, unless a write whose response differed from the successes only in its fields was not stored. */
 #ifndef SEVER_CHAOS_DRIVER_CALIBRATION_SUCCESS_H
 #define SEVER_CHAOS_DRIVER_CALIBRATION_SUCCESS_H
 
@@ -30,6 +33,7 @@ struct success_shape {
     uint64_t skeleton;                   /* a hash */
     uint64_t fields[SUCCESS_FIELDS_MAX]; /* Each is the value of a single digit, or else a hash. */
     size_t field_count;
+    uint64_t incidental;  /* one bit for each incidental field */
     uint32_t error_signs; /* one bit for each sign of an error, such as the word "timeout" */
     bool is_blank;        /* It has neither text nor an HTTP status. */
 };
@@ -47,6 +51,7 @@ struct success_field {
 struct success_pattern {
     uint64_t skeleton;
     struct success_field fields[SUCCESS_FIELDS_MAX];
+    bool ignores_incidental;
 };
 
 /* Each shard may have its own new term, so several responses await confirmation at once. */
@@ -76,6 +81,8 @@ enum success_match {
 struct success_shape success_shape_of(const struct success_response *response);
 /* Returns whether neither the exit status nor the HTTP status reports a failure. */
 bool success_has_good_status(const struct success_shape *shape);
+/* Returns whether the shape has a field whose values have to be learned. */
+bool success_needs_samples(const struct success_shape *shape);
 /* Replaces the model. Its count is 0 if no sample was a success. */
 void success_learn(struct success_model *model, const struct success_sample *samples, size_t count);
 enum success_match success_classify(const struct success_model *model,

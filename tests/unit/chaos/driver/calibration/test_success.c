@@ -63,6 +63,32 @@ static void a_new_term_becomes_familiar_after_enough_confirmations_in_a_row(void
     assert_int_equal(classify(200, "term 2 n3 #60"), SUCCESS_FAMILIAR);
 }
 
+static void another_leader_or_version_is_a_success(void **state)
+{
+    (void)state;
+    const char *first = "127.0.0.1:6002 (leader_id 1, port 6001) version=1 nodes=3 (0.4ms)";
+    learn(first, first, first, first);
+    assert_int_equal(
+        classify(200, "127.0.0.1:6001 (leader_id 3, port 6003) version=17 nodes=3 (12ms)"),
+        SUCCESS_FAMILIAR);
+    assert_int_equal(
+        classify(200, "127.0.0.1:6002 (leader_id 0, port 6001) version=1 nodes=3 (0.4ms)"),
+        SUCCESS_UNFAMILIAR);
+    assert_int_equal(
+        classify(200, "127.0.0.1:6002 (leader_id 1, port 6001) version=1 nodes=1 (0.4ms)"),
+        SUCCESS_UNFAMILIAR);
+}
+
+static void a_name_that_distinguishes_a_refusal_is_not_ignored(void **state)
+{
+    (void)state;
+    const struct success_sample samples[] = {sample(200, "node=1 leader=1", true),
+                                             sample(200, "node=2 leader=1", false)};
+    success_learn(&model, samples, 2);
+    assert_int_equal(classify(200, "node=1 leader=2"), SUCCESS_UNFAMILIAR);
+    assert_int_equal(model.ambiguous_count, 0);
+}
+
 static void new_words_and_codes_never_become_familiar(void **state)
 {
     (void)state;
@@ -113,6 +139,8 @@ int main(void)
         cmocka_unit_test(the_http_status_separates_identical_bodies),
         cmocka_unit_test(only_fields_that_vary_are_ignored),
         cmocka_unit_test(a_new_term_becomes_familiar_after_enough_confirmations_in_a_row),
+        cmocka_unit_test(another_leader_or_version_is_a_success),
+        cmocka_unit_test(a_name_that_distinguishes_a_refusal_is_not_ignored),
         cmocka_unit_test(new_words_and_codes_never_become_familiar),
         cmocka_unit_test(an_error_is_not_learned_even_if_its_write_is_stored),
         cmocka_unit_test(an_echo_is_no_success),
