@@ -10,6 +10,7 @@
 #include "chaos/cluster/client_ports.h"
 #include "chaos/cluster/condition.h"
 #include "chaos/cluster/internal.h"
+#include "chaos/cluster/local/discovery.h"
 #include "chaos/driver/resp.h"
 #include "chaos/experiment/experiment.h"
 #include "chaos/process/proc.h"
@@ -325,6 +326,20 @@ static bool mark_connected_port(void *context, const struct sock_diag_socket *co
     return true;
 }
 
+/* Adds the ports that the experiment does not list. The thread must be in the node's network. */
+static void add_unlisted_ports(struct real_cluster *cluster, size_t node,
+                               struct port_search *search)
+{
+    const struct experiment_cluster *section = &cluster->experiment->cluster;
+    if (cluster->nodes[node].init_pid && !section->localhost)
+        sock_diag_list(1u << TCP_LISTEN, add_reachable_port, search);
+    if (!section->localhost || !section->rehearses)
+        return;
+    const struct experiment_server *open = discovery_read_open_ports(cluster, node);
+    for (size_t i = 0; i < open->port_count; i++)
+        port_search_add(search, open->ports[i], false);
+}
+
 void cluster_find_client_ports(struct real_cluster *cluster, size_t node,
                                struct port_search *search)
 {
@@ -332,11 +347,18 @@ void cluster_find_client_ports(struct real_cluster *cluster, size_t node,
     for (size_t i = 0; i < section->port_count; i++)
         if (experiment_node_has_port(section, node, i) && experiment_port_of(section, node, i))
             port_search_add(search, experiment_port_of(section, node, i), false);
-    if (cluster_go_to_node(cluster, node, NULL) < 0)
-        return;
-    if (cluster->nodes[node].init_pid && !section->localhost)
-        sock_diag_list(1u << TCP_LISTEN, add_reachable_port, search);
-    sock_diag_list(1u << TCP_ESTABLISHED, mark_connected_port, search);
+    bool is_inside = cluster_go_to_node(cluster, node, NULL) == 0;
+    if (is_inside) {
+        add_unlisted_ports(cluster, node, search);
+        sock_diag_list(1u << TCP_ESTABLISHED, mark_connected_port, search);
+    }
+    for (size_t i = 0; i < section->client.avoided_count; i++)
+        port_search_remove(search, section->client.avoided_ports[i]);
+    for (size_t i = 0; i < search->count; i++) {
+        struct listeners listeners = find_listeners(cluster, node, search->ports[i].number);
+        search->ports[i].is_open = is_inside && listeners.count > 0;
+        free(listeners.inodes);
+    }
 }
 
 bool cluster_has_client_port(struct real_cluster *cluster)

@@ -16,6 +16,34 @@ json_t *facts_find_key(const struct cluster_facts *facts, const char *section, c
     return json_object_get(json_object_get(facts->sections, section), key);
 }
 
+void facts_avoid_ports(struct cluster_facts *facts, const uint16_t *ports, size_t count)
+{
+    if (!count)
+        return;
+    json_t *list = json_array();
+    for (size_t i = 0; i < count; i++)
+        json_array_append_new(list, json_integer(ports[i]));
+    json_object_set_new(facts_find_key(facts, "cluster", "client"), "avoid_ports", list);
+}
+
+void facts_use_router(struct cluster_facts *facts, const char *router)
+{
+    json_t *others = facts_find_key(facts, "cluster", "without_clients"), *probe;
+    const char *name;
+    for (size_t i = 0; i < facts->node_count; i++) {
+        struct node_facts *node = &facts->nodes[i];
+        node->gets_requests = strcmp(node->name, router) == 0;
+        json_object_set_new(others, node->name, json_string(node->votes ? "voting" : "non-voting"));
+    }
+    json_object_del(others, router);
+    /* A probe for a node without clients has no other place to run. */
+    json_object_foreach(json_object_get(facts->sections, "probes"), name, probe)
+    {
+        if (json_object_get(probe, "nodes"))
+            json_object_set_new(probe, "on_node", json_true());
+    }
+}
+
 void facts_pack(const struct cluster_facts *facts, struct text *out)
 {
     json_t *parts = json_pack("{s:O*, s:O*, s:O*, s:O*, s:O*}", "sections", facts->sections, "data",

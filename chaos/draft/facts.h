@@ -51,6 +51,10 @@ struct cluster_facts {
 void facts_set_text(char field[FACT_TEXT_MAX], const char *text);
 /* Returns the value of a key in one of the sections, or NULL. */
 json_t *facts_find_key(const struct cluster_facts *facts, const char *section, const char *key);
+/* Sets the client's `avoid_ports`, unless the count is 0. */
+void facts_avoid_ports(struct cluster_facts *facts, const uint16_t *ports, size_t count);
+/* Moves all clients to the node with this name. */
+void facts_use_router(struct cluster_facts *facts, const char *router);
 /* These carry the facts from a child process to its parent. The second returns false if the bytes
  * are incomplete. */
 void facts_pack(const struct cluster_facts *facts, struct text *out);

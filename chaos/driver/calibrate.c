@@ -6,12 +6,15 @@
  *  3. It writes and overwrites a few keys through each node, and learns from the responses.
  *     A store that rejects every overwrite while it accepts new keys is insert-only.
  *
+ * A later run of the same try knows the ports, and skips phase 3 if its responses are familiar.
+ *
  * The requests take the route of the workload's clients, so that they fail if those would.
  *
  * Success is ambiguous if a write gets a successful response, but no node returns it. Sever warns,
  * and still counts that response as an acknowledgement. If the command has printed nothing at all,
  * each write is instead read back before it counts. */
 #include <errno.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/eventfd.h>
@@ -25,7 +28,9 @@
 #define SHOW_AFTER_NS (3 * NS_PER_S)
 #define MISTAKE_AFTER_NS (5 * NS_PER_S)
 #define GIVE_UP_AFTER_NS (20 * NS_PER_S) /* This applies unless the file has `ready.within`. */
-#define REPLICATION_NS (4 * NS_PER_S)    /* the longest wait for a write to become readable */
+#define ROUTERS_AFTER_NS (4 * NS_PER_S)
+#define SLOW_NS (500 * NS_PER_MS)
+#define REPLICATION_NS (4 * NS_PER_S) /* the longest wait for a write to become readable */
 #define PROMPT_NS (500 * NS_PER_MS)
 #define FIRST_TIMEOUT_NS (2 * NS_PER_S)
 #define LONGEST_TIMEOUT_NS (15 * NS_PER_S)
@@ -100,24 +105,6 @@ static void adapt_commands(struct calibration *self)
     free(ports);
 }
 
-/* Selects the next port of each node, and returns the nodes that have one. */
-static node_set advance_ports(struct calibration *self, uint64_t elapsed_ns)
-{
-    node_set nodes = 0;
-    for (size_t i = 0; i < self->node_count; i++) {
-        struct port_search *search = &self->nodes[i].search;
-        if (!node_set_has(self->members, i))
-            continue;
-        if (self->uses_port)
-            self->setup->find_ports(self->setup->context, i, search);
-        else
-            port_search_add(search, 0, false);
-        port_search_advance(search, elapsed_ns);
-        node_set_put(&nodes, i, search->count > 0);
-    }
-    return nodes;
-}
-
 static const struct calibrate_write *find_fastest_stored(const struct calibration *self)
 {
     const struct calibrate_write *fastest = NULL;
@@ -136,34 +123,29 @@ static uint64_t clamp(uint64_t value, uint64_t lowest, uint64_t highest)
     return value < highest ? value : highest;
 }
 
+/* A rehearsal allows at least the workload's timeout, and what an earlier run has needed. */
+static void set_timeout(struct calibration *self, uint64_t wanted_ns)
+{
+    const struct driver_setup *driver = self->setup->driver;
+    if (self->known && wanted_ns < 3 * self->known->latency_ns)
+        wanted_ns = 3 * self->known->latency_ns;
+    self->timeout_ns = clamp(wanted_ns, FIRST_TIMEOUT_NS, LONGEST_TIMEOUT_NS);
+    if (driver->cluster->rehearses && self->timeout_ns < driver->workload->timeout_ns)
+        self->timeout_ns = driver->workload->timeout_ns;
+}
+
 /* Each attempt allows more time than the last, for slow clients and for slow replication. */
 static const struct calibrate_write *try_next_ports(struct calibration *self)
 {
     uint64_t elapsed_ns = monotonic_now_ns() - self->began_ns;
-    node_set nodes = advance_ports(self, elapsed_ns);
+    node_set nodes = calibrate_advance_ports(self, self->members, elapsed_ns);
     self->write_count = 0;
-    self->timeout_ns = clamp(elapsed_ns, FIRST_TIMEOUT_NS, LONGEST_TIMEOUT_NS);
+    set_timeout(self, elapsed_ns);
     if (self->learned->targets[CALIBRATED_SETUP])
         calibrate_set_up(self, nodes);
     calibrate_write_new_keys(self, nodes);
     calibrate_read_back(self, clamp(elapsed_ns / 3, NS_PER_S / 4, REPLICATION_NS));
     return find_fastest_stored(self);
-}
-
-static void settle_ports(struct calibration *self, const struct calibrate_write *proof)
-{
-    const struct port_search known = self->nodes[proof->node].search;
-    for (node_set open = self->members; open;) {
-        for (size_t i = 0; i < self->node_count; i++)
-            if (node_set_has(open, i) && port_search_settle(&self->nodes[i].search, &known))
-                open &= ~node_set_of(i);
-        calibrate_write_new_keys(self, open & ~calibrate_find_readers(self, open, &proof->request));
-    }
-    self->learned->clientless = 0;
-    for (size_t i = 0; i < self->node_count; i++)
-        if (node_set_has(self->members, i) &&
-            port_search_has_failed(&self->nodes[i].search, &known))
-            self->learned->clientless |= node_set_of(i);
 }
 
 static bool is_rejection(const struct calibration *self, const struct calibrated_response *response)
@@ -214,23 +196,67 @@ static bool rejects_overwrites(struct calibration *self, size_t first, size_t se
     return confirmed == CONFIRMATIONS;
 }
 
+/* Returns whether an apparent success from the index `first` on has a field that may vary. */
+static bool needs_samples(const struct calibration *self, size_t first)
+{
+    for (size_t i = first; i < self->write_count; i++) {
+        const struct success_shape *shape = &self->writes[i].response.shape;
+        if (success_has_good_status(shape) && success_needs_samples(shape))
+            return true;
+    }
+    return false;
+}
+
+static bool has_unfamiliar(const struct calibration *self, size_t first)
+{
+    for (size_t i = first; i < self->write_count; i++)
+        if (success_classify(&self->learned->model, &self->writes[i].response.shape) ==
+            SUCCESS_UNFAMILIAR)
+            return true;
+    return false;
+}
+
+/* A response may count the writes of its key. The last keys are therefore overwritten until that
+ * field is known to vary. The overwrites so far begin at the index `first`. */
+static void learn_versions(struct calibration *self, size_t first)
+{
+    if (self->write_count > first + self->node_count)
+        first = self->write_count - self->node_count;
+    for (unsigned round = 1; round < SUCCESS_VALUES && needs_samples(self, first); round++) {
+        size_t next = self->write_count;
+        calibrate_overwrite(self, first);
+        if (!has_unfamiliar(self, next)) {
+            self->write_count = next; /* These writes are not samples. */
+            return;
+        }
+        calibrate_read_back(self, REPLICATION_NS / 4);
+        first = next;
+    }
+}
+
 /* A store may respond differently to the first write of a key and to later ones. */
 static void learn_responses(struct calibration *self)
 {
     node_set nodes = self->members & ~self->learned->clientless;
+    size_t last_round = 0;
     self->write_count = 0;
     for (unsigned round = 0; round < SUCCESS_VALUES; round++) {
+        last_round = self->write_count;
         calibrate_write_new_keys(self, nodes);
         for (size_t i = 0; i < self->node_count; i++)
             if (self->nodes[i].response.timed_out)
                 nodes &= ~node_set_of(i);
+        if (self->is_slow && !needs_samples(self, 0))
+            break;
     }
     calibrate_read_back(self, REPLICATION_NS);
     bool is_ambiguous = self->learned->model.ambiguous_count > 0;
     size_t first = self->write_count;
-    size_t sent = calibrate_overwrite(self);
+    size_t sent = calibrate_overwrite(self, self->is_slow ? last_round : 0);
     calibrate_read_back(self, is_ambiguous ? REPLICATION_NS / 4 : REPLICATION_NS);
     self->is_insert_only = rejects_overwrites(self, first, sent);
+    if (!self->learned->model.ambiguous_count)
+        learn_versions(self, first);
 }
 
 /* Replicas that lag cannot confirm a write in time, so they must not count for a majority. */
@@ -247,6 +273,24 @@ static node_set find_prompt_readers(struct calibration *self, node_set readers, 
     return found ? found : readers;
 }
 
+/* Adopts the earlier model, if the writes that it acknowledges are just those that were stored. */
+static bool recall_responses(struct calibration *self, size_t writer)
+{
+    const struct calibrate_memory *known = self->known;
+    for (size_t i = 0; i < self->write_count; i++) {
+        const struct calibrate_write *write = &self->writes[i];
+        enum success_match match = success_classify(&known->model, &write->response.shape);
+        if (write->is_stored != (match == SUCCESS_FAMILIAR))
+            return false;
+    }
+    self->learned->model = known->model;
+    self->is_insert_only = known->is_insert_only;
+    self->learned->readers = known->readers;
+    if (known->readers != self->members) /* They may depend on which node leads. */
+        self->learned->readers = find_prompt_readers(self, self->members, writer);
+    return true;
+}
+
 /* Returns whether the client is calibrated. */
 static bool attempt(struct calibration *self)
 {
@@ -254,14 +298,47 @@ static bool attempt(struct calibration *self)
     if (!stored)
         return false;
     const struct calibrate_write proof = *stored;
-    self->timeout_ns = clamp(3 * proof.latency_ns, FIRST_TIMEOUT_NS, LONGEST_TIMEOUT_NS);
-    settle_ports(self, &proof);
+    set_timeout(self, 3 * proof.latency_ns);
+    self->is_slow = self->setup->driver->cluster->rehearses && proof.latency_ns > SLOW_NS;
+    if (!self->known)
+        calibrate_settle_ports(self, &proof);
+    else if (recall_responses(self, proof.node))
+        return true;
     learn_responses(self);
     node_set readers =
         calibrate_find_readers(self, self->members & ~self->learned->clientless, &proof.request);
     self->has_forgotten = !readers;
-    self->learned->readers = find_prompt_readers(self, readers, proof.node);
+    self->learned->readers =
+        self->is_slow ? readers : find_prompt_readers(self, readers, proof.node);
     return self->learned->model.count > 0 && !self->has_forgotten;
+}
+
+/* Tries the next port of each helper. *router gets one that has stored a write, if there is one. */
+static int try_helpers(struct calibration *self, node_set *router, struct error *error)
+{
+    for (size_t i = 0; i < self->node_count; i++) {
+        bool is_closed = node_set_has(self->helpers, i) && !self->nodes[i].connection.program;
+        int code = is_closed ? open_node(self, i, error) : 0;
+        if (code < 0)
+            return code;
+    }
+    node_set members = self->members;
+    self->members = self->helpers;
+    const struct calibrate_write *stored = try_next_ports(self);
+    self->members = members;
+    *router = stored ? node_set_of(stored->node) : 0;
+    return 0;
+}
+
+/* The clients have their places in the network already, so they need a new cluster to move. */
+static int move_to_router(const struct calibration *self, size_t router, struct error *error)
+{
+    const char *name = self->setup->driver->nodes[router];
+    snprintf(self->setup->memory->router, RULESET_NAME_MAX, "%s", name);
+    text_append(self->setup->warnings, "only %s serves the client, so it gets all requests\n",
+                name);
+    return error_set(error, -ERESTART,
+                     "only %s serves the client: list the other nodes in 'without_clients'", name);
 }
 
 /* The short limits apply only to a cluster that has opened a port. */
@@ -284,25 +361,74 @@ static int await_first_port(struct calibration *self, struct error *error)
     return 0;
 }
 
+/* The calibration gives up by these rules:
+ *
+ *  1. If the experiment states `ready.within`, only that limit applies.
+ *  2. Otherwise an evident mistake gets a short time, and any other failure a longer one.
+ *  3. In a rehearsal, that time begins again whenever the cluster does something new. */
+static bool should_give_up(struct calibration *self)
+{
+    const struct calibrate_setup *setup = self->setup;
+    uint64_t elapsed_ns = monotonic_now_ns() - self->began_ns;
+    bool has_mistake = !self->known && calibrate_has_mistake(self);
+    uint64_t limit_ns = has_mistake ? MISTAKE_AFTER_NS : GIVE_UP_AFTER_NS;
+    self->is_starting = setup->is_starting && setup->is_starting(setup->context, limit_ns);
+    if (setup->driver->cluster->states_ready_limit || self->is_starting)
+        limit_ns = setup->driver->start_within_ns;
+    return elapsed_ns >= limit_ns;
+}
+
+static bool has_sent_nothing(const struct calibrate_setup *setup, struct calibrate_traffic before)
+{
+    struct calibrate_traffic now = setup->read_traffic(setup->context);
+    return !now.has_unix_server && now.to_nodes == before.to_nodes &&
+           now.to_other_servers == before.to_other_servers;
+}
+
+/* Makes one attempt. Returns 1 if the client is calibrated, 0 if it is not, or a negative errno. */
+static int attempt_and_check(struct calibration *self, struct error *error)
+{
+    const struct calibrate_setup *setup = self->setup;
+    struct calibrate_traffic before = {0};
+    if (setup->read_traffic)
+        before = setup->read_traffic(setup->context);
+    bool is_done = attempt(self);
+    if (!calibrate_pause(self, is_done ? 0 : PAUSE_MS))
+        return error_set(error, -ECANCELED, "interrupted");
+    self->sends_nothing = setup->read_traffic && has_sent_nothing(setup, before);
+    return calibrate_check_nodes(self, error) ?: is_done;
+}
+
+/* The members may have elected a leader just before the router's write. They are preferred, so each
+ * of their ports gets another attempt. */
+static int choose_members_or_router(struct calibration *self, size_t router, struct error *error)
+{
+    size_t port_count = self->nodes[node_set_first(self->members)].search.count;
+    for (size_t i = 0; i < port_count; i++) {
+        int code = attempt_and_check(self, error);
+        if (code != 0)
+            return code < 0 ? code : 0;
+    }
+    return move_to_router(self, router, error);
+}
+
 static int repeat_attempts(struct calibration *self, struct error *error)
 {
-    const struct driver_setup *driver = self->setup->driver;
-    bool has_limit = driver->cluster->states_ready_limit, has_printed = false;
+    bool has_printed = false;
     self->began_ns = monotonic_now_ns();
     for (;;) {
-        bool is_done = attempt(self);
-        if (!calibrate_pause(self, is_done ? 0 : PAUSE_MS))
-            return error_set(error, -ECANCELED, "interrupted");
-        int code = driver->check_nodes(driver->waiting_context, error);
-        if (code < 0) {
-            calibrate_print_responses(self);
-            error_append_details(error, "; this happened during the calibration of the client");
-        }
-        if (code < 0 || is_done)
-            return code;
+        node_set router = 0;
+        int code = attempt_and_check(self, error);
         uint64_t elapsed_ns = monotonic_now_ns() - self->began_ns;
-        uint64_t limit_ns = calibrate_has_mistake(self) ? MISTAKE_AFTER_NS : GIVE_UP_AFTER_NS;
-        if (elapsed_ns >= (has_limit ? driver->start_within_ns : limit_ns))
+        bool may_need_router =
+            elapsed_ns >= ROUTERS_AFTER_NS || calibrate_has_only_foreign_ports(self);
+        if (code == 0 && self->helpers && may_need_router)
+            code = try_helpers(self, &router, error);
+        if (code != 0)
+            return code < 0 ? code : 0;
+        if (router)
+            return choose_members_or_router(self, node_set_first(router), error);
+        if (should_give_up(self))
             return calibrate_report_failure(self, error);
         if (elapsed_ns >= SHOW_AFTER_NS && !has_printed) {
             calibrate_print_responses(self);
@@ -339,6 +465,53 @@ static int check_writes_reach_nodes(struct calibration *self, struct error *erro
     return 0;
 }
 
+/* Returns whether each member has its earlier port again. Random ports differ at every start. */
+static bool has_same_ports(const struct calibration *self, const struct calibrate_memory *memory)
+{
+    for (node_set rest = self->members & ~memory->clientless; rest; rest &= rest - 1) {
+        size_t node = node_set_first(rest);
+        struct port_search search = {0};
+        self->setup->find_ports(self->setup->context, node, &search);
+        if (port_search_find(&search, memory->ports[node]) == search.count)
+            return false;
+    }
+    return true;
+}
+
+/* Only on localhost has Sever guessed which servers are helpers. */
+static node_set find_helpers(const struct calibration *self)
+{
+    const struct experiment_localhost *localhost = self->setup->driver->cluster->localhost;
+    node_set helpers = 0;
+    for (size_t i = 0; localhost && i < self->node_count; i++)
+        node_set_put(&helpers, i, localhost->servers[i].port_count > 0);
+    return helpers & ~self->members;
+}
+
+static void read_memory(struct calibration *self, const struct calibrate_memory *memory)
+{
+    if (!memory->is_calibrated && !*memory->router && self->uses_port)
+        self->helpers = find_helpers(self);
+    if (!memory->is_calibrated || (self->uses_port && !has_same_ports(self, memory)))
+        return;
+    self->known = memory;
+    self->learned->clientless = memory->clientless;
+    self->members &= ~memory->clientless;
+}
+
+static void write_memory(const struct calibration *self, const struct calibrate_result *result)
+{
+    struct calibrate_memory *memory = self->setup->memory;
+    for (size_t i = 0; i < self->node_count; i++)
+        memory->ports[i] = self->learned->ports[i];
+    memory->clientless = result->clientless;
+    memory->readers = self->learned->readers;
+    memory->latency_ns = result->latency_ns;
+    memory->is_insert_only = result->is_insert_only;
+    memory->model = self->learned->model;
+    memory->is_calibrated = true;
+}
+
 int calibrate_client(const struct calibrate_setup *setup, struct calibrate_result *result,
                      struct error *error)
 {
@@ -354,6 +527,8 @@ int calibrate_client(const struct calibrate_setup *setup, struct calibrate_resul
     };
     adapt_commands(&self);
     int code = await_first_port(&self, error);
+    if (setup->memory)
+        read_memory(&self, setup->memory);
     for (size_t i = 0; code == 0 && i < self.node_count; i++)
         if (node_set_has(self.members, i))
             code = open_node(&self, i, error);
@@ -364,8 +539,10 @@ int calibrate_client(const struct calibrate_setup *setup, struct calibrate_resul
         *result = (struct calibrate_result){self.learned->clientless, fastest->latency_ns,
                                             fastest->response.cpu_ns, self.is_insert_only};
     }
-    if (code == 0 && setup->read_traffic)
+    if (code == 0 && setup->read_traffic && !self.known)
         code = check_writes_reach_nodes(&self, error);
+    if (code == 0 && setup->memory)
+        write_memory(&self, result);
     for (size_t i = 0; i < self.node_count; i++)
         close_node(&self.nodes[i]);
     free(self.nodes);

@@ -3,6 +3,7 @@
 #ifndef SEVER_CHAOS_DRIVER_CALIBRATE_H
 #define SEVER_CHAOS_DRIVER_CALIBRATE_H
 
+#include "chaos/driver/calibrate_memory.h"
 #include "chaos/driver/calibration/port_search.h"
 #include "chaos/driver/threads.h"
 
@@ -19,7 +20,11 @@ struct calibrate_setup {
     void (*print)(void *context, const char *line);
     /* If this is set, the writes have to reach a node. */
     struct calibrate_traffic (*read_traffic)(void *context);
+    /* If this is set, the calibration goes on while it returns true (chaos/cluster/activity.h). */
+    bool (*is_starting)(void *context, uint64_t quiet_ns);
+    void (*show_response)(void *context, const char *node, const char *quote);
     void *context;
+    struct calibrate_memory *memory; /* This is NULL unless the cluster can be started again. */
     struct text *warnings;
 };
 
@@ -30,7 +35,8 @@ struct calibrate_result {
     bool is_insert_only; /* The store rejects every write to a key that exists. */
 };
 
-/* Returns 0, or a negative errno with the nodes' responses and advice. */
+/* Returns 0, or a negative errno with the nodes' responses and advice. -ERESTART means that a new
+ * cluster may succeed with the changes in the memory. */
 int calibrate_client(const struct calibrate_setup *setup, struct calibrate_result *result,
                      struct error *error);
 

@@ -1,5 +1,5 @@
-/* The state of a calibration. calibrate.c has its phases, calibrate_requests.c sends its requests,
- * and calibrate_report.c writes its messages. */
+/* The state of a calibration. calibrate.c has its phases, calibrate_ports.c selects its ports,
+ * calibrate_requests.c sends its requests, and calibrate_report.c writes its messages. */
 #ifndef SEVER_CHAOS_DRIVER_CALIBRATE_INTERNAL_H
 #define SEVER_CHAOS_DRIVER_CALIBRATE_INTERNAL_H
 
@@ -25,6 +25,7 @@ struct calibrate_node {
     struct calibrated_connection connection;
     struct port_search search;
     struct calibrate_port latest[PORT_SEARCH_MAX];
+    uint16_t suspect; /* This is the latest open port that has not responded to a request, or 0. */
     /* The node's current request has these members. */
     struct calibrated_request request;
     struct calibrated_response response;
@@ -37,7 +38,12 @@ struct calibration {
     struct calibrate_node *nodes;
     size_t node_count;
     node_set members; /* These nodes may serve clients. */
+    node_set helpers; /* These nodes have no clients, but one of them may be a router. */
+    const struct calibrate_memory *known; /* This is NULL unless an earlier calibration applies. */
     bool uses_port, has_addresses;
+    bool is_slow;       /* The client is so slow that it gets as few requests as possible. */
+    bool is_starting;   /* The cluster has recently done something new. */
+    bool sends_nothing; /* No packet of the client has reached a server. */
     bool has_forgotten; /* A write was read back, and was missing later. */
     bool is_insert_only;
     struct calibrated_response rejection; /* the response of such a store to an overwrite */
@@ -48,14 +54,23 @@ struct calibration {
     size_t write_count;
 };
 
+/* Updates the ports of these nodes, and whether they are open. */
+void calibrate_find_ports(struct calibration *self, node_set nodes);
+/* Selects the next port of each of the nodes, and returns those that have one. */
+node_set calibrate_advance_ports(struct calibration *self, node_set nodes, uint64_t elapsed_ns);
+/* Selects the final port of each member, once this write has been read back. */
+void calibrate_settle_ports(struct calibration *self, const struct calibrate_write *proof);
+/* Fails if a node has exited. If a request seems to have killed it, the error names the port. */
+int calibrate_check_nodes(struct calibration *self, struct error *error);
+
 /* Each of these sends its requests to the current ports of `nodes`. */
 void calibrate_set_up(struct calibration *self, node_set nodes);
 void calibrate_write_new_keys(struct calibration *self, node_set nodes);
 /* Returns the nodes that return the write. */
 node_set calibrate_find_readers(struct calibration *self, node_set nodes,
                                 const struct calibrated_request *write);
-/* Overwrites each stored key through the same node, and returns their number. */
-size_t calibrate_overwrite(struct calibration *self);
+/* Overwrites each stored write from the index `first` on through its node. Returns their number. */
+size_t calibrate_overwrite(struct calibration *self, size_t first);
 /* Sends the write again. Its node then has the response. */
 void calibrate_repeat(struct calibration *self, const struct calibrate_write *write);
 /* Reads the writes back, and updates the model. It waits this long for apparent successes. */
@@ -65,6 +80,8 @@ bool calibrate_pause(const struct calibration *self, int pause_ms);
 
 /* Returns whether the responses show a mistake in the commands, which waiting cannot cure. */
 bool calibrate_has_mistake(const struct calibration *self);
+/* Returns whether every likely port of the members has another protocol or lacks the URL. */
+bool calibrate_has_only_foreign_ports(const struct calibration *self);
 void calibrate_print_responses(const struct calibration *self);
 int calibrate_report_failure(const struct calibration *self, struct error *error);
 void calibrate_report_success(const struct calibration *self);

@@ -4,6 +4,7 @@
 
 #include "chaos/driver/calibrate_internal.h"
 #include "chaos/driver/calibration/target.h"
+#include "proxy/base/plain.h"
 
 enum { QUOTES_BYTES = 200 }; /* All quotes in an error share this much room. */
 
@@ -14,6 +15,7 @@ enum problem {
     PROBLEM_TIMEOUT,
     PROBLEM_URL,
     PROBLEM_REFUSAL,
+    PROBLEM_BODY,
     PROBLEM_REDIRECT,
     PROBLEM_LOGIN,
     PROBLEM_READ,
@@ -22,10 +24,12 @@ enum problem {
 
 static const char *const advice[] = {
     [PROBLEM_NO_PORT] = "no node has a TCP port for {port}",
-    [PROBLEM_FAILS] = "check the write command, or raise 'ready.within' for a slow start",
-    [PROBLEM_TIMEOUT] = "check that the command exits, or raise 'ready.within' for a slow start",
+    [PROBLEM_FAILS] = "check the write command, which fails on every port",
+    [PROBLEM_TIMEOUT] = "check that the command exits when you run it by hand",
     [PROBLEM_URL] = "check the URL and the method of the write",
-    [PROBLEM_REFUSAL] = "check the write command, or raise 'ready.within' for a slow election",
+    [PROBLEM_REFUSAL] =
+        "every node refuses the write, so check in their logs that they form a cluster",
+    [PROBLEM_BODY] = "check the body and the Content-Type of the write",
     [PROBLEM_REDIRECT] = "add -L to make curl follow redirects",
     [PROBLEM_LOGIN] = "add credentials to the commands",
     [PROBLEM_READ] = "check that the write stores {value}, and that the read prints it",
@@ -42,6 +46,10 @@ static enum problem problem_of(const struct calibrate_port *port)
     if (write->timed_out)
         return PROBLEM_TIMEOUT;
     switch (write->http_status) {
+    case 400:
+    case 415:
+    case 422:
+        return PROBLEM_BODY;
     case 401:
         return PROBLEM_LOGIN;
     case 404:
@@ -68,15 +76,24 @@ static size_t find_best_port(const struct calibrate_node *node)
     return best;
 }
 
-static enum problem find_problem(const struct calibration *self)
+static enum problem find_problem_of(const struct calibration *self, node_set nodes)
 {
     enum problem highest = PROBLEM_NO_PORT;
-    for (size_t i = 0; i < self->node_count; i++) {
-        enum problem problem = problem_of(&self->nodes[i].latest[find_best_port(&self->nodes[i])]);
+    for (; nodes; nodes &= nodes - 1) {
+        const struct calibrate_node *node = &self->nodes[node_set_first(nodes)];
+        enum problem problem = problem_of(&node->latest[find_best_port(node)]);
         if (problem > highest)
             highest = problem;
     }
     return highest;
+}
+
+/* The helpers matter only if they know the URL, and the members do not. */
+static enum problem find_problem(const struct calibration *self)
+{
+    enum problem of_members = find_problem_of(self, self->members);
+    enum problem of_helpers = find_problem_of(self, self->helpers);
+    return of_members <= PROBLEM_URL && of_helpers > PROBLEM_URL ? of_helpers : of_members;
 }
 
 /* A port for peers may not know the URL, while the client port still hangs or is closed. */
@@ -84,7 +101,7 @@ static bool has_unexplained_port(const struct calibration *self)
 {
     for (size_t i = 0; i < self->node_count; i++) {
         const struct port_search *search = &self->nodes[i].search;
-        for (size_t k = 0; k < search->count; k++) {
+        for (size_t k = 0; node_set_has(self->members, i) && k < search->count; k++) {
             enum port_evidence evidence = search->ports[k].evidence;
             if (!search->ports[k].has_connections &&
                 (evidence == PORT_UNTRIED || evidence == PORT_FAILS))
@@ -99,7 +116,12 @@ bool calibrate_has_mistake(const struct calibration *self)
     enum problem problem = find_problem(self);
     if (problem == PROBLEM_URL || problem == PROBLEM_LOGIN)
         return !has_unexplained_port(self);
-    return problem == PROBLEM_PROGRAM;
+    return problem == PROBLEM_PROGRAM || (problem == PROBLEM_FAILS && self->sends_nothing);
+}
+
+bool calibrate_has_only_foreign_ports(const struct calibration *self)
+{
+    return find_problem_of(self, self->members) <= PROBLEM_URL && !has_unexplained_port(self);
 }
 
 static void append_place(const struct calibration *self, size_t node, size_t port, struct text *out)
@@ -109,13 +131,19 @@ static void append_place(const struct calibration *self, size_t node, size_t por
         text_append(out, ":%u", self->nodes[node].search.ports[port].number);
 }
 
+static void append_quote(const char *label, const char *quote, int width, struct text *out)
+{
+    text_append(out, "%s '%.*s%s'", label, width, quote,
+                strlen(quote) > (size_t)width ? "..." : "");
+}
+
 static void append_responses(const struct calibrate_port *port, int width, struct text *out)
 {
     if (port->setup.quote[0])
-        text_append(out, " setup '%.*s',", width, port->setup.quote);
-    text_append(out, " write '%.*s'", width, port->write.quote);
+        append_quote(" setup", port->setup.quote, width, out);
+    append_quote(port->setup.quote[0] ? ", write" : " write", port->write.quote, width, out);
     if (port->read.quote[0])
-        text_append(out, ", read '%.*s'", width, port->read.quote);
+        append_quote(", read", port->read.quote, width, out);
 }
 
 void calibrate_print_responses(const struct calibration *self)
@@ -167,7 +195,33 @@ static const char *choose_advice(const struct calibration *self)
     if (problem == PROBLEM_FAILS && self->has_addresses &&
         !strstr(self->learned->targets[CALIBRATED_WRITE], "{address"))
         return "give the commands {address} as their host";
+    if (problem == PROBLEM_FAILS && self->sends_nothing)
+        return "correct the write command, which fails before it sends anything";
+    bool may_be_early = problem <= PROBLEM_REFUSAL && problem != PROBLEM_URL;
+    if (may_be_early && (self->is_starting || !self->setup->is_starting))
+        return "the cluster may still be starting, so raise 'ready.within'";
     return advice[problem];
+}
+
+/* An error has little room, so a warning has each response that is longer than `width`. */
+static void warn_of_whole_response(const struct calibration *self, size_t node,
+                                   enum calibrated_kind kind,
+                                   const struct calibrated_response *response, int width)
+{
+    struct text *warnings = self->setup->warnings;
+    if (strlen(response->quote) <= (size_t)width || !*response->output)
+        return;
+    text_append(warnings, "the whole response of ");
+    append_place(self, node, find_best_port(&self->nodes[node]), warnings);
+    text_append(warnings, " to the %s was:", calibrated_name(kind));
+    for (const char *at = response->output; *(at += strspn(at, " \t\n"));) {
+        size_t length = strcspn(at, " \t\n");
+        text_append(warnings, " ");
+        plain_append(warnings, at, length, PLAIN_LINES);
+        at += length;
+    }
+    bool is_cut = strlen(response->output) == CALIBRATED_OUTPUT_MAX - 1;
+    text_append(warnings, "%s\n", is_cut ? "..." : "");
 }
 
 int calibrate_report_failure(const struct calibration *self, struct error *error)
@@ -183,7 +237,12 @@ int calibrate_report_failure(const struct calibration *self, struct error *error
             text_append(&list, i == first ? "; " : ", ");
             append_place(self, i, find_best_port(&self->nodes[i]), &list);
         }
-        append_responses(best_responses(self, first), QUOTES_BYTES / (int)(count + 1), &list);
+        const struct calibrate_port *port = best_responses(self, first);
+        int width = QUOTES_BYTES / (int)(count + 1);
+        append_responses(port, width, &list);
+        warn_of_whole_response(self, first, CALIBRATED_SETUP, &port->setup, width);
+        warn_of_whole_response(self, first, CALIBRATED_WRITE, &port->write, width);
+        warn_of_whole_response(self, first, CALIBRATED_READ, &port->read, width);
     }
     calibrate_print_responses(self);
     error_set(error, -ETIMEDOUT,
@@ -240,7 +299,8 @@ static void add_warnings(const struct calibration *self, struct text *warnings)
 void calibrate_report_success(const struct calibration *self)
 {
     struct text line = {0};
-    text_append(&line, "calibrated the client on");
+    text_append(&line, "%s on",
+                self->known ? "reused the calibration of the client" : "calibrated the client");
     for (size_t i = 0; i < self->node_count; i++) {
         if (!node_set_has(self->members & ~self->learned->clientless, i))
             continue;
@@ -250,5 +310,6 @@ void calibrate_report_success(const struct calibration *self)
     text_append(&line, "; a successful write returns '%s'", quote_success(self, true));
     self->setup->print(self->setup->context, text_get(&line));
     text_free(&line);
-    add_warnings(self, self->setup->warnings);
+    if (!self->known) /* Otherwise the try has these warnings already. */
+        add_warnings(self, self->setup->warnings);
 }

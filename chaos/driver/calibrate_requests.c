@@ -50,6 +50,13 @@ static void add_evidence(struct calibrate_node *node, enum port_evidence evidenc
 static void record_response(struct calibration *self, struct calibrate_node *node)
 {
     struct calibrate_port *latest = &node->latest[node->search.current];
+    const struct port_candidate *port = &node->search.ports[node->search.current];
+    const struct calibrate_setup *setup = self->setup;
+    setup->show_response(setup->context, setup->driver->nodes[node->connection.node],
+                         node->response.quote);
+    if (port->is_open && port->evidence < PORT_RESPONDS && !node->response.http_status &&
+        evidence_of(&node->response) < PORT_RESPONDS)
+        node->suspect = port->number;
     if (node->request.kind == CALIBRATED_SETUP) {
         latest->setup = node->response;
     } else if (node->request.kind == CALIBRATED_READ) {
@@ -113,11 +120,11 @@ void calibrate_write_new_keys(struct calibration *self, node_set nodes)
     send_requests(self, nodes);
 }
 
-size_t calibrate_overwrite(struct calibration *self)
+size_t calibrate_overwrite(struct calibration *self, size_t first)
 {
     size_t sent = 0;
     node_set nodes = 0;
-    for (size_t i = 0, count = self->write_count; i < count; i++) {
+    for (size_t i = first, count = self->write_count; i < count; i++) {
         const struct calibrate_write write = self->writes[i];
         if (!write.is_stored)
             continue;

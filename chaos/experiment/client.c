@@ -342,8 +342,8 @@ static int check_variables(const struct reader *reader, const struct document_no
 
 static int check_calibrated(const struct reader *reader, const struct document_node *node)
 {
-    static const char *const keys[] = {"write", "read", "calibrate",   "setup",
-                                       "ready", "role", "environment", "on_node"};
+    static const char *const keys[] = {"write", "read",        "calibrate", "setup",      "ready",
+                                       "role",  "environment", "on_node",   "avoid_ports"};
     const struct experiment_client *client = &reader->experiment->cluster.client;
     int result = reader_check_map(reader, node, "a calibrated client", keys,
                                   sizeof(keys) / sizeof(keys[0]), 2);
@@ -362,17 +362,34 @@ static int check_calibrated(const struct reader *reader, const struct document_n
     return 0;
 }
 
+static int read_avoided_ports(const struct reader *reader, const struct document_node *list)
+{
+    struct experiment_client *client = &reader->experiment->cluster.client;
+    if (!client->calibrates)
+        return reader_refuse(reader, list, "'avoid_ports' needs 'calibrate: true'");
+    int result = reader_check_list(reader, list, "avoid_ports", 0, CLIENT_AVOIDED_PORTS_MAX);
+    for (size_t i = 0; !result && i < list->count; i++) {
+        int64_t port = 0;
+        result = reader_integer(reader, list->items[i], "port", 1, UINT16_MAX, &port);
+        client->avoided_ports[i] = (uint16_t)port;
+        client->avoided_count = i + 1;
+    }
+    return result;
+}
+
 static int read_requests(const struct reader *reader, const struct document_node *node)
 {
-    enum { KEYS = (int)EXPERIMENT_REQUESTS + (int)EXPERIMENT_PATTERNS + 3 };
+    enum { KEYS = (int)EXPERIMENT_REQUESTS + (int)EXPERIMENT_PATTERNS + 4 };
     struct experiment_client *client = &reader->experiment->cluster.client;
-    const char *keys[KEYS] = {[KEYS - 3] = "environment", "on_node", "calibrate"};
+    const char *keys[KEYS] = {[KEYS - 4] = "environment", "on_node", "calibrate", "avoid_ports"};
     memcpy(keys, request_names, sizeof(request_names));
     memcpy(keys + EXPERIMENT_REQUESTS, patterns, sizeof(patterns));
     int result = reader_check_map(reader, node, "a client without a command", keys, KEYS, 0);
     if (!result)
         result =
             reader_flag(reader, document_get(node, "calibrate"), "calibrate", &client->calibrates);
+    if (!result && document_get(node, "avoid_ports"))
+        result = read_avoided_ports(reader, document_get(node, "avoid_ports"));
     for (unsigned i = 0; i < EXPERIMENT_REQUESTS && !result; i++) {
         const struct document_node *part = document_get(node, request_names[i]);
         struct experiment_request *request = &client->requests[i];

@@ -3,6 +3,7 @@
 #define SEVER_CHAOS_EXPERIMENT_CLIENT_H
 
 #include <stdbool.h>
+#include <stdint.h>
 
 #include "chaos/experiment/limits.h"
 #include "chaos/experiment/template.h"
@@ -64,6 +65,8 @@ struct experiment_request { /* A shell command or an HTTP request. Unused member
 enum experiment_pattern { EXPERIMENT_PATTERN_LIST(EXPERIMENT_PATTERN), EXPERIMENT_PATTERNS };
 const char *experiment_pattern_name(enum experiment_pattern pattern);
 
+enum { CLIENT_AVOIDED_PORTS_MAX = 256 };
+
 struct experiment_client {
     struct experiment_words command; /* the client program; if empty, `requests` is used */
     struct experiment_request requests[EXPERIMENT_REQUESTS];
@@ -74,6 +77,8 @@ struct experiment_client {
     bool on_node;                        /* It runs in the namespaces of its node. */
     struct experiment_pair *environment; /* values are templates */
     size_t environment_count;
+    uint16_t avoided_ports[CLIENT_AVOIDED_PORTS_MAX]; /* The calibration does not try these. */
+    size_t avoided_count;
 };
 
 #endif

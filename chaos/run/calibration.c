@@ -1,30 +1,54 @@
 #include "chaos/run/calibration.h"
 
+#include <errno.h>
+#include <stdio.h>
+
+#include "chaos/cluster/activity.h"
 #include "chaos/cluster/client_ports.h"
 #include "chaos/cluster/load.h"
 #include "chaos/driver/calibrate.h"
 #include "chaos/driver/external/write_first.h"
 #include "chaos/experiment/type.h"
 #include "chaos/process/reach.h"
+#include "chaos/run/lessons.h"
 #include "chaos/run/timeline.h"
+#include "chaos/run/watch.h"
 #include "chaos/run/workers.h"
 #include "proxy/base/monotonic.h"
 
+struct calibrating {
+    const struct run *run;
+    struct activity *activity; /* This is NULL unless the run rehearses. */
+};
+
+static bool is_starting(void *context, uint64_t quiet_ns)
+{
+    return activity_is_starting(((struct calibrating *)context)->activity, quiet_ns);
+}
+
+static void show_response(void *context, const char *node, const char *quote)
+{
+    struct run_watch *watch = ((const struct calibrating *)context)->run->context->options.watch;
+    watch_note_activity(watch, "calibrating the client");
+    if (watch)
+        snprintf(watch->response, sizeof(watch->response), "%s: %s", node, quote);
+}
+
 static void find_ports(void *context, size_t node, struct port_search *ports)
 {
-    const struct run *run = context;
+    const struct run *run = ((const struct calibrating *)context)->run;
     cluster_find_client_ports(run->cluster, node, ports);
 }
 
 static bool has_open_port(void *context)
 {
-    const struct run *run = context;
+    const struct run *run = ((const struct calibrating *)context)->run;
     return cluster_has_client_port(run->cluster);
 }
 
 static struct calibrate_traffic read_traffic(void *context)
 {
-    const struct run *run = context;
+    const struct run *run = ((const struct calibrating *)context)->run;
     struct client_packets packets = cluster_count_client_packets(run->cluster);
     return (struct calibrate_traffic){.to_nodes = packets.inside,
                                       .to_other_servers =
@@ -41,7 +65,7 @@ static bool checks_traffic(const struct run_context *context)
 
 static void print_line(void *context, const char *line)
 {
-    const struct run *run = context;
+    const struct run *run = ((const struct calibrating *)context)->run;
     event_log_print(&run->context->event_log, monotonic_now_ns(), EVENT_LOG_PLAIN, "%s", line);
 }
 
@@ -78,16 +102,26 @@ static void limit_rate(struct experiment_workload *workload, uint64_t cpu_ns, st
 int run_calibrate_client(struct run *run, struct error *error)
 {
     struct experiment *experiment = &run->context->experiment;
+    struct run_lessons *lessons = run->context->options.lessons;
     struct calibrate_result result = {0};
+    struct calibrating state = {.run = run};
+    if (experiment->cluster.rehearses)
+        state.activity = activity_create(run->cluster);
     const struct calibrate_setup setup = {.driver = &run->driver_setup,
                                           .find_ports = find_ports,
                                           .has_open_port = has_open_port,
                                           .print = print_line,
                                           .read_traffic =
                                               checks_traffic(run->context) ? read_traffic : NULL,
-                                          .context = run,
+                                          .is_starting = state.activity ? is_starting : NULL,
+                                          .show_response = show_response,
+                                          .context = &state,
+                                          .memory = lessons ? &lessons->calibration : NULL,
                                           .warnings = &run->context->report.verdicts.warnings};
     int code = calibrate_client(&setup, &result, error);
+    activity_destroy(state.activity);
+    if (lessons && code == -ERESTART)
+        lessons->wants_new_start = true;
     if (result.clientless)
         experiment->cluster.clientless |= result.clientless;
     experiment->workload.is_insert_only = result.is_insert_only;
@@ -103,7 +137,8 @@ void run_begin_first_writes(struct run *run)
     enum workload_data data = workload_type_of(workload->kind)->data;
     bool has_keys = data == WORKLOAD_DATA_REGISTERS || data == WORKLOAD_DATA_UNIQUE_KEYS;
     if (run->driver_setup.programs && has_keys && experiment_workload_has_clients(workload))
-        write_first_allow(run->driver_setup.programs);
+        write_first_allow(run->driver_setup.programs,
+                          node_set_all(run->driver_setup.node_count) & ~workload->clientless);
 }
 
 void run_end_first_writes(struct run *run)

@@ -4,6 +4,7 @@
 #define SEVER_CHAOS_RUN_LESSONS_H
 
 #include "chaos/check/liveness/steady.h"
+#include "chaos/driver/calibrate_memory.h"
 
 struct run_lessons { /* It begins zeroed. */
     /* A run sets this if its rehearsal has failed, but a new cluster may succeed with what it has
@@ -11,6 +12,7 @@ struct run_lessons { /* It begins zeroed. */
     bool wants_new_start;
     /* Acknowledged writes have vanished before any fault, so the try ends with this run. */
     bool loses_without_fault;
+    struct calibrate_memory calibration;
     struct steady_memory reactions;
 };
 

@@ -305,7 +305,11 @@ static bool take_run(void *context, struct child_result *child)
     if (child->cancelled) {
         take_interruption(trial, row);
     } else if (!run->effects && lessons->wants_new_start && runner->new_starts++ < NEW_STARTS_MAX) {
+        const struct calibrate_memory *learned = &lessons->calibration;
         lessons->wants_new_start = false;
+        facts_avoid_ports(&trial->facts, learned->avoided_ports, learned->avoided_count);
+        if (*learned->router)
+            facts_use_router(&trial->facts, learned->router);
     } else if (!has_started && !runner->has_started && row->fault != TRY_SCRIPTS) {
         text_append(&trial->error, "%s", run_result_describe_error(result));
     } else {

@@ -6,14 +6,28 @@
 #define SPARE_OTHERS_NS (3 * NS_PER_S)
 #define SPARE_PEERS_NS (12 * NS_PER_S)
 
+size_t port_search_find(const struct port_search *search, uint16_t number)
+{
+    size_t i = 0;
+    while (i < search->count && search->ports[i].number != number)
+        i++;
+    return i;
+}
+
 void port_search_add(struct port_search *search, uint16_t number, bool has_connections)
 {
-    for (size_t i = 0; i < search->count; i++)
-        if (search->ports[i].number == number)
-            return;
-    if (search->count < PORT_SEARCH_MAX)
+    if (port_search_find(search, number) == search->count && search->count < PORT_SEARCH_MAX)
         search->ports[search->count++] =
             (struct port_candidate){.number = number, .has_connections = has_connections};
+}
+
+void port_search_remove(struct port_search *search, uint16_t number)
+{
+    size_t index = port_search_find(search, number);
+    if (index == search->count)
+        return;
+    for (search->count--; index < search->count; index++)
+        search->ports[index] = search->ports[index + 1];
 }
 
 static bool is_spared(const struct port_candidate *port, uint64_t elapsed_ns)
@@ -51,8 +65,8 @@ static size_t count_lower(const struct port_search *search, size_t index)
     return count;
 }
 
-/* Nodes usually number their ports alike. Returns the count if no port corresponds. */
-static size_t find_counterpart(const struct port_search *search, const struct port_search *known)
+size_t port_search_find_counterpart(const struct port_search *search,
+                                    const struct port_search *known)
 {
     for (size_t i = 0; i < search->count; i++)
         if (search->ports[i].number == known->ports[known->current].number)
@@ -65,7 +79,7 @@ static size_t find_counterpart(const struct port_search *search, const struct po
 
 bool port_search_settle(struct port_search *search, const struct port_search *known)
 {
-    size_t counterpart = find_counterpart(search, known);
+    size_t counterpart = port_search_find_counterpart(search, known);
     bool has_counterpart = counterpart < search->count;
     size_t best = has_counterpart ? counterpart : 0;
     for (size_t i = 0; i < search->count; i++)
@@ -95,6 +109,7 @@ bool port_search_has_failed(const struct port_search *search, const struct port_
 {
     enum port_evidence evidence = search->ports[search->current].evidence;
     if (evidence == PORT_FAILS)
-        return search->count < known->count && find_counterpart(search, known) == search->count;
+        return search->count < known->count &&
+               port_search_find_counterpart(search, known) == search->count;
     return evidence < PORT_FAILS;
 }

@@ -21,6 +21,7 @@ enum port_evidence {
 struct port_candidate {
     uint16_t number;
     bool has_connections; /* It had some before any client ran, so it is probably for peers. */
+    bool is_open;         /* A server was listening on it at the latest look. */
     enum port_evidence evidence;
     unsigned last_attempt; /* The attempts on a node are counted from 1. */
 };
@@ -32,6 +33,14 @@ struct port_search { /* the ports of one node */
 
 /* Adds a port, unless the search has it or is full. */
 void port_search_add(struct port_search *search, uint16_t number, bool has_connections);
+/* Removes a port that has not been tried yet, if the search has it. */
+void port_search_remove(struct port_search *search, uint16_t number);
+/* Returns the index of the port, or the count if the search lacks it. */
+size_t port_search_find(const struct port_search *search, uint16_t number);
+/* Nodes usually number their ports alike. Returns the index of the port that corresponds to the
+ * current one of `known`, or the count if none does. */
+size_t port_search_find_counterpart(const struct port_search *search,
+                                    const struct port_search *known);
 /* Selects the port for the next attempt, while no node is known to serve. */
 void port_search_advance(struct port_search *search, uint64_t elapsed_ns);
 /* `known` is a node whose current port serves. This returns true and selects the best port, or

@@ -1,0 +1,22 @@
+/* Holds what a calibration has learned, for later starts of the same cluster. It has no pointers. */
+#ifndef SEVER_CHAOS_DRIVER_CALIBRATE_MEMORY_H
+#define SEVER_CHAOS_DRIVER_CALIBRATE_MEMORY_H
+
+#include "chaos/driver/calibration/success.h"
+#include "chaos/experiment/experiment.h"
+
+struct calibrate_memory { /* It begins zeroed. */
+    /* A calibration that fails with -ERESTART needs these changes to the experiment. */
+    uint16_t avoided_ports[CLIENT_AVOIDED_PORTS_MAX]; /* the new value of `avoid_ports` */
+    size_t avoided_count;
+    char router[RULESET_NAME_MAX]; /* Unless this is empty, only this node serves clients. */
+
+    bool is_calibrated; /* A calibration has succeeded, and has set the remaining members. */
+    uint16_t ports[EXPERIMENT_NODES_MAX];
+    node_set clientless, readers;
+    uint64_t latency_ns;
+    bool is_insert_only;
+    struct success_model model;
+};
+
+#endif

@@ -1,0 +1,86 @@
+"""`sever try` gets a first write through clusters that make this difficult."""
+import json
+from pathlib import Path
+
+import yaml
+from harness import CANNOT_RUN, PASS, sever
+
+REQUIRES = ['namespaces', 'curl']
+# The servers share a directory. Each also has a lower port for its peers.
+STORE = """
+import http.server, os, socket, sys, threading, time
+from pathlib import Path
+port, mode = int(sys.argv[1]), sys.argv[2]
+def serve_peers(listener=socket.create_server(('127.0.0.1', port - 1000))):
+    while True:
+        with listener.accept()[0] as peer:
+            if peer.recv(8) and mode == 'fragile':
+                os._exit(2)
+threading.Thread(target=serve_peers).start()
+for step in 'abcdefghijklmnop' * (mode == 'late'):
+    print('loading', step, flush=True)
+    time.sleep(0.2)
+os.makedirs('data', exist_ok=True)
+class Handler(http.server.BaseHTTPRequestHandler):
+    def reply(self, status, text):
+        self.send_response(status)
+        self.end_headers()
+        self.wfile.write(text.encode())
+    def do_POST(self):
+        value = self.rfile.read(int(self.headers['Content-Length'])).decode()
+        if mode == 'storage':
+            return self.reply(404, 'no such page')
+        with open('data' + self.path, 'a') as file:
+            file.write(value + ' ')
+        self.reply(200, 'stored')
+    def do_GET(self):
+        file = Path('data' + self.path)
+        self.reply(200, file.read_text() if file.exists() else '')
+http.server.ThreadingHTTPServer(('127.0.0.1', port), Handler).serve_forever()
+"""
+
+
+def run_try(status, mode, *options, write='curl -d {value} localhost:{port}/{key}', more=''):
+    Path('store.py').write_text(STORE)
+    Path('start.sh').write_text(
+        f'for port in 7001 7002; do python3 store.py $port {mode} & done; {more} wait\n')
+    output = sever(status, 'try', '--write', write, '--read', 'curl localhost:{port}/{key}',
+                   '--only', 'kill all', '--out', 'out', *options, '--', 'sh', 'start.sh')
+    return ' '.join(output.split())
+
+
+def read_cluster(path):
+    return yaml.safe_load(Path(path).read_text())['cluster']
+
+
+def test_a_port_that_kills_its_node_is_avoided_in_the_saved_test_too():
+    assert 'sends no request to 6001, 6002' in run_try(PASS, 'fragile', '--save', 'saved')
+    assert read_cluster('saved/kill-all.yaml')['client']['avoid_ports'] == [6001, 6002]
+    advice = ' '.join(sever(CANNOT_RUN, 'run out/run-1.yaml').split())
+    assert "give the client 'avoid_ports: [6001, 6002]'" in advice
+
+
+def test_a_router_gets_the_requests():
+    Path('router.py').write_text(STORE)
+    run_try(PASS, 'storage', '--save', 'saved', more='python3 router.py 7000 plain &')
+    assert read_cluster('saved/kill-all.yaml')['without_clients'] == \
+        {'n1': 'voting', 'n2': 'voting'}
+    assert json.loads(Path('out/try.json').read_text())['writes_checked'] > 0
+
+
+def test_the_survey_waits_while_the_logs_show_progress():
+    run_try(PASS, 'late')
+    assert read_cluster('out/run-1.yaml')['nodes'] == {'n1': [6001, 7001], 'n2': [6002, 7002]}
+
+
+def test_a_later_run_reuses_the_calibration():
+    Path('node.sh').write_text('true; exec python3 store.py $1 plain\n')
+    run_try(PASS, 'plain', '--only', 'restart', more='sh node.sh 7003 &')
+    assert 'reused the calibration of the client on n1:7001' in \
+        Path('out/run-2/report.txt').read_text()
+
+
+def test_a_command_that_sends_nothing_is_quoted_in_full():
+    output = run_try(CANNOT_RUN, 'plain', write='seq 200; false {key} {value} {port}')
+    assert ' '.join(map(str, range(1, 201))) in output
+    assert 'fails before it sends anything' in output and 'ready.within' not in output
