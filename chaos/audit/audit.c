@@ -2,6 +2,7 @@
 #include <errno.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/param.h>
 
 #include "chaos/audit/internal.h"
 #include "chaos/check/liveness/progress.h"
@@ -40,7 +41,7 @@ uint64_t audit_request_deadline_ns(const struct audit *audit,
     uint64_t now_ns = audit_now_ns(audit);
     uint64_t until_ns =
         now_ns + (workload->timeout_ns > REQUEST_NS ? workload->timeout_ns : REQUEST_NS);
-    uint64_t least_ns = now_ns + BRIEF_NS + 2 * audit->slowest_ns;
+    uint64_t least_ns = now_ns + BRIEF_NS + 2 * MAX(audit->slowest_ns, workload->latency_ns);
     if (audit->is_impatient)
         return now_ns + workload->timeout_ns + BRIEF_NS;
     until_ns = until_ns < audit->deadline_ns ? until_ns : audit->deadline_ns;

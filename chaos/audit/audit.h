@@ -78,6 +78,7 @@ struct audit_setup {
     node_set leaders;      /* These nodes have led at some time during the load. */
     bool checks_only_keys; /* It only reads back a sample of the writes of `unique-keys`. */
     bool only_warns;       /* No verdict depends on missing writes, so they get less time. */
+    bool has_read_writes;  /* Spot checks have found the writes, so a slow client reads a sample. */
     bool has_stalled;      /* The machine was overloaded during the run. */
 };
 
@@ -106,6 +107,15 @@ struct audit_spot_check {
  * Returns 0 or -ECANCELED. */
 int audit_spot_check(const struct audit_setup *setup, uint64_t from_ns,
                      struct audit_spot_check *result);
+
+/* Reads back the writes of `unique-keys` so far, and the oldest last. Returns whether one has stayed
+ * missing for as long as the audit would wait. It can run during the load. */
+bool audit_misses_first_writes(const struct audit_setup *setup);
+
+enum audit_moment { AUDIT_BEFORE_FAULTS, AUDIT_AFTER_FAULTS, AUDIT_AT_END };
+/* Returns how many values a read without {key} lists at most, or 0 if it shows no limit. It writes
+ * new keys, and may be called once for each moment. */
+size_t audit_find_page_size(const struct audit_setup *setup, enum audit_moment moment);
 
 /* Returns whether a server's error says that a table, a database or the like does not exist. */
 bool audit_error_means_vanished(const char *error);

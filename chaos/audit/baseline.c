@@ -41,6 +41,7 @@ static void add_service(struct audit *audit, size_t index, node_set *nodes,
     service->index = index;
     service->workload =
         is_probe ? &experiment->probes[index - AUDIT_PROBES].workload : &experiment->workload;
+    uint64_t slow_ns = NS_PER_S + 2 * service->workload->latency_ns;
     service->account = account_create(is_probe ? audit->setup.probes : audit->setup.history,
                                       &audit->timeline, is_probe ? service->workload->probe : NULL);
     duty_find(&service->account, index == AUDIT_WRITES ? ACCOUNT_WRITES : ACCOUNT_READS, *nodes,
@@ -59,7 +60,7 @@ static void add_service(struct audit *audit, size_t index, node_set *nodes,
         service->is_fresh |= has_worked && audit_is_recent(audit, request->operation);
         timeouts[request->node] +=
             request->due_ns >= middle_ns &&
-            (request->operation->timed_out || request->settled_ns > request->due_ns + NS_PER_S);
+            (request->operation->timed_out || request->settled_ns > request->due_ns + slow_ns);
     }
     for (size_t node = 0; node < audit->timeline.node_count; node++) {
         rates[node] = service->duty.rates[node];
@@ -112,6 +113,7 @@ void audit_complete_baseline(struct audit *audit)
                                 .servers = CHECK_SERVERS_UNKNOWN};
     struct progress_faults faults = progress_find_faults(&audit->timeline);
     baseline->has_leader = experiment->cluster.leader_line; /* The load waited for one. */
+    baseline->latency_ns = experiment->workload.latency_ns;
     baseline->end_ns = faults.exist ? faults.begin_ns : UINT64_MAX;
     baseline->reads_own_write = writes_were_read(audit->setup.history, baseline->end_ns);
     baseline->replaceable = find_replaceable(experiment);

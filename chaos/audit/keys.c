@@ -23,9 +23,11 @@
 
 #include <errno.h>
 #include <stdio.h>
+#include <stdlib.h>
 
 #include "chaos/experiment/expect/type.h"
 #include "chaos/experiment/type.h"
+#include "proxy/base/sorted.h"
 
 #define QUIET_NS (30 * NS_PER_S)
 #define ROUND_NS (2 * NS_PER_S)        /* The search is interrupted this often for canaries. */
@@ -51,6 +53,13 @@ static uint64_t later(uint64_t a_ns, uint64_t b_ns)
     return a_ns > b_ns ? a_ns : b_ns;
 }
 
+/* Extends a time limit, so that a slow client can write a key and look for it on each node. */
+static uint64_t allow_latency_ns(const struct audit *audit, uint64_t limit_ns)
+{
+    return limit_ns +
+           (2 + 2 * node_set_count(audit->running)) * audit->experiment->workload.latency_ns;
+}
+
 static uint64_t quiet_since_ns(const struct inquiry *inquiry)
 {
     return later(inquiry->served_ns, inquiry->search.found_ns);
@@ -60,7 +69,8 @@ static bool check_service(struct inquiry *inquiry, unsigned canaries)
 {
     struct audit *audit = inquiry->search.audit;
     bool was_serving = inquiry->served_ns != HISTORY_NEVER;
-    if (!keys_try_canaries(&inquiry->search, was_serving ? canaries : KEYS_CANARIES, CANARY_NS)) {
+    if (!keys_try_canaries(&inquiry->search, was_serving ? canaries : KEYS_CANARIES,
+                           allow_latency_ns(audit, CANARY_NS))) {
         inquiry->served_ns = HISTORY_NEVER;
         return false;
     }
@@ -92,7 +102,8 @@ static bool check_missing_key(struct inquiry *inquiry, struct keys_write *write)
     inquiry->has_dead_key = !keys_rewrite(search, write);
     if (!search->has_read_rewrite)
         return false;
-    bool was_prompt = audit_now_ns(search->audit) < began_ns + CANARY_NS;
+    bool was_prompt =
+        audit_now_ns(search->audit) < began_ns + allow_latency_ns(search->audit, CANARY_NS);
     keys_read_pending(search, ROUND_NS);
     if (was_prompt && search->found_ns == found_ns)
         return true;
@@ -169,7 +180,8 @@ static enum ending search_after_agreement(struct inquiry *inquiry)
 static bool await_service(struct keys_search *search)
 {
     uint64_t now_ns = audit_now_ns(search->audit);
-    uint64_t until_ns = later(search->audit->deadline_ns, now_ns + CANARY_NS);
+    uint64_t until_ns =
+        later(search->audit->deadline_ns, now_ns + allow_latency_ns(search->audit, CANARY_NS));
     return keys_try_canaries(search, KEYS_CANARIES, until_ns - now_ns);
 }
 
@@ -344,9 +356,7 @@ static bool await_demotion(struct keys_search *search)
 int audit_spot_check(const struct audit_setup *setup, uint64_t from_ns,
                      struct audit_spot_check *result)
 {
-    const struct check_period *last = &setup->periods[setup->period_count - 1];
-    struct audit audit = {.setup = *setup, .experiment = setup->experiment};
-    audit.running = (last->alive | last->restarting) & ~setup->experiment->cluster.unqueried;
+    struct audit audit = keys_prepare_audit(setup);
     struct keys_search search = keys_begin(&audit, from_ns);
     search.is_spot_check = true;
     keys_await_agreement(&search, await_demotion(&search) ? QUIET_NS : QUIET_NS / 2);
@@ -354,7 +364,7 @@ int audit_spot_check(const struct audit_setup *setup, uint64_t from_ns,
     do {
         keys_read_pending(&search, NS_PER_S);
     } while (keys_count_pending(&search) &&
-             keys_retry(&search, search.found_ns + SPOT_NS,
+             keys_retry(&search, search.found_ns + allow_latency_ns(&audit, SPOT_NS),
                         keys_count(&search, KEYS_MISSING)
                             ? "acknowledged writes are missing, and may be lost"
                             : "Sever is reading the writes back"));
@@ -370,4 +380,39 @@ int audit_spot_check(const struct audit_setup *setup, uint64_t from_ns,
     }
     free(search.writes);
     return audit.is_interrupted ? -ECANCELED : 0;
+}
+
+static int compare_ages(const void *left, const void *right)
+{
+    const struct keys_write *a = left, *b = right;
+    return COMPARE(b->operation->invoke_ns, a->operation->invoke_ns);
+}
+
+/* Keeps the oldest writes that were certainly acknowledged, and puts the very oldest last. */
+static void select_first_writes(struct keys_search *search)
+{
+    enum { FIRST_WRITES = 50 };
+    size_t wanted = keys_count_affordable(search->audit, FIRST_WRITES), count = 0;
+    qsort(search->writes, search->count, sizeof(*search->writes), compare_ages);
+    for (size_t i = 0; i < search->count; i++)
+        if (i + wanted >= search->count && !search->writes[i].operation->is_doubtful)
+            search->writes[count++] = search->writes[i];
+    search->count = count;
+}
+
+bool audit_misses_first_writes(const struct audit_setup *setup)
+{
+    struct audit audit = keys_prepare_audit(setup);
+    struct keys_search search = keys_begin(&audit, 0);
+    search.is_spot_check = true;
+    search.found_ns = audit_now_ns(&audit);
+    select_first_writes(&search);
+    do {
+        keys_read_pending(&search, SPOT_NS);
+    } while (keys_count(&search, KEYS_MISSING) &&
+             keys_retry(&search, search.found_ns + QUIET_NS,
+                        "writes are missing before any fault, and get 30 s to appear"));
+    bool misses = keys_count(&search, KEYS_MISSING) > 0;
+    free(search.writes);
+    return misses;
 }

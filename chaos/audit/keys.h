@@ -49,6 +49,10 @@ struct keys_search {
     struct error outage;  /* why the canaries have last failed */
 };
 
+/* Returns an audit that can only search for keys, which is possible during the load. */
+struct audit keys_prepare_audit(const struct audit_setup *setup);
+/* Returns how many of these requests a rehearsed client can send in a few seconds, but at least four. */
+unsigned keys_count_affordable(const struct audit *audit, unsigned wanted);
 /* Collects the writes that were acknowledged since from_ns, and a sample of the older ones. The
  * caller frees `writes`. */
 struct keys_search keys_begin(struct audit *audit, uint64_t from_ns);
@@ -64,6 +68,8 @@ bool keys_retry(struct keys_search *search, uint64_t deadline_ns, const char *re
 /* Returns whether the node has returned a value of this key. */
 bool keys_read(struct keys_search *search, size_t node, unsigned key,
                struct history_operation *read);
+/* Returns whether a node has acknowledged the write, and otherwise sets `outage`. */
+bool keys_write_version(struct keys_search *search, unsigned key, unsigned version);
 /* Asks one node after another for the key. */
 enum keys_state keys_find(struct keys_search *search, unsigned key);
 
@@ -77,7 +83,7 @@ void keys_report_replicas(const struct keys_search *search);
 /* Looks for each pending write once, from `next` on, for at most about `limit_ns`. */
 void keys_read_pending(struct keys_search *search, uint64_t limit_ns);
 /* Returns whether this many new keys, up to KEYS_CANARIES, can all be written and read.
- * It gives up once none has succeeded for `limit_ns`. */
+ * A slow client tries fewer. It gives up once none has succeeded for `limit_ns`. */
 bool keys_try_canaries(struct keys_search *search, unsigned count, uint64_t limit_ns);
 /* Writes a new value to the key of a missing write until a node returns it or the old one. Returns
  * false if the audit's time is over first. */

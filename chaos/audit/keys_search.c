@@ -5,6 +5,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/param.h>
 
 #include "chaos/audit/keys.h"
 #include "chaos/experiment/type.h"
@@ -14,7 +15,9 @@
 #define WRITE_INTERVAL_NS (5 * NS_PER_S)
 #define RETRY_NS (200 * NS_PER_MS)
 #define SPOT_PAUSE_NS (200 * NS_PER_MS)
-enum { TIMEOUTS_MAX = 2, OLDER_SAMPLE = 20, SAMPLE_SIZE = 500 };
+#define SERIES_NS (5 * NS_PER_S)
+#define SAMPLE_NS (20 * NS_PER_S)
+enum { SERIES_MIN = 4, TIMEOUTS_MAX = 2, OLDER_SAMPLE = 20, SAMPLE_SIZE = 500 };
 
 /* ---- The state ------------------------------------------------------------------------------- */
 
@@ -38,9 +41,10 @@ static void note_hot_key(struct keys_search *search, const struct history_operat
 
 /* Reduces the writes, of which the newest comes first, to a sample, and returns its size. One half
  * is spread evenly. The other has the last writes of each period, which a fault endangers most. */
-static size_t take_sample(const struct audit_setup *setup, struct keys_write *writes, size_t count)
+static size_t take_sample(const struct audit_setup *setup, struct keys_write *writes, size_t count,
+                          size_t wanted)
 {
-    size_t half = SAMPLE_SIZE / 2, stride = count / half + 1;
+    size_t half = wanted / 2, stride = count / half + 1;
     size_t per_period = half / setup->period_count ?: 1;
     size_t period = setup->period_count - 1, in_period = 0, size = 0;
     for (size_t i = 0; i < count; i++) {
@@ -52,6 +56,30 @@ static size_t take_sample(const struct audit_setup *setup, struct keys_write *wr
             writes[size++] = writes[i];
     }
     return size;
+}
+
+static size_t find_sample_size(const struct audit_setup *setup)
+{
+    uint64_t latency_ns = setup->experiment->workload.read_latency_ns;
+    if (setup->has_read_writes && latency_ns)
+        return (size_t)MAX(OLDER_SAMPLE, SAMPLE_NS / latency_ns);
+    return setup->checks_only_keys ? SAMPLE_SIZE : SIZE_MAX;
+}
+
+struct audit keys_prepare_audit(const struct audit_setup *setup)
+{
+    const struct check_period *last = &setup->periods[setup->period_count - 1];
+    struct audit audit = {.setup = *setup, .experiment = setup->experiment};
+    audit.running = (last->alive | last->restarting) & ~setup->experiment->cluster.unqueried;
+    return audit;
+}
+
+unsigned keys_count_affordable(const struct audit *audit, unsigned wanted)
+{
+    uint64_t latency_ns = audit->experiment->workload.latency_ns;
+    if (!audit->experiment->cluster.rehearses || wanted * latency_ns <= SERIES_NS)
+        return wanted;
+    return (unsigned)MAX(SERIES_MIN, SERIES_NS / latency_ns);
 }
 
 struct keys_search keys_begin(struct audit *audit, uint64_t from_ns)
@@ -75,14 +103,16 @@ struct keys_search keys_begin(struct audit *audit, uint64_t from_ns)
     }
     if (count)
         search.newest_key = history_key_number(writes[0].operation->key);
-    if (audit->setup.checks_only_keys && count > SAMPLE_SIZE) {
-        size_t size = take_sample(&audit->setup, writes, count);
+    size_t wanted = find_sample_size(&audit->setup);
+    if (count > wanted) {
+        size_t size = take_sample(&audit->setup, writes, count, wanted);
         audit->findings->keys.unsampled = count - size;
         count = size;
     }
     qsort(writes, count, sizeof(*writes), compare_values);
     for (size_t i = 0; i < count; i++)
-        if (writes[i].operation->settled_ns >= from_ns || older++ < OLDER_SAMPLE)
+        if (writes[i].operation->settled_ns >= from_ns ||
+            older++ < keys_count_affordable(audit, OLDER_SAMPLE))
             writes[search.count++] = writes[i];
     return search;
 }
@@ -178,8 +208,7 @@ bool keys_read(struct keys_search *search, size_t node, unsigned key,
     return false;
 }
 
-/* Returns whether a node has acknowledged the write, and otherwise sets `outage`. */
-static bool write_key(struct keys_search *search, unsigned key, unsigned version)
+bool keys_write_version(struct keys_search *search, unsigned key, unsigned version)
 {
     const struct audit *audit = search->audit;
     struct error refusal = {0};
@@ -274,7 +303,7 @@ static node_set compare_versions(struct keys_search *search, bool writes)
         if (!hot->key || (search->is_spot_check && hot->key == UNIQUE_KEYS_BUSY_KEY))
             continue;
         if (writes && hot->version + 1 < UNIQUE_KEYS_VERSIONS)
-            write_key(search, hot->key, ++hot->version);
+            keys_write_version(search, hot->key, ++hot->version);
         stale |= compare_key(search, hot->key);
     }
     return stale;
@@ -302,7 +331,7 @@ static node_set compare_newest_key(struct keys_search *search, bool writes)
 {
     if (writes) {
         search->newest_key = audit_take_key(search->audit);
-        write_key(search, search->newest_key, 0);
+        keys_write_version(search, search->newest_key, 0);
     }
     node_set replicas = 0;
     for (size_t i = 0; i < UNIQUE_KEYS_HOT; i++) {
@@ -382,7 +411,7 @@ bool keys_rewrite(struct keys_search *search, struct keys_write *write)
         read_back(search, write);
         if (is_returned(write->state) || search->has_read_rewrite)
             return true;
-        write_key(search, search->rewritten_key, 1);
+        keys_write_version(search, search->rewritten_key, 1);
         error_set(&search->outage, -EAGAIN, "the key %s could not be written and read on any node",
                   write->operation->key);
     } while (retry_soon(search, search->audit->deadline_ns));
@@ -408,6 +437,7 @@ bool keys_try_canaries(struct keys_search *search, unsigned count, uint64_t limi
 {
     unsigned *keys = search->canaries;
     uint64_t until_ns = 0;
+    count = MIN(count, keys_count_affordable(search->audit, KEYS_CANARIES));
     assert(search->canary_count <= count && count <= KEYS_CANARIES);
     for (unsigned i = search->canary_count; i < count; i++)
         keys[i] = audit_take_key(search->audit);
@@ -418,7 +448,7 @@ bool keys_try_canaries(struct keys_search *search, unsigned count, uint64_t limi
         for (unsigned i = 0; i < count; i++) {
             if (!is_refused && until_ns && read_canary(search, keys[i]))
                 continue;
-            is_refused = is_refused || !write_key(search, keys[i], 0);
+            is_refused = is_refused || !keys_write_version(search, keys[i], 0);
             if (is_refused || !read_canary(search, keys[i]))
                 keys[left++] = keys[i];
         }

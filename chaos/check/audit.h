@@ -21,6 +21,8 @@ enum { CHECK_AUDIT_TEXT_MAX = 448 };
 
 /* What the cluster did before the first fault. Whatever was not observed is zero. */
 struct check_baseline {
+    uint64_t begin_ns;   /* Before this time, a rehearsal was still adapting the load. */
+    uint64_t latency_ns; /* that of struct experiment_workload */
     uint64_t start_ns[EXPERIMENT_NODES_MAX]; /* how long each node took to become ready */
     node_set reads, writes;                  /* the nodes that served them */
     node_set probes[EXPERIMENT_PROBES_MAX];

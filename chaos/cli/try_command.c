@@ -23,6 +23,7 @@ struct try_arguments {
     const char *allowed[TRY_LIST_MAX];
     size_t allowed_count;
     bool allows_real_data;
+    uint64_t request_timeout_ns;
 };
 
 #define AT(member) OPTION_FIELD(struct try_arguments, member)
@@ -35,6 +36,10 @@ static const struct option_row try_options[] = {
      "The length of each partition, and the longest wait for a failover after a pause or kill. By "
      "default, a fault lasts until the cluster has reacted, up to 90s.",
      option_read_duration, AT(trial.partition_ns), .minimum = NS_PER_S, .maximum = 600 * NS_PER_S},
+    {"--request-timeout", "TIME",
+     "The time limit of each write, read and check. By default, it follows from the measured "
+     "latency, and is at least 2s.",
+     option_read_duration, AT(request_timeout_ns), .minimum = NS_PER_MS, .maximum = 600 * NS_PER_S},
     {"--only", "FAULT",
      "Play only the rows that begin with these words, such as isolate. Can be repeated.",
      LIST(trial.only, trial.only_count)},
@@ -122,6 +127,8 @@ static int survey(struct try_arguments *arguments, struct trial *trial, struct e
     options.directory = text_get(&directory);
     options.show_progress = show_progress;
     options.context = trial;
+    options.rehearses = true;
+    options.timeout_ns = arguments->request_timeout_ns;
     options.reach = arguments->allows_real_data ? SURVEY_REACH_OPEN : SURVEY_REACH_CLOSED;
     options.allowed = arguments->allowed;
     options.allowed_count = arguments->allowed_count;

@@ -13,9 +13,15 @@
 #include "chaos/experiment/type.h"
 #include "chaos/experiment/write.h"
 #include "proxy/base/json_text.h"
+#include "proxy/base/units.h"
 
 /* These apply to each node. */
-enum { COMMAND_CLIENTS = 4, COMMAND_RATE_PER_S = 8, DRIVER_RATE_PER_S = 14 };
+enum {
+    COMMAND_CLIENTS = 4,
+    COMMAND_RATE_PER_S = 8,
+    DRIVER_RATE_PER_S = 14,
+    REHEARSED_RATE_PER_S = 20
+};
 
 /* ---- stores ---------------------------------------------------------------------------------- */
 
@@ -137,6 +143,11 @@ static json_t *use_unique_keys(struct request_choice *choice, bool has_driver)
     int rate_per_s = clients * (has_driver ? DRIVER_RATE_PER_S : COMMAND_RATE_PER_S);
     json_t *workload = json_pack("{s:s, s:i, s:i, s:s}", "kind", "unique-keys", "clients", clients,
                                  "rate", rate_per_s, "timeout", "2s");
+    if (choice->rehearses) {
+        json_object_set_new(workload, "rate",
+                            json_integer((json_int_t)clients * REHEARSED_RATE_PER_S));
+        json_object_del(workload, "timeout");
+    }
     json_object_set_new(choice->facts->sections, "workload", workload);
     return workload;
 }
@@ -407,6 +418,22 @@ static int choose_workload(struct request_choice *choice, struct error *error)
     return store ? use_store(choice, store, error) : refuse_unknown(choice, error);
 }
 
+static void set_rehearsed_timeouts(const struct request_choice *choice)
+{
+    char duration[UNITS_TEXT_MAX];
+    const char *timeout = units_format_duration(choice->timeout_ns, duration), *name;
+    json_t *workload = json_object_get(choice->facts->sections, "workload"), *probe;
+    if (choice->timeout_ns && json_object_get(workload, "kind"))
+        json_object_set_new(workload, "timeout", json_string(timeout));
+    json_object_foreach(json_object_get(choice->facts->sections, "probes"), name, probe)
+    {
+        if (choice->timeout_ns)
+            json_object_set_new(probe, "timeout", json_string(timeout));
+        else if (choice->options.check)
+            json_object_del(probe, "timeout");
+    }
+}
+
 int draft_choose_requests(struct request_choice *choice, struct error *error)
 {
     const struct request_options *options = &choice->options;
@@ -419,6 +446,8 @@ int draft_choose_requests(struct request_choice *choice, struct error *error)
         code = draft_add_check(choice, find_addressees(choice, options->check), error);
     else if (keeps_own_probes(choice))
         use_own_probes(choice);
+    if (choice->rehearses)
+        set_rehearsed_timeouts(choice);
     if (choice->section->localhost)
         record_localhost(choice);
     choice->facts->checks_writes = options->write || checks_writes(choice);

@@ -43,6 +43,7 @@ static void *open_client(const struct driver_endpoint *endpoint)
                                  : "sever",
         .wake_fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK),
         .abort_fd = endpoint->abort_fd,
+        .notes = endpoint->notes,
     };
     if (endpoint->client)
         self->program = programs_acquire(endpoint->programs, endpoint->client - 1, endpoint->node,
@@ -494,6 +495,7 @@ static int send_probe(void *client, struct history_operation *operation, uint64_
     const char *reason = code < 0 ? error.message : text && *text ? text : "no output";
     operation->outcome = type && strcmp(type, "ready_ok") == 0 ? HISTORY_OK : HISTORY_FAIL;
     operation->timed_out = json_is_true(json_object_get(response, ANSWER_TIMED_OUT));
+    operation->could_not_start = json_is_true(json_object_get(response, ANSWER_COULD_NOT_START));
     if (operation->outcome == HISTORY_FAIL)
         outcome_set_reason(operation, reason, strlen(reason));
     else

@@ -25,6 +25,7 @@
 #include "proxy/base/text.h"
 
 struct exchange_session;
+struct program_notes;
 struct programs;
 
 struct driver_endpoint {
@@ -45,6 +46,7 @@ struct driver_endpoint {
     const char *prefix;     /* the cluster's key prefix (borrowed), or NULL */
     bool follows_redirects; /* The clients of the workload always do. */
     struct exchange_session *session; /* raftkv sends writes in it, unless it is NULL. Borrowed. */
+    struct program_notes *notes;      /* A client program fills these in, unless this is NULL. */
 };
 
 /* Returns the prefix of each key. It is "" if the run owns the whole server, which must be

@@ -14,6 +14,7 @@
  * probe is also sent once before time 0, so that it has a chance without faults.
  *
  * A driver may ask for a rest after an expensive operation. The slots of a rest are not missed.
+ * Neither are those that a rehearsed workload leaves out (chaos/workload/pace.h).
  *
  * With `retry`, a client repeats a failed operation until it gets a response, and skips its slots
  * meanwhile. That models clients that do let load pile up. Each attempt is an operation,
@@ -35,6 +36,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/eventfd.h>
+#include <sys/param.h>
 #include <unistd.h>
 
 #include "chaos/driver/external/programs.h"
@@ -62,8 +64,10 @@ struct client_thread {
     /* The node's watchdog reads since when the client has been busy, which is 0 if it is idle, and
      * how long its latest response took. */
     _Atomic uint64_t busy_since_ns, latency_ns;
-    uint64_t rested_ns; /* It rests until this time, unless the count of wakeups changes. */
+    _Atomic uint64_t sent_ns; /* when its operation in flight began, or 0 */
+    uint64_t rested_ns;       /* It rests until this time, unless the count of wakeups changes. */
     unsigned wakeups;
+    struct program_notes notes;
     pthread_t thread;
 };
 
@@ -93,8 +97,11 @@ struct threads {
     atomic_uint wakeups; /* This counts the calls of threads_wake. */
     pthread_mutex_t lock;
     struct workload_counts *counts;
-    struct read_back read_back; /* The lock protects this and the next member too. */
+    struct read_back read_back; /* The lock protects this and the remaining members too. */
     struct hot_keys hot_keys;
+    struct pace pace;
+    uint64_t cpu_ns, operation_count;
+    struct text failures[EXPERIMENT_NODES_MAX];
 };
 
 static bool is_watchdog(const struct client_thread *self)
@@ -157,6 +164,7 @@ static void open_connection(struct client_thread *self)
         .probe = setup->probe,
         .prefix = setup->prefix,
         .node = self->node,
+        .notes = &self->notes,
         .client = self->client.index + 1,
         .session = workload_session(&self->client, &self->workload->parameters),
     };
@@ -192,6 +200,31 @@ static void fail_over(struct client_thread *self)
                                 monotonic_now_ns() + workload->setup.start_within_ns, &error);
 }
 
+/* The caller holds the lock. */
+static void note_pace(struct client_thread *self, const struct history_operation *operation)
+{
+    struct threads *workload = self->workload;
+    bool is_mere_read =
+        history_reads(operation->function) && experiment_workload_has_writes(&workload->parameters);
+    pace_note_response(&workload->pace, self->node, operation);
+    workload->cpu_ns += self->notes.cpu_ns;
+    workload->operation_count++;
+    if (!history_is_answered(operation) && !is_mere_read) {
+        text_clear(&workload->failures[self->node]);
+        text_append(&workload->failures[self->node], "%s",
+                    *self->notes.quote ? self->notes.quote : operation->reason);
+    }
+    self->notes = (struct program_notes){0};
+}
+
+static struct pace copy_pace(struct threads *workload)
+{
+    pthread_mutex_lock(&workload->lock);
+    struct pace pace = workload->pace;
+    pthread_mutex_unlock(&workload->lock);
+    return pace;
+}
+
 static void record(struct client_thread *self, uint32_t *process,
                    struct history_operation *operation)
 {
@@ -201,6 +234,8 @@ static void record(struct client_thread *self, uint32_t *process,
         *process = atomic_fetch_add(&self->workload->next_process, 1);
     pthread_mutex_lock(&self->workload->lock);
     hot_keys_note_response(&self->workload->hot_keys, &self->workload->parameters, operation);
+    if (self->workload->setup.pace.timeout_ns)
+        note_pace(self, operation);
     history_add(&self->history, operation);
     read_back_note_response(&self->workload->read_back, self->node, operation, self->history.txns);
     pthread_mutex_unlock(&self->workload->lock);
@@ -287,7 +322,11 @@ static void serve_slot(struct client_thread *self, uint32_t *process, uint64_t s
     enum attempt_result result;
     uint64_t unsent_ns = 0; /* From then on the client waited for itself, not for the cluster. */
     for (;; attempt.number++) {
-        result = operate(self, process, &attempt, workload->parameters.timeout_ns);
+        uint64_t timeout_ns =
+            copy_pace(workload).limits.timeout_ns ?: workload->parameters.timeout_ns;
+        self->sent_ns = monotonic_now_ns();
+        result = operate(self, process, &attempt, timeout_ns);
+        self->sent_ns = 0;
         if (result == ATTEMPT_NOT_SENT && !unsent_ns)
             unsent_ns = attempt.begun_ns;
         if (result == ATTEMPT_DONE || !retry->first_ns || self->client.due_ns ||
@@ -363,6 +402,39 @@ static bool extend_hold(struct client_thread *self)
     return is_extended;
 }
 
+/* A lock is released when that is due, whatever the pace. */
+static bool is_left_out(const struct client_thread *self, const struct pace *pace, uint64_t slot)
+{
+    const struct threads *workload = self->workload;
+    if (!pace->limits.timeout_ns || self->client.due_ns)
+        return false;
+    uint64_t stride = pace_find_stride(pace, &workload->parameters, self->node);
+    if (atomic_load(&workload->is_quiet))
+        stride *= QUIET_SLOTS;
+    return !pace_uses_slot(&workload->parameters, stride, self->client.index, slot);
+}
+
+static bool skips_slot(const struct client_thread *self, uint64_t slot)
+{
+    struct threads *workload = self->workload;
+    const struct pace pace = copy_pace(workload);
+    if (!pace.limits.timeout_ns)
+        return atomic_load(&workload->is_quiet) && (slot + self->client.index) % QUIET_SLOTS != 0;
+    for (size_t i = 0; pace_is_unknown(&pace) && i < workload->count; i++) {
+        const struct client_thread *other = &workload->clients[i];
+        if (other != self && other->node == self->node && other->sent_ns)
+            return true;
+    }
+    return is_left_out(self, &pace, slot);
+}
+
+static void pass_slot(struct client_thread *self, uint64_t slot, uint64_t due_ns)
+{
+    const struct pace pace = copy_pace(self->workload);
+    if (!pace_is_unknown(&pace) && !is_left_out(self, &pace, slot))
+        record_missed_slot(self, due_ns);
+}
+
 static void send_load(struct client_thread *self)
 {
     struct threads *workload = self->workload;
@@ -374,17 +446,16 @@ static void send_load(struct client_thread *self)
         uint64_t next = workload->start_ns + workload_slot_due(&self->client, parameters,
                                                                workload->setup.seed, slot + 1);
         if (monotonic_now_ns() >= next) {
-            record_missed_slot(self, due);
+            pass_slot(self, slot, due);
             continue;
         }
         if (self->client.due_ns >= next)
             continue; /* The client holds a lock, and has nothing to send yet. */
         if (!wait_until(workload, self->client.due_ns ?: due)) {
-            record_missed_slot(self, due);
+            pass_slot(self, slot, due);
             break;
         }
-        bool is_spare_slot = (slot + self->client.index) % QUIET_SLOTS != 0;
-        if (is_resting(self) || (is_spare_slot && atomic_load(&workload->is_quiet)))
+        if (is_resting(self) || skips_slot(self, slot))
             continue;
         self->wakeups = atomic_load(&workload->wakeups);
         if (!extend_hold(self))
@@ -404,15 +475,22 @@ static void watch_node(struct client_thread *self)
     struct watchdog watchdog =
         watchdog_begin(&workload->parameters, node_count, self->client.index);
     uint32_t process = UINT32_MAX; /* It takes a number when it first needs one. */
+    struct experiment_workload parameters = workload->parameters;
     while (wait_until(workload, monotonic_now_ns() + WATCHDOG_INTERVAL_NS)) {
-        struct watchdog_view view = {0};
+        const struct pace pace = copy_pace(workload);
+        /* The two watchdogs of a node share the rate of its clients. */
+        uint64_t due_ns = watchdog.began_ns + 2 * pace_find_interval_ns(&pace, self->node);
+        if (pace_is_unknown(&pace) || monotonic_now_ns() < due_ns)
+            continue;
+        parameters.timeout_ns = pace.limits.timeout_ns ?: parameters.timeout_ns;
+        struct watchdog_view view = {.usual_ns = pace.limits.latency_ns};
         size_t step = workload->parameters.fails_over ? 1 : node_count;
         for (size_t i = rank % step; i < watchdog_watched(&workload->parameters, rank); i += step)
             if (workload->clients[i].node == self->node)
                 watchdog_view_add(&view, atomic_load(&workload->clients[i].busy_since_ns),
                                   atomic_load(&workload->clients[i].latency_ns));
-        uint64_t timeout_ns = watchdog_plan(&watchdog, &view, &workload->parameters,
-                                            workload->start_ns, monotonic_now_ns(), &self->client);
+        uint64_t timeout_ns = watchdog_plan(&watchdog, &view, &parameters, workload->start_ns,
+                                            monotonic_now_ns(), &self->client);
         if (timeout_ns == 0)
             continue;
         if (process == UINT32_MAX)
@@ -456,6 +534,8 @@ static void destroy(struct threads *workload)
         workload_client_free(&workload->clients[i].client);
         history_free(&workload->clients[i].history);
     }
+    for (size_t node = 0; node < workload->setup.node_count; node++)
+        text_free(&workload->failures[node]);
     free(workload->clients);
     free(workload->counts);
     read_back_free(&workload->read_back);
@@ -475,6 +555,7 @@ static struct threads *create(const struct driver_setup *setup)
     workload->driver = setup->driver ?: driver_of(setup->system);
     workload->parameters = *setup->workload;
     workload->setup.workload = &workload->parameters;
+    workload->pace = (struct pace){.limits = setup->pace, .nodes = workload->nodes};
     workload->stop_fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
     workload->abort_fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
     workload->ready_fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK | EFD_SEMAPHORE);
@@ -601,6 +682,39 @@ void threads_copy_operations(struct threads *workload, struct history *copy)
             history_add(copy, &operation);
         }
     }
+    pthread_mutex_unlock(&workload->lock);
+}
+
+void threads_set_pace(struct threads *workload, const struct pace_limits *limits)
+{
+    pthread_mutex_lock(&workload->lock);
+    workload->pace.limits = *limits;
+    pthread_mutex_unlock(&workload->lock);
+}
+
+uint64_t threads_find_cost_ns(struct threads *workload)
+{
+    pthread_mutex_lock(&workload->lock);
+    uint64_t cost_ns = workload->cpu_ns / (workload->operation_count ?: 1);
+    pthread_mutex_unlock(&workload->lock);
+    return cost_ns;
+}
+
+uint64_t threads_find_settled_ns(const struct threads *workload)
+{
+    uint64_t oldest_ns = monotonic_now_ns();
+    for (size_t i = 0; i < workload->count; i++) {
+        uint64_t sent_ns = workload->clients[i].sent_ns;
+        if (sent_ns)
+            oldest_ns = MIN(oldest_ns, sent_ns);
+    }
+    return oldest_ns;
+}
+
+void threads_quote_failure(struct threads *workload, size_t node, struct text *out)
+{
+    pthread_mutex_lock(&workload->lock);
+    text_append(out, "%s", text_get(&workload->failures[node]));
     pthread_mutex_unlock(&workload->lock);
 }
 

@@ -16,6 +16,7 @@
 #include "chaos/driver/driver.h"
 #include "chaos/experiment/cluster.h"
 #include "chaos/history/history.h"
+#include "chaos/workload/pace.h"
 #include "chaos/workload/workload.h"
 #include "proxy/base/address.h"
 
@@ -55,6 +56,7 @@ struct driver_setup {
     void *waiting_context;
     int abort_fd; /* The start is cancelled once this is readable. It may be -1. */
     uint64_t start_within_ns;
+    struct pace_limits pace; /* These are zeroed without a rehearsal. */
 };
 
 struct threads;
@@ -80,6 +82,14 @@ void threads_read_back(struct threads *workload, node_set nodes, bool is_restart
 struct experiment;
 /* Keeps the clients from overwriting the evidence of a loss, if the experiment needs that. */
 void threads_hold_keys(struct threads *workload, const struct experiment *experiment);
+
+void threads_set_pace(struct threads *workload, const struct pace_limits *limits);
+/* Returns the average processor time of an operation's commands. */
+uint64_t threads_find_cost_ns(struct threads *workload);
+/* Returns when the oldest operation in flight began, or else the present time. */
+uint64_t threads_find_settled_ns(const struct threads *workload);
+/* Appends the whole response to the node's latest failed write or probe. It needs a pace. */
+void threads_quote_failure(struct threads *workload, size_t node, struct text *out);
 
 /* Quiet clients send fewer operations, and those of `unique-keys` write only one key. */
 void threads_set_quiet(struct threads *workload, bool is_quiet);

@@ -211,6 +211,9 @@ static int read_probe(const struct reader *reader, const struct document_node *n
         result = read_after_write(reader, node, probe);
     if (!result && (node = document_get(map, "every")))
         result = reader_duration(reader, node, "every", NS_PER_MS, HOUR_NS, &workload->interval_ns);
+    workload->has_stated_timeout = !result && document_get(map, "timeout");
+    if (reader->experiment->cluster.rehearses)
+        workload->timeout_ns = EXPERIMENT_REHEARSED_TIMEOUT_NS;
     if (!result && (node = document_get(map, "timeout")))
         result =
             reader_duration(reader, node, "timeout", NS_PER_MS, HOUR_NS, &workload->timeout_ns);

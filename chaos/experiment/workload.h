@@ -46,6 +46,9 @@ enum experiment_resend {
     EXPERIMENT_RESEND_IN_SESSION
 };
 
+/* A rehearsal chooses no shorter timeout than this. */
+#define EXPERIMENT_REHEARSED_TIMEOUT_NS UINT64_C(2000000000)
+
 struct experiment_workload {
     enum experiment_workload_kind kind;
     char port[RULESET_NAME_MAX];
@@ -56,6 +59,8 @@ struct experiment_workload {
     unsigned keys;
     unsigned rate_per_s;
     uint64_t timeout_ns;
+    /* A run may measure how long its slower kind of request and its reads take without a fault. */
+    uint64_t latency_ns, read_latency_ns;
     uint64_t tag_seed; /* A real run draws this, so that its values of `unique-keys` are new. */
     struct experiment_retry retry;
     enum experiment_resend resend;
@@ -63,6 +68,7 @@ struct experiment_workload {
     unsigned weights[EXPERIMENT_MIX_MAX]; /* in the order of the workload type's mix (type.h) */
     enum experiment_client_side side;
     bool has_stated_side;            /* The file has the key `side`. */
+    bool has_stated_timeout;         /* The file has the key `timeout`. */
     bool is_absent;                  /* The experiment has no clients, no probes and no command. */
     bool holds_through_outages;      /* The default hold is extended while the cluster is down. */
     bool renews;                     /* Clients renew the lease while they hold a lock. */

@@ -5,6 +5,8 @@
 
 #include "chaos/check/liveness/steady.h"
 #include "chaos/driver/calibrate_memory.h"
+#include "chaos/experiment/experiment.h"
+#include "chaos/run/measurement.h"
 
 struct run_lessons { /* It begins zeroed. */
     /* A run sets this if its rehearsal has failed, but a new cluster may succeed with what it has
@@ -14,6 +16,11 @@ struct run_lessons { /* It begins zeroed. */
     bool loses_without_fault;
     struct calibrate_memory calibration;
     struct steady_memory reactions;
+    struct rehearsal_lessons {
+        struct measurement_result results[1 + EXPERIMENT_PROBES_MAX]; /* clients, then probes */
+        bool has_read_back;  /* The first writes of a run were all found. */
+        bool reads_one_page; /* No loss can be detected, so the try ends with this run's error. */
+    } rehearsal;
 };
 
 #endif

@@ -242,11 +242,14 @@ int load_start(struct load *load, const struct driver_setup *setup, uint64_t *st
         struct driver_setup probe = *setup;
         probe.workload = &load->experiment->probes[i].workload;
         probe.sources = NULL;
+        probe.pace = load->probe_paces[i];
         cluster_set_up_probe(load->cluster, i, &probe);
         code = threads_start(&probe, &load->probes[i], &now_ns, error);
     }
+    struct driver_setup clients = *setup;
+    clients.pace = load->client_pace;
     if (code == 0 && experiment_workload_has_clients(setup->workload))
-        code = threads_start(setup, &load->clients, &now_ns, error);
+        code = threads_start(&clients, &load->clients, &now_ns, error);
     if (code == 0 && load->clients)
         threads_hold_keys(load->clients, load->experiment);
     if (code == 0)

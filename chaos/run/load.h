@@ -2,6 +2,7 @@
 #ifndef SEVER_CHAOS_RUN_LOAD_H
 #define SEVER_CHAOS_RUN_LOAD_H
 
+#include "chaos/audit/audit.h"
 #include "chaos/check/liveness/silence.h"
 #include "chaos/cluster/cluster.h"
 #include "chaos/cluster/observer.h"
@@ -12,7 +13,6 @@
 #include "chaos/report/report.h"
 #include "chaos/run/watch.h"
 
-struct audit_spot_check;
 struct experiment;
 
 struct load_tally { /* the outcomes of one probe so far, for each node */
@@ -31,8 +31,10 @@ struct load {
     /* This implements the audit's operation of the same name. */
     void (*find_failures)(void *owner, bool *has_failed);
     void *owner;
-    struct run_watch *watch;                                 /* This may be NULL. */
-    struct threads *clients, *probes[EXPERIMENT_PROBES_MAX]; /* NULL unless they run */
+    struct run_watch *watch;                                            /* This may be NULL. */
+    struct threads *clients, *probes[EXPERIMENT_PROBES_MAX];            /* NULL unless they run */
+    struct pace_limits client_pace, probe_paces[EXPERIMENT_PROBES_MAX]; /* They start with these. */
+    bool has_read_writes; /* as in struct audit_setup */
     struct load_tally tallies[EXPERIMENT_PROBES_MAX];
     uint64_t start_ns; /* when the clients and the probes began */
     struct history history, probe_history;
@@ -87,6 +89,12 @@ void load_watch_links(struct load *load);
 int load_check_writes(const struct load *load, const struct driver_setup *setup,
                       struct nemesis *nemesis, struct history *history, uint64_t from_ns,
                       struct audit_spot_check *result, struct error *error);
+/* These call audit_misses_first_writes and audit_find_page_size, and return 0 or -ECANCELED. */
+int load_check_first_writes(const struct load *load, const struct driver_setup *setup,
+                            struct nemesis *nemesis, bool *are_missing, struct error *error);
+int load_find_page_size(const struct load *load, const struct driver_setup *setup,
+                        struct nemesis *nemesis, enum audit_moment moment, size_t *size,
+                        struct error *error);
 /* Runs the audit after the nemesis has finished. Returns 0 or -ECANCELED. */
 int load_audit(struct load *load, const struct driver_setup *setup, struct nemesis *nemesis,
                struct observer *observer, const struct report *report, struct error *error);

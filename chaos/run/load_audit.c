@@ -292,6 +292,7 @@ static struct audit_setup prepare_audit(struct access *access,
                                 .periods = periods->items,
                                 .period_count = periods->count,
                                 .history = history,
+                                .has_read_writes = access->load->has_read_writes,
                                 .baseline = &access->load->baseline};
 }
 
@@ -308,6 +309,31 @@ int load_check_writes(const struct load *load, const struct driver_setup *setup,
     int code = audit_spot_check(&audit, from_ns, result);
     threads_set_quiet(load->clients, false);
     return code < 0 || is_interrupted(&access) ? error_set(error, -ECANCELED, "interrupted") : 0;
+}
+
+int load_check_first_writes(const struct load *load, const struct driver_setup *setup,
+                            struct nemesis *nemesis, bool *are_missing, struct error *error)
+{
+    struct history history = {0};
+    struct access access = begin_access(load, setup, nemesis, "the first writes");
+    struct audit_setup audit = prepare_audit(&access, &operations, &history);
+    load_copy_requests(load, &history);
+    threads_set_quiet(load->clients, true);
+    *are_missing = audit_misses_first_writes(&audit);
+    threads_set_quiet(load->clients, false);
+    history_free(&history);
+    return is_interrupted(&access) ? error_set(error, -ECANCELED, "interrupted") : 0;
+}
+
+int load_find_page_size(const struct load *load, const struct driver_setup *setup,
+                        struct nemesis *nemesis, enum audit_moment moment, size_t *size,
+                        struct error *error)
+{
+    struct history unused = {0};
+    struct access access = begin_access(load, setup, nemesis, "the list, to see whether it grows");
+    struct audit_setup audit = prepare_audit(&access, &operations, &unused);
+    *size = audit_find_page_size(&audit, moment);
+    return is_interrupted(&access) ? error_set(error, -ECANCELED, "interrupted") : 0;
 }
 
 int load_audit_keys(struct load *load, const struct driver_setup *setup, struct nemesis *nemesis,

@@ -1,14 +1,380 @@
+/* A rehearsal has three stages, during which the timeline halts:
+ *
+ * 1. It measures the clients and each probe that has a client (measurement.h). It fails if one of
+ *    them has no success for 20 s after the cluster's last sign of starting, or if a node crashes.
+ * 2. It fails if a read without {key} returns only one page.
+ * 3. It reads the first writes back. If some stay missing, the audit follows without any fault.
+ *
+ * The later runs of a try begin with the measured pace, and skip the last two stages. An experiment
+ * without the key `rehearse` at most waits for its first success. */
 #include "chaos/run/rehearsal.h"
 
 #include <errno.h>
+#include <stdio.h>
+#include <string.h>
 
+#include "chaos/cluster/activity.h"
+#include "chaos/cluster/load.h"
+#include "chaos/experiment/type.h"
 #include "chaos/process/reach.h"
 #include "chaos/run/episode.h"
+#include "chaos/run/lessons.h"
 #include "chaos/run/timeline.h"
 #include "proxy/base/monotonic.h"
 
-#define FIRST_SERVICE_NS (20 * NS_PER_S) /* After this, the verdict reports the missing baseline. */
+#define FIRST_SERVICE_NS (20 * NS_PER_S)
+#define START_QUIET_NS (2 * NS_PER_S)
+#define LOOK_INTERVAL_NS (300 * NS_PER_MS)
+#define MISSING_PROGRAM_NS (3 * NS_PER_S)
+#define NOTABLE_INTERVAL_NS (250 * NS_PER_MS) /* A lower rate deserves a warning. */
+enum { SENDERS_MAX = 1 + EXPERIMENT_PROBES_MAX, INLINE_QUOTE_MAX = 200 };
 
+struct sender { /* This is the clients, or one probe. */
+    struct experiment_workload *workload;
+    struct threads *threads;
+    struct pace_limits *first_limits;
+    struct measurement measurement;
+    uint64_t hopeful_ns; /* Until this time, it has had successes, or the cluster was starting. */
+};
+
+struct rehearsal {
+    struct run *run;
+    struct sender senders[SENDERS_MAX];
+    size_t count;
+    struct history history; /* a copy of one sender's requests */
+    struct activity *activity;
+    uint64_t looked_ns; /* when the next member was last set */
+    bool is_starting;
+};
+
+static double seconds_of(uint64_t time_ns)
+{
+    return (double)time_ns / (double)NS_PER_S;
+}
+
+static void add_sender(struct rehearsal *self, struct experiment_workload *workload,
+                       struct threads *threads, struct pace_limits *first_limits)
+{
+    const struct run_lessons *lessons = self->run->context->options.lessons;
+    struct measurement_result earlier = {0};
+    if (lessons)
+        earlier = lessons->rehearsal.results[self->count];
+    self->senders[self->count++] =
+        (struct sender){workload, threads, first_limits, measurement_begin(workload, &earlier),
+                        self->run->load.start_ns};
+}
+
+/* The probes that Sever sends itself have been tried and timed during the start. */
+static void find_senders(struct rehearsal *self)
+{
+    struct experiment *experiment = &self->run->context->experiment;
+    struct load *load = &self->run->load;
+    if (!experiment->cluster.rehearses)
+        return;
+    if (experiment_workload_has_clients(&experiment->workload))
+        add_sender(self, &experiment->workload, load->clients, &load->client_pace);
+    for (size_t i = 0; i < experiment->probe_count; i++) {
+        struct driver_setup setup = {0};
+        cluster_set_up_probe(self->run->cluster, i, &setup);
+        if (setup.driver == &driver_probe)
+            add_sender(self, &experiment->probes[i].workload, load->probes[i],
+                       &load->probe_paces[i]);
+    }
+}
+
+void rehearsal_prepare(struct run *run)
+{
+    struct rehearsal self = {.run = run};
+    find_senders(&self);
+    for (size_t i = 0; i < self.count; i++)
+        *self.senders[i].first_limits = self.senders[i].measurement.result.limits;
+    watch_note_activity(run->load.watch, "waiting for the first response");
+}
+
+/* ---- failures -------------------------------------------------------------------------------- */
+
+static void append_subject(const struct sender *sender, struct text *out)
+{
+    if (*sender->workload->probe)
+        text_append(out, "the probe %s", sender->workload->probe);
+    else
+        text_append(out, "the client");
+}
+
+/* A leader that hangs explains more than the refusals of its followers, so a timeout comes first. */
+static const struct history_operation *find_failure(const struct effect_scope *scope)
+{
+    const struct history_operation *latest = NULL;
+    node_set seen = scope->selects_reads ? 0 : scope->cluster->clientless;
+    for (size_t i = scope->history->count; i-- > 0;) {
+        const struct history_operation *operation = &scope->history->operations[i];
+        size_t node = nemesis_find_node(scope->cluster, operation->node);
+        if (history_reads(operation->function) != scope->selects_reads || node_set_has(seen, node))
+            continue;
+        seen |= node_set_of(node);
+        if (!history_is_answered(operation) && (!latest || operation->timed_out))
+            latest = operation;
+    }
+    return latest;
+}
+
+static const char *choose_remedy(const struct rehearsal *self, const struct sender *sender,
+                                 const struct history_operation *failure)
+{
+    if (failure->could_not_start)
+        return "install its program, or correct the command";
+    if (sender->measurement.window_ns)
+        return "see the node's log for the reason";
+    if (failure->timed_out)
+        return self->run->context->options.lessons
+                   ? "if it needs more time, raise --request-timeout"
+                   : "if it needs more time, raise its 'timeout'";
+    if (self->is_starting)
+        return "the cluster was still starting, so raise 'ready.within' in its experiment";
+    return *sender->workload->probe ? "change it so that it succeeds on the healthy cluster"
+                                    : "make the healthy cluster accept this request";
+}
+
+/* An error has little room, so a long response becomes a warning. */
+static void append_response(const struct rehearsal *self, const struct sender *sender,
+                            const struct history_operation *failure, struct text *out)
+{
+    struct run_context *context = self->run->context;
+    struct text quote = {0};
+    threads_quote_failure(sender->threads,
+                          nemesis_find_node(&context->experiment.cluster, failure->node), &quote);
+    if (failure->timed_out) {
+        text_append(out, "timed out after %.3g s",
+                    seconds_of(sender->measurement.result.limits.timeout_ns));
+    } else if (quote.length <= INLINE_QUOTE_MAX) {
+        text_append(out, "failed with '%s'", quote.length ? text_get(&quote) : failure->reason);
+    } else {
+        text_append(out, "failed with the response that the warning quotes");
+        text_append(&context->report.verdicts.warnings, "the response on %s was '%s'\n",
+                    failure->node, text_get(&quote));
+    }
+    text_free(&quote);
+}
+
+static bool is_out_of_time(const struct rehearsal *self, const struct sender *sender,
+                           const struct history_operation *failure)
+{
+    const struct experiment_cluster *cluster = &self->run->context->experiment.cluster;
+    const struct pace_limits *limits = &sender->measurement.result.limits;
+    uint64_t now_ns = monotonic_now_ns(), start_ns = self->run->load.start_ns;
+    if (failure && failure->could_not_start && !sender->measurement.window_ns && !self->is_starting)
+        return now_ns >= start_ns + MISSING_PROGRAM_NS;
+    if (cluster->states_ready_limit && !sender->measurement.window_ns)
+        return now_ns >= start_ns + cluster->ready_within_ns;
+    /* The first probe precedes the start of the load, and may have used up the time already. */
+    if (failure && failure->invoke_ns + FIRST_SERVICE_NS <= start_ns &&
+        sender->hopeful_ns == start_ns)
+        return true;
+    return now_ns >= sender->hopeful_ns + FIRST_SERVICE_NS +
+                         (failure ? 2 * limits->latency_ns : limits->timeout_ns);
+}
+
+static int check_patience(const struct rehearsal *self, const struct sender *sender,
+                          const struct effect_scope *scope, struct error *error)
+{
+    const struct history_operation *failure = find_failure(scope);
+    struct text message = {0};
+    if (!is_out_of_time(self, sender, failure))
+        return 0;
+    append_subject(sender, &message);
+    text_append(&message, " %s, so no fault was injected",
+                sender->measurement.window_ns ? "stopped succeeding" : "never succeeded");
+    if (failure) {
+        text_append(&message, "; on %s it ", failure->node);
+        append_response(self, sender, failure, &message);
+    }
+    if (failure && !reach_has_refused())
+        text_append(&message, "; %s", choose_remedy(self, sender, failure));
+    int code = error_set(error, -ETIMEDOUT, "%s", text_get(&message));
+    text_free(&message);
+    return code;
+}
+
+static int check_crashes(const struct run *run, struct error *error)
+{
+    size_t count;
+    const struct nemesis_exit *exits = nemesis_exits(run->nemesis, &count);
+    for (size_t i = 0; i < count; i++)
+        if (!exits[i].excused)
+            return error_set(
+                error, -ECHILD,
+                "%s has exited with status %d, so no fault was injected; see its log in %s",
+                run->context->experiment.cluster.nodes[exits[i].node], exits[i].shell_status,
+                run->context->directory);
+    return 0;
+}
+
+/* ---- the measurement ------------------------------------------------------------------------- */
+
+static int follow_sender(struct rehearsal *self, struct sender *sender, struct error *error)
+{
+    const struct experiment *experiment = &self->run->context->experiment;
+    struct measurement_view view = {
+        .scope = {.history = &self->history,
+                  .cluster = &experiment->cluster,
+                  .selects_reads =
+                      *sender->workload->probe || !experiment_workload_has_writes(sender->workload),
+                  .begin_ns = self->run->load.start_ns,
+                  .end_ns = threads_find_settled_ns(sender->threads)}};
+    self->history.count = 0;
+    threads_copy_operations(sender->threads, &self->history);
+    history_sort(&self->history);
+    view.now_ns = monotonic_now_ns();
+    view.is_starting = self->is_starting &&
+                       view.now_ns < view.scope.begin_ns + experiment->cluster.ready_within_ns;
+    if (!experiment->virtual.enabled) /* The senders share the processor in equal parts. */
+        view.cost_ns = threads_find_cost_ns(sender->threads) * self->count;
+    measurement_advance(&sender->measurement, &view);
+    threads_set_pace(sender->threads, &sender->measurement.result.limits);
+    bool has_success = sender->measurement.state != MEASUREMENT_AWAITS_SUCCESS;
+    if (has_success || view.is_starting)
+        sender->hopeful_ns = view.now_ns;
+    return has_success ? 0 : check_patience(self, sender, &view.scope, error);
+}
+
+static void adopt_result(struct run *run, const struct sender *sender)
+{
+    const struct measurement_result *result = &sender->measurement.result;
+    const struct pace_limits *limits = &result->limits;
+    const struct pace pace = {
+        .limits = *limits,
+        .nodes = workload_nodes(sender->workload, cluster_node_count(run->cluster))};
+    uint64_t stride = pace_find_stride(&pace, sender->workload, node_set_first(pace.nodes));
+    uint64_t interval_ns = stride * pace_find_shortest_interval_ns(sender->workload, pace.nodes);
+    struct text line = {0};
+    sender->workload->timeout_ns = limits->timeout_ns;
+    sender->workload->latency_ns = limits->latency_ns;
+    sender->workload->read_latency_ns = result->read_latency_ns;
+    append_subject(sender, &line);
+    text_append(&line,
+                " takes %.3f s without any fault, so each node gets a request every %.2f s, with a "
+                "timeout of %.1f s",
+                seconds_of(limits->latency_ns), seconds_of(interval_ns),
+                seconds_of(limits->timeout_ns));
+    event_log_print(&run->context->event_log, monotonic_now_ns(), EVENT_LOG_PLAIN, "%s",
+                    text_get(&line));
+    if (stride > 1 && interval_ns > NOTABLE_INTERVAL_NS)
+        text_append(&run->context->report.verdicts.warnings, "%s%s\n", text_get(&line),
+                    limits->machine_interval_ns > limits->cluster_interval_ns
+                        ? "; a lighter command, such as plain curl, allows more"
+                        : "");
+    text_free(&line);
+}
+
+static void follow_start(struct rehearsal *self)
+{
+    if (monotonic_now_ns() < self->looked_ns + LOOK_INTERVAL_NS)
+        return;
+    self->is_starting = activity_is_starting(self->activity, START_QUIET_NS);
+    self->looked_ns = monotonic_now_ns();
+}
+
+static int measure(struct rehearsal *self, struct error *error)
+{
+    static const char *const activities[] = {
+        [MEASUREMENT_AWAITS_SUCCESS] = "waiting for a request to succeed before any fault",
+        [MEASUREMENT_AWAITS_REQUESTS] = "measuring the healthy cluster",
+        [MEASUREMENT_AWAITS_NODES] = "waiting for all nodes to finish their start",
+        [MEASUREMENT_DONE] = "sending requests"};
+    struct run *run = self->run;
+    enum measurement_state least = MEASUREMENT_AWAITS_SUCCESS;
+    int code = 0;
+    while (code == 0 && least != MEASUREMENT_DONE && !run->stops) {
+        code = load_watch_requests(&run->load, run->nemesis, &self->history, error)
+                   ?: check_crashes(run, error);
+        follow_start(self);
+        least = MEASUREMENT_DONE;
+        for (struct sender *sender = self->senders; sender < self->senders + self->count;
+             sender++) {
+            if (code == 0 && sender->measurement.state != MEASUREMENT_DONE)
+                code = follow_sender(self, sender, error);
+            if (sender->measurement.state < least)
+                least = sender->measurement.state;
+        }
+        watch_note_activity(run->load.watch, "%s", activities[least]);
+    }
+    return code;
+}
+
+/* A later run does not replace the lessons, because it would only ever lower the rate. */
+static void adopt_results(const struct rehearsal *self)
+{
+    struct run *run = self->run;
+    struct run_lessons *lessons = run->context->options.lessons;
+    for (size_t i = 0; i < self->count; i++) {
+        const struct measurement *measurement = &self->senders[i].measurement;
+        adopt_result(run, &self->senders[i]);
+        if (lessons && !measurement->earlier.limits.timeout_ns)
+            lessons->rehearsal.results[i] = measurement->result;
+        if (measurement->window_ns > run->load.baseline.begin_ns)
+            run->load.baseline.begin_ns = measurement->window_ns;
+    }
+}
+
+/* ---- the first writes ------------------------------------------------------------------------ */
+
+static bool reads_without_key(const struct experiment_client *client)
+{
+    const struct experiment_request *read = &client->requests[EXPERIMENT_REQUEST_READ];
+    return client->calibrates && !strstr(read->command ?: read->url, "{key}") &&
+           !strstr(read->body ?: "", "{key}");
+}
+
+int rehearsal_check_page(struct run *run, enum audit_moment moment, struct error *error)
+{
+    struct run_lessons *lessons = run->context->options.lessons;
+    size_t size = 0;
+    if (!load_has_unique_keys(&run->load) ||
+        !reads_without_key(&run->context->experiment.cluster.client))
+        return 0;
+    int code =
+        load_find_page_size(&run->load, &run->driver_setup, run->nemesis, moment, &size, error);
+    if (code < 0 || size == 0)
+        return code;
+    for (size_t i = 0; i < run->load.history.count; i++)
+        run->load.history.operations[i].is_lost = false;
+    if (lessons)
+        lessons->rehearsal.reads_one_page = true;
+    return error_set(error, -EINVAL,
+                     "the read returns only %zu values and omits the others even without a fault, "
+                     "as a paged list does, "
+                     "so Sever cannot tell whether writes are lost: put {key} into the read, or "
+                     "make it return the whole list",
+                     size);
+}
+
+static int read_first_writes(struct run *run, struct error *error)
+{
+    struct run_lessons *lessons = run->context->options.lessons;
+    if (!run->load.clients || !load_has_unique_keys(&run->load) ||
+        (lessons && lessons->rehearsal.has_read_back))
+        return 0;
+    int code = rehearsal_check_page(run, AUDIT_BEFORE_FAULTS, error);
+    if (code < 0 || !experiment_expects(&run->context->experiment, EXPECT_LOST))
+        return code;
+    code = load_check_first_writes(&run->load, &run->driver_setup, run->nemesis,
+                                   &run->has_lost_without_fault, error);
+    if (code < 0)
+        return code;
+    if (lessons) {
+        lessons->loses_without_fault = run->has_lost_without_fault;
+        lessons->rehearsal.has_read_back = !run->has_lost_without_fault;
+    }
+    if (run->has_lost_without_fault)
+        event_log_print(&run->context->event_log, monotonic_now_ns(), EVENT_LOG_BAD,
+                        "acknowledged writes are missing before any fault, so no step is played");
+    run->stops |= run->has_lost_without_fault;
+    return 0;
+}
+
+/* ---- the whole ------------------------------------------------------------------------------- */
+
+/* If no request succeeds, the verdict reports the missing baseline. */
 static int await_first_service(struct run *run, struct error *error)
 {
     struct history history = {0};
@@ -36,5 +402,19 @@ int rehearsal_perform(struct run *run, struct error *error)
 {
     const struct experiment *experiment = &run->context->experiment;
     bool audits = experiment_is_paced(experiment) && experiment->audit.follows_each_fault;
-    return audits ? await_first_service(run, error) : 0;
+    struct rehearsal self = {.run = run};
+    find_senders(&self);
+    if (self.count == 0)
+        return audits ? await_first_service(run, error) : 0;
+    nemesis_halt(run->nemesis, true);
+    self.activity = activity_create(run->cluster);
+    int code = reach_explain(measure(&self, error), error);
+    activity_destroy(self.activity);
+    if (code == 0 && !run->stops) {
+        adopt_results(&self);
+        code = read_first_writes(run, error);
+    }
+    nemesis_halt(run->nemesis, false);
+    history_free(&self.history);
+    return code;
 }

@@ -2,11 +2,18 @@
 #ifndef SEVER_CHAOS_RUN_REHEARSAL_H
 #define SEVER_CHAOS_RUN_REHEARSAL_H
 
+#include "chaos/audit/audit.h"
 #include "proxy/base/error.h"
 
 struct run;
 
-/* Call this once the load runs. It halts the timeline meanwhile. */
+/* Call this before the load starts. It sets the pace with which that begins. */
+void rehearsal_prepare(struct run *run);
+/* Call this once the load runs. It halts the timeline meanwhile, and ends it if writes have vanished. */
 int rehearsal_perform(struct run *run, struct error *error);
+
+/* Fails if a read without {key} returns only one page of its list. A large page may fill up only
+ * after the rehearsal, so call this again before any missing write is reported. */
+int rehearsal_check_page(struct run *run, enum audit_moment moment, struct error *error);
 
 #endif

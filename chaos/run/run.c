@@ -74,11 +74,19 @@ static void find_handovers(const struct run *run)
 
 static int audit_cluster(struct run *run, struct error *error)
 {
+    const struct check_audit *audit = &run->load.audit;
+    bool audits_each_fault = run->context->experiment.audit.follows_each_fault;
     load_print_table(&run->load, &run->context->event_log);
     run->reminder_ns = monotonic_now_ns() + RUN_REMINDER_INTERVAL_NS / 3;
     find_handovers(run);
-    int code = load_audit(&run->load, &run->driver_setup, run->nemesis, run->observer,
-                          &run->context->report, error);
+    run->load.has_read_writes = audits_each_fault && !run->stops;
+    int code =
+        audits_each_fault && run->stops ? rehearsal_check_page(run, AUDIT_AFTER_FAULTS, error) : 0;
+    code = code
+               ?: load_audit(&run->load, &run->driver_setup, run->nemesis, run->observer,
+                             &run->context->report, error);
+    if (code == 0 && (audit->keys.lost || audit->service == CHECK_SERVICE_LOST))
+        code = rehearsal_check_page(run, AUDIT_AT_END, error);
     if (code == 0)
         store_load_audit(run->store_load);
     return code;
@@ -263,7 +271,7 @@ static int play_without_load(struct run *run, struct error *error)
 static int play_timeline(struct run *run, struct error *error)
 {
     int code = rehearsal_perform(run, error);
-    if (code < 0)
+    if (code < 0 || run->has_lost_without_fault)
         return code;
     cluster_end_probe_rehearsal(run->cluster);
     if (experiment_is_paced(&run->context->experiment))
@@ -284,6 +292,7 @@ static int play(struct run *run, struct error *error)
                               .is_wrapped = run->context->options.wrap != NULL};
     orphans_begin_watching(run->cluster);
     measure_baseline(run);
+    rehearsal_prepare(run);
     uint64_t start_ns = 0;
     int code = load_start(&run->load, &run->driver_setup, &start_ns, error);
     if (code < 0) /* The exit of a node explains why its client could not start. */

@@ -20,6 +20,7 @@ struct run {
     uint64_t successes[EXPERIMENT_NODES_MAX], failures[EXPERIMENT_NODES_MAX]; /* at the last tick */
     bool has_short_stalls;
     bool has_reported_overload;
+    bool has_lost_without_fault; /* The rehearsal has missed writes, so no step is played. */
     struct host_disk host_disk;
     char *file_directory; /* the absolute path of the experiment's directory */
     struct real_cluster *cluster;

@@ -160,6 +160,8 @@ static int choose_requests(struct cluster_survey *survey, struct error *error)
     choice->stack = survey->source->stack;
     choice->facts = survey->facts;
     choice->is_optional = survey->options->needs_no_requests;
+    choice->rehearses = survey->options->rehearses;
+    choice->timeout_ns = survey->options->timeout_ns;
     choice->has_mongo_shell = is_installed("mongosh") || is_installed("mongo");
     if (is_installed("redis-cli"))
         choice->redis_client = "redis-cli";

@@ -21,6 +21,8 @@ struct survey_options {
     enum { SURVEY_REACH_AS_WRITTEN, SURVEY_REACH_CLOSED, SURVEY_REACH_OPEN } reach;
     const char *const *allowed;
     size_t allowed_count;
+    bool rehearses; /* These two are as in struct request_choice. */
+    uint64_t timeout_ns;
 };
 
 /* Works in a child process, and prints only the problems of a Compose file. The caller catches

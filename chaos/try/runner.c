@@ -310,6 +310,10 @@ static bool take_run(void *context, struct child_result *child)
         facts_avoid_ports(&trial->facts, learned->avoided_ports, learned->avoided_count);
         if (*learned->router)
             facts_use_router(&trial->facts, learned->router);
+    } else if (lessons->rehearsal.reads_one_page && !result->is_complete) {
+        row->state = TRY_PENDING;
+        if (!trial->error.length)
+            text_append(&trial->error, "%s", run_result_describe_error(result));
     } else if (!has_started && !runner->has_started && row->fault != TRY_SCRIPTS) {
         text_append(&trial->error, "%s", run_result_describe_error(result));
     } else {

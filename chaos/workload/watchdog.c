@@ -59,7 +59,7 @@ uint64_t watchdog_plan(struct watchdog *watchdog, const struct watchdog_view *vi
                        const struct experiment_workload *workload, uint64_t start_ns,
                        uint64_t now_ns, struct workload_client *client)
 {
-    if (view->any_idle || now_ns < view->stuck_since_ns + STUCK_NS ||
+    if (view->any_idle || now_ns < view->stuck_since_ns + STUCK_NS + 2 * view->usual_ns ||
         (watchdog->patient && now_ns < watchdog->began_ns + PATIENT_INTERVAL_NS))
         return 0;
     watchdog->began_ns = now_ns;
@@ -67,7 +67,8 @@ uint64_t watchdog_plan(struct watchdog *watchdog, const struct watchdog_view *vi
                   now_ns >= write_due_ns(watchdog, view);
     client->only = writes ? WORKLOAD_WRITES : WORKLOAD_READS;
     client->slot = (now_ns - start_ns) / workload_slot_ns(workload); /* It selects the keys. */
-    uint64_t timeout_ns = larger(TIMEOUT_MIN_NS, TIMEOUT_LATENCIES * view->latency_ns);
+    uint64_t timeout_ns =
+        larger(TIMEOUT_MIN_NS, TIMEOUT_LATENCIES * larger(view->latency_ns, view->usual_ns));
     return !watchdog->patient && timeout_ns < workload->timeout_ns ? timeout_ns
                                                                    : workload->timeout_ns;
 }

@@ -37,6 +37,7 @@ struct watchdog_view {
     bool any_idle;
     uint64_t stuck_since_ns; /* when the last of them became busy */
     uint64_t latency_ns;     /* the longest latency among their latest responses */
+    uint64_t usual_ns;       /* the latency that a rehearsal has measured, or 0 */
 };
 /* Adds one client. busy_since_ns is 0 if it is idle. */
 void watchdog_view_add(struct watchdog_view *view, uint64_t busy_since_ns, uint64_t latency_ns);

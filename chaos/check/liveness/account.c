@@ -51,11 +51,22 @@ static int compare_requests(const void *first, const void *second)
     return a->operation ? -1 : 1;
 }
 
+uint64_t account_find_baseline_ns(const struct account *account)
+{
+    return account->timeline->audit ? account->timeline->audit->baseline.begin_ns : 0;
+}
+
+/* A node's own median may be that of quick reads, although each write is slow. */
 uint64_t account_find_freeze_ns(const struct account *account, size_t node)
 {
+    const struct check_audit *audit = account->timeline->audit;
     uint64_t fault_ns = progress_find_faults(account->timeline).begin_ns;
-    return FREEZE_NS + 2 * (account_find_latency_ns(account, node, 0, fault_ns)
-                                ?: account_find_latency_ns(account, node, 0, HISTORY_NEVER));
+    uint64_t usual_ns =
+        account_find_latency_ns(account, node, account_find_baseline_ns(account), fault_ns)
+            ?: account_find_latency_ns(account, node, 0, HISTORY_NEVER);
+    if (audit && audit->baseline.latency_ns > usual_ns)
+        usual_ns = audit->baseline.latency_ns;
+    return FREEZE_NS + 2 * usual_ns;
 }
 
 static uint64_t find_delays_ns(const struct check_timeline *timeline,

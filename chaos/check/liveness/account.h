@@ -59,6 +59,8 @@ size_t account_find(const struct account *account, uint64_t time_ns);
 bool account_tests(const struct account_request *request, enum account_kind kind);
 /* Returns whether the request was not sent because the cluster kept its client waiting. */
 bool account_is_blocked(const struct account_request *request);
+/* Returns when the baseline begins. That is 0 unless a rehearsal has left out earlier requests. */
+uint64_t account_find_baseline_ns(const struct account *account);
 /* A node is frozen if its clients wait for longer than this without any answer. */
 uint64_t account_find_freeze_ns(const struct account *account, size_t node);
 /* Returns the median latency of the node's answered requests that were due in this time, or 0 if

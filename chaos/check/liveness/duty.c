@@ -64,7 +64,7 @@ static void measure(const struct account *account, const struct roles *roles, ui
 {
     struct succession succession = {0};
     size_t end = account_find(account, until_ns);
-    for (size_t i = 0; i < end; i++) {
+    for (size_t i = account_find(account, account_find_baseline_ns(account)); i < end; i++) {
         const struct account_request *request = &account->requests[i];
         size_t node = request->node;
         if (node == ACCOUNT_NO_NODE || request->settled_ns >= until_ns ||

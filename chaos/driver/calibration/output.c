@@ -62,6 +62,31 @@ static void decode(const char *text, unsigned position, char *out)
     *out = '\0';
 }
 
+static size_t count_numbers(const char *text)
+{
+    enum { VALUE_DIGITS = 14 };
+    static const char digits[] = "0123456789";
+    size_t count = 0;
+    while (*(text += strcspn(text, digits))) {
+        size_t length = strspn(text, digits);
+        count += length / VALUE_DIGITS;
+        text += length;
+    }
+    return count;
+}
+
+size_t output_count_values(const char *text)
+{
+    size_t count = count_numbers(text);
+    char *decoded = memory_copy_text(text);
+    for (unsigned position = 0; position < BASE64_GROUP; position++) {
+        decode(text, position, decoded);
+        count += count_numbers(decoded);
+    }
+    free(decoded);
+    return count;
+}
+
 int64_t output_find_value(const char *text, int64_t tag)
 {
     char digits[TEXT_DECIMAL_MAX];

@@ -2,6 +2,7 @@
 #ifndef SEVER_CHAOS_DRIVER_CALIBRATION_OUTPUT_H
 #define SEVER_CHAOS_DRIVER_CALIBRATION_OUTPUT_H
 
+#include <stddef.h>
 #include <stdint.h>
 
 /* A value is TAG * OUTPUT_VERSIONS + VERSION, and its tag has nine digits. */
@@ -12,6 +13,8 @@ enum { OUTPUT_VERSIONS = 100000, OUTPUT_TAG_MIN = 100000000, OUTPUT_VALUE_DIGITS
 
 /* Returns the highest value with this tag that the text contains, plainly or in base64, or 0. */
 int64_t output_find_value(const char *text, int64_t tag);
+/* Counts the numbers that are long enough to be values, whatever their tags. */
+size_t output_count_values(const char *text);
 /* Returns the text after the HTTP headers with which it begins, if any. It then sets *status. */
 const char *output_skip_headers(const char *text, int *status);
 /* Removes curl's progress meter, and the lines that its option -v prints. */

@@ -1,0 +1,97 @@
+/* Recognizes a read without {key} that returns only one page of a list, whose other values would
+ * seem to be lost. Whatever its order, a full page does not grow when more keys are written.
+ *
+ * 1. Before the faults, Sever writes enough keys to fill a page of a usual size.
+ * 2. A list that grows or shrinks on any node is no full page, and neither is an empty one.
+ * 3. A list that keeps its length and shows a new key is one, because that key has displaced another.
+ * 4. If it shows no new key, a fault may have broken the store instead. After the faults, it
+ *    therefore counts as a page only if its length is a round number. */
+#include <sys/param.h>
+
+#include "chaos/audit/keys.h"
+
+#define FILLING_NS (5 * NS_PER_S)
+#define GROWTH_NS (10 * NS_PER_S) /* New keys get this long to appear. */
+enum { FILLED_LENGTH = 130, NEW_KEYS = 20, KEYS_PER_MOMENT = 10000000, READ_ATTEMPTS = 3 };
+
+struct lists {
+    uint32_t lengths[EXPERIMENT_NODES_MAX], longest; /* A failed read has the length 0. */
+    bool have_key;
+};
+
+static struct lists read_lists(struct keys_search *search, unsigned key)
+{
+    struct lists lists = {0};
+    for (node_set left = search->audit->running; left; left &= left - 1) {
+        struct history_operation read = {0};
+        for (int i = 0; i < READ_ATTEMPTS && !read.listed; i++)
+            lists.have_key |= keys_read(search, node_set_first(left), key, &read);
+        lists.lengths[node_set_first(left)] = read.listed;
+        lists.longest = MAX(lists.longest, read.listed);
+    }
+    return lists;
+}
+
+/* It stops at a key that does not appear at once, so that it cannot flood a queue. */
+static void fill_list(struct keys_search *search)
+{
+    uint64_t until_ns = audit_now_ns(search->audit) + FILLING_NS;
+    for (int i = 0; i < FILLED_LENGTH && audit_now_ns(search->audit) < until_ns; i++) {
+        unsigned key = audit_take_key(search->audit);
+        if (keys_write_version(search, key, 0) && keys_find(search, key) != KEYS_FOUND)
+            return;
+    }
+}
+
+/* A page that is limited in bytes may vary by one value. */
+static bool have_changed(const struct lists *before, const struct lists *now)
+{
+    for (size_t node = 0; node < EXPERIMENT_NODES_MAX; node++) {
+        uint32_t first = before->lengths[node], second = now->lengths[node];
+        if (first && second && MAX(first, second) - MIN(first, second) > 1)
+            return true;
+    }
+    return now->longest == 0;
+}
+
+static bool is_round(uint32_t length)
+{
+    if (length < 50)
+        return length == 10 || length == 20 || length == 25 || length == 30;
+    return length % 50 == 0 || (length & (length - 1)) == 0;
+}
+
+static size_t measure_page(struct keys_search *search, enum audit_moment moment)
+{
+    struct audit *audit = search->audit;
+    const struct lists before = read_lists(search, audit_take_key(audit));
+    unsigned wanted = keys_count_affordable(audit, NEW_KEYS), written = 0, key = 0;
+    for (unsigned i = 0; before.longest && written < wanted && i < 2 * wanted; i++) {
+        key = audit_take_key(audit);
+        written += keys_write_version(search, key, 0);
+    }
+    if (written < wanted)
+        return 0;
+    uint64_t until_ns = audit_now_ns(audit) + GROWTH_NS;
+    search->is_spot_check = true; /* The wait must not review the run. */
+    do {
+        const struct lists now = read_lists(search, key);
+        if (have_changed(&before, &now))
+            return 0;
+        if (now.have_key)
+            return now.longest;
+    } while (keys_retry(search, until_ns, "the read does not list the new values"));
+    return moment == AUDIT_BEFORE_FAULTS || is_round(before.longest) ? before.longest : 0;
+}
+
+size_t audit_find_page_size(const struct audit_setup *setup, enum audit_moment moment)
+{
+    struct check_audit unused = {0};
+    struct audit audit = keys_prepare_audit(setup);
+    struct keys_search search = {.audit = &audit};
+    audit.findings = &unused;
+    audit.taken_keys = (1 + (unsigned)moment) * KEYS_PER_MOMENT;
+    if (moment == AUDIT_BEFORE_FAULTS)
+        fill_list(&search);
+    return measure_page(&search, moment);
+}

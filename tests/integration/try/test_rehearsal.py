@@ -1,0 +1,83 @@
+"""Tests the rehearsal, in which `sever try` measures the healthy cluster under its load."""
+import json
+from pathlib import Path
+
+import pytest
+from harness import CANNOT_RUN, FAIL, PASS, sever
+
+REQUIRES = ['namespaces']
+WRITE = ('--write', 'curl -d {value} localhost:{port}/{key}')
+READ = ('--read', 'curl localhost:{port}/{key}')
+LIST = ('--read', 'curl localhost:{port}/')
+SERVER = """
+import http.server, os, time
+is_restart = os.path.exists('journal')
+journal = open('journal', 'a')
+data = dict(line.split() for line in open('journal'))
+class Handler(http.server.BaseHTTPRequestHandler):
+    def reply(self, text):
+        self.send_response(200)
+        self.end_headers()
+        self.wfile.write(text.encode())
+    def do_POST(self):
+        value = self.rfile.read(int(self.headers['Content-Length'])).decode()
+        if {stores}:
+            data[self.path] = value
+            print(self.path, value, file=journal, flush=True)
+        self.reply('stored')
+    def do_GET(self):
+        values = list(data.values())
+        self.reply(' '.join({page}) if self.path == '/' else data.get(self.path, 'absent'))
+http.server.HTTPServer(('127.0.0.1', 7001), Handler).serve_forever()
+"""
+
+
+def run_try(status, *options, stores='True', page='values'):
+    """Returns the output as one line. The last two arguments are expressions of the server."""
+    Path('server.py').write_text(SERVER.format(stores=stores, page=page))
+    output = sever(status, 'try', *options, '--only', 'kill all', '--out', 'out',
+                   '--', 'python3', 'server.py')
+    return ' '.join(output.split())
+
+
+def has_injected_fault():
+    return Path('out/run-1/faults.json').exists()
+
+
+def test_a_slow_check_gets_the_time_that_it_needs():
+    output = run_try(PASS, '--check', 'curl localhost:7001/a && sleep 2.1')
+    assert 'the probe check takes' in output
+    assert 'timeout' not in Path('out/run-1.yaml').read_text().split('probes:')[1]
+
+
+def test_a_stated_timeout_overrides_the_measurement():
+    output = run_try(CANNOT_RUN, '--check', 'sleep 1', '--request-timeout', '300ms')
+    assert 'timed out after 0.3 s' in output and 'raise --request-timeout' in output
+    assert not has_injected_fault()
+
+
+def test_a_failed_check_is_quoted_in_full():
+    output = run_try(CANNOT_RUN, '--check', 'seq 200; no-such-program')
+    assert ' '.join(map(str, range(1, 201))) in output and 'install its program' in output
+    assert not has_injected_fault()
+
+
+@pytest.mark.parametrize('page', ['values[-20:]', 'values[:20]'])
+def test_a_paged_list_stops_the_try(page):
+    assert 'the read returns only 20 values' in run_try(CANNOT_RUN, *WRITE, *LIST, page=page)
+
+
+def test_a_page_that_fills_after_a_fault_is_no_loss():
+    output = run_try(CANNOT_RUN, *WRITE, *LIST, page='values[-10:] if is_restart else values')
+    assert 'the read returns only 10 values' in output and has_injected_fault()
+
+
+def test_a_whole_list_gets_its_table():
+    run_try(PASS, *WRITE, *LIST)
+
+
+def test_writes_that_vanish_without_a_fault_get_one_row():
+    run_try(FAIL, *WRITE, *READ, stores='len(data) < 10 or os.urandom(1)[0] < 100')
+    row = json.loads(Path('out/try.json').read_text())['rows'][0]
+    assert row['name'] == 'no fault' and list(row['findings']) == ['no acknowledged write lost']
+    assert not has_injected_fault()
