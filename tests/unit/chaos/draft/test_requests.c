@@ -1,5 +1,7 @@
 #include "tests/lib/test.h"
 
+#include <string.h>
+
 #include "chaos/draft/first.h"
 #include "chaos/draft/requests.h"
 #include "chaos/draft/yaml.h"
