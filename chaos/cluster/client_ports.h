@@ -7,7 +7,7 @@
 struct real_cluster;
 
 /* Adds the node's known ports, and in a lab or a rehearsal also those on which it listens. It
- * leaves out `avoid_ports`, and notes which are open. This moves the calling thread into the node's network. */
+ * leaves out `avoid_ports`, and notes which are open. The thread moves to the node's network. */
 void cluster_find_client_ports(struct real_cluster *cluster, size_t node,
                                struct port_search *search);
 /* Returns whether any node with clients has opened a port. */

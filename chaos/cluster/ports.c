@@ -10,7 +10,6 @@
 #include "chaos/cluster/client_ports.h"
 #include "chaos/cluster/condition.h"
 #include "chaos/cluster/internal.h"
-#include "chaos/cluster/local/discovery.h"
 #include "chaos/driver/resp.h"
 #include "chaos/experiment/experiment.h"
 #include "chaos/process/proc.h"
@@ -253,7 +252,8 @@ static bool owns_listener(struct real_cluster *cluster, size_t index, uint16_t p
 
 struct stray_ports {
     uint16_t lowest;
-    struct listeners sockets; /* all sockets of the node's processes */
+    struct port_search reachable; /* the ports on the node's address */
+    struct listeners sockets;     /* all sockets of the node's processes */
     struct text list;
 };
 
@@ -280,6 +280,8 @@ static bool add_stray_port(void *context, const struct sock_diag_socket *listene
     uint16_t port = address_port(&listener->local);
     if (stray->sockets.held && !*host && (!stray->lowest || port < stray->lowest))
         stray->lowest = port;
+    if (stray->sockets.held && !*host)
+        port_search_add(&stray->reachable, port, false);
     return true;
 }
 
@@ -335,9 +337,10 @@ static void add_unlisted_ports(struct real_cluster *cluster, size_t node,
         sock_diag_list(1u << TCP_LISTEN, add_reachable_port, search);
     if (!section->localhost || !section->rehearses)
         return;
-    const struct experiment_server *open = discovery_read_open_ports(cluster, node);
-    for (size_t i = 0; i < open->port_count; i++)
-        port_search_add(search, open->ports[i], false);
+    struct stray_ports stray = find_stray_ports(cluster, node);
+    for (size_t i = 0; i < stray.reachable.count; i++)
+        port_search_add(search, stray.reachable.ports[i].number, false);
+    text_free(&stray.list);
 }
 
 void cluster_find_client_ports(struct real_cluster *cluster, size_t node,

@@ -20,7 +20,7 @@ struct calibrate_setup {
     void (*print)(void *context, const char *line);
     /* If this is set, the writes have to reach a node. */
     struct calibrate_traffic (*read_traffic)(void *context);
-    /* If this is set, the calibration goes on while it returns true (chaos/cluster/activity.h). */
+    /* If this is set, the calibration goes on while it returns true. */
     bool (*is_starting)(void *context, uint64_t quiet_ns);
     void (*show_response)(void *context, const char *node, const char *quote);
     void *context;

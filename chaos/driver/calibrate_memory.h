@@ -1,4 +1,4 @@
-/* Holds what a calibration has learned, for later starts of the same cluster. It has no pointers. */
+/* Holds what a calibration has learned, for later starts of the cluster. It has no pointers. */
 #ifndef SEVER_CHAOS_DRIVER_CALIBRATE_MEMORY_H
 #define SEVER_CHAOS_DRIVER_CALIBRATE_MEMORY_H
 

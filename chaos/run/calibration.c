@@ -3,9 +3,9 @@
 #include <errno.h>
 #include <stdio.h>
 
-#include "chaos/cluster/activity.h"
 #include "chaos/cluster/client_ports.h"
 #include "chaos/cluster/load.h"
+#include "chaos/cluster/local/activity.h"
 #include "chaos/driver/calibrate.h"
 #include "chaos/driver/external/write_first.h"
 #include "chaos/experiment/type.h"

@@ -13,8 +13,8 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "chaos/cluster/activity.h"
 #include "chaos/cluster/load.h"
+#include "chaos/cluster/local/activity.h"
 #include "chaos/experiment/type.h"
 #include "chaos/process/reach.h"
 #include "chaos/run/episode.h"

@@ -5,7 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "chaos/cluster/activity.h"
+#include "chaos/cluster/local/activity.h"
 #include "chaos/cluster/local/data_survey.h"
 #include "chaos/cluster/local/discovery.h"
 #include "chaos/cluster/local/recognition.h"

@@ -509,10 +509,3 @@ const char *discovery_command(const struct real_cluster *cluster, size_t node)
 {
     return localhost_of(cluster)->view.nodes[node].command;
 }
-
-const struct experiment_server *discovery_read_open_ports(struct real_cluster *cluster, size_t node)
-{
-    struct localhost *self = localhost_of(cluster);
-    census_read(self->census, &self->view, &self->notices);
-    return &self->view.nodes[node].open;
-}

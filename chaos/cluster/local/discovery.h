@@ -37,9 +37,6 @@ const char *discovery_refuse_clock(const struct real_cluster *cluster, size_t no
  * `is_final` says that the nodes have had their time. A wrap gets a notice instead. */
 int discovery_check_restarts(struct real_cluster *cluster, bool is_final, struct error *error);
 
-/* Returns the ports that the node has open now, even if the experiment does not list them. */
-const struct experiment_server *discovery_read_open_ports(struct real_cluster *cluster,
-                                                          size_t node);
 const char *discovery_command(const struct real_cluster *cluster, size_t node);
 /* Writes the node's name, open ports and command into an empty text. Returns false if the node is
  * down or may still be opening its ports. */

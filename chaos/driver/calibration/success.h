@@ -5,8 +5,8 @@
  * response is a success if earlier successes had its skeleton and the values of its fields. A field
  * that has had four values may have any, so a counter is ignored, but a status code is not.
  *
- * A field is incidental if it names a server, a term, a version or a duration. It may have any value
- * too, unless a write whose response differed from the successes only in its fields was not stored. */
+ * A field is incidental if it names a server, a term, a version or a duration. It may have any
+ * value too, unless a write whose response had the same skeleton was not stored. */
 #ifndef SEVER_CHAOS_DRIVER_CALIBRATION_SUCCESS_H
 #define SEVER_CHAOS_DRIVER_CALIBRATION_SUCCESS_H
 

@@ -1,4 +1,4 @@
-#include "chaos/cluster/activity.h"
+#include "chaos/cluster/local/activity.h"
 
 #include <netinet/in.h>
 #include <stdlib.h>

@@ -1,6 +1,6 @@
 /* Detects whether a cluster is still starting. It is while a node runs a program, opens a TCP port
- * or logs a kind of line for the first time. Lines are of one kind if they differ only in words with
- * digits, so heartbeats, retries and access logs soon stop counting.
+ * or logs a kind of line for the first time. Lines are of one kind if they differ only in words
+ * with digits, so heartbeats, retries and access logs soon stop counting.
  *
  * Only the thread that created the cluster may call these functions. They may move it into the
  * network of a node. */
