@@ -89,6 +89,7 @@ static void adapt_commands(struct calibration *self)
         struct port_search search = {0};
         if (node_set_has(self->members, i))
             self->setup->find_ports(self->setup->context, i, &search);
+        self->nodes[i].first_port_count = search.count;
         for (size_t k = 0; k < search.count; k++)
             ARRAY_APPEND(ports, count, search.ports[k].number);
     }
@@ -134,6 +135,20 @@ static void set_timeout(struct calibration *self, uint64_t wanted_ns)
         self->timeout_ns = driver->workload->timeout_ns;
 }
 
+static void write_and_count_packets(struct calibration *self, node_set nodes)
+{
+    const struct calibrate_setup *setup = self->setup;
+    if (!setup->read_traffic) {
+        calibrate_write_new_keys(self, nodes);
+        return;
+    }
+    struct calibrate_traffic before = setup->read_traffic(setup->context);
+    calibrate_write_new_keys(self, nodes);
+    struct calibrate_traffic after = setup->read_traffic(setup->context);
+    self->sends_nothing = !after.has_unix_server && after.to_nodes == before.to_nodes &&
+                          after.to_other_servers == before.to_other_servers;
+}
+
 /* Each attempt allows more time than the last, for slow clients and for slow replication. */
 static const struct calibrate_write *try_next_ports(struct calibration *self)
 {
@@ -143,7 +158,7 @@ static const struct calibrate_write *try_next_ports(struct calibration *self)
     set_timeout(self, elapsed_ns);
     if (self->learned->targets[CALIBRATED_SETUP])
         calibrate_set_up(self, nodes);
-    calibrate_write_new_keys(self, nodes);
+    write_and_count_packets(self, nodes);
     calibrate_read_back(self, clamp(elapsed_ns / 3, NS_PER_S / 4, REPLICATION_NS));
     return find_fastest_stored(self);
 }
@@ -378,24 +393,12 @@ static bool should_give_up(struct calibration *self)
     return elapsed_ns >= limit_ns;
 }
 
-static bool has_sent_nothing(const struct calibrate_setup *setup, struct calibrate_traffic before)
-{
-    struct calibrate_traffic now = setup->read_traffic(setup->context);
-    return !now.has_unix_server && now.to_nodes == before.to_nodes &&
-           now.to_other_servers == before.to_other_servers;
-}
-
 /* Makes one attempt. Returns 1 if the client is calibrated, 0 if it is not, or a negative errno. */
 static int attempt_and_check(struct calibration *self, struct error *error)
 {
-    const struct calibrate_setup *setup = self->setup;
-    struct calibrate_traffic before = {0};
-    if (setup->read_traffic)
-        before = setup->read_traffic(setup->context);
     bool is_done = attempt(self);
     if (!calibrate_pause(self, is_done ? 0 : PAUSE_MS))
         return error_set(error, -ECANCELED, "interrupted");
-    self->sends_nothing = setup->read_traffic && has_sent_nothing(setup, before);
     return calibrate_check_nodes(self, error) ?: is_done;
 }
 

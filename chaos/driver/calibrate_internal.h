@@ -24,6 +24,7 @@ struct calibrate_node {
     struct program_caller caller;
     struct calibrated_connection connection;
     struct port_search search;
+    size_t first_port_count; /* It had this many ports when the calibration began. */
     struct calibrate_port latest[PORT_SEARCH_MAX];
     uint16_t suspect; /* This is the latest open port that has not responded to a request, or 0. */
     /* The node's current request has these members. */
@@ -43,7 +44,7 @@ struct calibration {
     bool uses_port, has_addresses;
     bool is_slow;       /* The client is so slow that it gets as few requests as possible. */
     bool is_starting;   /* The cluster has recently done something new. */
-    bool sends_nothing; /* No packet of the client has reached a server. */
+    bool sends_nothing; /* The latest writes have sent no packet. */
     bool has_forgotten; /* A write was read back, and was missing later. */
     bool is_insert_only;
     struct calibrated_response rejection; /* the response of such a store to an overwrite */

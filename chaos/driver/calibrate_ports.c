@@ -12,7 +12,8 @@
 #include "proxy/base/monotonic.h"
 
 #define EXIT_NS NS_PER_S /* An exit is noticed within this time after its ports have closed. */
-enum { PAUSE_MS = 20 };
+#define LATE_PORT_NS (10 * NS_PER_S)
+enum { PAUSE_MS = 50 };
 
 void calibrate_find_ports(struct calibration *self, node_set nodes)
 {
@@ -40,9 +41,27 @@ node_set calibrate_advance_ports(struct calibration *self, node_set nodes, uint6
     return nodes;
 }
 
+/* If the port that serves has opened late, similar nodes are probably about to open theirs. */
+static void await_late_ports(struct calibration *self, const struct calibrate_node *known)
+{
+    uint64_t until_ns = monotonic_now_ns() + LATE_PORT_NS;
+    if (!self->uses_port || known->search.current < known->first_port_count)
+        return;
+    for (node_set rest = self->members; rest; rest &= rest - 1) {
+        size_t index = node_set_first(rest);
+        const struct calibrate_node *node = &self->nodes[index];
+        while (node->first_port_count == known->first_port_count &&
+               node->search.count <= known->search.current && monotonic_now_ns() < until_ns &&
+               calibrate_pause(self, PAUSE_MS))
+            calibrate_find_ports(self, node_set_of(index));
+    }
+}
+
 void calibrate_settle_ports(struct calibration *self, const struct calibrate_write *proof)
 {
     const struct port_search known = self->nodes[proof->node].search;
+    if (self->setup->driver->cluster->rehearses)
+        await_late_ports(self, &self->nodes[proof->node]);
     for (node_set open = self->members; open;) {
         calibrate_find_ports(self, open);
         for (size_t i = 0; i < self->node_count; i++)

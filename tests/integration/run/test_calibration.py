@@ -43,7 +43,8 @@ class Handler(http.server.BaseHTTPRequestHandler):
         if mode == 'json':
             self.reply(200, '{"result": "%s"}' % value)
         else:
-            self.reply(200 if value or mode == 'text' else 500, value)
+            reports_absence = mode == 'text' or (mode == 'leader' and number == 1)
+            self.reply(200 if value or reports_absence else 500, value)
 http.server.HTTPServer(('', 7000 + number), Handler).serve_forever()
 '''
 WRITE = 'curl -d {value} localhost:{port}/{key}'
@@ -130,6 +131,10 @@ def run_register(status, mode, write, read):
 
 def test_registers_are_written_first_if_an_absent_key_is_an_error():
     assert 'cannot read an absent key' in run_register(0, 'status', WRITE + ' -sf', READ + ' -sf')
+
+
+def test_a_follower_that_cannot_read_an_absent_key_gets_one_through_the_leader():
+    assert 'cannot read an absent key' in run_register(0, 'leader', WRITE + ' -sf', READ + ' -sf')
 
 
 def test_a_value_inside_json_names_the_pattern_that_extracts_it():
