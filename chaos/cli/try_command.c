@@ -140,7 +140,7 @@ static int survey(struct try_arguments *arguments, struct trial *trial, struct e
     const char *outside = trial->facts.outside;
     if (code == 0 && *outside && !arguments->allows_real_data)
         return error_set(error, -EPERM,
-                         "a server keeps data in %s, where Sever cannot discard the changes, so it "
+                         "a server keeps data in %s, which may belong to a real service, so Sever "
                          "has sent no write and injected no fault: move the data into the project, "
                          "or add --allow-real-data",
                          outside);

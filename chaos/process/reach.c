@@ -18,7 +18,8 @@
 #include "proxy/base/text_file.h"
 
 enum { DNS_PORT = 53, HTTP_PORT = 80, HTTPS_PORT = 443, SOCKS_PORT = 1080 };
-enum { RETRY_LIMIT_S = 15, RETRIES_MIN = 3 };
+/* Many scripts wait 15 or 30 s for an optional server, and then go on without it. */
+enum { RETRY_LIMIT_S = 40, RETRIES_MIN = 3 };
 enum { ADDRESSES_MAX = 32, NAMED_MAX = 3, RESOLVER_BYTES_MAX = 1 << 20 };
 
 struct outside_server {

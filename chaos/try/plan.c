@@ -13,7 +13,7 @@
 
 enum { STEPS_MAX = 2 };
 
-/* In a name or a step, @ stands for the row's target. */
+/* In a name or a step, @ stands for the row's target. Without one, a step hits all nodes. */
 static const struct {
     const char *word, *name, *steps[STEPS_MAX];
     unsigned seconds;
@@ -31,9 +31,9 @@ static const struct {
     [TRY_CLOCK] = {"clock", "clock @ +5s", {"clock: {node: \"@\", offset: +5s}"}, 2, false},
     [TRY_PAUSE] = {"pause", "pause @", {"pause: \"@\""}, 4, false},
     [TRY_KILL] = {"kill", "kill @", {"kill: \"@\""}, 4, false},
-    [TRY_KILL_ALL] = {"kill-all", "kill all", {"kill: all"}, 1, false},
-    [TRY_POWER] = {"power-off", "power-off all", {"power-off: all"}, 1, false},
-    [TRY_SCRIPTS] = {"node-scripts", "restart by script", {"kill: all"}, 1, false},
+    [TRY_KILL_ALL] = {"kill-all", "kill all", {"kill: @"}, 1, false},
+    [TRY_POWER] = {"power-off", "power-off all", {"power-off: @"}, 1, false},
+    [TRY_SCRIPTS] = {"node-scripts", "restart by script", {"kill: @"}, 1, false},
     [TRY_FINAL_AUDIT] = {"final-audit", "final audit", {NULL}, 0, false},
     [TRY_NO_FAULT] = {"no-fault", "no fault", {NULL}, 0, false},
 };
@@ -343,10 +343,22 @@ static uint64_t choose_limit_ns(const struct trial *trial, const struct try_time
     return steady_find_wait_ns(&fault, timeline->reactions) / NS_PER_S * NS_PER_S;
 }
 
+/* A step that also selects a finished job would count as one without an effect. */
+static void append_all_nodes(const struct trial *trial, struct text *out)
+{
+    if (!json_array_size(facts_find_key(&trial->facts, "cluster", "jobs"))) {
+        text_append(out, "all");
+        return;
+    }
+    for (size_t i = 0; i < trial->facts.node_count; i++)
+        text_append(out, "%s%s", i ? "," : "\"", trial->facts.nodes[i].name);
+    text_append(out, "\"");
+}
+
 static void add_step(const struct trial *trial, enum try_fault fault, const char *target,
                      struct try_timeline *timeline)
 {
-    struct text *out = &timeline->steps;
+    struct text *out = &timeline->steps, all = {0};
     char duration[UNITS_TEXT_MAX];
     uint64_t at_ns = (timeline->next_ns ?: BASELINE_NS) + timeline->rest_ns;
     uint64_t for_ns = choose_length_ns(trial, fault, timeline);
@@ -356,15 +368,17 @@ static void add_step(const struct trial *trial, enum try_fault fault, const char
     uint64_t extension_ns = is_extended ? timeline->partition_ns - for_ns : 0;
     for_ns += extension_ns;
     timeline->rest_ns = extension_ns < REST_MAX_NS ? extension_ns : REST_MAX_NS;
+    append_all_nodes(trial, &all);
     for (size_t i = 0; i < STEPS_MAX && faults[fault].steps[i]; i++) {
         text_append(out, "  - {at: %s, ", units_format_duration(at_ns, duration));
-        append_pattern(faults[fault].steps[i], target, out);
+        append_pattern(faults[fault].steps[i], *target ? target : all.data, out);
         text_append(out, ", for: %s", units_format_duration(for_ns, duration));
         if (for_ns < limit_ns)
             text_append(out, ", until: steady, limit: %s",
                         units_format_duration(limit_ns, duration));
         text_append(out, "}\n");
     }
+    text_free(&all);
     timeline->next_ns = at_ns + for_ns + GAP_NS;
     timeline->loses_power |= fault == TRY_POWER;
     timeline->runs_scripts |= fault == TRY_SCRIPTS;

@@ -143,6 +143,12 @@ def test_a_check_replaces_the_client():
     assert 'writes lost' not in output
 
 
+def test_a_finished_job_is_not_killed():
+    write_project()
+    Path('Procfile').write_text('release: true\nweb: python3 store.py 7001\n')
+    sever(PASS, 'try', '--only', 'kill all', '--check', 'curl localhost:7001/ping', 'Procfile')
+
+
 def test_mistakes_name_their_cure():
     write_project()
     assert '--write' in run_try(CANNOT_RUN, client=[])
