@@ -2,12 +2,12 @@
 #include <errno.h>
 #include <stdio.h>
 #include <string.h>
-#include <sys/param.h>
 
 #include "chaos/audit/internal.h"
 #include "chaos/check/liveness/progress.h"
 #include "chaos/experiment/expect/type.h"
 #include "chaos/experiment/type.h"
+#include "proxy/base/minmax.h"
 
 #define FIRST_PAUSE_NS (50 * NS_PER_MS)
 #define LONGEST_PAUSE_NS NS_PER_S
@@ -41,7 +41,7 @@ uint64_t audit_request_deadline_ns(const struct audit *audit,
     uint64_t now_ns = audit_now_ns(audit);
     uint64_t until_ns =
         now_ns + (workload->timeout_ns > REQUEST_NS ? workload->timeout_ns : REQUEST_NS);
-    uint64_t least_ns = now_ns + BRIEF_NS + 2 * MAX(audit->slowest_ns, workload->latency_ns);
+    uint64_t least_ns = now_ns + BRIEF_NS + 2 * max_uint64(audit->slowest_ns, workload->latency_ns);
     if (audit->is_impatient)
         return now_ns + workload->timeout_ns + BRIEF_NS;
     until_ns = until_ns < audit->deadline_ns ? until_ns : audit->deadline_ns;

@@ -108,8 +108,8 @@ struct audit_spot_check {
 int audit_spot_check(const struct audit_setup *setup, uint64_t from_ns,
                      struct audit_spot_check *result);
 
-/* Reads back the writes of `unique-keys` so far, and the oldest last. Returns whether one has stayed
- * missing for as long as the audit would wait. It can run during the load. */
+/* Reads back the writes of `unique-keys` so far, and the oldest last. Returns whether one has
+ * stayed missing for as long as the audit would wait. It can run during the load. */
 bool audit_misses_first_writes(const struct audit_setup *setup);
 
 enum audit_moment { AUDIT_BEFORE_FAULTS, AUDIT_AFTER_FAULTS, AUDIT_AT_END };

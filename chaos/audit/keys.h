@@ -51,7 +51,7 @@ struct keys_search {
 
 /* Returns an audit that can only search for keys, which is possible during the load. */
 struct audit keys_prepare_audit(const struct audit_setup *setup);
-/* Returns how many of these requests a rehearsed client can send in a few seconds, but at least four. */
+/* Returns how many of these requests fit into a few seconds after a rehearsal, and at least 4. */
 unsigned keys_count_affordable(const struct audit *audit, unsigned wanted);
 /* Collects the writes that were acknowledged since from_ns, and a sample of the older ones. The
  * caller frees `writes`. */

@@ -3,19 +3,18 @@
  *
  * 1. Before the faults, Sever writes enough keys to fill a page of a usual size.
  * 2. A list that grows or shrinks on any node is no full page, and neither is an empty one.
- * 3. A list that keeps its length and shows a new key is one, because that key has displaced another.
+ * 3. One that keeps its length and shows a new key is full, because the key has displaced another.
  * 4. If it shows no new key, a fault may have broken the store instead. After the faults, it
  *    therefore counts as a page only if its length is a round number. */
-#include <sys/param.h>
-
 #include "chaos/audit/keys.h"
+#include "proxy/base/minmax.h"
 
 #define FILLING_NS (5 * NS_PER_S)
 #define GROWTH_NS (10 * NS_PER_S) /* New keys get this long to appear. */
 enum { FILLED_LENGTH = 130, NEW_KEYS = 20, KEYS_PER_MOMENT = 10000000, READ_ATTEMPTS = 3 };
 
 struct lists {
-    uint32_t lengths[EXPERIMENT_NODES_MAX], longest; /* A failed read has the length 0. */
+    uint64_t lengths[EXPERIMENT_NODES_MAX], longest; /* A failed read has the length 0. */
     bool have_key;
 };
 
@@ -27,7 +26,7 @@ static struct lists read_lists(struct keys_search *search, unsigned key)
         for (int i = 0; i < READ_ATTEMPTS && !read.listed; i++)
             lists.have_key |= keys_read(search, node_set_first(left), key, &read);
         lists.lengths[node_set_first(left)] = read.listed;
-        lists.longest = MAX(lists.longest, read.listed);
+        lists.longest = max_uint64(lists.longest, read.listed);
     }
     return lists;
 }
@@ -47,14 +46,14 @@ static void fill_list(struct keys_search *search)
 static bool have_changed(const struct lists *before, const struct lists *now)
 {
     for (size_t node = 0; node < EXPERIMENT_NODES_MAX; node++) {
-        uint32_t first = before->lengths[node], second = now->lengths[node];
-        if (first && second && MAX(first, second) - MIN(first, second) > 1)
+        uint64_t first = before->lengths[node], second = now->lengths[node];
+        if (first && second && max_uint64(first, second) - min_uint64(first, second) > 1)
             return true;
     }
     return now->longest == 0;
 }
 
-static bool is_round(uint32_t length)
+static bool is_round(uint64_t length)
 {
     if (length < 50)
         return length == 10 || length == 20 || length == 25 || length == 30;
@@ -79,9 +78,9 @@ static size_t measure_page(struct keys_search *search, enum audit_moment moment)
         if (have_changed(&before, &now))
             return 0;
         if (now.have_key)
-            return now.longest;
+            return (size_t)now.longest;
     } while (keys_retry(search, until_ns, "the read does not list the new values"));
-    return moment == AUDIT_BEFORE_FAULTS || is_round(before.longest) ? before.longest : 0;
+    return moment == AUDIT_BEFORE_FAULTS || is_round(before.longest) ? (size_t)before.longest : 0;
 }
 
 size_t audit_find_page_size(const struct audit_setup *setup, enum audit_moment moment)

@@ -5,10 +5,10 @@
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
-#include <sys/param.h>
 
 #include "chaos/audit/keys.h"
 #include "chaos/experiment/type.h"
+#include "proxy/base/minmax.h"
 #include "proxy/base/sorted.h"
 
 #define SKIP_NS (10 * NS_PER_S) /* A node that hangs is left alone for this long. */
@@ -62,7 +62,7 @@ static size_t find_sample_size(const struct audit_setup *setup)
 {
     uint64_t latency_ns = setup->experiment->workload.read_latency_ns;
     if (setup->has_read_writes && latency_ns)
-        return (size_t)MAX(OLDER_SAMPLE, SAMPLE_NS / latency_ns);
+        return (size_t)max_uint64(OLDER_SAMPLE, SAMPLE_NS / latency_ns);
     return setup->checks_only_keys ? SAMPLE_SIZE : SIZE_MAX;
 }
 
@@ -79,7 +79,7 @@ unsigned keys_count_affordable(const struct audit *audit, unsigned wanted)
     uint64_t latency_ns = audit->experiment->workload.latency_ns;
     if (!audit->experiment->cluster.rehearses || wanted * latency_ns <= SERIES_NS)
         return wanted;
-    return (unsigned)MAX(SERIES_MIN, SERIES_NS / latency_ns);
+    return (unsigned)max_uint64(SERIES_MIN, SERIES_NS / latency_ns);
 }
 
 struct keys_search keys_begin(struct audit *audit, uint64_t from_ns)
@@ -437,7 +437,7 @@ bool keys_try_canaries(struct keys_search *search, unsigned count, uint64_t limi
 {
     unsigned *keys = search->canaries;
     uint64_t until_ns = 0;
-    count = MIN(count, keys_count_affordable(search->audit, KEYS_CANARIES));
+    count = (unsigned)min_uint64(count, keys_count_affordable(search->audit, KEYS_CANARIES));
     assert(search->canary_count <= count && count <= KEYS_CANARIES);
     for (unsigned i = search->canary_count; i < count; i++)
         keys[i] = audit_take_key(search->audit);

@@ -36,7 +36,6 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/eventfd.h>
-#include <sys/param.h>
 #include <unistd.h>
 
 #include "chaos/driver/external/programs.h"
@@ -45,6 +44,7 @@
 #include "chaos/workload/unique_keys.h"
 #include "chaos/workload/watchdog.h"
 #include "proxy/base/kernel.h"
+#include "proxy/base/minmax.h"
 #include "proxy/base/monotonic.h"
 
 enum { STACK_BYTES = 512 * 1024 };
@@ -706,7 +706,7 @@ uint64_t threads_find_settled_ns(const struct threads *workload)
     for (size_t i = 0; i < workload->count; i++) {
         uint64_t sent_ns = workload->clients[i].sent_ns;
         if (sent_ns)
-            oldest_ns = MIN(oldest_ns, sent_ns);
+            oldest_ns = min_uint64(oldest_ns, sent_ns);
     }
     return oldest_ns;
 }

@@ -3,10 +3,10 @@
 #include <assert.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/param.h>
 
 #include "chaos/experiment/type.h"
 #include "proxy/base/array.h"
+#include "proxy/base/minmax.h"
 #include "proxy/base/monotonic.h"
 #include "proxy/base/sorted.h"
 
@@ -15,11 +15,13 @@
 #define JITTER_NS (50 * NS_PER_MS)
 #define WINDOW_NS (1500 * NS_PER_MS)
 #define SHORT_WINDOW_NS (800 * NS_PER_MS)
-#define LONG_WINDOW_NS (4 * NS_PER_S)
+#define LONG_WINDOW_NS (6 * NS_PER_S)
 #define FIRST_COPY_NS (6 * NS_PER_S) /* Redis delays it by 5 s. */
 #define USEFUL_INTERVAL_NS (500 * NS_PER_MS)
 enum {
     REQUESTS_MIN = 3,
+    WRITES_WANTED = 20,
+    SAMPLE_WANTED = 100, /* A usual share of failures needs this many requests. */
     WINDOW_INTERVALS_MAX = 12,
     REPETITIONS_MAX = 6,
     SLOWDOWN_MAX = 8,
@@ -76,9 +78,9 @@ static struct tally count_requests(const struct effect_scope *scope, bool reads)
             continue;
         }
         tally.serving |= node_set_of(node);
-        tally.first_ns = MIN(tally.first_ns, operation->invoke_ns);
-        tally.last_ns = MAX(tally.last_ns, operation->settled_ns);
-        times_ns[tally.successes++] = MAX(1, operation->settled_ns - operation->invoke_ns);
+        tally.first_ns = min_uint64(tally.first_ns, operation->invoke_ns);
+        tally.last_ns = max_uint64(tally.last_ns, operation->settled_ns);
+        times_ns[tally.successes++] = max_uint64(1, operation->settled_ns - operation->invoke_ns);
     }
     qsort(times_ns, tally.successes, sizeof(*times_ns), sorted_compare_uint64);
     tally.fastest_ns = times_ns[0];
@@ -107,10 +109,22 @@ static struct window open_window(const struct measurement *self,
     window.scope.timeout_ns = limits->timeout_ns;
     window.service = count_requests(&window.scope, window.scope.selects_reads);
     window.reads = count_requests(&window.scope, true);
-    window.interval_ns = MAX(limits->cluster_interval_ns, limits->machine_interval_ns);
+    window.interval_ns = max_uint64(limits->cluster_interval_ns, limits->machine_interval_ns);
     window.interval_ns =
-        MAX(window.interval_ns, pace_find_shortest_interval_ns(self->workload, nodes));
+        max_uint64(window.interval_ns, pace_find_shortest_interval_ns(self->workload, nodes));
     return window;
+}
+
+static bool has_failures(const struct window *window)
+{
+    return window->service.failures > 0 || window->reads.failures >= REQUESTS_MIN;
+}
+
+/* Reads are the smaller part of the load, so they may take longer. */
+static bool has_queue(const struct window *window)
+{
+    uint64_t latency_ns = max_uint64(window->service.median_ns, window->reads.median_ns / 2);
+    return latency_ns > window->interval_ns * 3 / 2 + JITTER_NS;
 }
 
 static bool is_repeated(const struct measurement *self)
@@ -118,17 +132,23 @@ static bool is_repeated(const struct measurement *self)
     return self->earlier.limits.timeout_ns != 0;
 }
 
-static uint64_t find_window_length_ns(const struct measurement *self)
+/* After a lucky series, the verdicts would take the usual failures for an outage. */
+static uint64_t find_window_length_ns(const struct measurement *self, const struct window *window)
 {
-    if (self->trial.failed_percent || self->earlier.has_failures)
-        return LONG_WINDOW_NS;
-    return is_repeated(self) ? SHORT_WINDOW_NS : WINDOW_NS;
+    size_t count = window->service.successes + window->service.failures;
+    if (has_queue(window) && !self->trial.failed_percent && self->repetitions < REPETITIONS_MAX)
+        return WINDOW_NS; /* The queue would only grow. */
+    if (self->has_seen_failures)
+        return count < SAMPLE_WANTED ? 2 * LONG_WINDOW_NS : LONG_WINDOW_NS;
+    if (is_repeated(self))
+        return SHORT_WINDOW_NS;
+    return count < WRITES_WANTED && !window->scope.selects_reads ? LONG_WINDOW_NS : WINDOW_NS;
 }
 
 /* A workload may send some nodes only one kind of request, so the wait for both has a limit. */
 static bool is_complete(const struct measurement *self, const struct window *window)
 {
-    uint64_t end_ns = window->scope.begin_ns + find_window_length_ns(self);
+    uint64_t end_ns = window->scope.begin_ns + find_window_length_ns(self, window);
     if (!window->service.successes || window->scope.end_ns < end_ns)
         return false;
     for (node_set left = window->asked; left; left &= left - 1) {
@@ -146,8 +166,9 @@ static uint64_t choose_timeout_ns(const struct measurement *self, uint64_t high_
 {
     if (self->workload->has_stated_timeout)
         return self->workload->timeout_ns;
-    uint64_t needed_ns = MAX(TIMEOUT_LATENCIES * high_ns, slowest_ns * 3 / 2) + MARGIN_NS;
-    return MAX(needed_ns, self->earlier.limits.timeout_ns ?: EXPERIMENT_REHEARSED_TIMEOUT_NS);
+    uint64_t needed_ns = max_uint64(TIMEOUT_LATENCIES * high_ns, slowest_ns * 3 / 2) + MARGIN_NS;
+    return max_uint64(needed_ns,
+                      self->earlier.limits.timeout_ns ?: EXPERIMENT_REHEARSED_TIMEOUT_NS);
 }
 
 /* A request that times out has no latency to measure, so the first measurement is generous. */
@@ -164,6 +185,7 @@ struct measurement measurement_begin(const struct experiment_workload *workload,
 {
     struct measurement self = {.workload = workload,
                                .earlier = *earlier,
+                               .has_seen_failures = earlier->has_failures,
                                .result.limits = earlier->limits,
                                .floor_ns = earlier->limits.cluster_interval_ns};
     self.result.limits.favours_writers = false;
@@ -182,12 +204,12 @@ static bool follow_successes(struct measurement *self, const struct measurement_
     uint64_t round_ns = view->cost_ns * node_set_count(find_asked(&scope));
     if (round_ns)
         limits->machine_interval_ns =
-            MAX(round_ns, MIN(PROCESSOR_PARTS * round_ns, USEFUL_INTERVAL_NS));
+            max_uint64(round_ns, min_uint64(PROCESSOR_PARTS * round_ns, USEFUL_INTERVAL_NS));
     if (!tally.successes)
         return false;
     self->window_ns = tally.first_ns;
     limits->latency_ns = tally.median_ns;
-    limits->cluster_interval_ns = MAX(self->floor_ns, tally.fastest_ns);
+    limits->cluster_interval_ns = max_uint64(self->floor_ns, tally.fastest_ns);
     limits->timeout_ns = choose_trial_timeout_ns(self, tally.high_ns);
     return true;
 }
@@ -202,10 +224,10 @@ static void set_floor(struct measurement *self, uint64_t floor_ns)
 static void slow_down(struct measurement *self, const struct window *window, uint64_t now_ns)
 {
     const struct tally *service = &window->service;
-    uint64_t length_ns = MAX(service->last_ns, window->scope.end_ns) - service->first_ns;
+    uint64_t length_ns = max_uint64(service->last_ns, window->scope.end_ns) - service->first_ns;
     uint64_t served_ns = length_ns * node_set_count(service->serving) / service->successes;
-    uint64_t interval_ns = MAX(served_ns, window->interval_ns) * 3 / 2;
-    set_floor(self, MIN(interval_ns, SLOWDOWN_MAX * window->interval_ns));
+    uint64_t interval_ns = max_uint64(served_ns, window->interval_ns) * 3 / 2;
+    set_floor(self, min_uint64(interval_ns, SLOWDOWN_MAX * window->interval_ns));
     self->window_ns = now_ns + 2 * service->slowest_ns + MARGIN_NS;
 }
 
@@ -226,7 +248,6 @@ static bool repeat_window(struct measurement *self, const struct window *window,
     const struct measurement_trial trial = self->trial;
     size_t failed_percent = 100 * service->failures / (service->failures + service->successes);
     bool fails = service->failures >= REQUESTS_MIN && failed_percent >= FAILED_PERCENT_MIN;
-    uint64_t latency_ns = MAX(service->median_ns, window->reads.median_ns / 2);
     self->trial.failed_percent = 0;
     if (trial.failed_percent && failed_percent > trial.failed_percent / 3) {
         set_floor(self, trial.floor_ns);
@@ -236,7 +257,7 @@ static bool repeat_window(struct measurement *self, const struct window *window,
     }
     if (self->repetitions == REPETITIONS_MAX)
         return false;
-    if (latency_ns > window->interval_ns * 3 / 2 + JITTER_NS) {
+    if (has_queue(window)) {
         slow_down(self, window, now_ns);
     } else if (fails && !is_repeated(self)) {
         self->trial = (struct measurement_trial){self->window_ns, self->floor_ns, failed_percent};
@@ -304,15 +325,16 @@ static void conclude(struct measurement *self, const struct window *window,
 {
     const struct tally *service = &window->service, *reads = &window->reads;
     struct measurement_result *result = &self->result;
-    result->limits.timeout_ns = choose_timeout_ns(self, MAX(service->high_ns, reads->high_ns),
-                                                  MAX(service->slowest_ns, reads->slowest_ns));
-    result->limits.latency_ns = MAX(service->median_ns, reads->median_ns);
+    result->limits.timeout_ns =
+        choose_timeout_ns(self, max_uint64(service->high_ns, reads->high_ns),
+                          max_uint64(service->slowest_ns, reads->slowest_ns));
+    result->limits.latency_ns = max_uint64(service->median_ns, reads->median_ns);
     result->limits.favours_writers = true;
     result->read_latency_ns = reads->median_ns;
     result->length_ns = view->now_ns - view->scope.begin_ns;
     result->active_count = node_set_count(service->serving | reads->serving);
     result->reader_count = node_set_count(reads->serving);
-    result->has_failures = service->failures > 0;
+    result->has_failures = has_failures(window);
     assert(result->limits.latency_ns > 0 && self->repetitions <= REPETITIONS_MAX);
 }
 
@@ -323,7 +345,10 @@ static enum measurement_state examine(struct measurement *self, const struct mea
     if (!follow_successes(self, view))
         return MEASUREMENT_AWAITS_SUCCESS;
     const struct window window = open_window(self, view);
-    if (!is_complete(self, &window) || repeat_window(self, &window, view->now_ns))
+    if (!is_complete(self, &window))
+        return MEASUREMENT_AWAITS_REQUESTS;
+    self->has_seen_failures |= has_failures(&window);
+    if (repeat_window(self, &window, view->now_ns) || !is_complete(self, &window))
         return MEASUREMENT_AWAITS_REQUESTS;
     if (awaits_nodes(self, &window, view))
         return MEASUREMENT_AWAITS_NODES;

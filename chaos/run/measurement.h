@@ -1,7 +1,8 @@
 /* Finds the pace for the clients, or for one probe, from their requests to the healthy cluster.
  * This file is pure. It examines one window of requests after another:
  *
- * 1. A window begins with a success, and lasts until each node has had a few requests.
+ * 1. A window begins with a success, and lasts until each node has had a few requests. Once a
+ *    serving node has failed one, the windows are long enough to show how often that happens.
  * 2. A node gets at most one request in the time of the fastest success. The commands may use a
  *    quarter of a processor, or up to a whole one to send each node two requests a second.
  * 3. If the requests queue up, the next window offers about half of what the cluster has served.
@@ -39,6 +40,7 @@ struct measurement {
     uint64_t window_ns; /* when the present window began */
     uint64_t floor_ns;  /* Rules 3 and 4 have found this interval. */
     unsigned repetitions;
+    bool has_seen_failures;
     struct measurement_trial { /* This describes the window that has caused rule 4. */
         uint64_t window_ns, floor_ns;
         size_t failed_percent; /* It is 0 unless the lower rate is on trial. */

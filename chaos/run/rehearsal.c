@@ -101,7 +101,7 @@ static void append_subject(const struct sender *sender, struct text *out)
         text_append(out, "the client");
 }
 
-/* A leader that hangs explains more than the refusals of its followers, so a timeout comes first. */
+/* A leader that hangs explains more than its followers' refusals, so a timeout comes first. */
 static const struct history_operation *find_failure(const struct effect_scope *scope)
 {
     const struct history_operation *latest = NULL;

@@ -9,7 +9,7 @@ struct run;
 
 /* Call this before the load starts. It sets the pace with which that begins. */
 void rehearsal_prepare(struct run *run);
-/* Call this once the load runs. It halts the timeline meanwhile, and ends it if writes have vanished. */
+/* Call this once the load runs. It halts the timeline meanwhile, and ends it after a loss. */
 int rehearsal_perform(struct run *run, struct error *error);
 
 /* Fails if a read without {key} returns only one page of its list. A large page may fill up only

@@ -157,6 +157,7 @@ static void measure_baseline(struct run *run)
     struct experiment *experiment = &run->context->experiment;
     uint64_t slowest_ns = 0;
     load_measure_baseline(&run->load, &run->driver_setup);
+    rehearsal_prepare(run);
     if (!experiment->nemesis.is_random)
         return;
     for (size_t i = 0; i < experiment->cluster.node_count; i++)
@@ -292,7 +293,6 @@ static int play(struct run *run, struct error *error)
                               .is_wrapped = run->context->options.wrap != NULL};
     orphans_begin_watching(run->cluster);
     measure_baseline(run);
-    rehearsal_prepare(run);
     uint64_t start_ns = 0;
     int code = load_start(&run->load, &run->driver_setup, &start_ns, error);
     if (code < 0) /* The exit of a node explains why its client could not start. */

@@ -1,8 +1,8 @@
 #include "chaos/workload/pace.h"
 
 #include <assert.h>
-#include <sys/param.h>
 
+#include "proxy/base/minmax.h"
 #include "proxy/base/monotonic.h"
 
 #define REFUSING_INTERVAL_NS (200 * NS_PER_MS)
@@ -28,10 +28,10 @@ uint64_t pace_find_interval_ns(const struct pace *pace, size_t node)
     size_t writers = node_set_count(pace->nodes & ~refusing);
     uint64_t interval_ns = pace->limits.machine_interval_ns;
     if (writers && node_set_has(refusing, node))
-        interval_ns = MAX(REFUSING_INTERVAL_NS, 2 * interval_ns);
+        interval_ns = max_uint64(REFUSING_INTERVAL_NS, 2 * interval_ns);
     else if (writers)
         interval_ns = interval_ns * 2 * writers / (2 * writers + node_set_count(refusing));
-    return MAX(interval_ns, pace->limits.cluster_interval_ns);
+    return max_uint64(interval_ns, pace->limits.cluster_interval_ns);
 }
 
 uint64_t pace_find_stride(const struct pace *pace, const struct experiment_workload *workload,

@@ -10,7 +10,7 @@ WRITE = ('--write', 'curl -d {value} localhost:{port}/{key}')
 READ = ('--read', 'curl localhost:{port}/{key}')
 LIST = ('--read', 'curl localhost:{port}/')
 SERVER = """
-import http.server, os, time
+import http.server, os
 is_restart = os.path.exists('journal')
 journal = open('journal', 'a')
 data = dict(line.split() for line in open('journal'))
@@ -77,7 +77,7 @@ def test_a_whole_list_gets_its_table():
 
 
 def test_writes_that_vanish_without_a_fault_get_one_row():
-    run_try(FAIL, *WRITE, *READ, stores='len(data) < 10 or os.urandom(1)[0] < 100')
+    run_try(FAIL, *WRITE, *READ, stores='len(data) < 8 or os.urandom(1)[0] < 80')
     row = json.loads(Path('out/try.json').read_text())['rows'][0]
-    assert row['name'] == 'no fault' and list(row['findings']) == ['no acknowledged write lost']
+    assert row['fault'] == 'no fault' and list(row['findings']) == ['no acknowledged write lost']
     assert not has_injected_fault()

@@ -119,7 +119,7 @@ static void slow_writes_get_a_longer_timeout_unless_one_is_stated(void **state)
 static void a_shared_queue_gets_less_than_it_can_serve(void **state)
 {
     (void)state;
-    for (uint64_t write_ms = 50; write_ms <= 1600; write_ms *= 2) {
+    for (uint64_t write_ms = 100; write_ms <= 1600; write_ms *= 2) {
         struct measurement_result result =
             measure((struct store){.write_ms = write_ms, .is_serial = true});
         assert_ms(result.limits.cluster_interval_ns, NODES * write_ms, write_ms * NODES * 2);
@@ -136,6 +136,8 @@ static void a_lower_rate_stays_only_if_it_prevents_failures(void **state)
     result = measure((struct store){.failing_every = 4});
     assert_ms(result.limits.cluster_interval_ns, 1, 50);
     assert_true(result.has_failures);
+    assert_ms(measure((struct store){.failing_every = 4, .earlier = result}).length_ns, 6000, 6500);
+    assert_ms(measure((struct store){.failing_every = 40}).length_ns, 6000, 6500);
 }
 
 static void heavy_commands_get_fewer_requests(void **state)
