@@ -8,6 +8,7 @@
 #include "chaos/experiment/type.h"
 
 enum { SAMPLE_MIN = 10, ATTEMPTS = 3 };
+#define BETWEEN_FAULTS_NS (500 * NS_PER_MS) /* After this, the smallest sample is enough there. */
 
 static bool returns_hot_keys(struct keys_search *search, size_t node)
 {
@@ -53,7 +54,8 @@ static bool confirm_gap(struct keys_search *search, size_t node, unsigned key)
 
 struct keys_copies keys_compare_copies(struct keys_search *search, struct keys_sample sample)
 {
-    uint64_t until_ns = audit_now_ns(search->audit) + sample.catch_up_ns;
+    uint64_t began_ns = audit_now_ns(search->audit);
+    bool is_brief = search->is_spot_check && search->audit->experiment->cluster.rehearses;
     node_set replicas = find_replicas(search);
     size_t compared = 0;
     for (size_t i = 0; node_set_count(replicas) > 1 && i < search->count; i++) {
@@ -68,7 +70,10 @@ struct keys_copies keys_compare_copies(struct keys_search *search, struct keys_s
                 return (struct keys_copies){.gap = confirm_gap(search, node, key) ? write : NULL,
                                             .node = node};
         }
-        if (++compared == sample.size || audit_now_ns(search->audit) >= until_ns)
+        uint64_t took_ns = audit_now_ns(search->audit) - began_ns;
+        if (++compared == sample.size || took_ns >= sample.catch_up_ns)
+            break;
+        if (is_brief && compared >= SAMPLE_MIN && took_ns >= BETWEEN_FAULTS_NS)
             break;
     }
     return (struct keys_copies){.are_complete =

@@ -127,15 +127,16 @@ static struct steady_fault describe_fault(const struct pacing *pacing,
     node_set asked = 0;
     for (size_t i = 0; i < cluster_node_count(run->cluster); i++)
         node_set_put(&asked, i, gets_requests(pacing, node_set_of(i)));
-    bool is_partition = step_is_partition(step->action);
+    bool is_partition = step_is_partition(step->action), stops = step_stops_nodes(step->action);
     return (struct steady_fault){
         .scope = episode_select_requests(run, &pacing->history, episode->begin_ns,
                                          episode->end_ns ?: monotonic_now_ns()),
-        .affected = is_partition ? asked & episode->affected : 0,
+        .affected = stops ? 0 : asked & episode->affected,
         .others = asked & ~episode->affected,
         .minimum_ns = step->for_ns,
         .limit_ns = step->limit_ns ?: step->for_ns,
         .is_partition = is_partition,
+        .is_mild = !is_partition && !stops,
         .is_isolation = is_partition && record->nodes};
 }
 

@@ -9,6 +9,7 @@
 #define GAP_NS (200 * NS_PER_MS)
 #define REST_MAX_NS (30 * NS_PER_S)
 #define FAILOVER_LIMIT_NS (90 * NS_PER_S)
+#define MILD_LIMIT_NS (20 * NS_PER_S)
 #define SHORT_PARTITION_NS (2 * NS_PER_S)
 
 enum { STEPS_MAX = 2 };
@@ -333,11 +334,16 @@ static uint64_t choose_length_ns(const struct trial *trial, enum try_fault fault
     return faults[fault].seconds * NS_PER_S;
 }
 
-/* Returns the longest wait for a failover. */
-static uint64_t choose_limit_ns(const struct trial *trial, const struct try_timeline *timeline)
+/* Returns the longest time that the step may last, or 0 if its length is fixed. */
+static uint64_t choose_limit_ns(const struct trial *trial, enum try_fault kind, const char *target,
+                                const struct try_timeline *timeline)
 {
     const struct steady_fault fault = {.limit_ns =
                                            trial->options.partition_ns ?: FAILOVER_LIMIT_NS};
+    if (kind == TRY_SLOW_NETWORK || kind == TRY_CLOCK)
+        return MILD_LIMIT_NS;
+    if (!plan_expects_failover(trial, kind, target))
+        return 0;
     if (!timeline->reactions)
         return fault.limit_ns;
     return steady_find_wait_ns(&fault, timeline->reactions) / NS_PER_S * NS_PER_S;
@@ -362,8 +368,7 @@ static void add_step(const struct trial *trial, enum try_fault fault, const char
     char duration[UNITS_TEXT_MAX];
     uint64_t at_ns = (timeline->next_ns ?: BASELINE_NS) + timeline->rest_ns;
     uint64_t for_ns = choose_length_ns(trial, fault, timeline);
-    uint64_t limit_ns =
-        plan_expects_failover(trial, fault, target) ? choose_limit_ns(trial, timeline) : 0;
+    uint64_t limit_ns = choose_limit_ns(trial, fault, target, timeline);
     bool is_extended = faults[fault].is_partition && timeline->partition_ns > for_ns;
     uint64_t extension_ns = is_extended ? timeline->partition_ns - for_ns : 0;
     for_ns += extension_ns;
@@ -373,7 +378,7 @@ static void add_step(const struct trial *trial, enum try_fault fault, const char
         text_append(out, "  - {at: %s, ", units_format_duration(at_ns, duration));
         append_pattern(faults[fault].steps[i], *target ? target : all.data, out);
         text_append(out, ", for: %s", units_format_duration(for_ns, duration));
-        if (for_ns < limit_ns)
+        if (i == 0 && for_ns < limit_ns) /* The timeline then halts for all steps. */
             text_append(out, ", until: steady, limit: %s",
                         units_format_duration(limit_ns, duration));
         text_append(out, "}\n");

@@ -232,11 +232,11 @@ static bool find_return(const struct effect_scope *scope, size_t node, uint64_t 
     bool has_failed = series < all.count;
     bool is_back = series >= (has_failed ? SERIES : SERIES / 2) &&
                    all.items[all.count - 1].ended_ns >= (scope->end_ns - scope->begin_ns) / 2;
-    if (is_back) {
+    phases_assign(all.items, all.count);
+    if (is_back && has_failed)
         *after_ns = all.items[all.count - series].ended_ns;
-        if (!has_failed && *after_ns <= PROMPT_NS + 2 * latency_of(&all.items[all.count - 1]))
-            *after_ns = 0;
-    }
+    else if (is_back)
+        *after_ns = find_resumption_ns(scope, node, &all, latency_of(&all.items[all.count - 1]));
     free(all.items);
     return is_back;
 }

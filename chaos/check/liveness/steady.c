@@ -51,6 +51,14 @@ static bool are_all_steady(const struct steady_fault *fault, uint64_t window_ns)
     return true;
 }
 
+static bool has_met_all(const struct steady_fault *fault)
+{
+    for (node_set left = fault->affected | fault->others; left; left &= left - 1)
+        if (!effect_of_group(&fault->scope, node_set_of(node_set_first(left))).phase_count)
+            return false;
+    return true;
+}
+
 enum steady_wait steady_decide(const struct steady_fault *fault, const struct steady_memory *memory)
 {
     uint64_t elapsed_ns = fault->scope.end_ns - fault->scope.begin_ns;
@@ -62,6 +70,8 @@ enum steady_wait steady_decide(const struct steady_fault *fault, const struct st
         return STEADY_ENDS;
     if (elapsed_ns < minimum_ns)
         return STEADY_AWAITS_MINIMUM;
+    if (fault->is_mild)
+        return has_met_all(fault) ? STEADY_ENDS : STEADY_AWAITS_NODES;
     struct effect others = effect_of_group(&fault->scope, fault->others);
     bool lacks_service = fault->others && others.state != EFFECT_SERVES;
     if (lacks_service && elapsed_ns < steady_find_wait_ns(fault, memory))
@@ -77,6 +87,8 @@ enum steady_wait steady_decide(const struct steady_fault *fault, const struct st
 void steady_remember(const struct steady_fault *fault, uint64_t exit_ns,
                      struct steady_memory *memory)
 {
+    if (fault->is_mild)
+        return;
     struct effect others = effect_of_group(&fault->scope, fault->others);
     struct effect affected = effect_of_group(&fault->scope, fault->affected);
     bool lacked_service =
