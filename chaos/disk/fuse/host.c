@@ -30,6 +30,7 @@ enum { OPEN_MAX = 256 };
 static struct {
     uint64_t number; /* 0 if the slot is unused */
     int fd;
+    int access; /* O_RDONLY or O_RDWR */
 } open_files[OPEN_MAX];
 static char **imported; /* These paths are in the order of their import. */
 static size_t imported_count;
@@ -98,12 +99,16 @@ static void close_slot(size_t slot)
     open_files[slot].number = 0;
 }
 
-static int open_stored(uint64_t number)
+/* A stored file may be a link to a client's program, which cannot run while it is open for
+ * writing. */
+static int open_stored(uint64_t number, int access)
 {
     size_t slot = number % OPEN_MAX;
-    if (open_files[slot].number != number) {
+    if (open_files[slot].number != number ||
+        (access == O_RDWR && open_files[slot].access != O_RDWR)) {
         close_slot(slot);
-        open_files[slot].fd = open(stored_path(number), O_RDWR | O_CREAT | O_NOFOLLOW, 0600);
+        open_files[slot].fd = open(stored_path(number), access | O_CREAT | O_NOFOLLOW, 0600);
+        open_files[slot].access = access;
         open_files[slot].number = open_files[slot].fd < 0 ? 0 : number;
     }
     return open_files[slot].fd;
@@ -179,7 +184,7 @@ static int claim_files(const struct disk *disk)
 
 static int read_stored(uint64_t number, void *bytes, size_t length, uint64_t offset)
 {
-    int fd = open_stored(number);
+    int fd = open_stored(number, O_RDONLY);
     errno = fd < 0 ? errno : EIO; /* A short read means that somebody else has changed the file. */
     bool done = fd >= 0 && pread(fd, bytes, length, (off_t)offset) == (ssize_t)length;
     return done ? 0 : host_report("read", stored_path(number));
@@ -187,7 +192,7 @@ static int read_stored(uint64_t number, void *bytes, size_t length, uint64_t off
 
 static int write_stored(uint64_t number, const void *bytes, size_t length, uint64_t offset)
 {
-    int fd = make_private(number) ? open_stored(number) : -1;
+    int fd = make_private(number) ? open_stored(number, O_RDWR) : -1;
     errno = fd < 0 ? errno : ENOSPC;
     bool done = fd >= 0 && pwrite(fd, bytes, length, (off_t)offset) == (ssize_t)length;
     return done ? 0 : host_report("write", stored_path(number));
@@ -195,7 +200,7 @@ static int write_stored(uint64_t number, const void *bytes, size_t length, uint6
 
 static int resize_stored(uint64_t number, uint64_t size)
 {
-    int fd = make_private(number) ? open_stored(number) : -1;
+    int fd = make_private(number) ? open_stored(number, O_RDWR) : -1;
     return fd >= 0 && !ftruncate(fd, (off_t)size) ? 0 : host_report("resize", stored_path(number));
 }
 

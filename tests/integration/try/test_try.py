@@ -79,7 +79,8 @@ def test_a_script_that_may_be_setup_is_shown_but_not_counted():
 
 def test_a_power_loss_takes_only_unsynced_writes():
     write_project('syncs')
-    run_try(PASS, rows=['power-off'])
+    shutil.copy(shutil.which('curl'), 'curl')  # A client's program may lie on the disk.
+    run_try(PASS, rows=['power-off'], client=[word.replace('curl', './curl') for word in CLIENT])
     write_project()
     assert run_try(FAIL, '--json', rows=['power-off'])['rows'][0]['writes_lost'] > 0
 
