@@ -125,9 +125,10 @@ int run_calibrate_client(struct run *run, struct error *error)
     if (result.clientless)
         experiment->cluster.clientless |= result.clientless;
     experiment->workload.is_insert_only = result.is_insert_only;
-    experiment->workload.latency_ns = result.latency_ns;
-    if (experiment->cluster.rehearses)
-        return code; /* The rehearsal chooses the timeout and the rate. */
+    if (experiment->cluster.rehearses) { /* The rehearsal chooses the timeout and the rate. */
+        experiment->workload.latency_ns = result.latency_ns;
+        return code;
+    }
     allow_latency(&experiment->workload, result.latency_ns, setup.warnings);
     if (!experiment->virtual.enabled)
         limit_rate(&experiment->workload, result.cpu_ns, setup.warnings);

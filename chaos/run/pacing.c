@@ -109,7 +109,8 @@ static int await_others(struct pacing *pacing, uint64_t deadline_ns, struct erro
         struct effect_scope scope = episode_select_requests(
             run, &pacing->history, pacing->episode.begin_ns, monotonic_now_ns());
         struct effect effect = effect_of_group(&scope, others);
-        if (effect.state == EFFECT_SERVES &&
+        bool is_silent = effect.seen_ns < (scope.end_ns - scope.begin_ns) / 2;
+        if (effect.state == EFFECT_SERVES && !is_silent &&
             scope.begin_ns + effect.after_ns + SERVICE_NS <= scope.end_ns)
             break;
         code = watch(pacing, error);
@@ -136,8 +137,7 @@ static struct steady_fault describe_fault(const struct pacing *pacing,
         .minimum_ns = step->for_ns,
         .limit_ns = step->limit_ns ?: step->for_ns,
         .is_partition = is_partition,
-        .is_mild = !is_partition && !stops,
-        .is_isolation = is_partition && record->nodes};
+        .is_mild = !is_partition && !stops};
 }
 
 static int await_steady(struct pacing *pacing, const struct nemesis_record *record,

@@ -329,7 +329,7 @@ int rehearsal_check_page(struct run *run, enum audit_moment moment, struct error
 {
     struct run_lessons *lessons = run->context->options.lessons;
     size_t size = 0;
-    if (!load_has_unique_keys(&run->load) ||
+    if (!run->context->experiment.cluster.rehearses || !load_has_unique_keys(&run->load) ||
         !reads_without_key(&run->context->experiment.cluster.client))
         return 0;
     int code =

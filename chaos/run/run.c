@@ -438,6 +438,7 @@ static void perform(struct run *run)
     if (origin && origin->prepare_report)
         origin->prepare_report(run->context);
     run_context_conclude(run->context);
+    run->context->result.lost_without_fault = run->has_lost_without_fault;
     if (shows_verdict)
         live_show_verdict(run->live, &run->context->result);
     if (shows_verdict && !run->context->holds) {

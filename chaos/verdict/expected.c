@@ -95,6 +95,8 @@ static enum suite_result grade_failure(const struct run_result *result,
 {
     bool is_broken = result->run_error_cause == CAUSE_BROKEN_TEST, hides_data = false;
     bool is_unproved = false;
+    if (result->lost_without_fault) /* A known loss is one that the faults cause. */
+        return SUITE_FAIL;
     for (size_t i = 0; i < result->expectation_count; i++) {
         const struct result_expectation *item = &result->expectations[i];
         if (verdict_is_unexpected(result, expected, item))

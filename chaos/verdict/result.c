@@ -73,6 +73,7 @@ static const struct field detail_fields[] = {
     {"refused", AT(was_refused), TYPE_FLAG, EMPTY_OMITTED},
     {"saw_leftovers", AT(saw_leftovers), TYPE_FLAG, EMPTY_OMITTED},
     {"complete", AT(is_complete), TYPE_FLAG, EMPTY_OMITTED},
+    {"lost_without_fault", AT(lost_without_fault), TYPE_FLAG, EMPTY_OMITTED},
     {"lost_data", AT(has_lost_data), TYPE_FLAG, EMPTY_OMITTED},
     {"ends_in_outage", AT(ends_in_outage), TYPE_FLAG, EMPTY_OMITTED},
     {"quorum_exits", AT(quorum_exits), TYPE_NUMBER, EMPTY_OMITTED},

@@ -76,6 +76,7 @@ struct run_result {
     uint64_t operations, operations_never_begun, faults_without_effect, leader_changes;
     uint64_t duration_ns;
     bool is_complete;         /* The timeline and the audit were played to their end. */
+    bool lost_without_fault;  /* The rehearsal missed writes, so no step was played. */
     bool has_lost_data;       /* The audit has found that. */
     bool ends_in_outage;      /* The cluster should have served at the end, and did not. */
     bool was_refused;         /* This control run did not begin, for lack of a private view. */

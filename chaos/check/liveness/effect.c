@@ -81,11 +81,6 @@ static struct requests collect(const struct effect_scope *scope, size_t node)
     return all;
 }
 
-static int compare_times(const void *left, const void *right)
-{
-    return COMPARE(*(const uint64_t *)left, *(const uint64_t *)right);
-}
-
 static uint64_t find_median_latency_ns(const struct requests *all)
 {
     uint64_t *times_ns = memory_allocate_zeroed(all->count + 1, sizeof(*times_ns));
@@ -93,7 +88,7 @@ static uint64_t find_median_latency_ns(const struct requests *all)
     for (size_t i = 0; i < all->count; i++)
         if (all->items[i].outcome == EFFECT_SERVES)
             times_ns[count++] = latency_of(&all->items[i]);
-    qsort(times_ns, count, sizeof(*times_ns), compare_times);
+    qsort(times_ns, count, sizeof(*times_ns), sorted_compare_uint64);
     uint64_t median_ns = times_ns[count ? (count - 1) / 2 : 0];
     free(times_ns);
     return median_ns;
@@ -190,15 +185,21 @@ static bool serves_better(const struct effect *one, const struct effect *other)
     return one->after_ns < other->after_ns;
 }
 
+/* Beside a dead shard, one of many nodes often has a lucky series, so the nodes vote on that. */
 struct effect effect_of_group(const struct effect_scope *scope, node_set nodes)
 {
-    struct effect best = {0};
+    struct effect best = {0}, partial = {0};
+    size_t votes[EFFECT_STATES] = {0};
     for (; nodes; nodes &= nodes - 1) {
         struct effect own = effect_of_node(scope, node_set_first(nodes));
+        votes[own.state]++;
+        if (own.state == EFFECT_SERVES_IN_PART)
+            partial = own;
         if (serves_better(&own, &best))
             best = own;
     }
-    return best;
+    bool is_partial = partial.phase_count && votes[EFFECT_SERVES_IN_PART] >= votes[EFFECT_SERVES];
+    return is_partial ? partial : best;
 }
 
 /* ---- after a fault --------------------------------------------------------------------------- */
@@ -250,7 +251,7 @@ bool effect_find_return(const struct effect_scope *scope, size_t count, uint64_t
             serving++;
     if (serving < count)
         return false;
-    qsort(times_ns, serving, sizeof(*times_ns), compare_times);
+    qsort(times_ns, serving, sizeof(*times_ns), sorted_compare_uint64);
     *after_ns = count ? times_ns[count - 1] : 0;
     return true;
 }

@@ -6,50 +6,53 @@
 #include "proxy/base/memory.h"
 
 /* With these costs, two failures at the end are a phase, but one is not. A node serves in part if
- * more than about one request in six keeps failing. */
-enum { CHANGE_COST = 50 };
-static const unsigned costs[EFFECT_STATES][EFFECT_STATES] = {
-    [EFFECT_REFUSES] = {[EFFECT_BLOCKS] = 20, [EFFECT_SERVES] = 40},
-    [EFFECT_BLOCKS] = {[EFFECT_REFUSES] = 20, [EFFECT_SERVES] = 40},
-    [EFFECT_SERVES_IN_PART] = {[EFFECT_REFUSES] = 14, [EFFECT_BLOCKS] = 14, [EFFECT_SERVES] = 5},
-    [EFFECT_SERVES] = {[EFFECT_REFUSES] = 40, [EFFECT_BLOCKS] = 40},
+ * between a tenth and nine tenths of its requests keep failing. */
+enum { CHANGE_COST = 50, KINDS = 6 };
+static const struct {
+    enum effect_state state;
+    unsigned entry; /* A short series that changes once must not look like a mixture. */
+    unsigned costs[EFFECT_STATES];
+} kinds[KINDS] = {
+    {EFFECT_REFUSES, 0, {[EFFECT_BLOCKS] = 20, [EFFECT_SERVES] = 40}},
+    {EFFECT_BLOCKS, 0, {[EFFECT_REFUSES] = 20, [EFFECT_SERVES] = 40}},
+    {EFFECT_SERVES, 0, {[EFFECT_REFUSES] = 40, [EFFECT_BLOCKS] = 40}},
+    {EFFECT_SERVES_IN_PART, 30, {[EFFECT_REFUSES] = 20, [EFFECT_BLOCKS] = 20, [EFFECT_SERVES] = 2}},
+    {EFFECT_SERVES_IN_PART, 30, {[EFFECT_REFUSES] = 2, [EFFECT_BLOCKS] = 22, [EFFECT_SERVES] = 20}},
+    {EFFECT_SERVES_IN_PART, 30, {[EFFECT_REFUSES] = 22, [EFFECT_BLOCKS] = 2, [EFFECT_SERVES] = 20}},
 };
-/* A short series that changes once must not look like a mixture. */
-static const unsigned entry_costs[EFFECT_STATES] = {[EFFECT_SERVES_IN_PART] = 30};
 
-static enum effect_state find_cheapest(const uint64_t *totals)
+static size_t find_cheapest(const uint64_t *totals)
 {
-    enum effect_state best = EFFECT_REFUSES;
-    for (enum effect_state state = EFFECT_BLOCKS; state < EFFECT_STATES; state++)
-        if (totals[state] < totals[best])
-            best = state;
+    size_t best = 0;
+    for (size_t kind = 1; kind < KINDS; kind++)
+        if (totals[kind] < totals[best])
+            best = kind;
     return best;
 }
 
 void phases_assign(struct phase_request *requests, size_t count)
 {
-    /* If request i is in some phase, previous[i] has the best phase for the request before it. */
-    enum effect_state(*previous)[EFFECT_STATES] =
-        memory_allocate_zeroed(count + 1, sizeof(*previous));
-    uint64_t totals[EFFECT_STATES];
-    for (enum effect_state state = 0; state < EFFECT_STATES; state++)
-        totals[state] = entry_costs[state];
+    /* If request i is in some kind of phase, previous[i] has the best kind for the one before. */
+    size_t(*previous)[KINDS] = memory_allocate_zeroed(count + 1, sizeof(*previous));
+    uint64_t totals[KINDS];
+    for (size_t kind = 0; kind < KINDS; kind++)
+        totals[kind] = kinds[kind].entry;
     for (size_t i = 0; i < count; i++) {
-        enum effect_state cheapest = find_cheapest(totals);
+        size_t cheapest = find_cheapest(totals);
         uint64_t lowest = totals[cheapest];
         assert(i == 0 || requests[i - 1].sent_ns <= requests[i].sent_ns);
-        for (enum effect_state state = EFFECT_REFUSES; state < EFFECT_STATES; state++) {
-            uint64_t changed = lowest + CHANGE_COST + entry_costs[state];
-            previous[i][state] = changed < totals[state] ? cheapest : state;
-            if (changed < totals[state])
-                totals[state] = changed;
-            totals[state] += costs[state][requests[i].outcome];
+        for (size_t kind = 0; kind < KINDS; kind++) {
+            uint64_t changed = lowest + CHANGE_COST + kinds[kind].entry;
+            previous[i][kind] = changed < totals[kind] ? cheapest : kind;
+            if (changed < totals[kind])
+                totals[kind] = changed;
+            totals[kind] += kinds[kind].costs[requests[i].outcome];
         }
     }
-    enum effect_state state = find_cheapest(totals);
+    size_t kind = find_cheapest(totals);
     for (size_t i = count; i-- > 0;) {
-        requests[i].phase = state;
-        state = previous[i][state];
+        requests[i].phase = kinds[kind].state;
+        kind = previous[i][kind];
     }
     free(previous);
 }

@@ -11,7 +11,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-/* The states are ordered. A group has the highest state of any of its nodes. */
+/* The states are ordered. */
 enum effect_state {
     EFFECT_NO_REQUESTS,
     EFFECT_REFUSES,

@@ -2,35 +2,34 @@
 
 #include <assert.h>
 
+#include "proxy/base/minmax.h"
 #include "proxy/base/monotonic.h"
 
 #define WINDOW_MIN_NS (1500 * NS_PER_MS)  /* In this time, a minority's reads become stale. */
 #define FAILOVER_MARGIN_NS (8 * NS_PER_S) /* An election may need several rounds. */
 enum { WINDOW_LATENCIES = 3, WINDOWS_PER_FAILOVER = 8, ERRATIC_WINDOWS = 3, FAILOVER_FACTOR = 2 };
 
-static uint64_t longer(uint64_t one_ns, uint64_t other_ns)
-{
-    return one_ns > other_ns ? one_ns : other_ns;
-}
-
 uint64_t steady_find_wait_ns(const struct steady_fault *fault, const struct steady_memory *memory)
 {
-    bool knows_pace = memory->has_waited || (memory->failover_ns && !fault->is_isolation);
-    if (!knows_pace)
+    if (!memory->has_waited)
         return fault->limit_ns;
     if (!memory->failover_ns)
         return fault->minimum_ns;
     uint64_t allowed_ns = FAILOVER_FACTOR * memory->failover_ns + FAILOVER_MARGIN_NS;
-    return allowed_ns < fault->limit_ns ? allowed_ns : fault->limit_ns;
+    return min_uint64(allowed_ns, fault->limit_ns);
 }
 
-/* The history lacks the requests in flight, so a node that has fallen silent may be blocking. */
+/* The history lacks the requests in flight, so a node that has fallen silent may be blocking, and
+ * one that has served in part may still do so. */
 static bool is_steady(const struct effect_scope *scope, const struct effect *effect,
                       uint64_t window_ns)
 {
     uint64_t elapsed_ns = scope->end_ns - scope->begin_ns;
     if (effect->state == EFFECT_SERVES && elapsed_ns > effect->seen_ns + window_ns)
         return false;
+    for (size_t i = 0; i + 1 < effect->phase_count; i++)
+        if (effect->phases[i].state == EFFECT_SERVES_IN_PART)
+            return elapsed_ns >= effect->changed_ns + window_ns + scope->timeout_ns;
     return elapsed_ns >= effect->changed_ns + window_ns;
 }
 
@@ -65,7 +64,7 @@ enum steady_wait steady_decide(const struct steady_fault *fault, const struct st
     uint64_t minimum_ns = fault->minimum_ns;
     assert(minimum_ns <= fault->limit_ns && !(fault->affected & fault->others));
     if (fault->is_partition && memory->reaction_ns)
-        minimum_ns = longer(minimum_ns, memory->reaction_ns + WINDOW_MIN_NS);
+        minimum_ns = max_uint64(minimum_ns, memory->reaction_ns + WINDOW_MIN_NS);
     if (elapsed_ns >= fault->limit_ns)
         return STEADY_ENDS;
     if (elapsed_ns < minimum_ns)
@@ -76,10 +75,10 @@ enum steady_wait steady_decide(const struct steady_fault *fault, const struct st
     bool lacks_service = fault->others && others.state != EFFECT_SERVES;
     if (lacks_service && elapsed_ns < steady_find_wait_ns(fault, memory))
         return STEADY_AWAITS_FAILOVER;
-    uint64_t window_ns = longer(WINDOW_MIN_NS, WINDOW_LATENCIES * others.latency_ns);
-    window_ns = longer(window_ns, others.after_ns / WINDOWS_PER_FAILOVER);
+    uint64_t window_ns = max_uint64(WINDOW_MIN_NS, WINDOW_LATENCIES * others.latency_ns);
+    window_ns = max_uint64(window_ns, others.after_ns / WINDOWS_PER_FAILOVER);
     uint64_t extension_ns = fault->scope.timeout_ns + ERRATIC_WINDOWS * window_ns;
-    if (elapsed_ns >= longer(minimum_ns, others.after_ns) + extension_ns)
+    if (elapsed_ns >= max_uint64(minimum_ns, others.after_ns) + extension_ns)
         return STEADY_ENDS;
     return are_all_steady(fault, window_ns) ? STEADY_ENDS : STEADY_AWAITS_NODES;
 }
@@ -93,11 +92,11 @@ void steady_remember(const struct steady_fault *fault, uint64_t exit_ns,
     struct effect affected = effect_of_group(&fault->scope, fault->affected);
     bool lacked_service =
         fault->others && (others.state != EFFECT_SERVES || others.after_ns > fault->minimum_ns);
-    memory->failover_ns = longer(memory->failover_ns, others.after_ns);
+    memory->failover_ns = max_uint64(memory->failover_ns, others.after_ns);
     memory->has_waited |= lacked_service && fault->limit_ns > fault->minimum_ns;
     if (!fault->is_partition)
         return;
-    memory->reaction_ns = longer(memory->reaction_ns, exit_ns);
+    memory->reaction_ns = max_uint64(memory->reaction_ns, exit_ns);
     if (affected.state < EFFECT_SERVES_IN_PART)
-        memory->reaction_ns = longer(memory->reaction_ns, affected.accepted_ns);
+        memory->reaction_ns = max_uint64(memory->reaction_ns, affected.accepted_ns);
 }

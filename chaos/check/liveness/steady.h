@@ -3,8 +3,7 @@
  * 1. Its minimum has passed. A partition also lasts as long as a node has needed to react to an
  *    earlier one.
  * 2. The nodes that it has spared serve, or the wait for a failover is over. Sever waits up to the
- *    limit only once. Later faults allow for the slowest failover so far, or for none. A failover
- *    that needed no wait does not shorten an isolation, because it may not have hit the leader.
+ *    limit only once. Later faults allow for the slowest failover so far, or for none.
  * 3. Each running node has answered its writes and its reads in the same way for a time that suits
  *    the latency and the failover. An erratic node delays the end only by a few such times.
  *
@@ -25,7 +24,7 @@ struct steady_fault {
     struct effect_scope scope; /* It reaches from the beginning of the fault until now. */
     node_set affected, others; /* These are running, and get requests. */
     uint64_t minimum_ns, limit_ns;
-    bool is_partition, is_isolation, is_mild;
+    bool is_partition, is_mild;
 };
 
 enum steady_wait {

@@ -63,7 +63,9 @@ static void a_lucky_series_does_not_hide_a_dead_shard(void **state)
 {
     (void)state;
     expect("++-+-++--+-+++++", "", EFFECT_SERVES_IN_PART, 0);
-    expect("++-+--+-++++++++++++++++++++", "", EFFECT_SERVES, 8);
+    expect("+-+-++-+-++-++++++++++++++++++++++++++++++", "", EFFECT_SERVES, 12);
+    expect("++-+-++--+-+++++", "++++++++++++++++", EFFECT_SERVES_IN_PART, 0);
+    expect("--+---+----+--+---+--", "", EFFECT_SERVES_IN_PART, 0);
 }
 
 static void the_slowest_node_that_is_needed_ends_a_recovery(void **state)
@@ -113,8 +115,7 @@ static size_t isolate(size_t stop, size_t failover, struct steady_memory *memory
                                  .others = 2,
                                  .minimum_ns = MINIMUM * SLOT_NS,
                                  .limit_ns = LIMIT * SLOT_NS,
-                                 .is_partition = true,
-                                 .is_isolation = true};
+                                 .is_partition = true};
     size_t slot = 0;
     do {
         first[slot] = slot < stop ? '+' : '-';
