@@ -17,6 +17,7 @@
 #define SHORT_WINDOW_NS (800 * NS_PER_MS)
 #define LONG_WINDOW_NS (6 * NS_PER_S)
 #define FIRST_COPY_NS (6 * NS_PER_S) /* Redis delays it by 5 s. */
+#define OVERDUE_NS (20 * NS_PER_S)   /* A slow client has long windows, and so gets fewer. */
 #define USEFUL_INTERVAL_NS (500 * NS_PER_MS)
 enum {
     REQUESTS_MIN = 3,
@@ -24,6 +25,7 @@ enum {
     SAMPLE_WANTED = 100, /* A usual share of failures needs this many requests. */
     WINDOW_INTERVALS_MAX = 12,
     REPETITIONS_MAX = 6,
+    OVERDUE_REPETITIONS = 2,
     SLOWDOWN_MAX = 8,
     FAILED_PERCENT_MIN = 10,
     TIMEOUT_LATENCIES = 3,
@@ -348,6 +350,9 @@ static enum measurement_state examine(struct measurement *self, const struct mea
     if (!is_complete(self, &window))
         return MEASUREMENT_AWAITS_REQUESTS;
     self->has_seen_failures |= has_failures(&window);
+    bool is_overdue = view->now_ns >= view->scope.begin_ns + OVERDUE_NS;
+    if (is_overdue && self->repetitions >= OVERDUE_REPETITIONS)
+        self->repetitions = REPETITIONS_MAX;
     if (repeat_window(self, &window, view->now_ns) || !is_complete(self, &window))
         return MEASUREMENT_AWAITS_REQUESTS;
     if (awaits_nodes(self, &window, view))

@@ -13,6 +13,7 @@
 #define SERVICE_NS (2500 * NS_PER_MS)
 #define LEAD_NS (500 * NS_PER_MS)
 #define STEADY_LEAD_NS (200 * NS_PER_MS)
+#define HANDOVER_NS (15 * NS_PER_S)
 #define PROGRESS_NS (500 * NS_PER_MS)
 #define LAST_CHANCE_NS (10 * NS_PER_S) /* the final audit's wait after a whole wait here */
 
@@ -223,6 +224,18 @@ static bool is_back(struct pacing *pacing)
     return effect_count_serving(&after) >= effect_count_serving(&before);
 }
 
+/* A recovery may take minutes. Once a new cluster would have been much quicker, that gets the later
+ * faults. */
+static void consider_handover(struct pacing *pacing)
+{
+    struct load *load = &pacing->run->load;
+    if (!load->watch || !load->watch->began_ns)
+        return;
+    uint64_t start_ns = load->start_ns - load->watch->began_ns;
+    if (monotonic_now_ns() >= pacing->episode.end_ns + start_ns + HANDOVER_NS)
+        load->watch->last_episode = json_array_size(pacing->entries) + 1;
+}
+
 /* TCP and most clients back off, so they may pause for as long as the fault has lasted. */
 static int await_return(struct pacing *pacing, struct error *error)
 {
@@ -237,6 +250,8 @@ static int await_return(struct pacing *pacing, struct error *error)
         if (code < 0)
             return code;
         episode->is_back = is_back(pacing);
+        if (!episode->is_back)
+            consider_handover(pacing);
     }
     if (!episode->is_back && audit->within_ns > LAST_CHANCE_NS)
         audit->within_ns = LAST_CHANCE_NS;
@@ -272,6 +287,7 @@ static int audit_episode(struct pacing *pacing, struct error *error)
                                  from_ns, &episode->writes, error);
     nemesis_halt(run->nemesis, false);
     run->stops |= !episode_ended_well(run, episode);
+    run->stops |= run->load.watch && run->load.watch->last_episode;
     return code ?: record_episode(pacing, error);
 }
 

@@ -8,6 +8,10 @@
 enum { WATCH_TEXT_MAX = 200 };
 
 struct run_watch {
+    /* If the command can play the later faults elsewhere, it sets this to when the run began. */
+    uint64_t began_ns;
+    /* A run whose cluster is slow to recover then sets this, and ends after this many episodes. */
+    size_t last_episode;
     char activity[WATCH_TEXT_MAX]; /* what the run is waiting for */
     char response[WATCH_TEXT_MAX]; /* the latest response, with its node */
 };

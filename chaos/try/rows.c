@@ -191,7 +191,7 @@ bool row_may_be_repeat(const struct trial *trial, const struct try_row *row)
     size_t count = count_repeats(trial, row);
     for (size_t i = 0; i < trial->row_count; i++) {
         const struct try_row *other = &trial->rows[i];
-        if (other->is_held && plan_are_alike(other->fault, row->fault))
+        if ((other->is_held || other->is_stuck) && plan_are_alike(other->fault, row->fault))
             count += !row_has_ended_well(other);
     }
     return !trial->options.only_count && count >= REPEATS_MAX;

@@ -4,7 +4,8 @@
  *    suspicion may make unnecessary, and those that need a cluster of their own.
  * 2. Its timeline ends at the first trouble. That row is held until the run's verdict, and the rows
  *    that it has not reached are free again.
- * 3. The next run may start during that final audit, unless both could reach the same real data.
+ * 3. The next run may start during that final audit, or during a slow recovery, unless both
+ *    clusters could reach the same real data.
  * 4. The try ends if a cluster never starts, or loses writes without a fault. */
 #include <assert.h>
 #include <inttypes.h>
@@ -103,10 +104,17 @@ static void release_rows(struct trial *trial, const struct active_run *run)
 
 /* ---- starting a run -------------------------------------------------------------------------- */
 
+/* Two clusters could disturb each other through a real server or directory. */
+static bool is_isolated(const struct cluster_facts *facts)
+{
+    const json_t *allowed = facts_find_key(facts, "cluster", "allow");
+    return allowed && !json_array_size(allowed) && !*facts->outside && !getenv("CI");
+}
+
 static bool is_playing(const struct trial *trial)
 {
     for (size_t i = 0; i < trial->row_count; i++)
-        if (trial->rows[i].state == TRY_PENDING && trial->rows[i].run)
+        if (trial->rows[i].state == TRY_PENDING && trial->rows[i].run && !trial->rows[i].is_stuck)
             return true;
     return false;
 }
@@ -119,7 +127,7 @@ static void assign_rows(struct trial *trial, unsigned number, struct try_timelin
         struct try_row *row = &trial->rows[i];
         if ((row->fault == TRY_POWER || row->fault == TRY_SCRIPTS) && timeline->steps.length)
             break;
-        if (row->state != TRY_PENDING || row_may_be_repeat(trial, row))
+        if (row->state != TRY_PENDING || row->run || row_may_be_repeat(trial, row))
             continue;
         row->run = number;
         plan_add_step(trial, row, timeline);
@@ -149,6 +157,8 @@ static uint64_t next_run(void *context, uint64_t index, size_t running)
     run->number = (unsigned)index + 1;
     run->effects = 0;
     *run->watch = (struct run_watch){.activity = "starting the cluster"};
+    if (is_isolated(&trial->facts))
+        run->watch->began_ns = monotonic_now_ns();
     return CHILDREN_NO_LIMIT; /* The child has time limits of its own. */
 }
 
@@ -184,13 +194,19 @@ static void read_effects(struct runner *runner, struct active_run *run)
     while (run->effects < json_array_size(effects) &&
            !(row = find_present_row(trial, run))->is_held) {
         row_take_effect(row, json_array_get(effects, run->effects++));
-        if (!row_has_ended_well(row))
+        if (!row_has_ended_well(row) || run->effects == run->watch->last_episode)
             release_rows(trial, run);
         row->is_held = !find_present_row(trial, run);
         runner->has_started = true;
         output_print_rows(trial);
         if (number_of(row->effect, "writes_missing"))
             output_hurry_progress(trial);
+    }
+    if (run->effects + 1 == run->watch->last_episode) {
+        row = find_present_row(trial, run);
+        release_rows(trial, run);
+        row->run = run->number;
+        row->is_stuck = runner->has_started = true;
     }
     json_decref(effects);
     text_free(&content);
@@ -294,8 +310,9 @@ static bool take_run(void *context, struct child_result *child)
     const struct run_result *result = &child->run;
     read_effects(runner, run);
     struct try_row *row = find_present_row(trial, run);
-    bool has_started = run->effects > 0 || result->is_complete || lessons->loses_without_fault;
-    row->is_held = false;
+    bool has_started =
+        run->effects > 0 || row->is_stuck || result->is_complete || lessons->loses_without_fault;
+    row->is_held = row->is_stuck = false;
     /* This row cannot fail, so its writes do not count as checked. */
     if (row->fault != TRY_SCRIPTS)
         trial->writes_checked += number_of(result->audit, "writes_checked");
@@ -326,13 +343,6 @@ static bool take_run(void *context, struct child_result *child)
     if (run->effects || !trial->error.length)
         output_print_rows(trial);
     return true;
-}
-
-/* Two clusters could disturb each other through a real server or directory. */
-static bool is_isolated(const struct cluster_facts *facts)
-{
-    const json_t *allowed = facts_find_key(facts, "cluster", "allow");
-    return allowed && !json_array_size(allowed) && !*facts->outside && !getenv("CI");
 }
 
 void try_run(struct trial *trial)

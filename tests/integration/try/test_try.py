@@ -92,6 +92,18 @@ def test_a_dead_cluster_is_not_accused_of_a_loss():
     assert list(row['findings']) == ['serves again'] and row['writes_lost'] is None
 
 
+def test_a_new_cluster_plays_on_while_the_old_one_does_not_recover(monkeypatch):
+    monkeypatch.delenv('CI', raising=False)
+    write_project('breaks')
+    command = ['sever', 'try', *CLIENT, '--for', '2s', '--out', 'out', '--', 'sh', 'start.sh']
+    with subprocess.Popen(command, stdout=subprocess.PIPE, text=True) as process:
+        assert any(line.startswith('isolate n1') for line in process.stdout)
+        process.send_signal(signal.SIGTERM)
+        process.stdout.read()
+    assert Path('out/run-2.yaml').stat().st_mtime < Path('out/run-1/report.txt').stat().st_mtime
+    assert 'kill: all' not in Path('out/run-2.yaml').read_text()
+
+
 def test_an_undeclared_shutdown_is_a_crash_that_spoils_no_later_row():
     write_project('exits')
     output = run_try(FAIL, '--for', '7s', '--out', 'out', rows=['isolate n2', 'delay'])
