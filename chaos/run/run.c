@@ -23,6 +23,7 @@
 #include "chaos/cluster/load.h"
 #include "chaos/cluster/local/disks.h"
 #include "chaos/cluster/local/image_warnings.h"
+#include "chaos/cluster/local/launcher.h"
 #include "chaos/cluster/local/orphans.h"
 #include "chaos/cluster/services.h"
 #include "chaos/experiment/defaults.h"
@@ -403,6 +404,16 @@ static void report_services(struct run *run)
                                    warnings);
 }
 
+/* A wrap stops its whole cluster gently by itself. */
+static void stop_interrupted_workers(struct run *run)
+{
+    const struct experiment_cluster *section = &run->context->experiment.cluster;
+    if (!signals_count() || !run->cluster || run->context->options.wrap)
+        return;
+    if (section->localhost && section->rehearses)
+        launcher_stop_workers(run->cluster, &run->context->report.verdicts.warnings);
+}
+
 static void perform(struct run *run)
 {
     struct error error = {0};
@@ -421,6 +432,7 @@ static void perform(struct run *run)
     if (code < 0)
         report_set_run_error(&run->context->report, &error);
     announce_shutdown(run);
+    stop_interrupted_workers(run);
     if (wrap && run->cluster)
         wrap->on_leaving(wrap->context);
     /* A page gets its verdict from severd, which therefore stays until that is known. */

@@ -2,12 +2,14 @@
  * opens no port on the host, as in a run. */
 #include <errno.h>
 #include <poll.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "chaos/cluster/local/activity.h"
 #include "chaos/cluster/local/data_survey.h"
 #include "chaos/cluster/local/discovery.h"
+#include "chaos/cluster/local/launcher.h"
 #include "chaos/cluster/local/recognition.h"
 #include "chaos/process/reach.h"
 #include "chaos/run/localhost.h"
@@ -140,6 +142,16 @@ static bool has_unknown_nodes(const struct cluster_options *options)
     return options->localhost && !options->procfile && !lists_nodes;
 }
 
+/* An interrupted survey has no facts that could carry the warning. */
+static void stop_workers(struct real_cluster *cluster)
+{
+    struct text warning = {0};
+    launcher_stop_workers(cluster, &warning);
+    if (warning.length)
+        fprintf(stderr, "warning: %s", text_get(&warning));
+    text_free(&warning);
+}
+
 int survey_localhost(struct cluster_survey *survey, struct error *error)
 {
     struct run_context *context = survey->source->run;
@@ -173,6 +185,8 @@ int survey_localhost(struct cluster_survey *survey, struct error *error)
         code = start(survey, &run, error) ?: examine(survey, run.cluster, error);
         code = reach_explain(code, error);
         reach_append_warnings(&survey->choice.warnings);
+        if (signals_count())
+            stop_workers(run.cluster);
         cluster_end_nodes(run.cluster);
         cluster_destroy(run.cluster);
     }

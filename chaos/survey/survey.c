@@ -5,6 +5,7 @@
 #include <fcntl.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/mman.h>
 #include <unistd.h>
 
 #include "chaos/draft/yaml.h"
@@ -241,7 +242,23 @@ struct survey_call {
     struct cluster_facts *facts;
     bool has_facts;
     struct error error;
+    int messages_fd; /* This file is the child's standard error. */
+    off_t printed_bytes;
 };
+
+/* Prints the lines that the child has completed since the last call. */
+static void print_messages(struct survey_call *call)
+{
+    char line[BUFSIZ];
+    ssize_t length;
+    while ((length = pread(call->messages_fd, line, sizeof(line), call->printed_bytes)) > 0) {
+        const char *end = memchr(line, '\n', (size_t)length);
+        if (!end && (size_t)length < sizeof(line))
+            return;
+        terminal_print_line(stderr, "%.*s", (int)(end ? end - line : length), line);
+        call->printed_bytes += end ? end + 1 - line : length;
+    }
+}
 
 static struct run_result work(void *context, uint64_t number)
 {
@@ -253,6 +270,7 @@ static struct run_result work(void *context, uint64_t number)
     struct cluster_survey survey = {
         .options = call->options, .source = &source, .facts = call->facts};
     (void)number;
+    dup2(call->messages_fd, STDERR_FILENO);
     options.load = false;
     call->has_facts = examine(&survey, &hooks, &call->error) == 0;
     return (struct run_result){0};
@@ -281,14 +299,13 @@ static bool take(void *context, struct child_result *child)
     memcpy(&call->error, child->attachment.data, sizeof(call->error));
     call->has_facts = facts_unpack(child->attachment.data + sizeof(call->error),
                                    child->attachment.length - sizeof(call->error), call->facts);
-    for (char *rest = child->errors.data; rest && *rest;)
-        terminal_print_line(stderr, "%s", strsep(&rest, "\n"));
     return true;
 }
 
 static void show_progress(void *context)
 {
     const struct survey_options *options = ((const struct survey_call *)context)->options;
+    print_messages(context);
     if (options->show_progress)
         options->show_progress(options->context, "finding the cluster's nodes");
 }
@@ -297,6 +314,9 @@ int survey_run(const struct survey_options *options, struct cluster_facts *facts
                struct error *error)
 {
     struct survey_call call = {.options = options, .facts = facts};
+    call.messages_fd = memfd_create("messages", MFD_CLOEXEC);
+    if (call.messages_fd < 0)
+        return error_set(error, -errno, "the cluster could not be examined: %s", strerror(errno));
     children_run(
         &(struct planner){.context = &call,
                           .limit_ns = CHILDREN_NO_LIMIT, /* The child has limits of its own. */
@@ -305,6 +325,8 @@ int survey_run(const struct survey_options *options, struct cluster_facts *facts
                           .take = take,
                           .show_progress = show_progress,
                           .jobs = 1});
+    print_messages(&call);
+    kernel_close(&call.messages_fd);
     int directory = open(options->directory, O_DIRECTORY | O_CLOEXEC);
     if (directory >= 0 && file_tree_empty(directory, RUN_VIEW_DIRECTORY) == 0)
         unlinkat(directory, RUN_VIEW_DIRECTORY, AT_REMOVEDIR);

@@ -11,6 +11,7 @@
 
 #include "chaos/cluster/environment.h"
 #include "chaos/cluster/local/localhost_internal.h"
+#include "chaos/cluster/local/procfile_nodes.h"
 #include "chaos/experiment/secrets.h"
 #include "chaos/experiment/shell.h"
 #include "chaos/localhost/launcher.h"
@@ -21,6 +22,7 @@
 #include "proxy/wire/lab.h"
 
 #define TRAP_TIMEOUT_NS (3 * NS_PER_S)
+#define WORKER_TIMEOUT_NS (2 * NS_PER_S)
 enum { PAUSE_MS = 20 };
 
 /* ---- starting -------------------------------------------------------------------------------- */
@@ -182,7 +184,9 @@ static bool is_in_scope(const struct real_cluster *cluster, const struct census_
     size_t node = (size_t)process->node;
     if (scope == LAUNCHER_OTHERS)
         return !has_node || cluster_node_state(cluster, node) == CLUSTER_DOWN;
-    if (scope == LAUNCHER_WORKERS)
+    if (scope == LAUNCHER_PORTLESS && has_node)
+        return !localhost_of(cluster)->view.nodes[node].server.port_count;
+    if (scope == LAUNCHER_WORKERS || scope == LAUNCHER_PORTLESS)
         return !has_node && !reads_pipe(process->stat.pid);
     if (scope == LAUNCHER_SCRIPTS)
         return process->is_foreground && !has_node;
@@ -200,7 +204,8 @@ static size_t list_scope(struct real_cluster *cluster, enum launcher_scope scope
     for (size_t i = 0; i < total; i++) {
         if (!is_in_scope(cluster, &all[i], scope))
             continue;
-        if (scope != LAUNCHER_WORKERS || !is_above_node(all[i].stat.pid, all, total))
+        bool spares_parents = scope == LAUNCHER_WORKERS || scope == LAUNCHER_PORTLESS;
+        if (!spares_parents || all[i].node >= 0 || !is_above_node(all[i].stat.pid, all, total))
             (*processes)[count++] = all[i];
     }
     free(all);
@@ -221,12 +226,35 @@ size_t launcher_signal(struct real_cluster *cluster, enum launcher_scope scope, 
     return count;
 }
 
-static size_t count_named(const struct census_process *processes, size_t count, const char *name)
+static const char *name_of(const struct real_cluster *cluster, const struct census_process *process)
+{
+    if (process->node >= 0 && procfile_nodes_include(cluster, (size_t)process->node))
+        return cluster_node_name(cluster, (size_t)process->node);
+    return process->stat.name;
+}
+
+static size_t count_named(const struct real_cluster *cluster,
+                          const struct census_process *processes, size_t count, const char *name)
 {
     size_t total = 0;
     for (size_t i = 0; i < count; i++)
-        total += strcmp(processes[i].stat.name, name) == 0;
+        total += strcmp(name_of(cluster, &processes[i]), name) == 0;
     return total;
+}
+
+static void append_names(const struct real_cluster *cluster, const struct census_process *processes,
+                         size_t count, struct text *names)
+{
+    for (size_t i = 0; i < count; i++) {
+        const char *name = name_of(cluster, &processes[i]);
+        bool is_listed = count_named(cluster, processes, i, name) > 0;
+        if (is_listed)
+            continue;
+        text_append(names, "%s%s", names->length ? ", " : "", name);
+        size_t total = count_named(cluster, processes, count, name);
+        if (total > 1)
+            text_append(names, " (%zu processes)", total);
+    }
 }
 
 void launcher_append_names(struct real_cluster *cluster, enum launcher_scope scope,
@@ -234,17 +262,45 @@ void launcher_append_names(struct real_cluster *cluster, enum launcher_scope sco
 {
     struct census_process *processes;
     size_t count = list_scope(cluster, scope, &processes);
-    for (size_t i = 0; i < count; i++) {
-        const char *name = processes[i].stat.name;
-        bool is_listed = count_named(processes, i, name) > 0;
-        if (is_listed)
-            continue;
-        text_append(names, "%s%s", names->length ? ", " : "", name);
-        size_t total = count_named(processes, count, name);
-        if (total > 1)
-            text_append(names, " (%zu processes)", total);
-    }
+    append_names(cluster, processes, count, names);
     free(processes);
+}
+
+/* Removes the processes that have exited, and returns how many are left. */
+static size_t keep_running(struct real_cluster *cluster, struct census_process *processes,
+                           size_t count)
+{
+    struct census_process *all;
+    size_t total = census_list_processes(localhost_of(cluster)->census, &all), left = 0;
+    for (size_t i = 0; i < count; i++) {
+        bool runs = false;
+        for (size_t k = 0; k < total; k++)
+            runs |= all[k].stat.pid == processes[i].stat.pid && all[k].stat.state != 'Z';
+        if (runs)
+            processes[left++] = processes[i];
+    }
+    free(all);
+    return left;
+}
+
+/* The launcher may still start new processes, which are not awaited. */
+void launcher_stop_workers(struct real_cluster *cluster, struct text *warnings)
+{
+    uint64_t deadline_ns = monotonic_now_ns() + WORKER_TIMEOUT_NS;
+    struct census_process *workers;
+    struct text names = {0};
+    size_t count = list_scope(cluster, LAUNCHER_PORTLESS, &workers);
+    launcher_signal(cluster, LAUNCHER_PORTLESS, SIGTERM);
+    while ((count = keep_running(cluster, workers, count)) && monotonic_now_ns() < deadline_ns)
+        poll(NULL, 0, PAUSE_MS);
+    for (size_t i = 0; i < count; i++)
+        kill(workers[i].stat.pid, SIGKILL);
+    append_names(cluster, workers, count, &names);
+    if (count)
+        text_append(warnings, "Sever sent SIGKILL to the workers that had not exited: %s\n",
+                    text_get(&names));
+    text_free(&names);
+    free(workers);
 }
 
 void launcher_end(struct real_cluster *cluster)

@@ -21,13 +21,16 @@ enum launcher_scope {
     LAUNCHER_FOREGROUND, /* its process group, without helpers and whatever ignores SIGINT */
     LAUNCHER_SCRIPTS,    /* its process group, without the nodes */
     LAUNCHER_WORKERS,    /* the processes outside the nodes, unless a node may depend on them */
+    LAUNCHER_PORTLESS,   /* those workers, and the nodes without a port */
     LAUNCHER_OTHERS,     /* all processes that belong to no running node */
 };
 /* Sends a signal to these processes unless `number` is 0, and returns how many there are. */
 size_t launcher_signal(struct real_cluster *cluster, enum launcher_scope scope, int number);
-/* Appends the names of these processes, with commas. */
+/* Appends the names of these processes, with commas. Those of a Procfile have their line's name. */
 void launcher_append_names(struct real_cluster *cluster, enum launcher_scope scope,
                            struct text *names);
+/* Sends SIGTERM to the workers, kills those that are left after 2 s, and names them in a line. */
+void launcher_stop_workers(struct real_cluster *cluster, struct text *warnings);
 /* Sends SIGTERM to the launcher's scripts, and gives their traps a few seconds. */
 void launcher_end(struct real_cluster *cluster);
 

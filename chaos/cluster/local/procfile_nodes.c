@@ -1,6 +1,7 @@
 #include "chaos/cluster/local/procfile_nodes.h"
 
 #include <errno.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
@@ -238,11 +239,18 @@ void procfile_nodes_warn_without_ports(struct real_cluster *cluster)
     if (!self->port_warning_ns || monotonic_now_ns() < self->port_warning_ns)
         return;
     self->port_warning_ns = 0;
-    if (!self->view.changed_ns)
-        print_notice(cluster,
-                     "warning: no line has opened a port after %d s, and a Procfile needs at least "
-                     "one that does: if all lines are workers, add the server that they use",
-                     PORT_WARNING_S);
+    if (self->view.changed_ns)
+        return;
+    struct text line = {0};
+    text_append(&line,
+                "warning: no line has opened a port after %d s, and a Procfile needs at least "
+                "one that does: if all lines are workers, add the server that they use",
+                PORT_WARNING_S);
+    if (cluster->notify)
+        cluster->notify(cluster->context, text_get(&line));
+    else /* A survey shows no other notices, but its user is waiting too. */
+        fprintf(stderr, "%s\n", text_get(&line));
+    text_free(&line);
 }
 
 int procfile_nodes_await(struct real_cluster *cluster, uint64_t deadline_ns, struct error *error)
