@@ -150,7 +150,7 @@ static bool has_ended_entirely(const struct real_cluster *cluster, size_t node)
 static bool note_limit_of_view(struct real_cluster *cluster, size_t node, const char *what)
 {
     struct text limit = {0};
-    if (!view_limits_explain(what, &limit))
+    if (!view_limits_explain((int)node, what, &limit))
         return false;
     if (!cluster->view_failure.length)
         text_append(&cluster->view_failure, "%s; %s %s", limit.data,
@@ -330,6 +330,9 @@ static bool measure_cpu(void *context, size_t node, struct text *evidence)
 static int set_disk(void *context, size_t node, const struct disk_fault *fault,
                     struct text *evidence, struct error *error)
 {
+    _Static_assert((int)EXPERIMENT_NODES_MAX <= (int)VIEW_NODES_MAX, "each node needs an entry");
+    if (fault->kind == DISK_READ_ONLY)
+        view_limits_note_read_only_fault(node);
     return owned_of(context)->set_disk(cluster_of(context), node, fault, evidence, error);
 }
 

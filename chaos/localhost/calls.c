@@ -243,7 +243,7 @@ static int take_rename(const struct call *call)
     struct view_rename_path from = {has_directories ? (int)data->args[0] : AT_FDCWD, old_name};
     struct view_rename_path to = {has_directories ? (int)data->args[2] : AT_FDCWD, new_name};
     unsigned flags = data->nr == SYS_renameat2 ? (unsigned)data->args[4] : 0;
-    bool is_done = view_renames_perform(call->pid, from, to, flags);
+    bool is_done = view_renames_perform(call->pid, program_node(call->program), from, to, flags);
     free(old_name);
     free(new_name);
     return is_done ? 0 : CONTINUES;

@@ -65,7 +65,7 @@
 #include "chaos/process/resolver.h"
 #include "chaos/process/stop_signal.h"
 #include "chaos/process/streams.h"
-#include "chaos/process/view_layers.h"
+#include "chaos/process/view_limits.h"
 #include "chaos/process/workers.h"
 #include "proxy/base/kernel.h"
 #include "proxy/base/monotonic.h"
@@ -382,8 +382,7 @@ static void __attribute__((noreturn)) entrant_main(const struct process_setup *s
     errno = code < 0 ? -code : errno;
     if (pid == 0 && code == 0) {
         if (setup->watcher)
-            code =
-                clock_tracer_join_watched(shared->tracer, view_layers_get_limits().lacks_redirects);
+            code = clock_tracer_join_watched(shared->tracer, view_limits_intercepts_renames());
         else if (setup->disk.path)
             code = clock_tracer_join_with_disk(shared->tracer);
         else

@@ -7,11 +7,18 @@
 #include "proxy/base/error.h"
 #include "proxy/base/text.h"
 
+enum { VIEW_UNKNOWN_NODE = -1, VIEW_NODES_MAX = 64 };
+
+/* Returns whether the renames on localhost go through view_renames.h. A signal can then interrupt
+ * them, so only closed clusters take that risk. */
+bool view_limits_intercepts_renames(void);
+/* Remembers that Sever's own fault has made the node's disk read-only. */
+void view_limits_note_read_only_fault(size_t node);
 /* Remembers that a directory could not be renamed. Any thread may call it. */
-void view_limits_note_failed_rename(const char *path, int code);
+void view_limits_note_failed_rename(int node, const char *path, int code);
 /* Call this when a program has just failed, with its last output. If it has met a limit of this
  * process's view, the function appends the limit and what to do about it, and returns true. */
-bool view_limits_explain(const char *output, struct text *explanation);
+bool view_limits_explain(int node, const char *output, struct text *explanation);
 /* Adds that explanation, if there is one, to the error of a failed start. */
 void view_limits_explain_start(const char *output, struct error *error);
 

@@ -127,7 +127,7 @@ static bool is_same_directory(pid_t pid, const char *path, size_t length)
     return is_found && own.st_dev == other.st_dev && own.st_ino == other.st_ino;
 }
 
-static bool rename_directory(const char *from, const char *to, unsigned flags)
+static bool rename_directory(int node, const char *from, const char *to, unsigned flags)
 {
     int code = move(from, to, flags);
     if (code != -EXDEV && code != -EBUSY)
@@ -138,19 +138,19 @@ static bool rename_directory(const char *from, const char *to, unsigned flags)
             code = rebuild_if_small(to);
     }
     if (code < 0)
-        view_limits_note_failed_rename(from, code);
+        view_limits_note_failed_rename(node, from, code);
     return code == 0 && move(from, to, flags) == 0;
 }
 
-bool view_renames_perform(pid_t pid, struct view_rename_path from, struct view_rename_path to,
-                          unsigned flags)
+bool view_renames_perform(pid_t pid, int node, struct view_rename_path from,
+                          struct view_rename_path to, unsigned flags)
 {
     char *source = resolve(pid, from), *target = NULL;
     bool is_renamed = false;
     if (source && view_layers_find(source) && is_same_directory(pid, source, strlen(source)))
         target = resolve(pid, to);
     if (source && target && is_same_directory(pid, target, (size_t)(strrchr(target, '/') - target)))
-        is_renamed = rename_directory(source, target, flags);
+        is_renamed = rename_directory(node, source, target, flags);
     free(source);
     free(target);
     return is_renamed;

@@ -16,8 +16,8 @@ struct view_rename_path {
 };
 
 /* Performs a renameat2 in which this process is waiting. Returns false if it has not renamed
- * anything, so that the kernel has to perform or refuse the call. */
-bool view_renames_perform(pid_t pid, struct view_rename_path from, struct view_rename_path to,
-                          unsigned flags);
+ * anything, so that the kernel has to perform or refuse the call. An unknown node is negative. */
+bool view_renames_perform(pid_t pid, int node, struct view_rename_path from,
+                          struct view_rename_path to, unsigned flags);
 
 #endif

@@ -1,12 +1,13 @@
 """The private view protects real files, and no server is blamed for its limits."""
 import json
 import os
+import shutil
 import socket
 import subprocess
 from pathlib import Path
 
 import pytest
-from harness import CANNOT_RUN, PASS, also_as_nobody, only_as_nobody, sever, skip
+from harness import CANNOT_RUN, FAIL, PASS, also_as_nobody, only_as_nobody, sever, skip
 from localhost import prepare
 
 REQUIRES = ['namespaces']
@@ -40,14 +41,15 @@ def with_mounts(script):
     return ['unshare', flags, 'sh', '-ec', f'{script}; exec "$@"', 'sh', *inner]
 
 
-def run(status, script='', recovery='', **options):
+def run(status, script='', recovery='', is_closed=False, **options):
     """Runs the script before the server, and the recovery when the server starts again."""
     Path('start.sh').write_text(f'set -e\n{script}\npython3 server.py &\nwait')
     Path('recover.py').write_text(recovery)
     Path('e.yaml').write_text(json.dumps({
         'name': 'view', 'duration': '500ms',
         'timeline': [{'at': '100ms', 'kill': 'a', 'for': '100ms'}],
-        'cluster': {'network': 'localhost', 'launcher': 'sh start.sh', 'nodes': {'a': 7001}},
+        'cluster': {'network': 'localhost', 'launcher': 'sh start.sh', 'nodes': {'a': 7001},
+                    **({'allow': []} if is_closed else {})},
         'probes': {'up': {'get': 'http://localhost:{port}/', 'timeout': '5s'}},
         'expect': ['no node crashes', 'serves again']}))
     return sever(status, 'run', 'e.yaml', '--out', 'out', **options)
@@ -75,7 +77,7 @@ def test_a_server_renames_directories_that_existed_before():
     create('data/a/inner/log', 'data/b/b', 'data/c/c', 'data/d/d', '../sibling/e/e')
     os.chmod('data/a/inner', 0o750)
     before = read_tree('data'), read_tree('../sibling')
-    run(PASS, recovery='''
+    run(PASS, is_closed=True, recovery='''
 with open('data/a/inner/log', 'a') as log:
     os.rename('data/a/', 'data/moved')
     log.write('new')
@@ -97,8 +99,47 @@ os.rename(os.path.abspath('../sibling/e'), '../sibling/f')
 def test_a_limit_of_the_view_is_not_a_crash(recovery):
     create('huge/file')
     os.truncate('huge/file', 2 << 30)
-    output = run(CANNOT_RUN, recovery=recovery)
+    output = run(CANNOT_RUN, recovery=recovery, is_closed=True)
     assert 'private view cannot rename' in output and 'still waiting' not in output
+
+
+@only_as_nobody
+def test_a_directory_that_mv_has_copied_hides_no_crash():
+    create('data/file')
+    run(FAIL, is_closed=True, recovery='os.system("mv data ../moved"); sys.exit(1)')
+
+
+@only_as_nobody
+def test_a_signal_during_a_rename_is_not_a_crash():
+    recovery = '''import signal
+signal.signal(signal.SIGALRM, lambda *_: None)
+signal.setitimer(signal.ITIMER_REAL, 0.0002, 0.0002)
+for _ in range(5000):
+    os.replace('started', 'started')
+signal.setitimer(signal.ITIMER_REAL, 0)'''
+    run(PASS, recovery=recovery)
+    shutil.rmtree('out')
+    run({PASS, CANNOT_RUN}, recovery=recovery, is_closed=True)
+
+
+def test_an_exit_under_a_read_only_fault_is_a_crash():
+    if not os.access('/dev/fuse', os.W_OK):
+        skip('this needs FUSE')
+    create('huge', 'data/file')
+    os.truncate('huge', 2 << 30)
+    Path('server.py').write_text('''import os, socket, time
+assert not os.access('huge', os.W_OK)
+server = socket.create_server(('127.0.0.1', 7001))
+while True:
+    open('data/file', 'w').close()
+    time.sleep(0.05)''')
+    Path('e.yaml').write_text(json.dumps({
+        'name': 'view', 'duration': '4s', 'timeline': [{'at': '0s', 'disk': 'a read-only'}],
+        'cluster': {'network': 'localhost', 'launcher': 'python3 server.py', 'nodes': {'a': 7001},
+                    'data': {'a': 'data'}},
+        'probes': {'up': {'shell': 'true'}}, 'expect': ['no node crashes']}))
+    output = sever(FAIL, 'run e.yaml', before=with_mounts('mount --bind huge huge'))
+    assert 'Read-only' in output and 'private view' not in output
 
 
 def test_a_socket_in_a_mount_stays_reachable():
