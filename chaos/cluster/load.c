@@ -271,18 +271,36 @@ struct client_packets cluster_count_client_packets(struct real_cluster *cluster)
     return packets;
 }
 
+/* Returns whether a Unix socket with a path takes requests in the process's network namespace. */
+static bool sees_unix_server(pid_t pid)
+{
+    struct text table = {0};
+    char path[64], first;
+    bool found = false;
+    snprintf(path, sizeof(path), "/proc/%d/net/unix", (int)pid);
+    text_file_read(path, SIZE_MAX / 2, &table, NULL);
+    for (char *rest = table.data, *line; (line = strsep(&rest, "\n"));) {
+        /* The numbers are the flag of a listening socket, and the type of a datagram socket. */
+        if (sscanf(line, "%*s %*s %*s 00010000 %*s %*s %*s %c", &first) == 1 ||
+            sscanf(line, "%*s %*s %*s %*s 0002 %*s %*s %c", &first) == 1)
+            found |= first != '@';
+    }
+    text_free(&table);
+    return found;
+}
+
+/* The server of a launcher has only its IP sockets in the node's namespace. */
 bool cluster_has_unix_server(const struct real_cluster *cluster)
 {
     bool found = false;
     for (size_t i = 0; !found && i < cluster->node_count; i++) {
-        struct text table = {0};
-        char path[64], first;
-        snprintf(path, sizeof(path), "/proc/%d/net/unix", (int)cluster->nodes[i].init_pid);
-        text_file_read(path, SIZE_MAX / 2, &table, NULL);
-        for (char *rest = table.data; rest;) /* The number is the flag of a listening socket. */
-            if (sscanf(strsep(&rest, "\n"), "%*s %*s %*s 00010000 %*s %*s %*s %c", &first) == 1)
-                found |= first != '@';
-        text_free(&table);
+        struct proc_tree tree = {0};
+        if (cluster->experiment->cluster.localhost && cluster->nodes[i].process.running)
+            process_read_recent_tree(&cluster->nodes[i].process, &tree);
+        found = sees_unix_server(cluster->nodes[i].init_pid);
+        for (size_t k = 0; !found && k < tree.count; k++)
+            found = sees_unix_server(tree.items[k].stat.pid);
+        proc_tree_free(&tree);
     }
     return found;
 }

@@ -456,11 +456,11 @@ static int check_writes_reach_nodes(struct calibration *self, struct error *erro
         return 0;
     bool went_elsewhere = after.to_other_servers > before.to_other_servers;
     bool may_be_local =
-        after.has_unix_server || target_selects_node(self->learned->targets[CALIBRATED_WRITE]);
+        after.has_unix_server || strstr(self->learned->targets[CALIBRATED_WRITE], "{dir}");
     if (went_elsewhere || !may_be_local)
         return error_set(error, -EINVAL,
                          "the writes reach no node%s, so no fault could affect them: send them to "
-                         "{port}, or let the cluster start their server",
+                         "a node's {port} or {dir}, or let the cluster start their server",
                          went_elsewhere ? " but a server that Sever did not start" : "");
     text_append(setup->warnings,
                 "the writes send no packet to a node, so the result counts only if they use a "

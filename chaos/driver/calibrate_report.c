@@ -4,6 +4,7 @@
 
 #include "chaos/driver/calibrate_internal.h"
 #include "chaos/driver/calibration/target.h"
+#include "chaos/process/reach.h"
 #include "proxy/base/plain.h"
 
 enum { QUOTES_BYTES = 200 }; /* All quotes in an error share this much room. */
@@ -187,9 +188,18 @@ static size_t group_nodes(const struct calibration *self, node_set groups[EXPERI
     return count;
 }
 
+/* Such a client has probably used its default port, where the user's own server listens. */
+static bool is_misdirected(const struct calibration *self)
+{
+    return self->sends_nothing && reach_has_refused() &&
+           !target_selects_node(self->learned->targets[CALIBRATED_WRITE]);
+}
+
 static const char *choose_advice(const struct calibration *self)
 {
     enum problem problem = find_problem(self);
+    if (is_misdirected(self))
+        return "give the commands {port}, so that they reach the nodes and no other server";
     if (self->has_forgotten)
         return "a value vanished after writes to other keys, so check how the commands use {key}";
     if (problem == PROBLEM_FAILS && self->has_addresses &&
@@ -245,12 +255,13 @@ int calibrate_report_failure(const struct calibration *self, struct error *error
         warn_of_whole_response(self, first, CALIBRATED_READ, &port->read, width);
     }
     calibrate_print_responses(self);
-    error_set(error, -ETIMEDOUT,
+    int code = is_misdirected(self) ? -EDESTADDRREQ : -ETIMEDOUT;
+    error_set(error, code,
               "cannot calibrate the client, because its writes cannot be read back: %s",
               choose_advice(self));
     error_append_details(error, "%s", text_get(&list));
     text_free(&list);
-    return -ETIMEDOUT;
+    return code;
 }
 
 /* Returns the response of a write that looked like a success, and was stored or not. */

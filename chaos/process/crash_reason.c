@@ -231,12 +231,24 @@ void crash_reason_identify(const char *log, size_t length, bool chose_to_end, st
         quote(" ... ", found.exception.cause, end, MATCHED_BYTES, message);
 }
 
+void crash_reason_append_line(const char *line, size_t length, struct text *out)
+{
+    for (; length > 0 && *line == '\t'; length--)
+        line++;
+    for (const char *tab; (tab = memchr(line, '\t', length)); line = tab + 1) {
+        plain_append(out, line, (size_t)(tab - line), PLAIN_LINE);
+        text_append(out, " ");
+        length -= (size_t)(tab + 1 - line);
+    }
+    plain_append(out, line, length, PLAIN_LINE);
+}
+
 static void append_raw(const char *line, const char *end, struct text *out)
 {
     size_t bytes = line_length(line, end);
     while (bytes > 0 && strchr("\r ", line[bytes - 1]))
         bytes--;
-    plain_append(out, line, bytes < MATCHED_BYTES ? bytes : MATCHED_BYTES, PLAIN_LINE);
+    crash_reason_append_line(line, bytes < MATCHED_BYTES ? bytes : MATCHED_BYTES, out);
 }
 
 /* The program may have survived the fatal message, so its last line follows. */

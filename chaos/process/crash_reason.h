@@ -22,5 +22,7 @@ void crash_reason_identify(const char *log, size_t length, bool chose_to_end, st
 /* Summarizes a log in which crash_reason_find finds nothing. It appends a fatal message among the
  * final lines, and the last line that is not part of a backtrace. */
 void crash_reason_append_ending(const char *log, size_t length, struct text *summary);
+/* Appends a line of a log without its tabs, which would appear as escape sequences. */
+void crash_reason_append_line(const char *line, size_t length, struct text *out);
 
 #endif

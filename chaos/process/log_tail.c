@@ -10,7 +10,6 @@
 
 #include "chaos/process/crash_reason.h"
 #include "proxy/base/log_pattern.h"
-#include "proxy/base/plain.h"
 
 enum { TAIL_BYTES = 4096 };
 
@@ -20,17 +19,6 @@ static ssize_t read_tail(int fd, char buffer[TAIL_BYTES])
     if (fstat(fd, &file) < 0)
         return -1;
     return pread(fd, buffer, TAIL_BYTES, file.st_size > TAIL_BYTES ? file.st_size - TAIL_BYTES : 0);
-}
-
-/* Many logs indent or separate their fields with tabs, which would appear as escape sequences. */
-static void append_without_tabs(char *line, size_t length, struct text *message)
-{
-    for (; length > 0 && *line == '\t'; length--)
-        line++;
-    for (size_t i = 0; i < length; i++)
-        if (line[i] == '\t')
-            line[i] = ' ';
-    plain_append(message, line, length, PLAIN_LINE);
 }
 
 void process_append_open_log_tail(int fd, struct text *message)
@@ -50,7 +38,7 @@ void process_append_open_log_tail(int fd, struct text *message)
     }
     if (length > 0) {
         text_append(message, ": ");
-        append_without_tabs(line.data, length, message);
+        crash_reason_append_line(line.data, length, message);
     }
     text_free(&line);
 }
@@ -89,7 +77,7 @@ static void append_line(const char *line, struct text *message)
     struct text clean = {0};
     log_line_clean(line, strlen(line), &clean);
     text_append(message, ": ");
-    plain_append(message, text_get(&clean), clean.length, PLAIN_LINE);
+    crash_reason_append_line(text_get(&clean), clean.length, message);
     text_free(&clean);
 }
 

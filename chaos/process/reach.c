@@ -32,7 +32,7 @@ struct outside_server {
 };
 
 static struct {
-    bool is_closed, has_started;
+    bool is_closed, has_started, is_client_wrong;
     struct address *addresses; /* those of rules 1 and 2 */
     char **paths;
     size_t address_count, path_count;
@@ -369,13 +369,26 @@ bool reach_has_refused(void)
     return count > 0;
 }
 
+/* A message that has filled its buffer ends after a whole word, and marks the omission. */
+static void mark_truncation(struct error *error)
+{
+    static const char mark[] = " ...";
+    if (strlen(error->message) < sizeof(error->message) - 1)
+        return;
+    char *space = memrchr(error->message, ' ', sizeof(error->message) - sizeof(mark));
+    if (space)
+        memcpy(space, mark, sizeof(mark));
+}
+
+/* -EDESTADDRREQ means that the client addresses no node, which --allow would make worse. */
 int reach_explain(int code, struct error *error)
 {
     struct text options = {0};
     pthread_mutex_lock(&lock);
     reach.has_started = true;
+    reach.is_client_wrong = code == -EDESTADDRREQ;
     pthread_mutex_unlock(&lock);
-    if (code == 0 || code == -ECANCELED || list_refused(&options) == 0)
+    if (code == 0 || code == -ECANCELED || reach.is_client_wrong || list_refused(&options) == 0)
         return code;
     const struct error cause = *error;
     error_fill(error, code, cause.place,
@@ -383,6 +396,7 @@ int reach_explain(int code, struct error *error)
                "sever try%s, or --allow-real-data to open everything",
                text_get(&options));
     error_append_details(error, "; without that server, %s", cause.message);
+    mark_truncation(error);
     text_free(&options);
     return code;
 }
@@ -403,6 +417,9 @@ void reach_append_warnings(struct text *warnings)
                     "because CI is set, the cluster could reach %s, which Sever did not start, and "
                     "may have changed data there; elsewhere that needs --allow, or an entry in the "
                     "cluster's key 'allow'\n",
+                    names.data);
+    else if (names.length && reach.is_client_wrong)
+        text_append(warnings, "the cluster was kept from reaching %s, which Sever did not start\n",
                     names.data);
     else if (names.length)
         text_append(warnings,

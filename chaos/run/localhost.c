@@ -169,7 +169,7 @@ void run_save_server_logs(const struct run *run, int64_t since_ns, struct error 
     if (fd >= 0 && write(fd, text_get(&logs), logs.length) > 0)
         error_append_details(error, "; the servers' own log files are saved in %s/" SERVER_LOGS,
                              context->directory);
-    else
+    else if (!context->experiment.cluster.is_closed) /* A wrap would protect nothing. */
         error_append_details(error, "; to keep the files that the servers write, use sever wrap");
     kernel_close(&fd);
     if (walk)

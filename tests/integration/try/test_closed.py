@@ -184,10 +184,30 @@ def test_a_saved_test_keeps_what_was_allowed(redis):
 @pytest.mark.parametrize('write, read', [
     ('redis-cli set {key} {value}', 'curl -I localhost:{port}; redis-cli get {key}'),
     (f'redis-cli -s {REDIS_SOCKET} set {{key}} {{value}} # {{port}}', 'redis-cli get {key}'),
-    ('echo {value} | tee /run/{key}', 'cat /run/{key}')], ids=['tcp', 'unix', 'file'])
+    ('echo {value} | tee /run/{key}', 'cat /run/{key}'),
+    ('echo {value} | tee /run/{key}-{port}', 'cat /run/{key}-{port}')],
+    ids=['tcp', 'unix', 'file', 'file-with-port'])
 def test_writes_that_reach_no_node_do_not_pass_in_ci(redis, write, read):
     output = run_try(CANNOT_RUN, SERVER, client=('--write', write, '--read', read), CI='true')
     assert 'the writes reach no node' in output
+
+
+def test_a_client_may_use_the_unix_socket_of_a_node():
+    command = 'redis-cli -s /run/own-{port}'
+    run_try(PASS, 'redis-server --port 7001 --unixsocket /run/own-7001 --appendonly yes & wait',
+            client=('--write', command + ' set {key} {value}', '--read', command + ' get {key}'))
+
+
+def test_a_client_without_a_port_is_not_sent_to_the_real_server(redis):
+    client = ('--write', 'redis-cli set {key} {value}', '--read', 'redis-cli get {key}')
+    output = run_try(CANNOT_RUN, 'redis-server --port 7001', client=client)
+    assert 'give the commands {port}' in output and '127.0.0.1:6379' in output
+    assert '--allow' not in output and 'sever wrap' not in output
+
+
+def test_a_quoted_line_has_no_tabs():
+    Path('Procfile').write_text(r"web: printf '\tone\ttwo\n'; exit 2")
+    assert 'status 2: one two' in sever(CANNOT_RUN, 'try --check true Procfile')
 
 
 @as_both_users
