@@ -7,7 +7,7 @@ import subprocess
 from pathlib import Path
 
 import pytest
-from harness import CANNOT_RUN, FAIL, PASS, also_as_nobody, only_as_nobody, sever, skip
+from harness import CANNOT_RUN, FAIL, PASS, UNKNOWN, also_as_nobody, only_as_nobody, sever, skip
 from localhost import prepare
 
 REQUIRES = ['namespaces']
@@ -122,7 +122,7 @@ signal.setitimer(signal.ITIMER_REAL, 0)'''
     run({PASS, CANNOT_RUN}, recovery=recovery, is_closed=True)
 
 
-def test_an_exit_under_a_read_only_fault_is_a_crash():
+def test_an_exit_under_a_read_only_fault_is_not_blamed_on_the_view():
     if not os.access('/dev/fuse', os.W_OK):
         skip('this needs FUSE')
     create('huge', 'data/file')
@@ -134,12 +134,15 @@ while True:
     open('data/file', 'w').close()
     time.sleep(0.05)''')
     Path('e.yaml').write_text(json.dumps({
-        'name': 'view', 'duration': '4s', 'timeline': [{'at': '0s', 'disk': 'a read-only'}],
+        'name': 'view', 'duration': '4s',
+        'timeline': [{'at': '2s', 'disk': 'a read-only'}],
         'cluster': {'network': 'localhost', 'launcher': 'python3 server.py', 'nodes': {'a': 7001},
                     'data': {'a': 'data'}},
-        'probes': {'up': {'shell': 'true'}}, 'expect': ['no node crashes']}))
-    output = sever(FAIL, 'run e.yaml', before=with_mounts('mount --bind huge huge'))
-    assert 'Read-only' in output and 'private view' not in output
+        'probes': {'up': {'shell': 'bash -c ": </dev/tcp/127.0.0.1/{port}"'}},
+        'expect': ['no node crashes', 'serves again']}))
+    # The node stays down, so the run cannot show that it serves again.
+    output = sever(UNKNOWN, 'run e.yaml', before=with_mounts('mount --bind huge huge'))
+    assert 'after a disk fault' in ' '.join(output.split()) and 'private view' not in output
 
 
 def test_a_socket_in_a_mount_stays_reachable():
