@@ -254,11 +254,11 @@ static size_t count_doubtful(const struct keys_search *search, struct text *desc
             response = write->operation->reason;
     }
     if (count)
-        text_append(
-            description,
-            "a minority stored %zu %s now missing, with a response that may be a refusal: '%s'; if "
-            "it means success, make all successes print the same, as with 'curl -f -o /dev/null'",
-            count, count == 1 ? "write that is" : "writes that are", response);
+        text_append(description,
+                    "%zu unconfirmed %s missing, with a response that may be a refusal: '%s'; "
+                    "make all successes print the same, and refusals something else, as with 'curl "
+                    "-f -o /dev/null'",
+                    count, count == 1 ? "write is" : "writes are", response);
     return count;
 }
 

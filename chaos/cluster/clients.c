@@ -301,11 +301,20 @@ void cluster_set_up_probe(const struct real_cluster *cluster, size_t probe,
     setup->driver = choose_driver(setup->probe);
 }
 
-void cluster_end_probe_rehearsal(struct real_cluster *cluster)
+void cluster_end_probe_rehearsal(struct real_cluster *cluster, struct text *warnings)
 {
-    for (size_t i = 1; cluster->clients && i < CLIENT_SETS; i++)
-        if (cluster->clients[i].programs)
-            programs_check_statuses(cluster->clients[i].programs)->has_rehearsed = true;
+    for (size_t i = 1; cluster->clients && i < CLIENT_SETS; i++) {
+        if (!cluster->clients[i].programs)
+            continue;
+        struct check_statuses *statuses = programs_check_statuses(cluster->clients[i].programs);
+        statuses->has_rehearsed = true;
+        int status = check_status_find_server_error(statuses);
+        if (status)
+            text_append(warnings,
+                        "the probe %s got HTTP %d even without a fault, so that counts as a "
+                        "success; unless you expect it, repair the service or correct the URL\n",
+                        cluster->experiment->probes[i - 1].workload.probe, status);
+    }
 }
 
 int cluster_clients_move(struct real_cluster *cluster, size_t node, int network,

@@ -13,7 +13,7 @@
 void cluster_set_up_probe(const struct real_cluster *cluster, size_t probe,
                           struct driver_setup *setup);
 /* From now on, a shell probe fails if its curl gets an HTTP error that it has not got before. */
-void cluster_end_probe_rehearsal(struct real_cluster *cluster);
+void cluster_end_probe_rehearsal(struct real_cluster *cluster, struct text *warnings);
 
 /* Starts the workload's command. Its output goes to CLUSTER_LOAD_LOG in the run's directory. */
 int cluster_start_load(struct real_cluster *cluster, struct error *error);

@@ -17,6 +17,7 @@ static void try_output(const char *input)
     text_append(&text, "%sMTIzNDU2Nzg5OTk5OTk=", input);
     require(output_find_value(text.data, TAG) == VALUE);
     output_remove_trace(text.data);
+    require(output_take_http_status(text.data) >= 0);
     require(strlen(output_skip_headers(text.data, &status)) <= text.length);
     text_free(&text);
 }

@@ -109,6 +109,17 @@ static size_t line_length(const char *line)
     return length + (line[length] == '\n');
 }
 
+int output_take_http_status(char *text)
+{
+    int last = 0;
+    for (char *at = text; (at = strstr(at, OUTPUT_STATUS_LABEL));) {
+        last = read_digits(at + strlen(OUTPUT_STATUS_LABEL), STATUS_DIGITS);
+        const char *rest = at + line_length(at);
+        memmove(at, rest, strlen(rest) + 1);
+    }
+    return last < 0 ? 0 : last;
+}
+
 const char *output_skip_headers(const char *text, int *status)
 {
     while (strncmp(text, "HTTP/", strlen("HTTP/")) == 0) {

@@ -141,7 +141,8 @@ class Rig:
         self.closed = socket.socket()
         self.closed.bind(('127.0.0.1', 0))
         if not check:
-            Path('.curlrc').write_text('silent\nshow-error\nnoproxy = "*"\n')
+            Path('.curlrc').write_text('silent\nshow-error\nnoproxy = "*"\n'
+                                       'write-out = "%{stderr}sever-http-status=%{http_code}\\n"')
         settings = {'questions': {'ready': self.expand(check or '')}, 'calibrated': not check,
                     'check': bool(check), 'concurrent': bool(check)}
         inherited = {name: value for name, value in os.environ.items()
@@ -163,7 +164,7 @@ class Rig:
         print(json.dumps({'src': 'c0', 'dest': 'n1', 'body': body}), file=self.client.stdin,
               flush=True)
         line = re.sub(r'after \d+ m', 'after some m', self.client.stdout.readline())
-        return {**json.loads(line)['body'], 'cpu_ns': None}
+        return {**json.loads(line)['body'], 'cpu_ns': None, 'discarded': None}
 
     def send(self, command, timeout_ms=60000):
         return self.call(type='write', tag=1, target=self.expand(command), timeout_ms=timeout_ms)
@@ -249,7 +250,7 @@ def test_the_status_does_not_depend_on_the_spelling():
     Path('put.sh').write_text(f'{shutil.which("curl")} -q -D - -w done "$1" >/dev/null 2>&1\n')
     rig = Rig(Http)
     for command in ('curl URL/503 2>/dev/null | cat', 'sh put.sh URL/503', 'x=$(curl -v URL/503)',
-                    'curl URL/200; curl -f URL/503 || true',
+                    'curl URL/200; curl -f URL/503 || true', 'env -u LD_PRELOAD curl URL/503',
                     'python3 -c "import subprocess; subprocess.run([\'curl\', \'URL/503\'])"'):
         assert rig.send(command)['http_status'] == 503, command
         assert rig.send('true')['http_status'] == 0

@@ -1,10 +1,45 @@
 """Tests that the verdict of a try does not depend on what a command does with curl's output."""
+import json
+import re
 from pathlib import Path
 
-from harness import FAIL, PASS, sever
+import pytest
+
+from harness import FAIL, PASS, UNKNOWN, sever
 
 REQUIRES = ['namespaces']
-STORE = Path(__file__).with_name('store.py').read_text()
+# This store hangs up on the workload's first write, and treats a later one as its argument says.
+# The audit ignores overwrites, so only `drops` affects one of those.
+STORE = '''
+import http.server, re, sys, time
+modes = [sys.argv[1], 'closes']
+data = {}
+def choose_mode(key, value):
+    if not modes or not re.search('k[0-9]+$', key):
+        return 'stores'
+    is_overwrite = not value.endswith('00000')
+    return modes.pop() if len(modes) == 2 or is_overwrite == (modes == ['drops']) else 'stores'
+class Handler(http.server.BaseHTTPRequestHandler):
+    def reply(self, text):
+        self.send_response(200)
+        self.end_headers()
+        self.wfile.write(text.encode())
+    def do_POST(self):
+        value = self.rfile.read(int(self.headers['Content-Length'])).decode()
+        mode = choose_mode(self.path, value)
+        print(mode, value, flush=True)
+        if mode not in ('error', 'busy', 'drops'):
+            data[self.path] = value, time.time() + (2 if mode == 'lags' else 0)
+        if mode != 'closes':
+            self.reply(mode)
+    def do_GET(self):
+        value, visible_at = data.get(self.path, ('', 0))
+        self.reply(value if time.time() >= visible_at else '')
+http.server.HTTPServer(('', 7001), Handler).serve_forever()
+'''
+WRITE = 'curl -d {value} localhost:{port}/{key}'
+SILENT_WRITE = 'sh put.sh {value} localhost:{port}/{key}'
+NO_FAILURE = {PASS, UNKNOWN}  # On a busy machine, the rehearsal may choose a very low rate.
 SERVICE = '''
 import http.server, os
 status = int(open('status').read()) if os.path.exists('lock') else 401
@@ -28,13 +63,49 @@ def test_a_check_fails_only_on_an_error_that_the_rehearsal_did_not_see():
     assert 'HTTP 500' in sever(FAIL, 'run', str(experiment))
 
 
-def test_a_write_without_evidence_of_success_is_read_back():
+def run_store(status, mode, write, rehearses=False):
+    """Returns the output, and whether the affected write was acknowledged."""
     Path('store.py').write_text(STORE)
-    Path('start.sh').write_text(
-        'for port in 7001 7002 7003; do python3 store.py $port & done; wait')
-    row, = sever(PASS, 'try', '--json', '--only', 'isolate n3',
-                 '--write',
-                 'env -i curl -m 0.5 -d {value} localhost:{port}/{key} >/dev/null 2>&1; '
-                 'echo warning >&2',
-                 '--read', 'curl localhost:{port}/{key}', '--', 'sh', 'start.sh')['rows']
-    assert row['writes_lost'] == 0 < row['writes_checked']
+    Path('put.sh').write_text('env -i curl -q -d "$@" >/dev/null 2>&1')
+    Path('chaos.yaml').write_text(json.dumps({
+        'format': 11, 'name': 'store', 'duration': '3s',
+        'cluster': {'network': 'localhost', 'launcher': f'python3 store.py {mode}',
+                    'nodes': {'a': 7001}, 'system': 'client', 'rehearse': rehearses,
+                    'client': {'calibrate': True, 'write': write,
+                               'read': 'curl localhost:{port}/{key}'}},
+        'workload': {'kind': 'unique-keys', 'clients': 3, 'rate': 10, 'timeout': '5s'},
+        'timeline': [{'at': '2s', 'pause': 'a', 'for': '300ms'}],
+        'expect': ['no acknowledged write lost']}))
+    output = ' '.join(sever(status, 'run chaos.yaml --out out').split())
+    value = int(re.search(rf'{mode} (\d+)', Path('out/a/log').read_text())[1])
+    lines = map(json.loads, Path('out/history.jsonl').read_text().splitlines())
+    return output, any(line['value'] == value for line in lines
+                       if line['type'] == 'ok' and line['f'] == 'write')
+
+
+@pytest.mark.parametrize('mode, options', [('busy', '>/dev/null'), ('error', '-f -o /dev/null')],
+                         ids=['redirection', 'option'])
+def test_a_refusal_in_a_discarded_body_is_no_acknowledgement(mode, options):
+    assert not run_store(PASS, mode, f'{WRITE} {options}')[1]
+
+
+def test_discarded_successes_may_vary_if_curl_checks_the_status():
+    assert run_store(PASS, 'lags', f'{WRITE} -f -o /dev/null')[1]
+
+
+def test_a_silent_write_is_acknowledged_without_a_rehearsal():
+    assert run_store(PASS, 'drops', f'{SILENT_WRITE} || echo error')[1]
+
+
+def test_an_exit_status_that_has_failed_is_evidence():
+    assert run_store(NO_FAILURE, 'drops', SILENT_WRITE, rehearses=True)[1]
+
+
+def test_a_silent_write_may_become_visible_late():
+    assert run_store(NO_FAILURE, 'lags', f'{SILENT_WRITE} || echo error', rehearses=True)[1]
+
+
+def test_a_silent_write_that_never_appears_prevents_a_pass():
+    output, acknowledged = run_store(UNKNOWN, 'busy', f'{SILENT_WRITE}; echo warning >&2',
+                                     rehearses=True)
+    assert not acknowledged and 'may be a refusal' in output
