@@ -36,7 +36,7 @@
 #define CANARY_NS (5 * NS_PER_S)
 #define SPOT_NS (5 * NS_PER_S)
 #define BRIEF_QUIET_NS (3 * NS_PER_S) /* This is enough for a warning. */
-enum { CANARIES_PER_ROUND = 3 };
+enum { CANARIES_PER_ROUND = 3, WITNESSES = 4 };
 
 enum ending { ENDING_ALL_RETURNED, ENDING_CONFIRMED, ENDING_NO_SERVICE, ENDING_UNSETTLED };
 
@@ -45,6 +45,7 @@ struct inquiry {
     uint64_t within_ns; /* the time that the store gets to serve again */
     uint64_t quiet_ns;  /* the time that missing writes get to reappear */
     uint64_t served_ns; /* All canaries have succeeded since this time, or it is HISTORY_NEVER. */
+    unsigned witness;   /* This is the last canary with which the quiet period began. */
     bool has_dead_key;  /* A missing key could not be written and read in time. */
 };
 
@@ -74,10 +75,12 @@ static bool check_service(struct inquiry *inquiry, unsigned canaries)
         inquiry->served_ns = HISTORY_NEVER;
         return false;
     }
-    if (was_serving)
+    if (was_serving) {
         audit->deadline_ns = later(audit->deadline_ns, audit_now_ns(audit) + inquiry->within_ns);
-    else
+    } else {
         inquiry->served_ns = audit_now_ns(audit);
+        inquiry->witness = UNIQUE_KEYS_LAST_KEY + audit->taken_keys;
+    }
     return true;
 }
 
@@ -291,6 +294,37 @@ static void count_writes(const struct inquiry *inquiry, enum ending ending)
     text_free(&summary);
 }
 
+static bool has_lost_oldest(const struct keys_search *search)
+{
+    const struct history_operation *oldest = search->writes->operation;
+    for (size_t i = 1; i < search->count; i++)
+        if (search->writes[i].operation->invoke_ns < oldest->invoke_ns)
+            oldest = search->writes[i].operation;
+    return oldest->is_lost;
+}
+
+/* A store whose keys expire or are evicted loses its oldest write. It also loses the first
+ * canaries, which no fault has met, once it has taken as many new keys as it had kept. */
+static bool loses_without_fault(struct inquiry *inquiry)
+{
+    struct keys_search *search = &inquiry->search;
+    struct audit *audit = search->audit;
+    uint64_t until_ns = audit_now_ns(audit) + CANARY_NS;
+    if (!audit->findings->keys.lost || !has_lost_oldest(search))
+        return false;
+    for (size_t left = keys_count(search, KEYS_FOUND); left && audit_now_ns(audit) < until_ns;
+         left--)
+        keys_write_version(search, audit_take_key(audit), 0);
+    for (unsigned i = 0; i < WITNESSES; i++)
+        if (keys_find(search, inquiry->witness - i) != KEYS_MISSING)
+            return false;
+    if (!check_service(inquiry, CANARIES_PER_ROUND))
+        return false;
+    for (size_t node = 0; node < EXPERIMENT_NODES_MAX; node++) /* Only a new key shows service. */
+        audit->readable_keys[node] = audit->readable_key;
+    return true;
+}
+
 /* A loss fails an expectation about staleness only if no other one counts the losses. */
 static void report_other_findings(const struct keys_search *search)
 {
@@ -321,6 +355,8 @@ void audit_keys(struct audit *audit)
     if (is_decided && (search->serving & ~search->compared) && keys_count(search, KEYS_FOUND))
         ending = search_after_agreement(&inquiry);
     count_writes(&inquiry, ending);
+    if (audit->experiment->cluster.rehearses)
+        findings->keys.needs_no_fault = loses_without_fault(&inquiry);
     if (ending == ENDING_ALL_RETURNED)
         keys_audit_copies(search, later(QUIET_NS, audit->experiment->audit.catch_up_ns));
     report_other_findings(search);
@@ -359,6 +395,7 @@ int audit_spot_check(const struct audit_setup *setup, uint64_t from_ns,
     struct audit audit = keys_prepare_audit(setup);
     struct keys_search search = keys_begin(&audit, from_ns);
     search.is_spot_check = true;
+    search.count = keys_limit_reads(setup, search.count); /* They are shuffled. */
     keys_await_agreement(&search, await_demotion(&search) ? QUIET_NS : QUIET_NS / 2);
     search.found_ns = audit_now_ns(&audit);
     do {

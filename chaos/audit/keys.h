@@ -51,6 +51,8 @@ struct keys_search {
 
 /* Returns an audit that can only search for keys, which is possible during the load. */
 struct audit keys_prepare_audit(const struct audit_setup *setup);
+/* Returns how many of these writes a client can read back in about 20 s, after a rehearsal. */
+size_t keys_limit_reads(const struct audit_setup *setup, size_t wanted);
 /* Returns how many of these requests fit into a few seconds after a rehearsal, and at least 4. */
 unsigned keys_count_affordable(const struct audit *audit, unsigned wanted);
 /* Collects the writes that were acknowledged since from_ns, and a sample of the older ones. The

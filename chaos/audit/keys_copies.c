@@ -52,10 +52,21 @@ static bool confirm_gap(struct keys_search *search, size_t node, unsigned key)
     return !keys_must_stop(search);
 }
 
+/* A built-in driver asks for the state of replication instead (replication.c). */
+static bool must_be_replicated(const struct experiment *experiment)
+{
+    return experiment->audit.is_replicated &&
+           system_type_of(experiment->cluster.system)->answers_by_program;
+}
+
 struct keys_copies keys_compare_copies(struct keys_search *search, struct keys_sample sample)
 {
     uint64_t began_ns = audit_now_ns(search->audit);
     bool is_brief = search->is_spot_check && search->audit->experiment->cluster.rehearses;
+    size_t reads = (size_t)SAMPLE_MIN * 2 * node_set_count(search->compared);
+    bool is_required = !search->is_spot_check && must_be_replicated(search->audit->experiment);
+    if (!is_required && keys_limit_reads(&search->audit->setup, reads) < reads)
+        return (struct keys_copies){0}; /* So slow a client could not finish the smallest sample. */
     node_set replicas = find_replicas(search);
     size_t compared = 0;
     for (size_t i = 0; node_set_count(replicas) > 1 && i < search->count; i++) {
@@ -78,13 +89,6 @@ struct keys_copies keys_compare_copies(struct keys_search *search, struct keys_s
     }
     return (struct keys_copies){.are_complete =
                                     compared >= SAMPLE_MIN && replicas == search->compared};
-}
-
-/* A built-in driver asks for the state of replication instead (replication.c). */
-static bool must_be_replicated(const struct experiment *experiment)
-{
-    return experiment->audit.is_replicated &&
-           system_type_of(experiment->cluster.system)->answers_by_program;
 }
 
 void keys_audit_copies(struct keys_search *search, uint64_t catch_up_ns)

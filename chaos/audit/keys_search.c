@@ -17,7 +17,7 @@
 #define SPOT_PAUSE_NS (200 * NS_PER_MS)
 #define SERIES_NS (5 * NS_PER_S)
 #define SAMPLE_NS (20 * NS_PER_S)
-enum { SERIES_MIN = 4, TIMEOUTS_MAX = 2, OLDER_SAMPLE = 20, SAMPLE_SIZE = 500 };
+enum { SERIES_MIN = 4, TIMEOUTS_MAX = 2, OLDER_SAMPLE = 20, SAMPLE_MIN = 8, SAMPLE_SIZE = 500 };
 
 /* ---- The state ------------------------------------------------------------------------------- */
 
@@ -58,12 +58,18 @@ static size_t take_sample(const struct audit_setup *setup, struct keys_write *wr
     return size;
 }
 
-static size_t find_sample_size(const struct audit_setup *setup)
+size_t keys_limit_reads(const struct audit_setup *setup, size_t wanted)
 {
     uint64_t latency_ns = setup->experiment->workload.read_latency_ns;
-    if (setup->has_read_writes && latency_ns)
-        return (size_t)max_uint64(OLDER_SAMPLE, SAMPLE_NS / latency_ns);
-    return setup->checks_only_keys ? SAMPLE_SIZE : SIZE_MAX;
+    if (!latency_ns)
+        return wanted;
+    return (size_t)min_uint64(wanted, max_uint64(SAMPLE_MIN, SAMPLE_NS / latency_ns));
+}
+
+static size_t find_sample_size(const struct audit_setup *setup)
+{
+    size_t wanted = setup->checks_only_keys ? SAMPLE_SIZE : SIZE_MAX;
+    return setup->has_read_writes ? keys_limit_reads(setup, wanted) : wanted;
 }
 
 struct audit keys_prepare_audit(const struct audit_setup *setup)

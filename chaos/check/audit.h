@@ -46,6 +46,7 @@ struct check_stale_replica {
 /* What became of the writes of new keys in the workload `unique-keys`. */
 struct check_keys {
     bool is_audited;
+    bool needs_no_fault; /* Keys that were written after the faults have vanished too. */
     size_t acknowledged, checked, lost; /* A checked write was either found or is lost. */
     size_t doubtful;  /* These writes are missing, and may or may not have been acknowledged. */
     size_t unsampled; /* These further acknowledged writes were left out of the audit's sample. */

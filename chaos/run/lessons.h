@@ -12,8 +12,6 @@ struct run_lessons { /* It begins zeroed. */
     /* A run sets this if its rehearsal has failed, but a new cluster may succeed with what it has
      * learned. The try clears it, and plays the same rows again. */
     bool wants_new_start;
-    /* Acknowledged writes have vanished before any fault, so the try ends with this run. */
-    bool loses_without_fault;
     struct calibrate_memory calibration;
     struct steady_memory reactions;
     struct rehearsal_lessons {

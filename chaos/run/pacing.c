@@ -16,6 +16,7 @@
 #define HANDOVER_NS (15 * NS_PER_S)
 #define PROGRESS_NS (500 * NS_PER_MS)
 #define LAST_CHANCE_NS (10 * NS_PER_S) /* the final audit's wait after a whole wait here */
+enum { FIXED_TIMEOUTS = 2 };           /* A fixed fault waits this long for a request. */
 
 struct pacing {
     struct run *run;
@@ -93,7 +94,7 @@ static void follow_episode(struct pacing *pacing)
 /* The timeline halts this long before the fault would end. */
 static uint64_t find_lead_ns(const struct experiment_step *step)
 {
-    uint64_t lead_ns = step->awaits_steady ? STEADY_LEAD_NS : LEAD_NS;
+    uint64_t lead_ns = step->awaits_service && !step->awaits_steady ? LEAD_NS : STEADY_LEAD_NS;
     return step->for_ns / 2 < lead_ns ? step->for_ns / 2 : lead_ns;
 }
 
@@ -121,24 +122,28 @@ static int await_others(struct pacing *pacing, uint64_t deadline_ns, struct erro
 }
 
 static struct steady_fault describe_fault(const struct pacing *pacing,
-                                          const struct nemesis_record *record)
+                                          const struct experiment_step *step)
 {
     const struct run *run = pacing->run;
     const struct episode *episode = &pacing->episode;
-    const struct experiment_step *step = record->step;
     node_set asked = 0;
     for (size_t i = 0; i < cluster_node_count(run->cluster); i++)
         node_set_put(&asked, i, gets_requests(pacing, node_set_of(i)));
-    bool is_partition = step_is_partition(step->action), stops = step_stops_nodes(step->action);
-    return (struct steady_fault){
+    struct steady_fault fault = {
         .scope = episode_select_requests(run, &pacing->history, episode->begin_ns,
                                          episode->end_ns ?: monotonic_now_ns()),
-        .affected = stops ? 0 : asked & episode->affected,
+        .affected = asked & episode->affected,
         .others = asked & ~episode->affected,
         .minimum_ns = step->for_ns,
-        .limit_ns = step->limit_ns ?: step->for_ns,
-        .is_partition = is_partition,
-        .is_mild = !is_partition && !stops};
+        .limit_ns = step->limit_ns,
+        .is_partition = step_is_partition(step->action),
+        .is_fixed = !step->awaits_steady};
+    if (step_stops_nodes(step->action) &&
+        (fault.others || episode->affected == node_set_all(cluster_node_count(run->cluster))))
+        fault.affected = 0; /* Their requests show nothing but the fault itself. */
+    if (fault.is_fixed)
+        fault.limit_ns = step->for_ns + FIXED_TIMEOUTS * fault.scope.timeout_ns;
+    return fault;
 }
 
 static int await_steady(struct pacing *pacing, const struct nemesis_record *record,
@@ -149,7 +154,7 @@ static int await_steady(struct pacing *pacing, const struct nemesis_record *reco
     int code = 0;
     nemesis_halt(run->nemesis, true);
     load_copy_requests(&run->load, &pacing->history);
-    struct steady_fault fault = describe_fault(pacing, record);
+    struct steady_fault fault = describe_fault(pacing, record->step);
     fault.minimum_ns -= find_lead_ns(record->step); /* That time follows the halt. */
     while (code == 0 && (wait = steady_decide(&fault, pacing->reactions)) != STEADY_ENDS) {
         if (wait == STEADY_AWAITS_FAILOVER)
@@ -165,15 +170,18 @@ static int await_steady(struct pacing *pacing, const struct nemesis_record *reco
     return code;
 }
 
-/* Halts the timeline if a fault with `until: others serve` or `until: steady` is about to end. */
+/* Halts the timeline if a fault that waits for responses is about to end. */
 static int prolong_fault(struct pacing *pacing, struct error *error)
 {
     size_t count;
     const struct nemesis_record *records = nemesis_records(pacing->run->nemesis, &count);
+    bool rehearses = pacing->run->context->experiment.cluster.rehearses;
     for (; pacing->prolonged < count && records[pacing->prolonged].done_ns; pacing->prolonged++) {
         const struct nemesis_record *record = &records[pacing->prolonged];
         const struct experiment_step *step = record->step;
-        if (!step->awaits_service || external_has_ended(pacing->run->nemesis, pacing->prolonged))
+        bool is_fixed = rehearses && step->for_ns && !step->limit_ns;
+        if (!(step->awaits_service || is_fixed) ||
+            external_has_ended(pacing->run->nemesis, pacing->prolonged))
             continue;
         uint64_t rest_ns = find_lead_ns(step);
         uint64_t halt_ns = record->done_ns + step->for_ns - rest_ns;
@@ -182,7 +190,7 @@ static int prolong_fault(struct pacing *pacing, struct error *error)
             return 0;
         }
         pacing->prolonged++;
-        if (step->awaits_steady)
+        if (step->awaits_steady || is_fixed)
             return await_steady(pacing, record, error);
         return await_others(pacing, record->done_ns + step->limit_ns - rest_ns, error);
     }
@@ -305,7 +313,7 @@ static void remember_reaction(struct pacing *pacing)
         if (exits[i].at_ns > episode->begin_ns)
             exit_ns = exits[i].at_ns - episode->begin_ns;
     load_copy_requests(&pacing->run->load, &pacing->history);
-    const struct steady_fault fault = describe_fault(pacing, record);
+    const struct steady_fault fault = describe_fault(pacing, record->step);
     steady_remember(&fault, exit_ns, pacing->reactions);
 }
 

@@ -361,10 +361,8 @@ static int read_first_writes(struct run *run, struct error *error)
                                    &run->has_lost_without_fault, error);
     if (code < 0)
         return code;
-    if (lessons) {
-        lessons->loses_without_fault = run->has_lost_without_fault;
+    if (lessons)
         lessons->rehearsal.has_read_back = !run->has_lost_without_fault;
-    }
     if (run->has_lost_without_fault)
         event_log_print(&run->context->event_log, monotonic_now_ns(), EVENT_LOG_BAD,
                         "acknowledged writes are missing before any fault, so no step is played");

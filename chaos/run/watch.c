@@ -24,9 +24,13 @@ void watch_note_response(struct run_watch *watch, const char *node,
 void watch_note_history(struct run_watch *watch, const struct history *history)
 {
     const struct history_operation *last = NULL;
-    for (size_t i = 0; watch && i < history->count; i++)
-        if (!last || history->operations[i].settled_ns > last->settled_ns)
-            last = &history->operations[i];
+    for (size_t i = 0; watch && i < history->count; i++) {
+        const struct history_operation *operation = &history->operations[i];
+        bool hides_write =
+            last && history_reads(operation->function) && !history_reads(last->function);
+        if (!last || (operation->settled_ns > last->settled_ns && !hides_write))
+            last = operation;
+    }
     if (last)
         watch_note_response(watch, last->node, last);
 }

@@ -12,6 +12,7 @@ struct run_watch {
     uint64_t began_ns;
     /* A run whose cluster is slow to recover then sets this, and ends after this many episodes. */
     size_t last_episode;
+    bool loses_without_fault;      /* The run sets this when it has been audited. */
     char activity[WATCH_TEXT_MAX]; /* what the run is waiting for */
     char response[WATCH_TEXT_MAX]; /* the latest response, with its node */
 };
@@ -21,7 +22,7 @@ void watch_note_activity(struct run_watch *watch, const char *format, ...)
     __attribute__((format(printf, 2, 3)));
 void watch_note_response(struct run_watch *watch, const char *node,
                          const struct history_operation *operation);
-/* Notes the response that has arrived last. */
+/* Notes the latest response to a write, or to a read if there are no writes. */
 void watch_note_history(struct run_watch *watch, const struct history *history);
 
 #endif

@@ -9,7 +9,6 @@
 #define GAP_NS (200 * NS_PER_MS)
 #define REST_MAX_NS (30 * NS_PER_S)
 #define FAILOVER_LIMIT_NS (90 * NS_PER_S)
-#define MILD_LIMIT_NS (20 * NS_PER_S)
 #define SHORT_PARTITION_NS (2 * NS_PER_S)
 
 enum { STEPS_MAX = 2 };
@@ -340,8 +339,6 @@ static uint64_t choose_limit_ns(const struct trial *trial, enum try_fault kind, 
 {
     const struct steady_fault fault = {.limit_ns =
                                            trial->options.partition_ns ?: FAILOVER_LIMIT_NS};
-    if (kind == TRY_SLOW_NETWORK || kind == TRY_CLOCK)
-        return MILD_LIMIT_NS;
     if (!plan_expects_failover(trial, kind, target))
         return 0;
     if (!timeline->reactions)
@@ -378,7 +375,7 @@ static void add_step(const struct trial *trial, enum try_fault fault, const char
         text_append(out, "  - {at: %s, ", units_format_duration(at_ns, duration));
         append_pattern(faults[fault].steps[i], *target ? target : all.data, out);
         text_append(out, ", for: %s", units_format_duration(for_ns, duration));
-        if (i == 0 && for_ns < limit_ns) /* The timeline then halts for all steps. */
+        if (for_ns < limit_ns)
             text_append(out, ", until: steady, limit: %s",
                         units_format_duration(limit_ns, duration));
         text_append(out, "}\n");

@@ -144,7 +144,7 @@ static uint64_t next_run(void *context, uint64_t index, size_t running)
                             .timeline.follows_isolations = trial->options.only_count == 0};
     struct error error = {0};
     (void)running;
-    if (trial->error.length || runner->shared->lessons.loses_without_fault || is_playing(trial))
+    if (trial->error.length || is_playing(trial))
         return 0;
     assign_rows(trial, (unsigned)index + 1, &file.timeline);
     if (!file.timeline.steps.length)
@@ -276,10 +276,12 @@ static void take_verdict(struct runner *runner, const struct active_run *run, st
 {
     struct trial *trial = runner->trial;
     size_t index = (size_t)(row - trial->rows);
-    if (!run->effects && runner->shared->lessons.loses_without_fault)
+    if (run->watch->loses_without_fault) {
+        row->state = TRY_PENDING; /* Its fault is innocent, and has not been tested. */
         row = plan_insert_row(trial, index, TRY_NO_FAULT, "");
-    else if (row_has_ended_well(row) && run->effects > 1 && row_is_needed_for(result))
+    } else if (row_has_ended_well(row) && run->effects > 1 && row_is_needed_for(result)) {
         row = plan_insert_row(trial, index + 1, TRY_FINAL_AUDIT, "");
+    }
     row->run = run->number;
     row_take_result(trial, row, result);
     if (row->state == TRY_FAIL)
@@ -293,7 +295,7 @@ static void take_interruption(struct trial *trial, struct try_row *row)
     if (row_has_ended_well(row))
         return;
     row->state = TRY_PENDING;
-    if (row->effect)
+    if (row->effect && signals_count())
         text_append(&warning,
                     "'%s' did not end well, and its audit was interrupted; --only plays it again\n",
                     text_get(&row->name));
@@ -310,8 +312,7 @@ static bool take_run(void *context, struct child_result *child)
     const struct run_result *result = &child->run;
     read_effects(runner, run);
     struct try_row *row = find_present_row(trial, run);
-    bool has_started =
-        run->effects > 0 || row->is_stuck || result->is_complete || lessons->loses_without_fault;
+    bool has_started = run->effects > 0 || row->is_stuck || result->is_complete;
     row->is_held = row->is_stuck = false;
     /* This row cannot fail, so its writes do not count as checked. */
     if (row->fault != TRY_SCRIPTS)
@@ -342,7 +343,7 @@ static bool take_run(void *context, struct child_result *child)
     rows_leave_out_repeats(trial);
     if (run->effects || !trial->error.length)
         output_print_rows(trial);
-    return true;
+    return !run->watch->loses_without_fault;
 }
 
 void try_run(struct trial *trial)

@@ -43,7 +43,7 @@ enum try_fault {
     TRY_POWER,
     TRY_SCRIPTS, /* All nodes are killed, and restart through the scripts that other rows skip. */
     TRY_FINAL_AUDIT, /* This row has what a run has found after its last fault had ended well. */
-    TRY_NO_FAULT,    /* This row has the writes that a rehearsal has lost. */
+    TRY_NO_FAULT,    /* This row has a loss that needs no fault. */
     TRY_FAULTS,
 };
 

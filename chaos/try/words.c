@@ -204,7 +204,7 @@ void words_append_remark(const struct trial *trial, const struct try_row *row, s
     else if (lacking)
         text_append(out, "after 10 s, %s still lacked a write that another node returned", lacking);
     else if (row->fault == TRY_NO_FAULT && row->findings[FINDING_LOSS].length)
-        text_append(out, "writes vanish without any fault, so Sever has injected none");
+        text_append(out, "writes vanish without any fault, so Sever has stopped");
     else if (row == find_first_without_failover(trial))
         text_append(out, "no other node took over in this time; --for sets a longer wait");
 }

@@ -63,13 +63,13 @@ enum steady_wait steady_decide(const struct steady_fault *fault, const struct st
     uint64_t elapsed_ns = fault->scope.end_ns - fault->scope.begin_ns;
     uint64_t minimum_ns = fault->minimum_ns;
     assert(minimum_ns <= fault->limit_ns && !(fault->affected & fault->others));
-    if (fault->is_partition && memory->reaction_ns)
+    if (fault->is_partition && !fault->is_fixed && memory->reaction_ns)
         minimum_ns = max_uint64(minimum_ns, memory->reaction_ns + WINDOW_MIN_NS);
     if (elapsed_ns >= fault->limit_ns)
         return STEADY_ENDS;
     if (elapsed_ns < minimum_ns)
         return STEADY_AWAITS_MINIMUM;
-    if (fault->is_mild)
+    if (fault->is_fixed)
         return has_met_all(fault) ? STEADY_ENDS : STEADY_AWAITS_NODES;
     struct effect others = effect_of_group(&fault->scope, fault->others);
     bool lacks_service = fault->others && others.state != EFFECT_SERVES;
@@ -86,14 +86,12 @@ enum steady_wait steady_decide(const struct steady_fault *fault, const struct st
 void steady_remember(const struct steady_fault *fault, uint64_t exit_ns,
                      struct steady_memory *memory)
 {
-    if (fault->is_mild)
-        return;
     struct effect others = effect_of_group(&fault->scope, fault->others);
     struct effect affected = effect_of_group(&fault->scope, fault->affected);
     bool lacked_service =
         fault->others && (others.state != EFFECT_SERVES || others.after_ns > fault->minimum_ns);
     memory->failover_ns = max_uint64(memory->failover_ns, others.after_ns);
-    memory->has_waited |= lacked_service && fault->limit_ns > fault->minimum_ns;
+    memory->has_waited |= lacked_service && !fault->is_fixed;
     if (!fault->is_partition)
         return;
     memory->reaction_ns = max_uint64(memory->reaction_ns, exit_ns);

@@ -7,8 +7,8 @@
  * 3. Each running node has answered its writes and its reads in the same way for a time that suits
  *    the latency and the failover. An erratic node delays the end only by a few such times.
  *
- * A mild fault, such as a delay, needs no reaction. After its minimum, it only waits until it has
- * met a request to each node. No fault ends before its minimum, and each ends at its limit. */
+ * After a rehearsal, a fault with a fixed length only waits until it has met a request to each
+ * node. No fault ends before its minimum, and each ends at its limit. */
 #ifndef SEVER_CHAOS_CHECK_LIVENESS_STEADY_H
 #define SEVER_CHAOS_CHECK_LIVENESS_STEADY_H
 
@@ -24,7 +24,7 @@ struct steady_fault {
     struct effect_scope scope; /* It reaches from the beginning of the fault until now. */
     node_set affected, others; /* These are running, and get requests. */
     uint64_t minimum_ns, limit_ns;
-    bool is_partition, is_mild;
+    bool is_partition, is_fixed;
 };
 
 enum steady_wait {

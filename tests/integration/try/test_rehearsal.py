@@ -81,3 +81,13 @@ def test_writes_that_vanish_without_a_fault_get_one_row():
     row = json.loads(Path('out/try.json').read_text())['rows'][0]
     assert row['fault'] == 'no fault' and list(row['findings']) == ['no acknowledged write lost']
     assert not has_injected_fault()
+
+
+def test_evicted_keys_are_not_blamed_on_the_fault():
+    evicts = 'len(data) < 100 or [data.pop(key) for key in list(data)[:-100]] or True'
+    Path('server.py').write_text(SERVER.format(stores=evicts, page='values'))
+    Path('Procfile').write_text('db: python3 server.py\nworker: sleep 600\n')
+    rows = sever(FAIL, 'try', *WRITE, *READ, '--only', 'isolate worker', '--for', '25s', '--json',
+                 'Procfile')['rows']
+    assert [(row['fault'], list(row['findings'])) for row in rows] == \
+        [('no fault', ['no acknowledged write lost']), ('isolate worker', [])]

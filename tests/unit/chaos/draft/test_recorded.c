@@ -1,3 +1,5 @@
+#include <string.h>
+
 #include "tests/lib/test.h"
 
 #include "chaos/draft/recorded.h"
