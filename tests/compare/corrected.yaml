@@ -153,3 +153,8 @@
   defect: >-
     The test demands that a check which always fails is blamed on the fault, because a read-only
     home directory changed its message in the control run.
+
+- releases: [1ecc059a, 6fa201c5]
+  jobs: ["*::test_init_lets_no_migration_change_a_file_outside_the_copy"]
+  subject: verdict
+  defect: The test demands that /etc is read-only, although a private copy protects it as well.

@@ -107,13 +107,16 @@ def test_init_lets_no_migration_reach_a_service_of_the_host():
 
 
 def test_init_lets_no_migration_change_a_file_outside_the_copy():
-    Path('migrate.py').write_text('''if 1:
-        import os
-        assert all(os.statvfs(path).f_flag & os.ST_RDONLY for path in ('/etc', '/usr', '/var/log'))
+    paths = [f'{top}/sever-migration-{os.getpid()}' for top in ('/etc', '/usr', '/var/log')]
+    Path('migrate.py').write_text(f'''if 1:
+        import contextlib
+        for path in {paths}:
+            with contextlib.suppress(OSError):
+                open(path, 'w')
         open('migrated', 'w')''')
     Path('Procfile').write_text(f'db: {REDIS}\nrelease: python3 migrate.py\n')
     assert init('Procfile')['cluster']['jobs'] == ['release']
-    assert not Path('migrated').exists()
+    assert not any(map(os.path.exists, ['migrated', *paths]))
 
 
 def test_a_read_only_store_gets_no_client():

@@ -13,7 +13,9 @@ experiment:
   "cluster: {network: localhost, command: ./server, nodes: {n1: 7001}}\nworkload: {}\n@":
     - 'probes: {home: {get: "http://localhost:{port}/"}}'
   "cluster: {network: localhost, command: ./server, @}\nworkload: {}": ['nodes: {n1: 7001, n2: 7002}']
-  "cluster: {network: localhost, command: ./server, nodes: {n1: 7001}, @}\nworkload: {}": ['data: .']
+  "cluster: {network: localhost, command: ./server, nodes: {n1: 7001}, @}\nworkload: {}": ['data: .', 'secrets: [NAME]']
+  "cluster: {network: localhost, command: ./server, nodes: {n1: 7001}, secrets: [@]}\nworkload: {}": [API_TOKEN]
+  "cluster: {network: localhost, command: ./server, nodes: {n1: 7001}, allow: ['@']}\nworkload: {}": ['localhost:5432']
   "cluster: {network: localhost, command: ./server, nodes: {n1: 7001}, data: @}\nworkload: {}": ['{n1: data/1}']
   "cluster: {network: adopt, @}\nworkload: {}":
     ['adopt: PROJECT', 'adopt: [CONTAINER, ...]', 'adopt: [n1=%s, ...]']
@@ -147,4 +149,4 @@ prose:
   These words follow "such as" or the like in a message, but are not input for Sever:
     [in that shell, a test suite, a leak, a lock, a stock or a quota, the path, Maelstrom, curl, sudo, /tmp, /shutdown,
      '`sever wrap`', '-f, --foreground or --daemonize no', seed-N of a search, '!!str', docker exec, latency or loss,
-     "'kill' with 'for'"]
+     plain curl, "'kill' with 'for'"]
