@@ -113,7 +113,7 @@
     The release did a needless control run because a link was silent. The member exists only after
     a control run.
 
-- releases: [01ee7725, 5f94860a, 6bd68a7d, 1ecc059a]
+- releases: [01ee7725, 5f94860a, 6bd68a7d, 1ecc059a, 6fa201c5]
   jobs: ["*/test_init::every_experiment_refers_to_the_schema_beside_it"]
   subject: verdict
   defect: The test demands that no key is added to the schema of experiments.

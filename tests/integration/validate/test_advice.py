@@ -132,7 +132,10 @@ def test_every_suggested_mix_is_valid() -> None:
 
 
 @pytest.mark.parametrize('kind', VALIDATORS)
-def test_the_listed_examples_are_valid(kind: str, programs: None) -> None:
+def test_the_listed_examples_are_valid(kind: str, programs: None,
+                                       monkeypatch: pytest.MonkeyPatch) -> None:
+    for secret in 'NAME', 'API_TOKEN':
+        monkeypatch.setenv(secret, 'example')
     Path('mydb.yaml').write_text('from: etcd\n')
     errors = []
     for context, examples in EXAMPLES[kind].items():
