@@ -27,14 +27,14 @@ struct load {
     const struct check_silent_links *silent;
     const struct experiment *experiment;
     struct real_cluster *cluster;
-    bool is_wrapped; /* The steps arrive from outside, and the user ends the load. */
+    bool has_read_writes; /* as in struct audit_setup */
+    bool is_wrapped;      /* The steps arrive from outside, and the user ends the load. */
     /* This implements the audit's operation of the same name. */
     void (*find_failures)(void *owner, bool *has_failed);
     void *owner;
     struct run_watch *watch;                                            /* This may be NULL. */
     struct threads *clients, *probes[EXPERIMENT_PROBES_MAX];            /* NULL unless they run */
     struct pace_limits client_pace, probe_paces[EXPERIMENT_PROBES_MAX]; /* They start with these. */
-    bool has_read_writes; /* as in struct audit_setup */
     struct load_tally tallies[EXPERIMENT_PROBES_MAX];
     uint64_t start_ns; /* when the clients and the probes began */
     struct history history, probe_history;
@@ -45,10 +45,9 @@ struct load {
     /* These describe the moment at which the command's traffic was last read. */
     uint64_t sampled_ns, traffic, significant;
     uint64_t traffic_by_node[EXPERIMENT_NODES_MAX];
-    bool needs_significant;
     node_set closed_nodes; /* Any traffic for these nodes counts, even a refused attempt. */
     size_t changes;        /* This counts the periods and the completed steps. */
-    bool faulty, is_draining;
+    bool needs_significant, faulty, is_draining;
     bool met_step;               /* A step began before the command ended. */
     struct error broken_command; /* It says why the command's failure is not a finding. */
     uint64_t probe_traffic;      /* the traffic of the probes' clients before the probes started */
