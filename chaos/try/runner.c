@@ -84,8 +84,8 @@ static struct active_run *find_run(struct runner *runner, uint64_t number)
     return run;
 }
 
-/* Returns the row that the run is playing or auditing. Every active run has one. */
-static struct try_row *find_present_row(const struct trial *trial, const struct active_run *run)
+/* Returns the row that the run is playing or auditing, or NULL. */
+static struct try_row *find_open_row(const struct trial *trial, const struct active_run *run)
 {
     for (size_t i = 0; i < trial->row_count; i++) {
         struct try_row *row = &trial->rows[i];
@@ -93,6 +93,14 @@ static struct try_row *find_present_row(const struct trial *trial, const struct 
             return row;
     }
     return NULL;
+}
+
+/* Every active run has such a row, because its last one is held until the verdict. */
+static struct try_row *find_present_row(const struct trial *trial, const struct active_run *run)
+{
+    struct try_row *row = find_open_row(trial, run);
+    assert(row);
+    return row;
 }
 
 static void release_rows(struct trial *trial, const struct active_run *run)
@@ -196,7 +204,7 @@ static void read_effects(struct runner *runner, struct active_run *run)
         row_take_effect(row, json_array_get(effects, run->effects++));
         if (!row_has_ended_well(row) || run->effects == run->watch->last_episode)
             release_rows(trial, run);
-        row->is_held = !find_present_row(trial, run);
+        row->is_held = !find_open_row(trial, run);
         runner->has_started = true;
         output_print_rows(trial);
         if (number_of(row->effect, "writes_missing"))
