@@ -92,12 +92,11 @@ static void stop_processes(struct stop *stop, enum launcher_scope scope, int num
     text_free(&names);
 }
 
-/* A shell runs a trap only after the command in its foreground has ended, which may be a node. */
-static void await_traps(struct stop *stop)
+static void await_launcher(struct stop *stop, uint64_t timeout_ns)
 {
     struct text names = {0};
     text_append(&names, "the launcher");
-    begin_wait(stop, STOP_TIMEOUT_NS);
+    begin_wait(stop, timeout_ns);
     while (discovery_launcher_runs(stop->cluster, &(int){0}) && keep_waiting(stop, &names))
         continue;
     text_free(&names);
@@ -111,13 +110,17 @@ static void stop_localhost(struct stop *stop, const struct experiment_cluster *s
         stop_processes(stop, LAUNCHER_FOREGROUND, SIGINT, STOP_TIMEOUT_NS);
     else if (!is_shell)
         stop_processes(stop, LAUNCHER_SCRIPTS, number, SHORT_TIMEOUT_NS);
+    /* The exit of the launcher is reported a moment after its process has ended. */
+    if (!is_shell && launcher_signal(stop->cluster, LAUNCHER_WORKERS, 0) > 0)
+        await_launcher(stop, NS_PER_S);
     if (!discovery_launcher_runs(stop->cluster, &(int){0}))
         stop_processes(stop, LAUNCHER_WORKERS, SIGTERM, STOP_TIMEOUT_NS);
     stop_nodes(stop, ~section->non_voters);
     stop_nodes(stop, section->non_voters);
     if (is_shell) /* An interactive shell ignores SIGTERM. */
         launcher_signal(stop->cluster, LAUNCHER_SCRIPTS, SIGHUP);
-    await_traps(stop);
+    /* A shell runs a trap only after its foreground command has ended, which may be a node. */
+    await_launcher(stop, STOP_TIMEOUT_NS);
     stop_processes(stop, LAUNCHER_OTHERS, SIGTERM, SHORT_TIMEOUT_NS);
 }
 
