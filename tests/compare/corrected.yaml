@@ -107,7 +107,7 @@
     postponing the restart that the timeline demands.
 
 - releases: [01ee7725]
-  jobs: [healthy/finished-transfer/*]
+  jobs: [healthy/finished-transfer/*, healthy/fenced-master/*]
   subject: member .control
   defect: >-
     The release did a needless control run because a link was silent. The member exists only after
