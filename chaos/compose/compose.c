@@ -12,6 +12,7 @@
 #include "chaos/compose/program.h"
 #include "chaos/compose/secret_files.h"
 #include "chaos/compose/translate/translate.h"
+#include "chaos/draft/first.h"
 #include "chaos/experiment/document.h"
 #include "chaos/experiment/experiment.h"
 #include "proxy/base/json_text.h"
@@ -103,26 +104,6 @@ void compose_append_key(const char *file, const char *path, json_t *side, struct
     }
 }
 
-void compose_append_experiment(const char *key, struct text *out)
-{
-    text_append(out,
-                "# This experiment injects random faults into the services of a Compose file.\n"
-                "# Their health checks and published HTTP ports are the probes. See IMAGES.md.\n"
-                "name: compose\n"
-                "cluster:\n"
-                "  compose: %s\n"
-                "nemesis:\n"
-                "  interval: 1s   # Use about the time that your system needs to fail over.\n"
-                "  # To find services that resolve a name only once, also change addresses:\n"
-                "  # faults: [kill, pause, new-address]\n"
-                "# A service has at least 100s to recover. A lower limit speeds up shrinking.\n"
-                "# audit: {within: 15s}\n"
-                "expect:\n"
-                "  - serves again\n"
-                "  - no node crashes\n",
-                key);
-}
-
 void compose_replace_text(const char *file, struct text *text)
 {
     if (!compose_recognizes(text))
@@ -131,7 +112,7 @@ void compose_replace_text(const char *file, struct text *text)
     struct text key = {0};
     compose_append_key(real ?: file, basename(real ?: file), NULL, &key);
     text_clear(text);
-    compose_append_experiment(text_get(&key), text);
+    first_append_stack(text_get(&key), NULL, 0, text);
     text_free(&key);
     free(real);
 }

@@ -20,8 +20,6 @@ json_t *compose_load_side_services(const char *file, const struct experiment_wor
  * `file` is the path by which Sever can open it now. The services of `side`, which may be NULL, are
  * left out. Each reason that is not null follows the value in a comment. */
 void compose_append_key(const char *file, const char *path, json_t *side, struct text *out);
-/* Appends the first experiment for a Compose file, with that value. */
-void compose_append_experiment(const char *key, struct text *out);
 /* If `text` is that of a Compose file, replaces it with the first experiment for that file. */
 void compose_replace_text(const char *file, struct text *text);
 

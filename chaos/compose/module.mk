@@ -1,1 +1,1 @@
-$(eval $(call module,chaos/compose,proxy/base chaos/compose/translate chaos/experiment,jansson))
+$(eval $(call module,chaos/compose,proxy/base chaos/compose/translate chaos/draft chaos/experiment,jansson))

@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "chaos/driver/calibration/target.h"
 #include "chaos/experiment/shell.h"
 #include "proxy/base/address.h"
 #include "proxy/base/json_text.h"
@@ -68,16 +69,6 @@ static struct destination find_destination(const struct request_choice *choice, 
     return own;
 }
 
-/* Returns the length of the name of this host with which the text begins, or 0. */
-static size_t measure_own_host(const char *text)
-{
-    static const char *const hosts[] = {"localhost", "127.0.0.1", "0.0.0.0", "[::1]"};
-    for (size_t i = 0; i < sizeof(hosts) / sizeof(hosts[0]); i++)
-        if (begins_with(text, hosts[i]) && strchr(":/ '\"", text[strlen(hosts[i])]))
-            return strlen(hosts[i]);
-    return 0;
-}
-
 /* Each of these three functions adapts the start of the text, and returns how much it has used. */
 static size_t adapt_port(const struct request_choice *choice, const char *text, node_set *named,
                          struct text *out)
@@ -95,7 +86,7 @@ static size_t adapt_host(const struct request_choice *choice, const char *text, 
                          struct text *out)
 {
     enum { HTTP_PORT = 80 };
-    size_t length = measure_own_host(text);
+    size_t length = target_measure_local_host(text);
     if (!length || choice->section->localhost)
         return 0;
     unsigned long port = text[length] == ':' ? strtoul(text + length + 1, NULL, 10) : 0;
@@ -212,7 +203,7 @@ static json_t *encode_check(const struct request_choice *choice, const char *com
 static unsigned long find_local_port(const char *command)
 {
     for (const char *at = command; *at; at++) {
-        size_t length = measure_own_host(at);
+        size_t length = target_measure_local_host(at);
         if (length && at[length] == ':')
             return strtoul(at + length + 1, NULL, 10);
     }

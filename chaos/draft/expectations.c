@@ -62,6 +62,25 @@ json_t *expectations_for_store(enum loss_rule loss)
     return list;
 }
 
+json_t *expectations_for_stack(void)
+{
+    json_t *list = json_array();
+    add_finding(list, FINDING_OUTAGE, false);
+    add_finding(list, FINDING_CRASH, false);
+    return list;
+}
+
+json_t *expectations_for_workers(const struct experiment_cluster *section, node_set workers)
+{
+    json_t *list = json_array();
+    if (workers)
+        ADD(list, "# Traffic proves less than a job, because a heartbeat is traffic too.");
+    for (; workers; workers &= workers - 1)
+        ADD(list, "# - traffic resumes from %s within 30s",
+            section->nodes[node_set_first(workers)]);
+    return list;
+}
+
 json_t *expectations_for_command(void)
 {
     json_t *list = json_array();

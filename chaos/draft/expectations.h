@@ -25,6 +25,9 @@ struct first_basis {
 json_t *expectations_for_localhost(const struct first_basis *basis);
 /* An empty list leaves the store of a Compose file with the defaults of its workload. */
 json_t *expectations_for_store(enum loss_rule loss);
+json_t *expectations_for_stack(void);
+/* These are only suggestions, in comments. */
+json_t *expectations_for_workers(const struct experiment_cluster *section, node_set workers);
 json_t *expectations_for_command(void);
 
 /* ---- sever wrap ------------------------------------------------------------------------------ */

@@ -17,31 +17,48 @@ void first_append_names(const struct experiment_cluster *section, node_set nodes
     }
 }
 
-void first_suggest_workers(const struct experiment_cluster *section, node_set workers,
-                           bool has_probes, struct text *text)
+static void suggest_job(const struct experiment_cluster *section, node_set workers, bool has_probes,
+                        struct text *out)
 {
-    const char *expect = strstr(text_get(text), "\nexpect:\n");
-    struct text out = {0};
-    assert(expect);
-    if (!workers)
-        return;
-    text_append_bytes(&out, text->data, (size_t)(expect - text->data));
     text_append(
-        &out,
-        "\n%s"
+        out,
+        "%s"
         "#   # Only a finished job proves that a worker works. Write a script that submits\n"
         "#   # one to the named worker, awaits its result, and then exits with status 0.\n"
         "#   job: {shell: \"./submit-and-await-job {name}\", nodes: [",
         has_probes ? "" : "# probes:\n");
-    first_append_names(section, workers, false, &out);
-    text_append(&out, "]%s, every: 2s, timeout: 10s}%s",
-                workers & section->clientless ? ", on_node: true" : "", expect);
-    text_append(&out, "  # Traffic proves less than a job, because a heartbeat is traffic too.\n");
-    for (size_t i = 0; i < section->node_count; i++)
-        if (node_set_has(workers, i))
-            text_append(&out, "  # - traffic resumes from %s within 30s\n", section->nodes[i]);
-    text_free(text);
-    *text = out;
+    first_append_names(section, workers, false, out);
+    text_append(out, "]%s, every: 2s, timeout: 10s}\n",
+                workers & section->clientless ? ", on_node: true" : "");
+}
+
+void first_append_checks(const struct experiment_cluster *section, node_set workers,
+                         bool has_probes, json_t *expectations, struct text *out)
+{
+    assert(json_array_size(expectations) > 0);
+    if (workers)
+        suggest_job(section, workers, has_probes, out);
+    draft_yaml_append_phrases("expect", expectations, out);
+    draft_yaml_append_phrases(NULL, expectations_for_workers(section, workers), out);
+}
+
+void first_append_stack(const char *compose, const struct experiment_cluster *section,
+                        node_set workers, struct text *out)
+{
+    text_append(out,
+                "# This experiment injects random faults into the services of a Compose file.\n"
+                "# Their health checks and published HTTP ports are the probes. See IMAGES.md.\n"
+                "name: compose\n"
+                "cluster:\n"
+                "  compose: %s\n"
+                "nemesis:\n"
+                "  interval: 1s   # Use about the time that your system needs to fail over.\n"
+                "  # To find services that resolve a name only once, also change addresses:\n"
+                "  # faults: [kill, pause, new-address]\n"
+                "# A service has at least 100s to recover. A lower limit speeds up shrinking.\n"
+                "# audit: {within: 15s}\n",
+                compose);
+    first_append_checks(section, workers, false, expectations_for_stack(), out);
 }
 
 /* ---- the store of a stack -------------------------------------------------------------------- */

@@ -33,15 +33,19 @@ void first_describe_store(const struct first_store *store, struct text *out);
 /* `compose` is the value of that key of the cluster. */
 void first_append_store(const struct first_store *store, const char *compose, struct text *out);
 
+/* Appends the experiment for a whole Compose file. Without workers, `section` may be NULL. */
+void first_append_stack(const char *compose, const struct experiment_cluster *section,
+                        node_set workers, struct text *out);
+
 /* Appends the experiment for a command that starts one node. `client` has the client's lines. */
 void first_append_command(const char *name, json_t *cluster, const char *client, struct text *out);
 
 /* Appends the names of the nodes, with a comma and a space between them. */
 void first_append_names(const struct experiment_cluster *section, node_set nodes, bool quotes,
                         struct text *out);
-/* Suggests checks for the workers in the text of an experiment that ends with its list `expect`. If
- * it has a key `probes` in a comment, that must directly precede the list. */
-void first_suggest_workers(const struct experiment_cluster *section, node_set workers,
-                           bool has_probes, struct text *text);
+/* Ends an experiment with the expectations, which it frees, and suggests checks for the workers.
+ * `has_probes` means that the text so far ends with the section `probes`, perhaps as a comment. */
+void first_append_checks(const struct experiment_cluster *section, node_set workers,
+                         bool has_probes, json_t *expectations, struct text *out);
 
 #endif

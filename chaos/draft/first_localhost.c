@@ -154,12 +154,16 @@ static void append_experiment(const struct first_localhost *draft, struct text *
     if (has_single_server_store(draft) && has_workload(draft))
         text_append(out, "audit: {replicated: false}\n");
     append_requests(draft, out);
+}
+
+static json_t *choose_expectations(const struct first_localhost *draft)
+{
     unsigned loss_facts = has_workload(draft) ? loss_facts_of(draft->facts) : LOSS_UNCHECKED;
     const struct first_basis basis = {.loss = loss_decide(LOSS_IN_INIT, loss_facts),
                                       .has_template = draft->client != NULL,
                                       .has_roles = draft->has_roles,
                                       .has_requests = first_has_requests(draft)};
-    draft_yaml_append_phrases("expect", expectations_for_localhost(&basis), out);
+    return expectations_for_localhost(&basis);
 }
 
 node_set first_append_localhost(const struct first_localhost *draft,
@@ -172,6 +176,6 @@ node_set first_append_localhost(const struct first_localhost *draft,
         workers &= section->clientless;
     append_experiment(draft, out);
     bool has_probes = needs_probe(draft) || json_object_get(draft->facts->sections, "probes");
-    first_suggest_workers(section, workers, has_probes, out);
+    first_append_checks(section, workers, has_probes, choose_expectations(draft), out);
     return workers;
 }

@@ -49,7 +49,7 @@ static int read_compose_file(const struct cluster_options *options, struct exper
         *side = choose_left_out(options);
         compose_append_key(real ?: file, basename(real ?: file), *side, &key);
         text_clear(&text);
-        compose_append_experiment(text_get(&key), &text);
+        first_append_stack(text_get(&key), NULL, 0, &text);
         code = project_parse(&(struct run_options){.file = file}, &text, parsed, error);
     }
     free(real);
@@ -110,9 +110,8 @@ static void compose_files(const char *file, const char *directory, json_t *side,
     char *real = realpath(file, NULL), *relative = project_make_relative(real ?: file, directory);
     compose_append_key(real ?: file, relative, side, &key);
     text_append(&files[0].name, "chaos.yaml");
-    compose_append_experiment(text_get(&key), &files[0].content);
-    first_suggest_workers(&stores->experiment->cluster, init_workers_of_compose(stores->experiment),
-                          false, &files[0].content);
+    first_append_stack(text_get(&key), &stores->experiment->cluster,
+                       init_workers_of_compose(stores->experiment), &files[0].content);
     for (size_t i = 0; i < stores->count; i++) {
         text_append(&files[1 + i].name, "chaos-%s.yaml",
                     stores->experiment->cluster.nodes[node_set_first(stores->items[i].nodes)]);

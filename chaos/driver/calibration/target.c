@@ -11,22 +11,25 @@ static bool is_in_word(char character)
     return isalnum((unsigned char)character) || character == '.' || character == '_';
 }
 
-/* Returns the length of a word, or 1 for any other character. */
+size_t target_measure_local_host(const char *text)
+{
+    static const char *const hosts[] = {"localhost", "127.0.0.1", "0.0.0.0", "[::1]"};
+    for (size_t i = 0; i < sizeof(hosts) / sizeof(hosts[0]); i++) {
+        size_t length = strlen(hosts[i]);
+        if (strncmp(text, hosts[i], length) == 0 && !is_in_word(text[length]) &&
+            text[length] != '-')
+            return length;
+    }
+    return 0;
+}
+
+/* Returns the length of a host or a word, or 1 for any other character. */
 static size_t token_length(const char *text)
 {
-    size_t length = 0;
+    size_t length = target_measure_local_host(text);
     while (is_in_word(text[length]))
         length++;
     return length ? length : 1;
-}
-
-static bool is_local_host(const char *token)
-{
-    static const char *const hosts[] = {"localhost", "127.0.0.1", "0.0.0.0"};
-    for (size_t i = 0; i < sizeof(hosts) / sizeof(hosts[0]); i++)
-        if (token_length(token) == strlen(hosts[i]) && !strncmp(token, hosts[i], strlen(hosts[i])))
-            return true;
-    return false;
 }
 
 /* Returns 0 unless the token is a port number. */
@@ -44,7 +47,7 @@ static uint16_t read_port(const char *token)
 static uint16_t find_server_port(const char *token, const struct target_cluster *cluster)
 {
     const char *next = token + token_length(token);
-    if (cluster->has_addresses && is_local_host(token) && *next == ':')
+    if (cluster->has_addresses && target_measure_local_host(token) && *next == ':')
         return read_port(next + 1);
     for (size_t i = 0; i < cluster->port_count; i++)
         if (cluster->ports[i] == read_port(token))
@@ -80,7 +83,7 @@ char *target_adapt(const char *template, const struct target_cluster *cluster)
     bool needs_address = cluster->has_addresses && !strstr(template, "{address");
     struct text out = {0};
     for (const char *at = template; *at; at += token_length(at)) {
-        if (needs_address && is_local_host(at))
+        if (needs_address && target_measure_local_host(at))
             text_append(&out, "{address}");
         else if (fixed && read_port(at) == fixed)
             text_append(&out, "{port}");

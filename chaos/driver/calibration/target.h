@@ -19,4 +19,7 @@ char *target_adapt(const char *template, const struct target_cluster *cluster);
 /* Returns whether the template has a variable that differs between nodes. */
 bool target_selects_node(const char *template);
 
+/* Returns the length of the name of this machine with which the text begins, or 0. */
+size_t target_measure_local_host(const char *text);
+
 #endif

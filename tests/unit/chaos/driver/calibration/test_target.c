@@ -32,6 +32,8 @@ static void localhost_becomes_the_address_of_a_container(void **state)
     (void)state;
     check(true, "curl http://localhost:8081/{key}", "curl http://{address}:{port}/{key}");
     check(true, "client -h 127.0.0.1 -p {port}", "client -h {address} -p {port}");
+    check(true, "curl http://[::1]:8081/{key}", "curl http://{address}:{port}/{key}");
+    check(true, "client --config localhost-test", NULL);
     check(true, "curl -H 'Host: localhost' {address}:7001", NULL);
 }
 
