@@ -40,6 +40,12 @@ void plan_add_steps_for_any_leader(const struct trial *trial, const struct try_r
 int try_file_write(const struct trial *trial, struct try_file *file, int directory_fd,
                    const char *directory, struct draft_secrets *secrets, struct error *error);
 
+/* ---- random.c -------------------------------------------------------------------------------- */
+
+#define TRY_RANDOM_NAME "random"
+
+int random_save(const struct trial *trial, struct draft_secrets *secrets, struct error *error);
+
 /* ---- rows.c ---------------------------------------------------------------------------------- */
 
 void row_take_effect(struct try_row *row, json_t *effect);

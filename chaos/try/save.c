@@ -8,8 +8,6 @@
 #include "chaos/run/directory.h"
 #include "chaos/try/internal.h"
 
-#define SEARCH_NAME "random"
-
 /* Each test has a range of the faults. Which node leads differs between runs, so a fault can also
  * show the findings of similar ones. Those are the second range. */
 static const struct test {
@@ -103,42 +101,13 @@ static int save_test(struct trial *trial, const struct test *test, struct draft_
     return 0;
 }
 
-/* Random faults are limited to the kinds that have had a verdict. */
-static int save_search(const struct trial *trial, struct draft_secrets *secrets,
-                       struct error *error)
-{
-    static const struct test kinds[] = {{"partition", .first = TRY_ISOLATE, .last = TRY_ONE_WAY},
-                                        {"pause", .first = TRY_PAUSE, .last = TRY_PAUSE},
-                                        {"kill", .first = TRY_KILL_ALL, .last = TRY_KILL_ALL}};
-    struct try_file file = {
-        .name = SEARCH_NAME,
-        .comment = "Each seed draws other faults. To search: sever run random.yaml --search 20",
-        .is_portable = true};
-    struct text nemesis = {0};
-    for (size_t k = 0; k < sizeof(kinds) / sizeof(kinds[0]); k++) {
-        bool was_played = false;
-        for (size_t i = 0; i < trial->row_count; i++)
-            was_played |= belongs_to(&kinds[k], &trial->rows[i]);
-        if (was_played)
-            text_append(&nemesis, "%s%s", nemesis.length ? ", " : "{faults: [", kinds[k].name);
-    }
-    if (!nemesis.length)
-        return 0;
-    text_append(&nemesis, "], interval: 1s}");
-    file.nemesis = text_get(&nemesis);
-    note_known_failures(trial, TRY_ISOLATE, TRY_KILL_ALL, &file);
-    int code = try_file_write(trial, &file, trial->save_fd, trial->options.save, secrets, error);
-    text_free(&nemesis);
-    return code;
-}
-
 int try_save(struct trial *trial, struct error *error)
 {
     struct draft_secrets secrets = {0};
     int code = 0;
     for (size_t i = 0; code == 0 && i < TESTS; i++)
         code = save_test(trial, &tests[i], &secrets, error);
-    code = code ?: save_search(trial, &secrets, error);
+    code = code ?: random_save(trial, &secrets, error);
     saved_secrets_print(&secrets, "the saved tests");
     draft_secrets_free(&secrets);
     return code;
@@ -163,7 +132,7 @@ int try_open_tests(const char *directory, struct error *error)
 {
     for (size_t i = 0; i <= TESTS; i++) {
         char name[32];
-        snprintf(name, sizeof(name), "%s.yaml", i < TESTS ? tests[i].name : SEARCH_NAME);
+        snprintf(name, sizeof(name), "%s.yaml", i < TESTS ? tests[i].name : TRY_RANDOM_NAME);
         if (directory_holds(directory, name))
             return error_set_at(
                 error, -EEXIST, "--save",
