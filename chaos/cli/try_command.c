@@ -32,6 +32,11 @@ struct try_arguments {
 static const struct option_row try_options[] = {
     {"--save", "DIR", "Keep the faults as tests in this directory.", option_read_nonempty,
      AT(trial.save)},
+    {"--time", "TIME",
+     "After the table, search with random faults until this time is over or there is a new "
+     "finding. Shrinking that finding may take as long again, but at most 5m.",
+     option_read_duration, AT(trial.search_ns), .minimum = NS_PER_S},
+    VIRTUAL_OPTION_ROWS(offsetof(struct try_arguments, trial.virtual)),
     {"--for", "TIME",
      "The length of each partition, and the longest wait for a failover after a pause or kill. By "
      "default, a fault lasts until the cluster has reacted, up to 90s.",
@@ -79,6 +84,17 @@ static const struct command_line try_line = {
     .rest_name = "the launcher",
 };
 
+static int check_virtual(const struct try_arguments *arguments, struct error *error)
+{
+    bool reaches_out = arguments->allowed_count || arguments->allows_real_data;
+    if (arguments->trial.virtual.is_requested && reaches_out)
+        return error_set_at(error, -EINVAL,
+                            arguments->allowed_count ? "--allow" : "--allow-real-data",
+                            "a cluster in virtual time can neither reach other servers nor change "
+                            "real data: omit this option or --virtual");
+    return try_check_virtual(&arguments->trial.virtual, error);
+}
+
 static int parse(int argc, char **argv, struct try_arguments *arguments, struct error *error)
 {
     struct cluster_options *cluster = &arguments->cluster;
@@ -99,6 +115,7 @@ static int parse(int argc, char **argv, struct try_arguments *arguments, struct 
     cluster->command_count = words.rest_count;
     cluster->localhost = !cluster->file;
     code = localhost_check_options(cluster, error) ?: request_options_check(cluster, error);
+    code = code ?: check_virtual(arguments, error);
     if (code < 0 || !cluster->file)
         return code;
     if (access(cluster->file, F_OK) < 0)
@@ -127,6 +144,7 @@ static int survey(struct try_arguments *arguments, struct trial *trial, struct e
     options.directory = text_get(&directory);
     options.show_progress = show_progress;
     options.context = trial;
+    options.is_for_guests = trial->options.virtual.is_requested;
     options.rehearses = true;
     options.timeout_ns = arguments->request_timeout_ns;
     options.reach = arguments->allows_real_data ? SURVEY_REACH_OPEN : SURVEY_REACH_CLOSED;
@@ -137,6 +155,8 @@ static int survey(struct try_arguments *arguments, struct trial *trial, struct e
     const json_t *warnings = trial->facts.warnings;
     for (size_t i = 0; i < json_array_size(warnings); i++)
         json_object_set_new(trial->warnings, json_text(json_array_get(warnings, i)), json_true());
+    if (code == 0 && options.is_for_guests) /* A guest keeps all changes in its memory. */
+        return try_use_virtual_time(trial, error);
     const char *outside = trial->facts.outside;
     if (code == 0 && *outside && !arguments->allows_real_data)
         return error_set(error, -EPERM,
@@ -171,6 +191,8 @@ static int perform(struct try_arguments *arguments, struct trial *trial, struct 
         return code;
     try_print_cluster(trial);
     try_run(trial);
+    if (trial->options.search_ns && !trial->error.length)
+        try_search(trial);
     bool has_rows = !trial->error.length || trial->is_interrupted;
     return trial->options.save && has_rows ? try_save(trial, error) : 0;
 }

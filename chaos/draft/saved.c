@@ -44,7 +44,11 @@ void draft_append_try_file(const struct cluster_facts *facts, const struct try_f
                     units_format_duration(file->timeline.next_ns, duration),
                     text_get(&file->timeline.steps));
     draft_yaml_append_phrases("expect", expectations_for_table(&file->basis), out);
-    json_t *known = expectations_list_known(&file->basis);
+    draft_append_known_failures(expectations_list_known(&file->basis), out);
+}
+
+void draft_append_known_failures(json_t *known, struct text *out)
+{
     if (json_array_size(known))
         text_append(
             out, "# These failures are known. Remove each line once you have fixed its cause.\n");

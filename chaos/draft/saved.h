@@ -27,5 +27,7 @@ struct try_file {
 };
 void draft_append_try_file(const struct cluster_facts *facts, const struct try_file *file,
                            struct text *out);
+/* Appends the key `expected` with these phrases, and releases them. */
+void draft_append_known_failures(json_t *known, struct text *out);
 
 #endif

@@ -33,9 +33,10 @@ struct search {
     const struct run_options *options;
     const struct cluster_mode_type *mode;
     search_seed_fn *run_seed;
-    uint64_t first_seed, limit; /* At most `limit` seeds are tried. */
-    uint64_t awaited_seed;      /* the lowest seed whose result has not been taken */
-    uint64_t unstarted;         /* This many seeds in a row had a broken test, or no operation. */
+    const struct search_caller *caller; /* This may be NULL. */
+    uint64_t first_seed, limit;         /* At most `limit` seeds are tried. */
+    uint64_t awaited_seed;              /* the lowest seed whose result has not been taken */
+    uint64_t unstarted; /* This many seeds in a row had a broken test, or no operation. */
     uint64_t began_ns, progress_ns;
     struct totals totals;
     struct seed_log log;
@@ -126,6 +127,8 @@ static bool take_seed(void *argument, struct child_result *result)
                        (verdict_unproved_parts(&result->run) ||
                         (!result->run.control && verdict_open_suspects(&result->run)));
     bool counts = (!search->has_ended && !result->cancelled) || (real && failed && !is_doubtful);
+    const struct search_caller *caller = search->caller;
+    bool is_wanted = counts && caller && caller->take(caller->context, &result->run);
     bool keep = counts && totals_add(&search->totals, &result->run);
     bool is_broken =
         outcome == VERDICT_CANNOT_RUN && result->run.run_error_cause == CAUSE_BROKEN_TEST;
@@ -134,18 +137,19 @@ static bool take_seed(void *argument, struct child_result *result)
         search->unstarted = has_started ? 0 : search->unstarted + 1;
         seed_log_add(&search->log, &result->run, search->totals.shows_last);
     }
-    if (keep) {
+    if (keep && !caller) {
         if (result->errors.length)
             run_context_show_progress(search->context, NULL, 0);
         fputs(text_get(&result->errors), stderr);
     }
-    if (real && !keep)
+    if (real && !keep && !is_wanted)
         discard_files(search->context, seed);
     search->gave_up |= is_hopeless(search);
     search->is_test_broken |= counts && search->limit > search->totals.seeds.count &&
                               verdict_proves_test_broken(&search->totals.seeds, &result->run);
     search->has_ended |=
         search->gave_up || search->is_test_broken || (failed && !search->options->keep_going);
+    search->has_ended |= is_wanted;
     if (counts && !search->has_ended && has_broken_cluster(search, &result->run))
         search->has_ended = search->is_cluster_broken = true;
     return !search->has_ended;
@@ -156,7 +160,7 @@ static void show_progress(void *argument)
     struct search *search = argument;
     const struct run_options *options = search->options;
     uint64_t now_ns = monotonic_now_ns();
-    if (now_ns < search->progress_ns)
+    if (now_ns < search->progress_ns && !search->caller)
         return;
     char limit[UNITS_TEXT_MAX];
     struct text line = {0};
@@ -169,8 +173,11 @@ static void show_progress(void *argument)
     text_append(&line, ": ");
     totals_append_counts(&search->totals, &line);
     text_append(&line, "; seed %" PRIu64 " is running", search->awaited_seed);
-    search->progress_ns = now_ns + run_context_show_progress(search->context, text_get(&line),
-                                                             now_ns - search->began_ns);
+    if (search->caller)
+        search->caller->show_progress(search->caller->context, text_get(&line));
+    else
+        search->progress_ns = now_ns + run_context_show_progress(search->context, text_get(&line),
+                                                                 now_ns - search->began_ns);
     text_free(&line);
 }
 
@@ -290,7 +297,8 @@ static struct run_result choose(const struct search *search)
     return unchecked;
 }
 
-struct run_result search_seeds(struct run_context *context, search_seed_fn *run_seed)
+static struct run_result run_seeds(struct run_context *context, search_seed_fn *run_seed,
+                                   const struct search_caller *caller)
 {
     const struct experiment *experiment = &context->experiment;
     const struct run_options *options = &context->options;
@@ -299,6 +307,7 @@ struct run_result search_seeds(struct run_context *context, search_seed_fn *run_
         .options = options,
         .mode = cluster_mode_of(options->mode),
         .run_seed = run_seed,
+        .caller = caller,
         .totals.values = {.draws = experiment->draws, .count = experiment->draw_count},
         .log = seed_log_create(context),
         .first_seed = experiment->seed,
@@ -327,6 +336,11 @@ struct run_result search_seeds(struct run_context *context, search_seed_fn *run_
     return result;
 }
 
+struct run_result search_seeds(struct run_context *context, search_seed_fn *run_seed)
+{
+    return run_seeds(context, run_seed, NULL);
+}
+
 /* ---- the reports ----------------------------------------------------------------------------- */
 
 static void name_page(struct run_context *context)
@@ -352,7 +366,7 @@ static void write_page(struct run_context *context)
 }
 
 /* The seeds have their own directories, so the search adds only its JUnit file and its page. */
-enum verdict_outcome search_publish(struct run_context *context)
+static void write_reports(struct run_context *context)
 {
     struct run_result *result = &context->result;
     struct text junit = {0};
@@ -368,7 +382,30 @@ enum verdict_outcome search_publish(struct run_context *context)
     text_free(&junit);
     if (context->directory)
         write_page(context);
+}
+
+enum verdict_outcome search_publish(struct run_context *context)
+{
+    write_reports(context);
     return run_publish_verdict(context);
+}
+
+int search_for_caller(const struct run_options *options, const struct search_caller *caller,
+                      struct run_result *result, struct error *error)
+{
+    struct run_context context = {0};
+    struct run_options silent = *options;
+    silent.json = silent.is_child = silent.keep_going = true;
+    signals_close(); /* The context opens them again. */
+    int code = run_context_prepare(&context, &silent, error);
+    signals_catch(true);
+    if (code == 0) {
+        context.result = run_seeds(&context, NULL, caller);
+        write_reports(&context);
+        *result = run_result_copy(&context.result);
+    }
+    run_context_free(&context);
+    return code;
 }
 
 /* Shrinking needs a run directory, so it makes one if there is none. */

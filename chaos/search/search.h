@@ -17,6 +17,19 @@ typedef struct run_result search_seed_fn(struct run_context *context, uint64_t s
  * is a real run with its own directory. */
 struct run_result search_seeds(struct run_context *context, search_seed_fn *run_seed);
 
+/* Another command can run a search, and decide which failure ends it. */
+struct search_caller {
+    void *context;
+    /* This receives each seed that counts. If it returns true, the search ends, and keeps the
+     * seed's files. */
+    bool (*take)(void *context, const struct run_result *result);
+    void (*show_progress)(void *context, const char *line);
+};
+/* Searches with real programs, and writes the search's reports, but prints no verdict. It sets
+ * *result as search_seeds does. The caller catches signals. */
+int search_for_caller(const struct run_options *options, const struct search_caller *caller,
+                      struct run_result *result, struct error *error);
+
 /* Adds that summary to a result. `reason` is NULL if the seeds alone have decided the verdict. */
 void search_summarize(struct run_context *context, const struct totals *totals, uint64_t first_seed,
                       const char *reason, struct run_result *result);

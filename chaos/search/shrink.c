@@ -186,11 +186,27 @@ static void print_size(const char *before, const json_t *size, bool is_status)
     text_free(&line);
 }
 
+static void pass_on_progress(const struct shrink *shrink)
+{
+    struct text line = {0};
+    char limit[UNITS_TEXT_MAX];
+    json_t *size = describe(shrink->best);
+    text_append(&line, "shrinking for up to %s; faults left: %" PRIu64,
+                units_format_duration(shrink->setup.time_ns, limit), number_of(size, "faults"));
+    shrink->setup.show_progress(shrink->setup.context, text_get(&line));
+    json_decref(size);
+    text_free(&line);
+}
+
 static void show_progress(void *context)
 {
     struct shrink *shrink = context;
     uint64_t now_ns = monotonic_now_ns();
     char before[80];
+    if (shrink->setup.show_progress) {
+        pass_on_progress(shrink);
+        return;
+    }
     if (shrink->setup.quiet ||
         now_ns - shrink->printed_ns < (shrink->has_progress ? PROGRESS_NS : REMINDER_NS))
         return;
@@ -455,6 +471,7 @@ static int prepare(struct shrink *shrink)
     optional_relax_others(&shrink->relaxed, run->experiment.expectations);
     shrink->verdicts = mode->runs_in_guest ? json_object() : NULL;
     run->options.jobs = setup->jobs;
+    run->options.protects_files = setup->protects_files;
     setup->jobs = children_choose_jobs(&shrink->relaxed, &run->options);
     setup->time_ns = setup->time_ns || mode->has_simulated_time ? setup->time_ns : REAL_TIME_NS;
     shrink->minimizer = (struct minimizer){

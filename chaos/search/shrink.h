@@ -13,6 +13,10 @@ struct shrink_setup {
     uint64_t time_ns;        /* 0 selects the default. */
     unsigned jobs;           /* 0 selects the default. */
     bool quiet;              /* suppresses the progress lines */
+    bool protects_files;     /* as in struct run_options */
+    /* If this is set, it receives the progress lines instead, and is called often. */
+    void (*show_progress)(void *context, const char *line);
+    void *context;
 };
 
 /* Shrinks the run, and writes shrunk.yaml whenever it finds a smaller experiment. Returns the

@@ -76,7 +76,7 @@ static int examine(struct cluster_survey *survey, struct real_cluster *cluster, 
         if (!node_set_has(survey->section->localhost->jobs, i))
             describe_node(cluster, i, &survey->facts->nodes[i]);
     choose_restarts(survey, cluster);
-    data_survey(cluster, survey->facts);
+    data_survey(cluster, !survey->options->is_for_guests, survey->facts);
     discovery_take_notices(cluster, &survey->choice.warnings);
     return 0;
 }

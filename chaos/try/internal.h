@@ -44,7 +44,37 @@ int try_file_write(const struct trial *trial, struct try_file *file, int directo
 
 #define TRY_RANDOM_NAME "random"
 
+/* Fills the file, which borrows `nemesis`. Returns false if no fault can be drawn. */
+bool random_choose(const struct trial *trial, struct try_file *file, struct text *nemesis);
+/* Saves that file, and the finding of the search. */
 int random_save(const struct trial *trial, struct draft_secrets *secrets, struct error *error);
+
+/* ---- search.c, search_words.c and found.c ---------------------------------------------------- */
+
+#define TRY_SEARCH_DIRECTORY "search"
+#define TRY_FOUND_NAME "found"
+#define TRY_FOUND_FILE TRY_FOUND_NAME ".yaml"
+
+/* Returns a seed's failure of this class if it is new, or NULL. `causes` has the table's crashes. */
+const struct result_expectation *try_find_new(const struct table_basis *basis, const json_t *causes,
+                                              const struct run_result *result,
+                                              enum finding_class finding);
+void try_free_search(struct try_search *search);
+
+void search_words_append_remark(const struct try_search *search, struct text *out);
+void search_words_append_shrinking(const struct try_search *search, struct text *out);
+json_t *search_words_encode(const struct try_search *search); /* It returns a new object. */
+
+/* The basis has the known failures. */
+int found_append_test(const struct trial *trial, const struct table_basis *basis, struct text *out,
+                      struct error *error);
+int found_save(const struct trial *trial, const struct table_basis *basis,
+               struct draft_secrets *secrets, struct error *error);
+
+/* ---- runner.c -------------------------------------------------------------------------------- */
+
+/* Returns how many clusters may run at once. */
+unsigned runner_count_clusters(const struct trial *trial);
 
 /* ---- rows.c ---------------------------------------------------------------------------------- */
 

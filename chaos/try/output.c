@@ -167,7 +167,10 @@ static void append_verdict(const struct trial *trial, struct text *out)
 {
     enum verdict_outcome outcome = rows_decide(trial);
     text_append(out, "\nverdict: %s", verdict_outcome_name(outcome));
-    if (trial->is_interrupted)
+    if (trial->is_interrupted && trial->search.totals)
+        text_append(out, " (interrupted after the table and %" PRIu64 " of the search's seeds)",
+                    number_of(trial->search.totals, "seeds"));
+    else if (trial->is_interrupted)
         text_append(out, " (interrupted after %zu of %zu rows)", count_verdicts(trial),
                     trial->row_count);
     else if (trial->writes_checked)

@@ -36,6 +36,7 @@ static const struct {
     [TRY_SCRIPTS] = {"node-scripts", "restart by script", {"kill: @"}, 1, false},
     [TRY_FINAL_AUDIT] = {"final-audit", "final audit", {NULL}, 0, false},
     [TRY_NO_FAULT] = {"no-fault", "no fault", {NULL}, 0, false},
+    [TRY_SEARCH] = {"search", "search", {NULL}, 0, false},
 };
 
 const char *plan_fault_name(enum try_fault fault)
@@ -283,6 +284,7 @@ static void free_row(struct try_row *row)
     text_free(&row->name);
     text_free(&row->reason);
     text_free(&row->again);
+    text_free(&row->shrinking);
     for (size_t i = 0; i < FINDING_CLASSES; i++)
         text_free(&row->findings[i]);
     json_decref(row->effect);
@@ -314,6 +316,8 @@ void try_free(struct trial *trial)
     for (size_t i = 0; i < trial->row_count; i++)
         free_row(&trial->rows[i]);
     free(trial->rows);
+    free(trial->lessons);
+    try_free_search(&trial->search);
     free(trial->directory);
     free(trial->absolute);
     facts_free(&trial->facts);

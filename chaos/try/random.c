@@ -1,18 +1,42 @@
-/* Chooses the random faults of a try. */
+/* Chooses the random faults of a try, which its search runs and --save keeps.
+ *
+ * 1. A kind of fault is drawn only if one of its rows has had a verdict.
+ * 2. Restarts and power losses are left out if they have a finding that the milder faults lack. A
+ *    store without a disk would otherwise lose writes in every seed, which would hide a loss in a
+ *    partition. They stay if there is nothing else to draw.
+ * 3. Delay and packet loss need a load with writes. Under a few checks, they often have no effect.
+ * 4. Clocks are never drawn. Their offsets reach minutes, and a correct server may then expire its
+ *    keys, or pause for as long.
+ * 5. The findings of all rows are known failures, except for those of the faults that stay out. */
 #include "chaos/try/internal.h"
 
-/* Each kind of the random nemesis stands for a range of the table's faults. */
 static const struct kind {
-    const char *name;
-    enum try_fault first, last;
+    const char *names;          /* as in the key `faults` */
+    enum try_fault first, last; /* the rows that vouch for it */
+    bool needs_writes;
 } kinds[] = {
-    {"partition", TRY_ISOLATE, TRY_ONE_WAY},
-    {"pause", TRY_PAUSE, TRY_PAUSE},
-    {"kill", TRY_KILL_ALL, TRY_KILL_ALL},
+    {"partition", TRY_ISOLATE, TRY_ONE_WAY, false},
+    {"pause", TRY_PAUSE, TRY_PAUSE, false},
+    {"kill", TRY_KILL_ALL, TRY_KILL_ALL, false},
+    {"delay, loss", TRY_SLOW_NETWORK, TRY_SLOW_NETWORK, true},
+    {"power-off", TRY_POWER, TRY_POWER, false},
 };
+enum { KINDS = sizeof(kinds) / sizeof(kinds[0]) };
 
-static bool was_played(const struct trial *trial, const struct kind *kind)
+/* A fault can also show the findings of the milder ones. */
+enum severity { KEEPS_MEMORY, LOSES_MEMORY, LOSES_POWER };
+
+static enum severity find_severity(enum try_fault fault)
 {
+    if (fault == TRY_POWER)
+        return LOSES_POWER;
+    return plan_restarts_nodes(fault) ? LOSES_MEMORY : KEEPS_MEMORY;
+}
+
+static bool is_drawn(const struct trial *trial, const struct kind *kind, enum severity limit)
+{
+    if (find_severity(kind->first) > limit || (kind->needs_writes && !plan_checks_writes(trial)))
+        return false;
     for (size_t i = 0; i < trial->row_count; i++) {
         const struct try_row *row = &trial->rows[i];
         bool is_of_kind = row->fault >= kind->first && row->fault <= kind->last;
@@ -22,34 +46,80 @@ static bool was_played(const struct trial *trial, const struct kind *kind)
     return false;
 }
 
-static void note_known_failures(const struct trial *trial, struct table_basis *basis)
+static bool draws_any(const struct trial *trial, enum severity limit)
 {
+    for (size_t i = 0; i < KINDS; i++)
+        if (is_drawn(trial, &kinds[i], limit))
+            return true;
+    return false;
+}
+
+/* A cache may forget writes in any restart, even if it has kept them in the table. */
+static bool is_known(const struct trial *trial, enum severity limit, enum finding_class finding)
+{
+    unsigned restart = loss_facts_of(&trial->facts) | LOSS_RESTART;
+    if (finding == FINDING_LOSS && limit >= LOSES_MEMORY && plan_checks_writes(trial) &&
+        loss_decide(LOSS_IN_TRY, restart) == LOSS_IS_NORMAL)
+        return true;
     for (size_t i = 0; i < trial->row_count; i++) {
         const struct try_row *row = &trial->rows[i];
-        if (row->fault != TRY_FINAL_AUDIT && row->fault > TRY_KILL_ALL)
+        if (row->fault == TRY_CLOCK || row->fault == TRY_SEARCH)
             continue;
-        for (size_t k = 0; k < FINDING_CLASSES; k++)
-            basis->is_known[k] |= row->findings[k].length > 0;
-        basis->is_known[FINDING_LOSS] |= row->is_forgetful_cache;
+        if (find_severity(row->fault) <= limit && row->findings[finding].length)
+            return true;
     }
+    return false;
+}
+
+static bool adds_finding(const struct trial *trial, enum severity severity)
+{
+    for (enum finding_class i = 0; i < FINDING_CLASSES; i++)
+        if (is_known(trial, severity, i) && !is_known(trial, severity - 1, i))
+            return true;
+    return false;
+}
+
+static enum severity choose_limit(const struct trial *trial)
+{
+    enum severity limit = KEEPS_MEMORY;
+    while (limit < LOSES_POWER && (!draws_any(trial, limit) || !adds_finding(trial, limit + 1)))
+        limit++;
+    return limit;
+}
+
+bool random_choose(const struct trial *trial, struct try_file *file, struct text *nemesis)
+{
+    enum severity limit = choose_limit(trial);
+    *file = (struct try_file){
+        .name = TRY_RANDOM_NAME,
+        .comment = "Each seed draws other faults. To search: sever run random.yaml --search 20"};
+    for (size_t i = 0; i < KINDS; i++) {
+        if (!is_drawn(trial, &kinds[i], limit))
+            continue;
+        text_append(nemesis, "%s%s", nemesis->length ? ", " : "{faults: [", kinds[i].names);
+        file->timeline.loses_power |= find_severity(kinds[i].first) == LOSES_POWER;
+    }
+    if (!nemesis->length)
+        return false;
+    text_append(nemesis, "], interval: 1s}");
+    file->nemesis = text_get(nemesis);
+    for (enum finding_class i = 0; i < FINDING_CLASSES; i++)
+        file->basis.is_known[i] = is_known(trial, limit, i);
+    return true;
 }
 
 int random_save(const struct trial *trial, struct draft_secrets *secrets, struct error *error)
 {
-    struct try_file file = {
-        .name = TRY_RANDOM_NAME,
-        .comment = "Each seed draws other faults. To search: sever run random.yaml --search 20",
-        .is_portable = true};
+    struct try_file file;
     struct text nemesis = {0};
-    for (size_t k = 0; k < sizeof(kinds) / sizeof(kinds[0]); k++)
-        if (was_played(trial, &kinds[k]))
-            text_append(&nemesis, "%s%s", nemesis.length ? ", " : "{faults: [", kinds[k].name);
-    if (!nemesis.length)
+    if (!random_choose(trial, &file, &nemesis))
         return 0;
-    text_append(&nemesis, "], interval: 1s}");
-    file.nemesis = text_get(&nemesis);
-    note_known_failures(trial, &file.basis);
+    file.is_portable = true;
+    for (size_t i = 0; i < FINDING_CLASSES; i++)
+        file.basis.is_known[i] |= trial->search.has_failed[i];
     int code = try_file_write(trial, &file, trial->save_fd, trial->options.save, secrets, error);
     text_free(&nemesis);
+    if (code == 0 && trial->search.experiment.length)
+        code = found_save(trial, &file.basis, secrets, error);
     return code;
 }

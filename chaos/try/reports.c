@@ -55,6 +55,8 @@ void reports_append_json(const struct trial *trial, struct text *out)
                   *trial->facts.store.name ? trial->facts.store.name : NULL, "rows", rows,
                   "writes_checked", (json_int_t)trial->writes_checked, "conclusion",
                   encode_text(&conclusion), "warnings", warnings);
+    if (trial->search.totals)
+        json_object_set_new(all, "search", search_words_encode(&trial->search));
     char *json = memory_must(json_dumps(all, JSON_INDENT(2)));
     text_append(out, "%s\n", json);
     free(json);
@@ -127,6 +129,8 @@ static void append_page_row(const struct trial *trial, const struct try_row *row
                 row->state > TRY_PASS ? "bad" : "good", states[row->state].name);
     if (row->run && row->state != TRY_PENDING)
         text_append(out, "<a href=\"run-%u/report.html\">run %u</a>", row->run, row->run);
+    if (row->fault == TRY_SEARCH && trial->search.totals)
+        text_append(out, "<a href=\"" TRY_SEARCH_DIRECTORY "/index.html\">seeds</a>");
     text_append(out, "</td></tr>\n");
     append_details(row, &words);
     words_append_remark(trial, row, &words);

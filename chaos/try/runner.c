@@ -14,6 +14,7 @@
 #include <sys/mman.h>
 
 #include "chaos/report/warnings.h"
+#include "chaos/run/guest/virtual_lessons.h"
 #include "chaos/run/lessons.h"
 #include "chaos/run/pacing.h"
 #include "chaos/run/watch.h"
@@ -117,6 +118,12 @@ static bool is_isolated(const struct cluster_facts *facts)
 {
     const json_t *allowed = facts_find_key(facts, "cluster", "allow");
     return allowed && !json_array_size(allowed) && !*facts->outside && !getenv("CI");
+}
+
+/* In virtual time, the rows of a run must not depend on which guest ends first. */
+unsigned runner_count_clusters(const struct trial *trial)
+{
+    return is_isolated(&trial->facts) && !trial->options.virtual.is_requested ? CLUSTERS_MAX : 1;
 }
 
 static bool is_playing(const struct trial *trial)
@@ -234,8 +241,9 @@ static void show_progress(struct trial *trial, const struct active_run *run)
     }
     if (suspect)
         text_append(&line, "'%s' may have lost writes; ", text_get(&suspect->name));
-    text_append(&line, "%s, %zu row%s left: %s", text_get(&find_present_row(trial, run)->name),
-                left, left == 1 ? "" : "s", watch.activity);
+    if (!trial->options.virtual.is_requested) /* A guest reports its rows only at its end. */
+        text_append(&line, "%s, ", text_get(&find_present_row(trial, run)->name));
+    text_append(&line, "%zu row%s left: %s", left, left == 1 ? "" : "s", watch.activity);
     if (*watch.response)
         text_append(&line, "; %s", watch.response);
     try_show_progress(trial, text_get(&line));
@@ -266,13 +274,14 @@ static void write_repetition(const struct runner *runner, const struct active_ru
                             .comment = "This experiment repeats a finding of sever try."};
     struct error error = {0};
     struct text path = {0};
-    if (row->fault != TRY_FINAL_AUDIT && row->fault != TRY_NO_FAULT) {
+    bool is_exact = trial->options.virtual.is_requested;
+    if (!is_exact && row->fault != TRY_FINAL_AUDIT && row->fault != TRY_NO_FAULT) {
         file.name = plan_fault_name(row->fault);
         plan_add_steps_for_any_leader(trial, row, &file.timeline);
         if (try_file_write(trial, &file, trial->directory_fd, trial->directory, NULL, &error) < 0)
             try_set_error(trial, &error);
     }
-    text_append(&path, "%s/%s.yaml", trial->directory, file.name);
+    text_append(&path, "%s/%s%s.yaml", trial->directory, file.name, is_exact ? "/replay" : "");
     text_append(&row->again, "sever run ");
     report_append_shell_word(&row->again, text_get(&path));
     text_free(&path);
@@ -318,6 +327,7 @@ static bool take_run(void *context, struct child_result *child)
     struct run_lessons *lessons = &runner->shared->lessons;
     struct active_run *run = find_run(runner, child->number + 1);
     const struct run_result *result = &child->run;
+    virtual_lessons_take(trial->directory_fd, run->name, lessons, run->watch);
     read_effects(runner, run);
     struct try_row *row = find_present_row(trial, run);
     bool has_started = run->effects > 0 || row->is_stuck || result->is_complete;
@@ -368,8 +378,10 @@ void try_run(struct trial *trial)
                                    .take = take_run,
                                    .show_progress = follow_runs,
                                    .takes_any_order = true,
-                                   .jobs = is_isolated(&trial->facts) ? CLUSTERS_MAX : 1});
+                                   .jobs = runner_count_clusters(trial)});
     trial->reactions = shared->lessons.reactions;
+    trial->lessons = memory_allocate(sizeof(*trial->lessons));
+    *trial->lessons = shared->lessons;
     munmap(shared, sizeof(*shared));
     trial->is_interrupted = signals_count() && !trial->error.length;
     if (trial->is_interrupted)

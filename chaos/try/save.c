@@ -130,9 +130,10 @@ static int open_with_parents(const char *directory)
 
 int try_open_tests(const char *directory, struct error *error)
 {
-    for (size_t i = 0; i <= TESTS; i++) {
+    static const char *const others[] = {TRY_RANDOM_NAME, TRY_FOUND_NAME};
+    for (size_t i = 0; i < TESTS + sizeof(others) / sizeof(others[0]); i++) {
         char name[32];
-        snprintf(name, sizeof(name), "%s.yaml", i < TESTS ? tests[i].name : TRY_RANDOM_NAME);
+        snprintf(name, sizeof(name), "%s.yaml", i < TESTS ? tests[i].name : others[i - TESTS]);
         if (directory_holds(directory, name))
             return error_set_at(
                 error, -EEXIST, "--save",

@@ -9,7 +9,8 @@
  * get a new experiment, and with it a new cluster, while the final audit of the old one goes on.
  *
  * plan.c chooses the rows, file.c writes experiments, and runner.c runs them. rows.c fills the rows
- * from their results, words.c words them, output.c prints them, and save.c writes the tests. */
+ * from their results, words.c words them, output.c prints them, and save.c writes the tests.
+ * search.c goes on with the faults that random.c chooses. */
 #ifndef SEVER_CHAOS_TRY_TRY_H
 #define SEVER_CHAOS_TRY_TRY_H
 
@@ -17,6 +18,7 @@
 
 #include "chaos/check/liveness/steady.h"
 #include "chaos/draft/saved.h"
+#include "chaos/report/report.h"
 #include "chaos/verdict/outcome.h"
 #include "chaos/verdict/result.h"
 #include "proxy/base/error.h"
@@ -27,6 +29,8 @@ struct try_options {       /* The strings are borrowed. */
     uint64_t partition_ns; /* With 0, a partition lasts until the cluster has reacted. */
     const char *only[TRY_LIST_MAX];
     size_t only_count;
+    uint64_t search_ns; /* With 0, no search follows the table. */
+    struct virtual_options virtual;
     const char *save;
     bool json;
 };
@@ -44,6 +48,7 @@ enum try_fault {
     TRY_SCRIPTS, /* All nodes are killed, and restart through the scripts that other rows skip. */
     TRY_FINAL_AUDIT, /* This row has what a run has found after its last fault had ended well. */
     TRY_NO_FAULT,    /* This row has a loss that needs no fault. */
+    TRY_SEARCH,      /* This row has the result of --time. */
     TRY_FAULTS,
 };
 
@@ -67,6 +72,17 @@ struct try_row {
     bool is_forgetful_cache;               /* The loss is behaviour, and no finding. */
     struct text findings[FINDING_CLASSES]; /* the summary of each failed expectation */
     struct text again;                     /* the command that repeats them */
+    struct text shrinking;                 /* These lines say what is left of a search's faults. */
+};
+
+struct try_search {
+    json_t *totals; /* This is the `searched` of its result, or NULL if there was no search. */
+    uint64_t duration_ns;
+    uint64_t known_seeds; /* These have failed without anything new. */
+    uint64_t seed;        /* This one has a new finding. If it is 0, the rest is empty. */
+    bool has_failed[FINDING_CLASSES];
+    json_t *shrunk;         /* the result of shrink_run, or NULL */
+    struct text experiment; /* the text that repeats the finding */
 };
 
 struct trial {
@@ -81,16 +97,24 @@ struct trial {
     struct text error;       /* It has ended the command early. */
     bool is_interrupted;     /* That error is only a signal. */
     bool has_saved;
+    struct try_search search;
+    struct run_lessons *lessons;    /* what the runs of the table have learned, or NULL */
     struct steady_memory reactions; /* This is set when the rows have been played. */
     uint64_t progress_ns;           /* when a row or the progress was last shown */
 };
 void try_free(struct trial *trial);
 void try_set_error(struct trial *trial, const struct error *error);
 
+/* The first refuses options for virtual time that cannot work. The second follows the survey. */
+int try_check_virtual(const struct virtual_options *options, struct error *error);
+int try_use_virtual_time(struct trial *trial, struct error *error);
+
 /* Chooses the rows for the survey. It fails if --only selects none. */
 int try_plan(struct trial *trial, struct error *error);
 /* Plays the rows, and prints each when it has finished. The caller catches signals. */
 void try_run(struct trial *trial);
+/* Adds the row of the search, and shrinks its finding. */
+void try_search(struct trial *trial);
 /* Creates the directory for --save, and returns its descriptor. It fails if try_save would replace
  * a file there. */
 int try_open_tests(const char *directory, struct error *error);

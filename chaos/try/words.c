@@ -157,7 +157,7 @@ void words_append_cell(const struct trial *trial, const struct try_row *row, enu
     bool was_played = row->state > TRY_SKIPPED && row->state != TRY_CANNOT_RUN;
     if (column == COLUMN_FAULT)
         text_append(out, "%s", text_get(&row->name));
-    if (!was_played)
+    if (!was_played || row->fault == TRY_SEARCH)
         return;
     if (column == COLUMN_FAULT && row->effect && !hits_all_nodes(row))
         text_append(out, ", %.0fs", seconds_of(row->effect, "length_ns"));
@@ -201,6 +201,8 @@ void words_append_remark(const struct trial *trial, const struct try_row *row, s
         text_append(out, "%s%s", i ? "," : "", json_string_value(json_array_get(lagging, i)));
     if (json_array_size(lagging))
         text_append(out, " had not caught up after 15 s, and still served stale reads");
+    else if (row->fault == TRY_SEARCH)
+        search_words_append_remark(&trial->search, out);
     else if (lacking)
         text_append(out, "after 10 s, %s still lacked a write that another node returned", lacking);
     else if (row->fault == TRY_NO_FAULT && row->findings[FINDING_LOSS].length)
@@ -220,6 +222,7 @@ void words_append_findings(const struct try_row *row, struct text *out)
         json_is_true(json_object_get(exit, "without_quorum")))
         text_append(out, "If that exit is intended, add the option --minority-exit %d.\n",
                     (int)status);
+    text_append(out, "%s", text_get(&row->shrinking));
 }
 
 /* Returns whether some partition has needed a failover, and none has caused one. */
@@ -287,7 +290,7 @@ void words_append_conclusion(const struct trial *trial, struct text *out)
     if (minority.majority_stops)
         text_append(out, " In %zu partition%s, the other nodes did not fully serve.",
                     minority.majority_stops, minority.majority_stops == 1 ? "" : "s");
-    if (rows_decide(trial) == VERDICT_PASS)
+    if (rows_decide(trial) == VERDICT_PASS && !trial->search.totals)
         text_append(
             out, " Even a clean table is no proof, because a few fixed faults rarely hit a race.");
 }

@@ -263,7 +263,7 @@ static void free_findings(struct findings *findings)
     text_free(&findings->refusal);
 }
 
-void data_survey(const struct real_cluster *cluster, struct cluster_facts *facts)
+void data_survey(const struct real_cluster *cluster, bool needs_fuse, struct cluster_facts *facts)
 {
     struct findings findings = {.cluster = cluster,
                                 .manages_directories = manages_directories(localhost_of(cluster))};
@@ -272,7 +272,8 @@ void data_survey(const struct real_cluster *cluster, struct cluster_facts *facts
     add_outside(cluster, &findings.changed, outside);
     facts_set_text(facts->outside, json_string_value(json_array_get(outside, 0)));
     json_decref(outside);
-    check_fuse(&findings.refusal);
+    if (needs_fuse)
+        check_fuse(&findings.refusal);
     json_t *data = choose_directories(&findings);
     if (findings.refusal.length)
         facts_set_text(facts->no_power, findings.refusal.data);

@@ -18,6 +18,7 @@
 #include "chaos/run/images.h"
 #include "chaos/run/project.h"
 #include "chaos/run/request.h"
+#include "chaos/run/watch.h"
 #include "chaos/terminal/signals.h"
 #include "chaos/terminal/terminal.h"
 #include "chaos/virtual/environment.h"
@@ -140,6 +141,15 @@ static json_t *encode_silent_links(const struct check_silent_links *links)
                      (json_int_t)links->watched_ns);
 }
 
+/* A run for the table of a try ends at the first trouble, and so must its replay. */
+static bool is_for_table(const struct run_context *context)
+{
+    json_t *recorded = virtual_record_read(&context->experiment);
+    bool was_for_table = strcmp(json_text_at(recorded, "purpose"), "table") == 0;
+    json_decref(recorded);
+    return context->options.ends_at_lag || was_for_table;
+}
+
 static json_t *encode_request(const struct launch *launch, const char *file_directory)
 {
     const struct experiment *experiment = &launch->context->experiment;
@@ -158,6 +168,8 @@ static json_t *encode_request(const struct launch *launch, const char *file_dire
     if (launch->context->options.silent.watched_ns)
         json_object_set_new(request, "silent",
                             encode_silent_links(&launch->context->options.silent));
+    if (is_for_table(launch->context))
+        json_object_set_new(request, "table", json_true());
     json_object_set_new(request, "digests", run_images_encode(experiment));
     json_object_set_new(request, "branch", virtual_branch_encode_place(experiment));
     free(files);
@@ -197,12 +209,22 @@ static char *encode_late_request(const struct launch *launch)
 
 /* ---- live output ----------------------------------------------------------------------------- */
 
+static void relay_event(struct run_context *context, const char *line)
+{
+    size_t start = context->event_log.lines.length;
+    event_log_relay(&context->event_log, line);
+    const char *plain = text_get(&context->event_log.lines) + start;
+    plain += strspn(plain, " ");
+    if (*plain)
+        watch_note_activity(context->options.watch, "%.*s", (int)strcspn(plain, "\n"), plain);
+}
+
 static void print_event(void *argument, const char *line)
 {
     const struct launch *launch = argument;
     char *translated = view_to_host(&launch->view, line);
     if (!launch->is_silent)
-        event_log_relay(&launch->context->event_log, translated);
+        relay_event(launch->context, translated);
     free(translated);
 }
 
@@ -257,6 +279,8 @@ static json_t *make_record(const struct launch *launch, const struct guest_setup
                         json_string(launch->is_repository ? "repository" : "directory"));
     if (!launch->context->experiment.virtual.forbids_stalls)
         json_object_set_new(record, "stalls", json_string("allowed"));
+    if (json_object_get(request, "table"))
+        json_object_set_new(record, "purpose", json_string("table"));
     if (setup->images)
         json_object_set_new(record, "images",
                             hash_value(json_incref(json_object_get(request, "digests"))));

@@ -9,6 +9,7 @@
 #include "chaos/image/cache.h"
 #include "chaos/run/guest/virtual.h"
 #include "chaos/run/guest/virtual_branch.h"
+#include "chaos/run/guest/virtual_lessons.h"
 #include "chaos/run/images.h"
 #include "chaos/run/request.h"
 #include "chaos/virtual/kernel/debug.h"
@@ -116,6 +117,8 @@ static void prepare_report(struct run_context *context)
     late_request = read_request(GUEST_FD_LATE_REQUEST);
     request_decode_output(json_object_get(late_request, "output"), &context->options, &origin);
     restore_source(json_object_get(late_request, "source"), context);
+    if (context->options.lessons)
+        virtual_lessons_write(context);
     report->directory = origin.directory;
     report->options.file = context->options.file;
     report->options.virtual = context->options.virtual;
@@ -157,6 +160,8 @@ int run_guest_main(void)
         .origin = &origin, .file = VIEW_EXPERIMENT, .out = GUEST_OUT, .mode = CLUSTER_MODE_VIRTUAL};
     request_decode_run(json_object_get(request, "run"), &options);
     decode_silent_links(json_object_get(request, "silent"), &options.silent);
+    if (json_object_get(request, "table"))
+        virtual_lessons_attach(&options);
     enum verdict_outcome outcome =
         chdir(json_text_at(request, "work")) == 0 ? run_for_origin(&options) : VERDICT_CANNOT_RUN;
     free(options.extra);

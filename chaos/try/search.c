@@ -1,0 +1,286 @@
+/* Goes on looking after the table, with an ordinary search of the random faults (random.c).
+ *
+ * 1. The search ends at the first new finding, or once the time is over and its seeds have ended.
+ * 2. A finding is new unless the experiment lists it as a known failure. A crash is also new if no
+ *    run of the table had one like it. An outage that a known crash explains is not.
+ * 3. The result is one more row. Without a new finding, it has the verdict of the search.
+ * 4. Shrinking gets as much time as the search, up to a limit. If it cannot reproduce the finding,
+ *    or is interrupted before that, the seed's own replay stands for it. */
+#include "chaos/search/search.h"
+
+#include <inttypes.h>
+
+#include "chaos/run/workers.h"
+#include "chaos/search/shrink.h"
+#include "chaos/terminal/signals.h"
+#include "chaos/try/internal.h"
+#include "chaos/verdict/causes.h"
+#include "proxy/base/text_file.h"
+
+#define SHRINKING_MAX_NS (300 * NS_PER_S)
+
+struct searcher {
+    struct trial *trial;
+    struct try_row *row;
+    struct table_basis basis;
+    json_t *causes;          /* those of the table's runs, as in chaos/verdict/causes.h */
+    const char *expectation; /* This is the first one with a new finding, or NULL. */
+    struct text directory;   /* the directory of the seed with that finding */
+};
+
+/* ---- new and known findings ------------------------------------------------------------------ */
+
+static void read_causes(const struct trial *trial, unsigned run, json_t *causes)
+{
+    struct text path = {0}, content = {0};
+    text_append(&path, "run-%u/journal.json", run);
+    text_file_read_beneath(trial->directory_fd, trial->directory, text_get(&path), REPORT_FILE_MAX,
+                           &content, &(struct error){0}); /* Without it, every crash is new. */
+    json_t *journal = json_loads(text_get(&content), JSON_ALLOW_NUL, NULL);
+    struct run_result result = run_result_decode(json_object_get(journal, "verdict"));
+    const struct result_expectation *lead;
+    for (size_t i = 0; (lead = causes_lead_at(&result, i)); i++) {
+        json_t *cause = json_object();
+        causes_describe(&result, lead, cause);
+        json_array_append_new(causes, cause);
+    }
+    run_result_free(&result);
+    json_decref(journal);
+    text_free(&content);
+    text_free(&path);
+}
+
+static const struct result_expectation *find_new_crash(const json_t *causes,
+                                                       const struct run_result *result,
+                                                       const struct result_expectation *first)
+{
+    if (!causes_find_known(causes, result, first))
+        return first;
+    for (size_t i = 0; i < result->other_crash_count; i++)
+        if (!causes_find_known(causes, result, &result->other_crashes[i]))
+            return &result->other_crashes[i];
+    return NULL;
+}
+
+const struct result_expectation *try_find_new(const struct table_basis *basis, const json_t *causes,
+                                              const struct run_result *result,
+                                              enum finding_class finding)
+{
+    const struct result_expectation *failure =
+        run_result_find_failure(result, draft_findings[finding]);
+    const struct result_expectation *crash =
+        run_result_find_failure(result, draft_findings[FINDING_CRASH]);
+    if (!failure)
+        return NULL;
+    if (basis->is_known[finding])
+        return failure == crash ? find_new_crash(causes, result, crash) : NULL;
+    bool follows_known_crash = crash && basis->is_known[FINDING_CRASH];
+    return follows_known_crash && causes_is_lack_of_service(failure) ? NULL : failure;
+}
+
+static bool take_failure(struct searcher *searcher, const struct run_result *result)
+{
+    if (searcher->expectation)
+        return false;
+    for (enum finding_class i = 0; i < FINDING_CLASSES; i++) {
+        const struct result_expectation *failure =
+            try_find_new(&searcher->basis, searcher->causes, result, i);
+        if (!failure)
+            continue;
+        text_append(&searcher->row->findings[i], "%s", text_get(&failure->summary));
+        searcher->expectation = searcher->expectation ?: draft_findings[i];
+    }
+    if (!searcher->expectation) {
+        searcher->trial->search.known_seeds++;
+        return false;
+    }
+    for (size_t i = 0; i < FINDING_CLASSES; i++)
+        searcher->trial->search.has_failed[i] = run_result_find_failure(result, draft_findings[i]);
+    searcher->trial->search.seed = result->seed;
+    text_append(&searcher->directory, "%s/" TRY_SEARCH_DIRECTORY "/seed-%" PRIu64,
+                searcher->trial->directory, result->seed);
+    return true;
+}
+
+static bool take_seed(void *context, const struct run_result *result)
+{
+    struct searcher *searcher = context;
+    struct try_row *row = searcher->row;
+    row->writes_checked += number_of(result->audit, "writes_checked");
+    if (verdict_of_run(result) != VERDICT_FAIL || !take_failure(searcher, result))
+        return false;
+    row->knows_loss = row->findings[FINDING_LOSS].length > 0;
+    row->writes_lost = row->knows_loss ? number_of(result->audit, "writes_lost") : 0;
+    return true;
+}
+
+/* ---- the search ------------------------------------------------------------------------------ */
+
+static void show_progress(void *context, const char *line)
+{
+    try_show_progress(((struct searcher *)context)->trial, line);
+}
+
+/* Guests never disturb each other, so they get the default. */
+static unsigned choose_jobs(const struct trial *trial)
+{
+    if (trial->options.virtual.is_requested)
+        return 0;
+    unsigned clusters = runner_count_clusters(trial);
+    return workers_count() < clusters ? workers_count() : clusters;
+}
+
+static enum try_state decide(const struct searcher *searcher, const struct run_result *result)
+{
+    if (searcher->expectation)
+        return TRY_FAIL;
+    if (signals_count())
+        return TRY_PENDING;
+    switch (verdict_of_run(result)) {
+    case VERDICT_UNKNOWN:
+        return TRY_UNKNOWN;
+    case VERDICT_CANNOT_RUN:
+        return result->run_error_cause == CAUSE_DRAWN_FAULTS ? TRY_SKIPPED : TRY_CANNOT_RUN;
+    default:
+        return TRY_PASS;
+    }
+}
+
+static void append_reason(const struct run_result *result, struct text *out)
+{
+    text_append(out, "seed %" PRIu64, result->seed);
+    if (verdict_of_run(result) == VERDICT_CANNOT_RUN) {
+        text_append(out, ": %s", run_result_describe_error(result));
+        return;
+    }
+    for (size_t i = 0; i < result->expectation_count; i++) {
+        const struct result_expectation *item = &result->expectations[i];
+        if (item->verdict == CHECK_UNKNOWN) {
+            text_append(out, ": %s: %s", text_get(&item->text), text_get(&item->summary));
+            return;
+        }
+    }
+}
+
+static void take_search(struct searcher *searcher, const struct run_result *result)
+{
+    struct try_row *row = searcher->row;
+    struct try_search *search = &searcher->trial->search;
+    search->totals = json_incref(result->searched);
+    search->duration_ns = result->duration_ns;
+    searcher->trial->writes_checked += row->writes_checked;
+    row->state = decide(searcher, result);
+    if (row->state == TRY_SKIPPED || row->state == TRY_UNKNOWN || row->state == TRY_CANNOT_RUN)
+        append_reason(result, &row->reason);
+}
+
+/* Each seed is a fork, and so gets its own copy of the lessons. A guest gets none. */
+static int run_search(struct searcher *searcher, struct error *error)
+{
+    struct trial *trial = searcher->trial;
+    struct text file = {0}, out = {0};
+    struct run_result result = {0};
+    text_append(&file, "%s/" TRY_RANDOM_NAME ".yaml", trial->directory);
+    text_append(&out, "%s/" TRY_SEARCH_DIRECTORY, trial->directory);
+    const struct run_options options = {.file = text_get(&file),
+                                        .out = text_get(&out),
+                                        .results = trial->absolute,
+                                        .time_ns = trial->options.search_ns,
+                                        .jobs = choose_jobs(trial),
+                                        .lessons = trial->lessons,
+                                        .protects_files = true};
+    const struct search_caller caller = {searcher, take_seed, show_progress};
+    output_hurry_progress(trial);
+    int code = search_for_caller(&options, &caller, &result, error);
+    if (code == 0)
+        take_search(searcher, &result);
+    run_result_free(&result);
+    text_free(&file);
+    text_free(&out);
+    return code;
+}
+
+static int shrink_finding(struct searcher *searcher, struct error *error)
+{
+    struct trial *trial = searcher->trial;
+    struct try_search *search = &trial->search;
+    struct text path = {0};
+    uint64_t time_ns = trial->options.search_ns;
+    const struct shrink_setup setup = {.directory = text_get(&searcher->directory),
+                                       .expectation = searcher->expectation,
+                                       .time_ns =
+                                           time_ns < SHRINKING_MAX_NS ? time_ns : SHRINKING_MAX_NS,
+                                       .jobs = choose_jobs(trial),
+                                       .protects_files = true,
+                                       .show_progress = show_progress,
+                                       .context = searcher};
+    output_hurry_progress(trial);
+    if (!signals_count())
+        search->shrunk = shrink_run(&setup);
+    signals_catch(true);
+    search_words_append_shrinking(search, &searcher->row->shrinking);
+    if (*string_of(search->shrunk, "file"))
+        text_append(&path, "%s", string_of(search->shrunk, "file"));
+    else
+        text_append(&path, "%s/replay.yaml", setup.directory);
+    text_append(&searcher->row->again, "sever run ");
+    report_append_shell_word(&searcher->row->again, text_get(&path));
+    int code = text_file_read(text_get(&path), EXPERIMENT_TEXT_MAX, &search->experiment, error);
+    text_free(&path);
+    return code;
+}
+
+/* Returns why a search could show nothing, or NULL. */
+static const char *find_reason_to_skip(const struct trial *trial, bool has_faults)
+{
+    for (size_t i = 0; i < trial->row_count; i++)
+        if (trial->rows[i].fault == TRY_NO_FAULT)
+            return "writes vanish even without a fault";
+    return has_faults ? NULL : "no fault that it can draw has had a verdict in the table";
+}
+
+static int search_and_shrink(struct searcher *searcher, struct try_file *file, struct error *error)
+{
+    struct trial *trial = searcher->trial;
+    searcher->basis = file->basis;
+    for (size_t i = 0; i < trial->row_count; i++)
+        if (trial->rows[i].findings[FINDING_CRASH].length)
+            read_causes(trial, trial->rows[i].run, searcher->causes);
+    int code = try_file_write(trial, file, trial->directory_fd, trial->directory, NULL, error);
+    code = code ?: run_search(searcher, error);
+    output_print_rows(trial);
+    return code == 0 && searcher->expectation ? shrink_finding(searcher, error) : code;
+}
+
+void try_search(struct trial *trial)
+{
+    struct try_file file;
+    struct text nemesis = {0};
+    struct error error = {0};
+    const char *reason = find_reason_to_skip(trial, random_choose(trial, &file, &nemesis));
+    struct searcher searcher = {.trial = trial,
+                                .row = plan_insert_row(trial, trial->row_count, TRY_SEARCH, ""),
+                                .causes = json_array()};
+    if (reason) {
+        searcher.row->state = TRY_SKIPPED;
+        text_append(&searcher.row->reason, "%s", reason);
+    } else if (search_and_shrink(&searcher, &file, &error) < 0) {
+        if (!searcher.expectation)
+            searcher.row->state = TRY_CANNOT_RUN;
+        text_append(&searcher.row->reason, "%s", error.message);
+    }
+    output_print_rows(trial);
+    trial->is_interrupted = signals_count() > 0;
+    if (trial->is_interrupted)
+        text_append(&trial->error, "interrupted");
+    json_decref(searcher.causes);
+    text_free(&searcher.directory);
+    text_free(&nemesis);
+}
+
+void try_free_search(struct try_search *search)
+{
+    json_decref(search->totals);
+    json_decref(search->shrunk);
+    text_free(&search->experiment);
+}

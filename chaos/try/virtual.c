@@ -1,0 +1,29 @@
+/* Moves a try into virtual time. Every experiment that it writes gets the key `virtual`. */
+#include "chaos/run/guest/virtual.h"
+
+#include <errno.h>
+
+#include "chaos/draft/yaml.h"
+#include "chaos/run/guest/virtual_record.h"
+#include "chaos/try/internal.h"
+
+int try_check_virtual(const struct virtual_options *options, struct error *error)
+{
+    const struct run_options run = {.mode = options->is_requested ? CLUSTER_MODE_VIRTUAL
+                                                                  : CLUSTER_MODE_REAL,
+                                    .virtual = *options};
+    return run_virtual_check(&(struct experiment){0}, &run, error);
+}
+
+int try_use_virtual_time(struct trial *trial, struct error *error)
+{
+    struct text key = {0};
+    if (json_array_size(facts_find_key(&trial->facts, "cluster", "allow")))
+        return error_set_at(error, -EINVAL, "--virtual",
+                            "a cluster in virtual time cannot reach the servers in its key "
+                            "'allow': start them within the cluster, or omit this option");
+    virtual_record_append(&trial->options.virtual, NULL, NULL, &key);
+    json_object_update_new(trial->facts.sections, draft_yaml_parse(text_get(&key)));
+    text_free(&key);
+    return 0;
+}
