@@ -64,6 +64,8 @@ bench-localhost: all ## compare a cluster on localhost with plain loopback
 bench-overhead: all ## measure how much longer than its duration a healthy run takes
 	@PATH="$(abspath $(BUILD))/bin:$$PATH" tests/bench/overhead.py $(BENCH_ARGS)
 
-.PHONY: bench-try
+.PHONY: bench-try bench-try-bugs
+bench-try-bugs: all ## measure which of raftkv's bugs `sever try` finds with only a write and a read
+	@PATH="$(abspath $(BUILD))/bin:$$PATH" tests/bench/try_bugs.py $(BENCH_ARGS)
 bench-try: all ## measure how long the table of `sever try` takes, and what it costs
 	@PATH="$(abspath $(BUILD))/bin:$$PATH" tests/bench/try_table.py $(BENCH_ARGS)
