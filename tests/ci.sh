@@ -9,12 +9,16 @@ export WERROR=${WERROR-1} STRICT=${STRICT-1}
 
 # Only a machine that lacks something omits a required stage. Those that mostly wait come first, so
 # that the others can be prepared in the meantime.
-REQUIRED=(build test test-all guests dist-smoke systems-smoke images-smoke kubernetes-smoke
-    tsan compare asan-unit lint)
+REQUIRED=(build test test-all guests tsan compare asan-unit lint)
+# The slice selects the smoke test that goes first. That one is required, and the others need time.
+SMOKE=(dist-smoke systems-smoke images-smoke kubernetes-smoke)
 # The slice selects the optional stage that goes first, and one part of each. No number of parts may
 # share a factor with the number of these stages, or else some parts would never go first.
 OPTIONAL=(asan systems virtual kubernetes truth images dist)
-declare -A PARTS=([asan]=6 [systems]=10 [virtual]=10 [kubernetes]=8 [truth]=10 [images]=6 [dist]=1)
+declare -A PARTS=([asan]=6 [systems]=10 [virtual]=10 [kubernetes]=8 [truth]=10 [images]=6 [dist]=1
+    [tsan]=3)
+# The analyzers read all changed code. Each of their three passes then has this long for other files.
+LINT_OTHERS_S=15
 # A smoke test that takes this long has hung, and so has an optional stage this long after the deadline.
 HUNG_S=900
 make=(make --no-print-directory)
@@ -22,7 +26,8 @@ jobs=-j$(nproc)
 
 die() { echo "ci: $*" >&2; exit 2; }
 has_history() { [ "$(git rev-parse --is-shallow-repository 2>/dev/null)" = false ]; }
-is_optional() { [ -n "${PARTS[$1]-}" ]; }
+is_optional() { [[ " ${OPTIONAL[*]} " = *" $1 "* ]]; }
+is_further_smoke_test() { [[ $1 = *-smoke ]] && $has_smoke_test; }
 is_late() { [ -n "$deadline" ] && ((EPOCHSECONDS >= deadline)); }
 
 # The slice is the number of commits. Without a history, it changes daily.
@@ -76,6 +81,18 @@ with_deadline() { # COMMAND...
 smoke_test() { with_timeout $HUNG_S "${make[@]}" "$@"; }
 build_tests() { tests/progress.sh "the tests with $1" "${make[@]}" "$jobs" "$@" build-tests; }
 
+# Prints the commit since which code counts as changed. Without one, the analyzers read everything.
+find_lint_base() {
+    if [ -n "$deadline" ] && has_history; then python3 -B tests/compare/builds.py; fi
+}
+
+# The unit tests are never divided into parts.
+check_threads() {
+    local status=0
+    TEST_PART='' "${make[@]}" CONFIG=tsan SUITE=quick check || status=1
+    "${make[@]}" CONFIG=tsan SUITE=slow check && return $status
+}
+
 run_stage() { # STAGE
     case $1 in
     # Some tests use the guest's kernel if it exists, so it is built before them.
@@ -88,10 +105,10 @@ run_stage() { # STAGE
     systems-smoke) smoke_test CASES=clickhouse test-systems ;;
     images-smoke) smoke_test CASES=test_servers_answer_as_under_docker test-images ;;
     kubernetes-smoke) smoke_test CASES=test_raftkv_survives_a_kill_and_a_pause test-kubernetes ;;
-    tsan) build_tests CONFIG=tsan && "${make[@]}" CONFIG=tsan check ;;
+    tsan) build_tests CONFIG=tsan && check_threads ;;
     compare) "${make[@]}" "$jobs" PARTS='api simulated' compare-release ;;
     asan-unit) build_tests CONFIG=asan SUITE=quick && "${make[@]}" CONFIG=asan SUITE=quick check ;;
-    lint) "${make[@]}" lint ;;
+    lint) LINT_BASE=$(find_lint_base) LINT_OTHERS_S=$LINT_OTHERS_S "${make[@]}" lint ;;
     asan) build_tests CONFIG=asan SUITE=slow && with_deadline "${make[@]}" CONFIG=asan SUITE=slow check ;;
     virtual) with_deadline "${make[@]}" SUITE=slow test-virtual ;;
     truth) with_deadline "${make[@]}" "$jobs" truth ;;
@@ -106,7 +123,8 @@ print_preparation() { # STAGE
     tsan) echo "make $jobs CONFIG=tsan build-tests" ;;
     compare) echo 'tests/compare/main.py --prepare' ;;
     asan-unit) echo "make $jobs CONFIG=asan SUITE=quick build-tests" ;;
-    lint) echo 'tests/lint/run.sh cppcheck clang-tidy' ;;
+    lint) echo "LINT_BASE=$(find_lint_base) LINT_OTHERS_S=0 tests/lint/run.sh cppcheck clang-tidy"
+        echo 'tests/lint/run.sh cppcheck clang-tidy' ;;
     esac
 }
 
@@ -156,10 +174,11 @@ try_stage() { # STAGE LATER_STAGE...
     if [ -n "$missing" ]; then
         result="left out, because it needs $missing"
         return
-    elif is_optional "$1" && is_late; then
+    elif { is_optional "$1" || is_further_smoke_test "$1"; } && is_late; then
         result='left out, because the time limit was reached'
         return
     fi
+    [[ $1 != *-smoke ]] || has_smoke_test=true
     if ((parts > 1)) && [ "${ALL-}" != 1 ]; then part=$((slice % parts + 1))/$parts; fi
     if $is_plan; then
         result="would run${part:+ (part $part)}"
@@ -179,9 +198,9 @@ try_stage() { # STAGE LATER_STAGE...
     echo "ci: $1 $result"
 }
 
-is_plan=false
+is_plan=false has_smoke_test=false
 [ "${1-}" != --plan ] || { is_plan=true; shift; }
-known="${REQUIRED[*]} ${OPTIONAL[*]}"
+known="${REQUIRED[*]} ${SMOKE[*]} ${OPTIONAL[*]}"
 for stage; do
     [[ " $known " = *" $stage "* ]] || die "there is no stage '$stage'. The stages are: $known"
 done
@@ -195,8 +214,9 @@ failures=$(mktemp)
 trap 'rm -f "$failures"; stop_background; [ -z "$limited" ] || { kill -INT $limited; wait $limited; }' EXIT
 trap 'exit 130' INT TERM
 
-first=$((slice % ${#OPTIONAL[@]})) stages=()
-for stage in "${REQUIRED[@]}" "${OPTIONAL[@]:first}" "${OPTIONAL[@]:0:first}"; do
+first=$((slice % ${#OPTIONAL[@]})) first_smoke=$((slice % ${#SMOKE[@]})) stages=()
+for stage in "${REQUIRED[@]}" "${SMOKE[@]:first_smoke}" "${SMOKE[@]:0:first_smoke}" \
+    "${OPTIONAL[@]:first}" "${OPTIONAL[@]:0:first}"; do
     [[ " ${*:-$known} " != *" $stage "* ]] || stages+=("$stage")
 done
 for index in "${!stages[@]}"; do

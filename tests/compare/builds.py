@@ -1,4 +1,5 @@
-"""Finds the commits to compare, and builds each of them once in the user's cache."""
+"""Finds the commits to compare, and builds each of them once in the user's cache. As a script,
+it prints the last landed commit, if there is one."""
 import contextlib
 import fcntl
 import os
@@ -121,3 +122,10 @@ def build(commit: str) -> Path:
                 shutil.rmtree(other)
     make(tree, 'all')
     return tree
+
+
+if __name__ == '__main__':
+    with contextlib.suppress(CannotCompare):
+        with contextlib.redirect_stdout(None):
+            default_release = find_default_release(None)
+        print(default_release)

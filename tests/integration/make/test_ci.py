@@ -26,6 +26,8 @@ def mock(name: str, script: str) -> None:
 
 def setup_function() -> None:
     os.makedirs('tests/lint')
+    os.makedirs('tests/compare')
+    shutil.copy(TESTS / 'compare/builds.py', 'tests/compare')
     for name in 'ci.sh', 'progress.sh':
         shutil.copy(TESTS / name, 'tests')
     for name in 'nice', 'chrt':  # The tests must not depend on idle time.
@@ -63,7 +65,7 @@ def test_every_part_goes_first_in_some_slice() -> None:
     mock('make', 'case "$*" in *check) echo "$TEST_PART" >>parts ;; esac')
     orders = [list(read_results(run(0, 'tests/ci.sh', '--plan', SLICE=str(number))))
               for number in range(len(OPTIONAL))]
-    firsts = [order[order.index('lint') + 1] for order in orders]
+    firsts = [order[-len(OPTIONAL)] for order in orders]
     assert sorted(firsts) == OPTIONAL
     for turn in range(6):
         run(0, 'tests/ci.sh', 'asan', SLICE=str(firsts.index('asan') + turn * len(OPTIONAL)))
@@ -73,14 +75,37 @@ def test_every_part_goes_first_in_some_slice() -> None:
 
 
 def test_the_time_limit_leaves_out_only_optional_stages() -> None:
-    mock('make', '[ -z "$TEST_DEADLINE$TEST_PART" ]')
+    mock('make', 'case "$*" in *CONFIG=tsan*) ;; *) [ -z "$TEST_DEADLINE$TEST_PART" ] ;; esac')
     commit()
     results = read_results(run(0, 'tests/ci.sh', CI_MINUTES='0'))
     assert all(results[stage].startswith('passed') for stage in ('asan-unit', 'tsan', 'compare'))
     assert {f'{suite}-smoke' for suite in ('dist', 'images', 'systems', 'kubernetes')} < {*results}
-    for stage, result in results.items():
-        expected = 'left out, because the time limit' if stage in OPTIONAL else 'passed'
-        assert result.startswith((expected, 'left out, because it needs'))
+    possible = [stage for stage in results if 'because it needs' not in results[stage]]
+    late = OPTIONAL + [stage for stage in possible if stage.endswith('-smoke')][1:]
+    for stage in possible:
+        assert results[stage].startswith('left out' if stage in late else 'passed')
+
+
+def test_every_smoke_test_goes_first_in_some_slice() -> None:
+    orders = [list(read_results(run(0, 'tests/ci.sh', '--plan', SLICE=str(number))))
+              for number in range(4)]
+    assert len({order[order.index('lint') + 1] for order in orders}) == 4
+
+
+def test_only_the_integration_tests_of_threads_are_divided() -> None:
+    mock('make', 'case "$*" in *check) echo "$3:$TEST_PART" >>parts; [ $3 = SUITE=slow ] ;; esac')
+    run(1, 'tests/ci.sh', 'tsan', SLICE='1')
+    assert Path('parts').read_text().split() == ['SUITE=quick:', 'SUITE=slow:2/3']
+
+
+def test_the_analyzers_get_the_last_landed_commit_unless_everything_is_wanted() -> None:
+    mock('make', 'echo "base: $LINT_BASE."')
+    commit()
+    landed = run(0, 'git', 'rev-parse', 'HEAD').strip()
+    run(0, 'git', 'add', 'make')
+    commit()
+    assert f'base: {landed}.' in run(0, 'tests/ci.sh', 'lint')
+    assert 'base: .' in run(0, 'tests/ci.sh', 'lint', ALL='1')
 
 
 def test_pytest_starts_no_test_and_no_fixture_after_the_deadline() -> None:

@@ -37,12 +37,12 @@ def test_an_unknown_commit_and_new_settings_affect_all_files():
     assert affected() == list(FILES)
 
 
-def linted(versions: str = "1") -> list[str]:
+def linted(versions: str = "1", **variables: str) -> list[str]:
     """Returns the files that a linter reads. It fails if one of them contains the word bad."""
     Path("log").write_text("")
     subprocess.run([sys.executable, "-B", SCRIPT.with_name("cached.py"), versions, "sh", "-c",
                     'echo "$@" >>log; ! grep bad "$@"', "sh", "{}"], input=b"a/other.c\na/user.c\n",
-                   env=os.environ | {"XDG_CACHE_HOME": os.getcwd()}, check=True)
+                   env=os.environ | {"XDG_CACHE_HOME": os.getcwd()} | variables, check=True)
     return Path("log").read_text().split()
 
 
@@ -55,6 +55,15 @@ def test_a_file_is_linted_until_it_has_passed_with_the_same_inputs() -> None:
     assert linted() == linted("2") == ["a/other.c", "a/user.c"]
     Path("a/other.c").write_text("bad\n")
     assert linted() == linted() == ["a/other.c"]
+
+
+def test_changed_code_is_always_linted_and_other_files_only_in_their_time() -> None:
+    assert linted(LINT_BASE="HEAD") == []
+    Path("a/base.h").write_text("int f(void);\n")
+    assert linted(LINT_BASE="HEAD") == ["a/user.c"]
+    Path("a/other.c").write_text('#include "a/base.h"\n')
+    assert linted("2", LINT_BASE="HEAD") == ["a/other.c"]
+    assert linted("2", LINT_BASE="HEAD", LINT_OTHERS_S="600") == ["a/user.c"]
 
 
 def test_only_local_may_use_what_it_defines() -> None:
