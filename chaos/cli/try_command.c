@@ -34,7 +34,7 @@ static const struct option_row try_options[] = {
      AT(trial.save)},
     {"--time", "TIME",
      "After the table, search with random faults until this time is over or there is a new "
-     "finding. Shrinking that finding may take as long again, but at most 5m.",
+     "finding. Shrinking that finding has its own limit of 5 to 10 minutes.",
      option_read_duration, AT(trial.search_ns), .minimum = NS_PER_S},
     VIRTUAL_OPTION_ROWS(offsetof(struct try_arguments, trial.virtual)),
     {"--for", "TIME",

@@ -4,7 +4,7 @@
  * 2. A finding is new unless the experiment lists it as a known failure. A crash is also new if no
  *    run of the table had one like it. An outage that a known crash explains is not.
  * 3. The result is one more row. Without a new finding, it has the verdict of the search.
- * 4. Shrinking gets as much time as the search, up to a limit. If it cannot reproduce the finding,
+ * 4. Shrinking gets as much time as the search, within limits. If it cannot reproduce the finding,
  *    or is interrupted before that, the seed's own replay stands for it. */
 #include "chaos/search/search.h"
 
@@ -17,7 +17,9 @@
 #include "chaos/verdict/causes.h"
 #include "proxy/base/text_file.h"
 
-#define SHRINKING_MAX_NS (300 * NS_PER_S)
+/* One candidate with a lost write takes about a minute. */
+#define SHRINKING_MIN_NS (300 * NS_PER_S)
+#define SHRINKING_MAX_NS (600 * NS_PER_S)
 
 struct searcher {
     struct trial *trial;
@@ -121,13 +123,13 @@ static void show_progress(void *context, const char *line)
     try_show_progress(((struct searcher *)context)->trial, line);
 }
 
-/* Guests never disturb each other, so they get the default. */
+/* A real cluster mostly waits. Guests never disturb each other, so they get the default. */
 static unsigned choose_jobs(const struct trial *trial)
 {
     if (trial->options.virtual.is_requested)
         return 0;
     unsigned clusters = runner_count_clusters(trial);
-    return workers_count() < clusters ? workers_count() : clusters;
+    return workers_count() < clusters ? workers_count() + 1 : clusters;
 }
 
 static enum try_state decide(const struct searcher *searcher, const struct run_result *result)
@@ -200,16 +202,21 @@ static int run_search(struct searcher *searcher, struct error *error)
     return code;
 }
 
+static uint64_t choose_shrinking_ns(uint64_t search_ns)
+{
+    if (search_ns < SHRINKING_MIN_NS)
+        return SHRINKING_MIN_NS;
+    return search_ns < SHRINKING_MAX_NS ? search_ns : SHRINKING_MAX_NS;
+}
+
 static int shrink_finding(struct searcher *searcher, struct error *error)
 {
     struct trial *trial = searcher->trial;
     struct try_search *search = &trial->search;
     struct text path = {0};
-    uint64_t time_ns = trial->options.search_ns;
     const struct shrink_setup setup = {.directory = text_get(&searcher->directory),
                                        .expectation = searcher->expectation,
-                                       .time_ns =
-                                           time_ns < SHRINKING_MAX_NS ? time_ns : SHRINKING_MAX_NS,
+                                       .time_ns = choose_shrinking_ns(trial->options.search_ns),
                                        .jobs = choose_jobs(trial),
                                        .protects_files = true,
                                        .show_progress = show_progress,
