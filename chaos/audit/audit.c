@@ -25,6 +25,20 @@ const char *audit_node_name(const struct audit *audit, size_t node)
     return audit->experiment->cluster.nodes[node];
 }
 
+size_t audit_find_node(const struct audit *audit, const char *name)
+{
+    size_t node = audit->experiment->cluster.node_count - 1;
+    while (node > 0 && strcmp(name, audit_node_name(audit, node)) != 0)
+        node--;
+    return node;
+}
+
+double audit_time_s(const struct audit *audit, uint64_t at_ns)
+{
+    uint64_t start_ns = (audit->setup.startup ?: audit->setup.periods)->begin_ns;
+    return (double)(int64_t)(at_ns - start_ns) / (double)NS_PER_S;
+}
+
 void audit_append_names(const struct audit *audit, node_set nodes, struct text *out)
 {
     for (size_t node = 0; node < audit->experiment->cluster.node_count; node++)
@@ -42,6 +56,8 @@ uint64_t audit_request_deadline_ns(const struct audit *audit,
     uint64_t until_ns =
         now_ns + (workload->timeout_ns > REQUEST_NS ? workload->timeout_ns : REQUEST_NS);
     uint64_t least_ns = now_ns + BRIEF_NS + 2 * max_uint64(audit->slowest_ns, workload->latency_ns);
+    if (audit->timeout_ns)
+        return now_ns + audit->timeout_ns;
     if (audit->is_impatient)
         return now_ns + workload->timeout_ns + BRIEF_NS;
     until_ns = until_ns < audit->deadline_ns ? until_ns : audit->deadline_ns;

@@ -63,6 +63,22 @@ struct audit_operations {
     void (*find_failures)(void *context, bool *has_failed);
 };
 
+/* What the checks during a load of `unique-keys` leave for later ones. It starts as all zeros. */
+struct audit_notes {
+    uint64_t read_back_ns;      /* when audit_read_back was last called */
+    size_t writes_read;         /* It has got an answer about this many writes in all. */
+    struct history reads;       /* These reads of it may be stale. */
+    struct hash_table suspects; /* Some node has lacked the writes of these values. */
+    struct audit_gap {          /* All serving nodes have lacked this write. */
+        struct history_operation write;
+        size_t node;
+        uint64_t at_ns;
+    } * gaps;
+    size_t gap_count;
+    size_t reported[ANOMALY_KINDS]; /* Spot checks have returned this many anomalies. */
+};
+void audit_notes_free(struct audit_notes *notes);
+
 struct audit_setup {
     const struct experiment *experiment;
     const struct audit_operations *operations;
@@ -75,6 +91,10 @@ struct audit_setup {
     const struct check_baseline *baseline; /* what was measured before the load, or NULL */
     const struct silence_network *traffic; /* NULL unless it was measured */
     const struct check_silent_links *silent; /* With NULL, only stated links are judged. */
+    struct audit_notes *notes;               /* Only audit_read_back cannot do without them. */
+    const struct check_skew *skews;
+    const struct check_stall *stalls;
+    size_t skew_count, stall_count;
     node_set leaders;      /* These nodes have led at some time during the load. */
     bool checks_only_keys; /* It only reads back a sample of the writes of `unique-keys`. */
     bool only_warns;       /* No verdict depends on missing writes, so they get less time. */
@@ -100,6 +120,7 @@ struct audit_spot_check {
      * agree. */
     node_set lacking;
     bool has_converged;
+    size_t anomalies[ANOMALY_KINDS]; /* since the previous spot check */
 };
 /* Waits up to 30 s until the nodes agree, and then reads back the writes of `unique-keys` that
  * were acknowledged since from_ns, and a sample of older ones. It gives up once no missing write
@@ -107,6 +128,10 @@ struct audit_spot_check {
  * Returns 0 or -ECANCELED. */
 int audit_spot_check(const struct audit_setup *setup, uint64_t from_ns,
                      struct audit_spot_check *result);
+
+/* Reads writes of `unique-keys` back from `nodes`, which serve with a majority during a fault, and
+ * adds what they lack to the notes. It takes a few seconds at most. Returns 0 or -ECANCELED. */
+int audit_read_back(const struct audit_setup *setup, node_set nodes);
 
 /* Reads back the writes of `unique-keys` so far, and the oldest last. Returns whether one has
  * stayed missing for as long as the audit would wait. It can run during the load. */

@@ -48,6 +48,7 @@ struct audit {
     uint64_t deadline_ns;       /* The cluster must serve by this time. */
     uint64_t pause_ns;          /* the next pause between two attempts */
     uint64_t slowest_ns;        /* the longest time that a successful request of the audit took */
+    uint64_t timeout_ns;        /* Unless this is 0, each request gets this long. */
     size_t unanswered_dequeues; /* Each of them may have removed a message. */
     bool is_impatient;          /* The next request gets little more time than those of the load. */
     bool acts_as_client;        /* The next request follows redirects. */
@@ -68,6 +69,10 @@ struct audit {
 
 uint64_t audit_now_ns(const struct audit *audit);
 const char *audit_node_name(const struct audit *audit, size_t node);
+/* Returns the index of the node that a request names. */
+size_t audit_find_node(const struct audit *audit, const char *name);
+/* Returns a time as reports show it, in seconds from the start of the run. */
+double audit_time_s(const struct audit *audit, uint64_t at_ns);
 /* Returns the deadline for a request of this workload that begins now. */
 uint64_t audit_request_deadline_ns(const struct audit *audit,
                                    const struct experiment_workload *workload);

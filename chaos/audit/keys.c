@@ -15,6 +15,10 @@
  * 5. If a node that took no part in the agreement has returned writes, it repeats these steps once
  *    for the writes that it has found.
  *
+ * An overwrite is missing if the nodes return only the value before it (keys_overwrites.c). Nodes
+ * that do not agree may have a split brain (keys_split.c), and canaries that are acknowledged but
+ * never returned may be dropped writes (keys_dropped.c).
+ *
  * A doubtful write is searched for too. If it is missing, it remains undecided, because its
  * response may have been a refusal. Any other ending leaves all missing writes undecided. The time
  * in which the store serves does not count towards the audit's time limit, so that a loss does not
@@ -25,6 +29,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "chaos/audit/anomalies.h"
 #include "chaos/experiment/expect/type.h"
 #include "chaos/experiment/type.h"
 #include "proxy/base/sorted.h"
@@ -38,7 +43,13 @@
 #define BRIEF_QUIET_NS (3 * NS_PER_S) /* This is enough for a warning. */
 enum { CANARIES_PER_ROUND = 3, WITNESSES = 4 };
 
-enum ending { ENDING_ALL_RETURNED, ENDING_CONFIRMED, ENDING_NO_SERVICE, ENDING_UNSETTLED };
+enum ending {
+    ENDING_ALL_RETURNED,
+    ENDING_CONFIRMED,
+    ENDING_DROPPED,
+    ENDING_NO_SERVICE,
+    ENDING_UNSETTLED
+};
 
 struct inquiry {
     struct keys_search search;
@@ -131,6 +142,32 @@ static bool confirm_loss(struct inquiry *inquiry)
     return false;
 }
 
+/* Only an expectation about lost writes is worth the wait for a split brain or dropped writes. */
+static bool counts_losses(const struct audit *audit)
+{
+    return !audit->setup.checks_only_keys && experiment_expects(audit->experiment, EXPECT_LOST);
+}
+
+/* A time limit that the experiment states also applies to writes that become visible late. */
+static bool confirm_dropping(struct inquiry *inquiry)
+{
+    struct keys_search *search = &inquiry->search;
+    const struct experiment_audit *limits = &search->audit->experiment->audit;
+    uint64_t began_ns = audit_now_ns(search->audit);
+    uint64_t quiet_ns = later(QUIET_NS, limits->catch_up_ns);
+    if (limits->states_limit)
+        quiet_ns = later(quiet_ns, limits->within_ns);
+    if (search->has_refused || !counts_losses(search->audit) || !keys_are_dropped(search, quiet_ns))
+        return false;
+    uint64_t reappeared = search->reappeared;
+    keys_read_pending(search, CONFIRMATION_NS);
+    if (search->reappeared != reappeared)
+        return false;
+    inquiry->served_ns = search->found_ns = began_ns;
+    inquiry->quiet_ns = quiet_ns;
+    return true;
+}
+
 static enum ending search_writes(struct inquiry *inquiry)
 {
     struct keys_search *search = &inquiry->search;
@@ -150,6 +187,8 @@ static enum ending search_writes(struct inquiry *inquiry)
         bool serves = check_service(inquiry, CANARIES_PER_ROUND);
         if (serves && has_been_quiet(inquiry) && confirm_loss(inquiry))
             return ENDING_CONFIRMED;
+        if (!serves && confirm_dropping(inquiry))
+            return ENDING_DROPPED;
         uint64_t now_ns = audit_now_ns(audit);
         if (inquiry->has_dead_key || (!serves && now_ns >= audit->deadline_ns))
             return ENDING_NO_SERVICE;
@@ -164,12 +203,29 @@ static enum ending search_writes(struct inquiry *inquiry)
     return ENDING_UNSETTLED;
 }
 
+/* A node that has started anew may lack the hot keys, and is then not even stale. */
+static void await_agreement(struct keys_search *search)
+{
+    const struct audit *audit = search->audit;
+    uint64_t until_ns = audit_now_ns(audit) + later(QUIET_NS, audit->experiment->audit.catch_up_ns);
+    keys_await_agreement(search, SPOT_NS);
+    node_set apart = search->stale | (search->compared & ~search->updated);
+    if (audit->experiment->workload.is_insert_only)
+        apart |= audit->findings->baseline.writes & ~search->updated;
+    if (audit->findings->keys.split_off ||
+        (apart && counts_losses(audit) && keys_find_split_brain(search)))
+        return;
+    uint64_t now_ns = audit_now_ns(audit);
+    if (search->stale)
+        keys_await_agreement(search, later(until_ns, now_ns + SPOT_NS) - now_ns);
+}
+
 static enum ending search_after_agreement(struct inquiry *inquiry)
 {
     struct keys_search *search = &inquiry->search;
     struct audit *audit = search->audit;
     uint64_t began_ns = audit_now_ns(audit);
-    keys_await_agreement(search, later(QUIET_NS, audit->experiment->audit.catch_up_ns));
+    await_agreement(search);
     keys_await_replicas(search);
     if (search->compared)
         audit->deadline_ns += audit_now_ns(audit) - began_ns;
@@ -196,6 +252,11 @@ static bool may_have_copy_down(const struct audit *audit)
     return (audit->down & ~experiment->cluster.unqueried) && !experiment->audit.is_replicated;
 }
 
+static bool is_loss(enum ending ending)
+{
+    return ending == ENDING_CONFIRMED || ending == ENDING_DROPPED;
+}
+
 static const char *explain_undecided(const struct inquiry *inquiry, enum ending ending)
 {
     const struct keys_search *search = &inquiry->search;
@@ -209,24 +270,26 @@ static const char *explain_undecided(const struct inquiry *inquiry, enum ending 
         return "a node that is down may have them";
     if (keys_count(search, KEYS_UNANSWERED))
         return "their reads got no response";
-    if (ending == ENDING_CONFIRMED)
+    if (is_loss(ending))
         return "the search ended when the loss was certain";
     return "the store had not settled; 'audit: {within: DURATION}' sets the time limit";
 }
 
 /* Marks the lost writes, and describes the time in which they were acknowledged. */
-static void mark_lost(const struct inquiry *inquiry, struct text *description)
+static void mark_lost(const struct inquiry *inquiry, enum ending ending, struct text *description)
 {
     const struct keys_search *search = &inquiry->search;
     const struct audit *audit = search->audit;
     const struct history_operation *first = NULL;
-    uint64_t start_ns = (audit->setup.startup ?: audit->setup.periods)->begin_ns, last_ns = 0;
+    uint64_t last_ns = 0;
+    size_t undone = 0;
     for (size_t i = 0; i < search->count; i++) {
         struct history_operation *write = search->writes[i].operation;
         if (write->is_doubtful || search->writes[i].missed_ns < quiet_since_ns(inquiry))
             continue;
         write->is_lost = true;
         audit->findings->keys.lost++;
+        undone += search->writes[i].is_undone;
         last_ns = later(last_ns, write->return_ns);
         if (!first || write->return_ns < first->return_ns)
             first = write;
@@ -237,13 +300,19 @@ static void mark_lost(const struct inquiry *inquiry, struct text *description)
     audit->findings->violation_node = search->reader;
     audit->findings->lost_invoke_ns = first->invoke_ns;
     audit->findings->lost_return_ns = first->return_ns;
-    text_append(
-        description,
-        ": no node returned them for %.0f s, while new keys could be written and read; they "
-        "were acknowledged from %.2f s to %.2f s",
-        (double)inquiry->quiet_ns / (double)NS_PER_S,
-        (double)(int64_t)(first->return_ns - start_ns) / (double)NS_PER_S,
-        (double)(int64_t)(last_ns - start_ns) / (double)NS_PER_S);
+    text_append(description, ": no node returned them for %.0f s, while ",
+                (double)inquiry->quiet_ns / (double)NS_PER_S);
+    if (ending == ENDING_DROPPED)
+        text_append(description,
+                    "%s returned old keys, and acknowledged and dropped each new write",
+                    audit_node_name(audit, search->writer));
+    else
+        text_append(description, "new keys could be written and read");
+    text_append(description, "; they were acknowledged from %.2f s to %.2f s",
+                audit_time_s(audit, first->return_ns), audit_time_s(audit, last_ns));
+    if (undone)
+        text_append(description, "; %zu %s undone, so that the older value came back", undone,
+                    undone == 1 ? "overwrite was" : "overwrites were");
 }
 
 /* Counts and describes the doubtful writes that were not found. */
@@ -270,8 +339,8 @@ static void count_writes(const struct inquiry *inquiry, enum ending ending)
     const struct keys_search *search = &inquiry->search;
     struct check_keys *keys = &search->audit->findings->keys;
     struct text loss = {0}, doubt = {0}, summary = {0};
-    if (ending == ENDING_CONFIRMED && !may_have_copy_down(search->audit))
-        mark_lost(inquiry, &loss);
+    if (is_loss(ending) && !may_have_copy_down(search->audit))
+        mark_lost(inquiry, ending, &loss);
     keys->is_audited = true;
     keys->doubtful = count_doubtful(search, &doubt);
     keys->acknowledged = search->count - keys->doubtful;
@@ -325,6 +394,19 @@ static bool loses_without_fault(struct inquiry *inquiry)
     return true;
 }
 
+static void warn_of_reverted(const struct keys_search *search)
+{
+    struct check_audit *findings = search->audit->findings;
+    size_t count = 0;
+    for (size_t i = 0; i < search->count; i++)
+        count += search->writes[i].is_undone && search->writes[i].overwrite == KEYS_MAY_REVERT;
+    if (count && !findings->warning[0])
+        snprintf(findings->warning, sizeof(findings->warning),
+                 "an older value won against %zu of the overwrites around a clock offset, as it "
+                 "does in a store that orders writes by their timestamps",
+                 count);
+}
+
 /* A loss fails an expectation about staleness only if no other one counts the losses. */
 static void report_other_findings(const struct keys_search *search)
 {
@@ -332,6 +414,7 @@ static void report_other_findings(const struct keys_search *search)
     struct check_audit *findings = audit->findings;
     const struct check_keys *keys = &findings->keys;
     keys_report_replicas(search);
+    warn_of_reverted(search);
     if (experiment_expects(audit->experiment, EXPECT_LOST) || findings->found_garbage)
         return;
     if (keys->lost && expectation_any_examines(audit->experiment, INPUT_VALUES))
@@ -355,15 +438,16 @@ void audit_keys(struct audit *audit)
     if (is_decided && (search->serving & ~search->compared) && keys_count(search, KEYS_FOUND))
         ending = search_after_agreement(&inquiry);
     count_writes(&inquiry, ending);
-    if (audit->experiment->cluster.rehearses)
+    if (audit->experiment->cluster.rehearses && ending != ENDING_DROPPED)
         findings->keys.needs_no_fault = loses_without_fault(&inquiry);
     if (ending == ENDING_ALL_RETURNED)
         keys_audit_copies(search, later(QUIET_NS, audit->experiment->audit.catch_up_ns));
     report_other_findings(search);
+    anomalies_find(search, findings->keys.anomalies);
     findings->read = search->serving;
     findings->found_data = search->serving != 0;
     bool serves = ending != ENDING_NO_SERVICE;
-    if (serves && ending != ENDING_CONFIRMED && findings->service_is_expected && search->count)
+    if (serves && !is_loss(ending) && findings->service_is_expected && search->count)
         serves = await_service(search);
     if (!serves && !keys_must_stop(search))
         audit_report_outage(audit, search->outage.message);
@@ -389,6 +473,18 @@ static bool await_demotion(struct keys_search *search)
     return had_several;
 }
 
+static void count_new_anomalies(const struct keys_search *search, size_t *counts)
+{
+    struct audit_notes *notes = search->audit->setup.notes;
+    struct check_anomaly anomalies[ANOMALY_KINDS] = {0};
+    anomalies_find(search, anomalies);
+    for (size_t i = 0; notes && i < ANOMALY_KINDS; i++) {
+        if (anomalies[i].count > notes->reported[i])
+            counts[i] = anomalies[i].count - notes->reported[i];
+        notes->reported[i] += counts[i];
+    }
+}
+
 int audit_spot_check(const struct audit_setup *setup, uint64_t from_ns,
                      struct audit_spot_check *result)
 {
@@ -409,11 +505,16 @@ int audit_spot_check(const struct audit_setup *setup, uint64_t from_ns,
     *result = (struct audit_spot_check){.checked = search.count - unread,
                                         .missing = keys_count_pending(&search) - unread,
                                         .lagging = search.stale};
-    if (!keys_count_pending(&search) && audit.experiment->cluster.client.calibrates) {
+    count_new_anomalies(&search, result->anomalies);
+    bool compares = audit.experiment->cluster.client.calibrates ||
+                    experiment_expects(audit.experiment, EXPECT_AGREEMENT);
+    if (!keys_count_pending(&search) && compares) {
         struct keys_copies copies = keys_compare_copies(
             &search, (struct keys_sample){KEYS_BRIEF_SAMPLE, from_ns, KEYS_BRIEF_NS});
         result->has_converged = copies.are_complete;
         result->lacking = copies.gap ? node_set_of(copies.node) : 0;
+        if (copies.gap)
+            keys_note_suspect(&search, copies.gap);
     }
     free(search.writes);
     return audit.is_interrupted ? -ECANCELED : 0;

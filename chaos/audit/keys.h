@@ -18,16 +18,21 @@ enum keys_state {
     KEYS_UNANSWERED, /* No node has returned it, but a response is lacking. */
 };
 
+enum keys_overwrite { KEYS_NO_OVERWRITE, KEYS_MUST_LAST, KEYS_MAY_REVERT };
+
 struct keys_write {
     struct history_operation *operation;
     enum keys_state state;
     uint64_t missed_ns; /* when the latest search began that found it missing, or 0 */
+    enum keys_overwrite overwrite;
+    bool is_undone;  /* The latest search has found only the value that it had replaced. */
+    bool is_suspect; /* An earlier check has missed it on some node. */
 };
 
 struct keys_search {
     struct audit *audit;
     bool is_spot_check;        /* The clients are still running, so the search must not write. */
-    struct keys_write *writes; /* Their order is shuffled, so any stretch is a fair sample. */
+    struct keys_write *writes; /* Suspects come first, and the others are shuffled. */
     size_t count, next;
     struct hot_key hot[UNIQUE_KEYS_HOT];
     unsigned newest_key;   /* In an insert-only store, a replica that lacks this key is stale. */
@@ -44,6 +49,10 @@ struct keys_search {
     unsigned
         rewritten_key; /* The audit has sent a new value for this missing key, unless it is 0. */
     bool has_read_rewrite;
+    bool has_read_older;  /* The latest keys_find has met the first value of a pair. */
+    bool has_refused;     /* No node has acknowledged the latest write. */
+    uint64_t awaited_ns;  /* how long the search has waited for agreement in all */
+    uint64_t reappeared;  /* This many writes were found after they had been missed. */
     uint64_t found_ns;    /* when a write was last found */
     uint64_t advanced_ns; /* when a write was last found at the first attempt */
     struct error outage;  /* why the canaries have last failed */
@@ -67,7 +76,14 @@ bool keys_must_stop(const struct keys_search *search);
  * stop. */
 bool keys_retry(struct keys_search *search, uint64_t deadline_ns, const char *reason);
 
-/* Returns whether the node has returned a value of this key. */
+/* Makes all later checks look for this write. */
+void keys_note_suspect(const struct keys_search *search, const struct history_operation *write);
+/* Maps the value of each overwrite that can be checked to its enum keys_overwrite. */
+void keys_select_overwrites(const struct audit *audit, struct hash_table *overwrites);
+
+/* Returns whether this node has acknowledged a new key. */
+bool keys_write_on(struct keys_search *search, size_t node, unsigned key);
+/* Returns whether the node has returned a value of this key, other than the first of a pair. */
 bool keys_read(struct keys_search *search, size_t node, unsigned key,
                struct history_operation *read);
 /* Returns whether a node has acknowledged the write, and otherwise sets `outage`. */
@@ -90,6 +106,20 @@ bool keys_try_canaries(struct keys_search *search, unsigned count, uint64_t limi
 /* Writes a new value to the key of a missing write until a node returns it or the old one. Returns
  * false if the audit's time is over first. */
 bool keys_rewrite(struct keys_search *search, struct keys_write *write);
+
+/* Returns HISTORY_NEVER if there was no fault. */
+uint64_t keys_find_first_fault_ns(const struct audit *audit);
+/* Returns whether both nodes have acknowledged or returned the same value before that time. */
+bool keys_have_shared(const struct audit *audit, const char *one, const char *other);
+/* Returns whether both have acknowledged writes before that time, but have shared none. */
+bool keys_may_be_shards(const struct audit *audit, const char *one, const char *other);
+/* Returns whether all faults have ended, and all nodes run. */
+bool keys_is_healed(const struct audit *audit);
+/* Returns how long the nodes may need to find each other again. */
+uint64_t keys_find_reunion_ns(const struct audit *audit);
+/* Each of these returns as soon as it is refuted. The first also reports its finding. */
+bool keys_find_split_brain(struct keys_search *search);
+bool keys_are_dropped(struct keys_search *search, uint64_t quiet_ns);
 
 /* These limit a comparison of the replicas that decides no verdict. */
 #define KEYS_BRIEF_NS (10 * NS_PER_S)

@@ -72,7 +72,9 @@ struct keys_copies keys_compare_copies(struct keys_search *search, struct keys_s
     for (size_t i = 0; node_set_count(replicas) > 1 && i < search->count; i++) {
         const struct history_operation *write = search->writes[i].operation;
         if (search->writes[i].state != KEYS_FOUND || write->is_doubtful ||
-            write->settled_ns < sample.from_ns)
+            search->writes[i].overwrite == KEYS_MAY_REVERT)
+            continue;
+        if (write->settled_ns < sample.from_ns && !search->writes[i].is_suspect)
             continue;
         unsigned key = history_key_number(write->key);
         for (node_set left = replicas; left; left &= left - 1) {
@@ -91,6 +93,24 @@ struct keys_copies keys_compare_copies(struct keys_search *search, struct keys_s
                                     compared >= SAMPLE_MIN && replicas == search->compared};
 }
 
+static void note_divergence(const struct keys_search *search, struct keys_copies copies,
+                            uint64_t waited_ns)
+{
+    const struct audit *audit = search->audit;
+    struct check_anomaly *found = &audit->findings->keys.anomalies[ANOMALY_DIVERGENCE];
+    found->examined = copies.are_complete ? node_set_count(search->compared) : 0;
+    if (!copies.gap || !keys_is_healed(audit))
+        return;
+    found->count = 1;
+    found->node = copies.node;
+    found->at_ns = copies.gap->return_ns;
+    snprintf(found->summary, sizeof(found->summary),
+             "the replicas disagree: for %.0f s, %s received new writes, but lacked one that %s "
+             "had acknowledged at %.2f s and another node returned",
+             (double)waited_ns / (double)NS_PER_S, audit_node_name(audit, copies.node),
+             copies.gap->node, audit_time_s(audit, found->at_ns));
+}
+
 void keys_audit_copies(struct keys_search *search, uint64_t catch_up_ns)
 {
     enum { REQUIRED_SAMPLE = 200 };
@@ -98,24 +118,24 @@ void keys_audit_copies(struct keys_search *search, uint64_t catch_up_ns)
     struct check_audit *findings = audit->findings;
     bool is_required = must_be_replicated(audit->experiment);
     uint64_t began_ns = audit_now_ns(audit);
-    if (!is_required && !audit->experiment->cluster.client.calibrates)
+    bool is_thorough = is_required || experiment_expects(audit->experiment, EXPECT_AGREEMENT);
+    if (!is_thorough && !audit->experiment->cluster.client.calibrates)
         return;
-    const struct keys_sample sample = {.size = is_required ? REQUIRED_SAMPLE : KEYS_BRIEF_SAMPLE,
-                                       .catch_up_ns = is_required ? catch_up_ns : KEYS_BRIEF_NS};
+    const struct keys_sample sample = {.size = is_thorough ? REQUIRED_SAMPLE : KEYS_BRIEF_SAMPLE,
+                                       .catch_up_ns = is_thorough ? catch_up_ns : KEYS_BRIEF_NS};
     struct keys_copies copies = keys_compare_copies(search, sample);
     audit->deadline_ns += audit_now_ns(audit) - began_ns;
     if (is_required && !copies.gap && !copies.are_complete)
         snprintf(findings->warning, sizeof(findings->warning),
                  "the replicas could not be compared, because too few of their reads succeeded");
-    if (!copies.gap)
+    note_divergence(search, copies, sample.catch_up_ns);
+    if (!copies.gap || (is_thorough && !is_required))
         return;
-    uint64_t start_ns = (audit->setup.startup ?: audit->setup.periods)->begin_ns;
     snprintf(is_required ? findings->violation : findings->warning, CHECK_AUDIT_TEXT_MAX,
              "the replicas did not converge: after %.0f s, %s still lacked a write that %s had "
              "acknowledged at %.2f s, although another node returned it; %s",
              (double)sample.catch_up_ns / (double)NS_PER_S, audit_node_name(audit, copies.node),
-             copies.gap->node,
-             (double)(int64_t)(copies.gap->return_ns - start_ns) / (double)NS_PER_S,
+             copies.gap->node, audit_time_s(audit, copies.gap->return_ns),
              is_required ? "'audit: {catch_up: DURATION}' can allow more time"
                          : "if every node must serve all data, write 'audit: {replicated: true}'");
     if (!is_required)

@@ -74,8 +74,49 @@ static bool must_come_back(const struct experiment *experiment)
            (experiment->audit.is_replicated && experiment_expects(experiment, EXPECT_SERVES_AGAIN));
 }
 
+/* Returns the stale nodes that have not received any write of the audit, although they could. */
+static node_set find_stuck(const struct keys_search *search)
+{
+    const struct audit *audit = search->audit;
+    node_set stuck = 0;
+    if (!search->updated || !keys_is_healed(audit) || keys_must_stop(search) ||
+        audit->findings->keys.split_off)
+        return 0;
+    const char *current = audit_node_name(audit, node_set_first(search->updated));
+    for (node_set left = search->stale & ~search->updated & audit->members; left;
+         left &= left - 1) {
+        size_t node = node_set_first(left);
+        node_set_put(&stuck, node,
+                     !keys_may_be_shards(audit, current, audit_node_name(audit, node)));
+    }
+    return stuck;
+}
+
+static void note_divergence(const struct keys_search *search)
+{
+    const struct audit *audit = search->audit;
+    struct check_anomaly *found = &audit->findings->keys.anomalies[ANOMALY_DIVERGENCE];
+    node_set stuck = find_stuck(search);
+    struct text names = {0};
+    if (!stuck)
+        return;
+    audit_append_names(audit, stuck, &names);
+    found->count = node_set_count(stuck);
+    found->node = node_set_first(stuck);
+    found->at_ns = audit->faults_end_ns ?: audit->findings->began_ns;
+    snprintf(found->summary, sizeof(found->summary),
+             "the replicas disagree: %.200s kept returning old data, and received no new write in "
+             "%.0f s",
+             text_get(&names), (double)search->awaited_ns / (double)NS_PER_S);
+    text_free(&names);
+}
+
 void keys_await_replicas(struct keys_search *search)
 {
+    uint64_t reunion_ns = keys_find_reunion_ns(search->audit);
+    bool must_agree = experiment_expects(search->audit->experiment, EXPECT_AGREEMENT);
+    if (must_agree && search->awaited_ns < reunion_ns && find_stuck(search))
+        keys_await_agreement(search, reunion_ns - search->awaited_ns);
     if (must_come_back(search->audit->experiment) && find_stopped(search))
         keys_await_agreement(search, RECONNECTION_NS);
 }
@@ -86,6 +127,7 @@ void keys_report_replicas(const struct keys_search *search)
     struct check_audit *findings = audit->findings;
     struct text names = {0};
     node_set stopped = keys_must_stop(search) ? 0 : find_stopped(search);
+    note_divergence(search);
     if (stopped && must_come_back(audit->experiment)) {
         audit_append_names(audit, stopped, &names);
         findings->stale_replica.node = node_set_first(stopped);

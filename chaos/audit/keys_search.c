@@ -24,7 +24,8 @@ enum { SERIES_MIN = 4, TIMEOUTS_MAX = 2, OLDER_SAMPLE = 20, SAMPLE_MIN = 8, SAMP
 static int compare_values(const void *left, const void *right)
 {
     const struct keys_write *a = left, *b = right;
-    return COMPARE(a->operation->value, b->operation->value);
+    return COMPARE(b->is_suspect, a->is_suspect)
+               ?: COMPARE(a->operation->value, b->operation->value);
 }
 
 /* The newest hot keys are those that were used last. */
@@ -52,7 +53,7 @@ static size_t take_sample(const struct audit_setup *setup, struct keys_write *wr
             period--;
             in_period = 0;
         }
-        if (in_period++ < per_period || i % stride == 0)
+        if (in_period++ < per_period || i % stride == 0 || writes[i].is_suspect)
             writes[size++] = writes[i];
     }
     return size;
@@ -88,38 +89,69 @@ unsigned keys_count_affordable(const struct audit *audit, unsigned wanted)
     return (unsigned)max_uint64(SERIES_MIN, SERIES_NS / latency_ns);
 }
 
-struct keys_search keys_begin(struct audit *audit, uint64_t from_ns)
+void keys_note_suspect(const struct keys_search *search, const struct history_operation *write)
 {
+    if (search->audit->setup.notes)
+        hash_table_add(&search->audit->setup.notes->suspects, write->value, 1);
+}
+
+/* Finds the hot keys and all writes, with the newest first. Returns the number of writes. */
+static size_t collect_writes(struct keys_search *search)
+{
+    const struct audit *audit = search->audit;
+    const struct audit_notes *notes = audit->setup.notes;
     struct history *history = audit->setup.history;
-    struct keys_write *writes = memory_allocate_zeroed(history->count + 1, sizeof(*writes));
-    struct keys_search search = {.audit = audit, .writes = writes};
-    size_t count = 0, older = 0;
+    struct hash_table overwrites = {0};
+    size_t count = 0;
+    if (!audit->setup.checks_only_keys)
+        keys_select_overwrites(audit, &overwrites);
     bool is_insert_only = audit->experiment->workload.is_insert_only;
     for (size_t i = history->count; i-- > 0;) {
         struct history_operation *operation = &history->operations[i];
         if (is_insert_only && history_reads(operation->function) &&
             operation->outcome == HISTORY_OK)
-            note_hot_key(&search, operation);
+            note_hot_key(search, operation);
         if (!history_is_acknowledged_write(history, operation) && !operation->is_doubtful)
             continue;
-        if (unique_keys_version(operation->value) == 0)
-            writes[count++].operation = operation;
-        else if (!is_insert_only)
-            note_hot_key(&search, operation);
+        struct keys_write write = {.operation = operation};
+        write.overwrite =
+            (enum keys_overwrite)hash_table_get(&overwrites, operation->value, KEYS_NO_OVERWRITE);
+        write.is_suspect = notes && hash_table_get(&notes->suspects, operation->value, 0);
+        if (unique_keys_version(operation->value) == 0 || write.overwrite)
+            search->writes[count++] = write;
+        else if (!is_insert_only && !unique_keys_is_paired(operation->value))
+            note_hot_key(search, operation);
     }
+    hash_table_free(&overwrites);
+    return count;
+}
+
+/* Overwrites are rare, so the older ones have a sample of their own. */
+struct keys_search keys_begin(struct audit *audit, uint64_t from_ns)
+{
+    struct keys_write *writes =
+        memory_allocate_zeroed(audit->setup.history->count + 1, sizeof(*writes));
+    struct keys_search search = {.audit = audit, .writes = writes};
+    size_t count = collect_writes(&search);
+    unsigned inserts = keys_count_affordable(audit, OLDER_SAMPLE), overwrites = inserts / 4;
     if (count)
         search.newest_key = history_key_number(writes[0].operation->key);
     size_t wanted = find_sample_size(&audit->setup);
     if (count > wanted) {
         size_t size = take_sample(&audit->setup, writes, count, wanted);
-        audit->findings->keys.unsampled = count - size;
+        if (audit->findings)
+            audit->findings->keys.unsampled = count - size;
         count = size;
     }
     qsort(writes, count, sizeof(*writes), compare_values);
-    for (size_t i = 0; i < count; i++)
-        if (writes[i].operation->settled_ns >= from_ns ||
-            older++ < keys_count_affordable(audit, OLDER_SAMPLE))
-            writes[search.count++] = writes[i];
+    for (size_t i = 0; i < count; i++) {
+        unsigned *room = writes[i].overwrite ? &overwrites : &inserts;
+        bool is_older = writes[i].operation->settled_ns < from_ns && !writes[i].is_suspect;
+        if (is_older && *room == 0)
+            continue;
+        *room -= is_older;
+        writes[search.count++] = writes[i];
+    }
     return search;
 }
 
@@ -196,15 +228,21 @@ bool keys_read(struct keys_search *search, size_t node, unsigned key,
     *read = (struct history_operation){0};
     unique_keys_set_read(&audit->experiment->workload, key, read);
     int64_t tag = read->expected;
+    uint64_t began_ns = audit_now_ns(audit);
     bool has_value = send_request(search, node, read) && read->value != HISTORY_NIL;
-    bool is_overwritten = key == search->rewritten_key;
+    read->invoke_ns = began_ns;
+    read->return_ns = read->settled_ns = audit_now_ns(audit);
+    snprintf(read->node, sizeof(read->node), "%s", audit_node_name(audit, node));
+    bool is_overwritten = key == search->rewritten_key || unique_keys_is_paired(read->value);
     for (size_t i = 0; i < UNIQUE_KEYS_HOT; i++)
         is_overwritten |= search->hot[i].key == key;
     bool is_valid = read->value / UNIQUE_KEYS_VERSIONS == tag &&
                     (is_overwritten || unique_keys_version(read->value) == 0);
     if (has_value && is_valid) {
         search->serving |= node_set_of(node);
-        return true;
+        bool is_older = unique_keys_version(read->value) == UNIQUE_KEYS_PAIR_FIRST;
+        search->has_read_older |= is_older;
+        return !is_older;
     }
     if (has_value)
         snprintf(read->reason, sizeof(read->reason), "unexpected value '%" PRId64 "'", read->value);
@@ -212,6 +250,14 @@ bool keys_read(struct keys_search *search, size_t node, unsigned key,
     if ((has_value || read->is_garbage) && !search->is_spot_check)
         audit_report_garbage(audit, node);
     return false;
+}
+
+bool keys_write_on(struct keys_search *search, size_t node, unsigned key)
+{
+    struct history_operation write = {0};
+    assert(!search->is_spot_check);
+    unique_keys_set_write(&search->audit->experiment->workload, key, 0, &write);
+    return send_request(search, node, &write);
 }
 
 bool keys_write_version(struct keys_search *search, unsigned key, unsigned version)
@@ -225,6 +271,7 @@ bool keys_write_version(struct keys_search *search, unsigned key, unsigned versi
         unique_keys_set_write(&audit->experiment->workload, key, version, &write);
         if (send_request(search, node, &write)) {
             search->writer = node;
+            search->has_refused = false;
             return true;
         }
         if (!refusal.code)
@@ -233,6 +280,7 @@ bool keys_write_version(struct keys_search *search, unsigned key, unsigned versi
                       audit_node_name(audit, node), write.reason);
     }
     search->outage = refusal;
+    search->has_refused = true;
     /* No other node has taken over, so skipping a slow leader would only prolong the outage. */
     search->nodes[search->writer].skipped_until_ns = 0;
     return false;
@@ -245,12 +293,14 @@ enum keys_state keys_find(struct keys_search *search, unsigned key)
     node_set absent = 0, timed_out = 0;
     /* A built-in driver can distinguish an absent key from an error. */
     bool errors_count = system_type_of(audit->experiment->cluster.system)->answers_by_program;
+    search->has_read_older = false;
     while (current | stale) {
         size_t node = take_node(current ? &current : &stale, search->reader);
         struct history_operation read;
         if (keys_read(search, node, key, &read)) {
             search->reader = node;
-            if (unique_keys_version(read.value)) {
+            unsigned version = unique_keys_version(read.value);
+            if (version && version != UNIQUE_KEYS_PAIR_SECOND) {
                 search->has_read_rewrite = true;
                 return KEYS_MISSING;
             }
@@ -354,7 +404,7 @@ static node_set compare_newest_key(struct keys_search *search, bool writes)
 void keys_await_agreement(struct keys_search *search, uint64_t limit_ns)
 {
     const struct audit *audit = search->audit;
-    uint64_t until_ns = audit_now_ns(audit) + limit_ns, write_ns = 0;
+    uint64_t began_ns = audit_now_ns(audit), until_ns = began_ns + limit_ns, write_ns = 0;
     search->compared = 0;
     do {
         bool writes = !search->is_spot_check && audit_now_ns(audit) >= write_ns;
@@ -365,6 +415,7 @@ void keys_await_agreement(struct keys_search *search, uint64_t limit_ns)
         if (writes)
             write_ns = audit_now_ns(audit) + WRITE_INTERVAL_NS;
     } while (search->stale && keys_retry(search, until_ns, "the nodes do not agree yet"));
+    search->awaited_ns += audit_now_ns(audit) - began_ns;
 }
 
 /* ---- Many keys ------------------------------------------------------------------------------- */
@@ -374,6 +425,9 @@ static void read_back(struct keys_search *search, struct keys_write *write)
     uint64_t began_ns = audit_now_ns(search->audit);
     bool is_first_attempt = write->state == KEYS_UNREAD;
     write->state = keys_find(search, history_key_number(write->operation->key));
+    write->is_undone = !is_returned(write->state) && (write->is_undone || search->has_read_older);
+    if (write->is_undone && write->overwrite == KEYS_MAY_REVERT)
+        write->state = KEYS_FOUND;
     if (write->state == KEYS_MISSING)
         write->missed_ns = began_ns;
     if (!is_returned(write->state))
@@ -382,6 +436,8 @@ static void read_back(struct keys_search *search, struct keys_write *write)
     search->found_ns = audit_now_ns(search->audit);
     if (is_first_attempt)
         search->advanced_ns = search->found_ns;
+    else
+        search->reappeared++;
 }
 
 void keys_read_pending(struct keys_search *search, uint64_t limit_ns)
@@ -417,7 +473,8 @@ bool keys_rewrite(struct keys_search *search, struct keys_write *write)
         read_back(search, write);
         if (is_returned(write->state) || search->has_read_rewrite)
             return true;
-        keys_write_version(search, search->rewritten_key, 1);
+        keys_write_version(search, search->rewritten_key,
+                           write->overwrite ? UNIQUE_KEYS_PAIR_REWRITE : 1);
         error_set(&search->outage, -EAGAIN, "the key %s could not be written and read on any node",
                   write->operation->key);
     } while (retry_soon(search, search->audit->deadline_ns));

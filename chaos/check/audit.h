@@ -6,6 +6,7 @@
 #include <stdint.h>
 
 #include "chaos/check/shortfall.h"
+#include "chaos/experiment/expect/expectation.h"
 #include "chaos/experiment/limits.h"
 #include "chaos/experiment/node_set.h"
 
@@ -43,6 +44,31 @@ struct check_stale_replica {
     char reason[CHECK_AUDIT_TEXT_MAX];
 };
 
+/* A consensus protocol rules these out. Each fails only the expectation that names it. */
+enum check_anomaly_kind {
+    ANOMALY_STALE_READ,
+    ANOMALY_LEADER_GAP, /* The serving leader has lacked a write that reappeared later. */
+    ANOMALY_DIVERGENCE,
+    ANOMALY_MAJORITY_OUTAGE,
+    ANOMALY_KINDS,
+};
+/* Returns the name of its count in JSON. */
+const char *check_anomaly_name(enum check_anomaly_kind kind);
+enum experiment_expectation_kind check_anomaly_expectation(enum check_anomaly_kind kind);
+
+struct check_anomaly {
+    size_t examined, count; /* These count reads, writes, replicas or faults. */
+    size_t node;            /* The remaining members describe the first occurrence. */
+    uint64_t at_ns;
+    char summary[CHECK_AUDIT_TEXT_MAX];
+};
+
+/* A node's clock was wrong, or timestamps from it still lay in the future. */
+struct check_skew {
+    size_t node;
+    uint64_t begin_ns, end_ns;
+};
+
 /* What became of the writes of new keys in the workload `unique-keys`. */
 struct check_keys {
     bool is_audited;
@@ -51,6 +77,9 @@ struct check_keys {
     size_t doubtful;  /* These writes are missing, and may or may not have been acknowledged. */
     size_t unsampled; /* These further acknowledged writes were left out of the audit's sample. */
     char summary[CHECK_AUDIT_TEXT_MAX];
+    node_set split_off; /* This is the smaller group of a lasting split brain, if there is one. */
+    char split_brain[CHECK_AUDIT_TEXT_MAX];
+    struct check_anomaly anomalies[ANOMALY_KINDS];
 };
 
 struct check_audit {

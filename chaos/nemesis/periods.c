@@ -232,6 +232,7 @@ void periods_free(struct periods *periods)
     free(periods->startup);
     free(periods->cuts);
     free(periods->stalls);
+    free(periods->skews);
     free(periods->faults);
     *periods = (struct periods){0};
 }

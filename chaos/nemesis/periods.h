@@ -62,6 +62,8 @@ struct periods {
     size_t cut_count;
     struct check_stall *stalls;
     size_t stall_count;
+    struct check_skew *skews;
+    size_t skew_count;
     struct check_fault *faults; /* See spans.h. */
     size_t fault_count;
     uint64_t late_response_ns; /* as in struct check_timeline */

@@ -30,9 +30,22 @@ bool episode_has_crash(const struct run *run, const struct episode *episode)
     return false;
 }
 
+/* Returns whether the final audit will probably fail an expectation about consensus. */
+static bool has_forbidden_anomaly(const struct experiment *experiment,
+                                  const struct audit_spot_check *check)
+{
+    for (enum check_anomaly_kind kind = 0; kind < ANOMALY_KINDS; kind++)
+        if (check->anomalies[kind] &&
+            experiment_expects(experiment, check_anomaly_expectation(kind)))
+            return true;
+    return check->lacking && experiment_expects(experiment, EXPECT_AGREEMENT);
+}
+
 bool episode_ended_well(const struct run *run, const struct episode *episode)
 {
-    if (episode->writes.lagging && run->context->options.ends_at_lag)
+    bool is_suspect = episode->writes.lagging ||
+                      has_forbidden_anomaly(&run->context->experiment, &episode->writes);
+    if (is_suspect && run->context->options.ends_at_lag)
         return false;
     return episode->is_back && episode->writes.missing == 0 && !episode_has_crash(run, episode);
 }
@@ -145,6 +158,10 @@ json_t *episode_encode(const struct run *run, const struct episode *episode,
     json_object_set_new(entry, "lagging", encode_names(scope.cluster, episode->writes.lagging));
     json_object_set_new(entry, "lacking", encode_names(scope.cluster, episode->writes.lacking));
     json_object_set_new(entry, "converged", json_boolean(episode->writes.has_converged));
+    for (enum check_anomaly_kind kind = 0; kind < ANOMALY_KINDS; kind++)
+        if (episode->writes.anomalies[kind])
+            json_object_set_new(entry, check_anomaly_name(kind),
+                                json_integer((json_int_t)episode->writes.anomalies[kind]));
     json_object_set_new(entry, "ended_well", json_boolean(episode_ended_well(run, episode)));
     return entry;
 }

@@ -458,4 +458,5 @@ void load_free(struct load *load)
     history_free(&load->history);
     history_free(&load->probe_history);
     history_free(&load->audit.requests);
+    audit_notes_free(&load->notes);
 }

@@ -23,6 +23,7 @@ struct load_tally { /* the outcomes of one probe so far, for each node */
 struct load {
     struct check_baseline baseline; /* The audit completes it. */
     struct check_audit audit;
+    struct audit_notes notes;
     struct silence_network network; /* It has no links unless the audit will judge them. */
     const struct check_silent_links *silent;
     const struct experiment *experiment;
@@ -85,9 +86,13 @@ void load_measure_baseline(struct load *load, const struct driver_setup *setup);
 /* Samples the traffic between the nodes, if a sample is due. */
 void load_watch_links(struct load *load);
 /* Calls audit_spot_check while the load runs. `history` is from load_copy_requests. */
-int load_check_writes(const struct load *load, const struct driver_setup *setup,
-                      struct nemesis *nemesis, struct history *history, uint64_t from_ns,
-                      struct audit_spot_check *result, struct error *error);
+int load_check_writes(struct load *load, const struct driver_setup *setup, struct nemesis *nemesis,
+                      struct history *history, uint64_t from_ns, struct audit_spot_check *result,
+                      struct error *error);
+/* Calls audit_read_back while a fault is active, unless the workload is not `unique-keys`. The
+ * nodes reach a majority, and have just acknowledged writes. Returns 0 or -ECANCELED. */
+int load_read_back(struct load *load, const struct driver_setup *setup, struct nemesis *nemesis,
+                   node_set nodes, struct error *error);
 /* These call audit_misses_first_writes and audit_find_page_size, and return 0 or -ECANCELED. */
 int load_check_first_writes(const struct load *load, const struct driver_setup *setup,
                             struct nemesis *nemesis, bool *are_missing, struct error *error);

@@ -292,18 +292,40 @@ static struct audit_setup prepare_audit(struct access *access,
                                 .periods = periods->items,
                                 .period_count = periods->count,
                                 .history = history,
+                                .skews = periods->skews,
+                                .skew_count = periods->skew_count,
+                                .stalls = periods->stalls,
+                                .stall_count = periods->stall_count,
                                 .has_read_writes = access->load->has_read_writes,
                                 .baseline = &access->load->baseline};
 }
 
-int load_check_writes(const struct load *load, const struct driver_setup *setup,
-                      struct nemesis *nemesis, struct history *history, uint64_t from_ns,
-                      struct audit_spot_check *result, struct error *error)
+int load_read_back(struct load *load, const struct driver_setup *setup, struct nemesis *nemesis,
+                   node_set nodes, struct error *error)
+{
+    if (!load->clients || !load_has_unique_keys(load))
+        return 0;
+    struct history history = {0};
+    struct access access = begin_access(load, setup, nemesis, "the writes from the leader");
+    struct audit_setup audit = prepare_audit(&access, &operations, &history);
+    audit.notes = &load->notes;
+    load_copy_requests(load, &history);
+    threads_set_quiet(load->clients, true);
+    int code = audit_read_back(&audit, nodes);
+    threads_set_quiet(load->clients, false);
+    history_free(&history);
+    return code < 0 || is_interrupted(&access) ? error_set(error, -ECANCELED, "interrupted") : 0;
+}
+
+int load_check_writes(struct load *load, const struct driver_setup *setup, struct nemesis *nemesis,
+                      struct history *history, uint64_t from_ns, struct audit_spot_check *result,
+                      struct error *error)
 {
     struct audit_operations during_timeline = operations;
     during_timeline.find_exits = find_no_exits;
     struct access access = begin_access(load, setup, nemesis, "the recent writes");
     struct audit_setup audit = prepare_audit(&access, &during_timeline, history);
+    audit.notes = &load->notes;
     /* Many clients write faster than one reads, so each check would take longer than the last. */
     threads_set_quiet(load->clients, true);
     int code = audit_spot_check(&audit, from_ns, result);
@@ -363,6 +385,7 @@ int load_audit(struct load *load, const struct driver_setup *setup, struct nemes
     struct audit_setup audit = prepare_audit(&access, &operations, &load->history);
     audit.periods = periods->marked ?: periods->items;
     audit.period_count = periods->marked_count ?: periods->count;
+    audit.notes = &load->notes;
     audit.leaders = periods->leaders;
     audit.startup = periods->startup;
     audit.has_stalled = periods->stall_count > 0;

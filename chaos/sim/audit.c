@@ -131,6 +131,8 @@ int sim_audit(struct sim_world *world, struct error *error)
                                 .periods = periods->marked ?: periods->items,
                                 .period_count = periods->marked_count ?: periods->count,
                                 .leaders = periods->leaders,
+                                .skews = periods->skews,
+                                .skew_count = periods->skew_count,
                                 .history = &result->history,
                                 .probes = &result->probes,
                                 .baseline = world->baseline};

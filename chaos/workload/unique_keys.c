@@ -8,6 +8,7 @@
 
 /* To many clients, an absent key looks like an error. A new key gets this long to replicate. */
 #define REPLICATION_NS (500 * NS_PER_MS)
+enum { PAIR_REST = 12, PAIR_MISSES_MAX = 4 };
 
 /* The step is coprime to the number of tags, so no two keys have the same tag. */
 static int64_t tag_of(const struct experiment_workload *workload, unsigned key)
@@ -72,6 +73,63 @@ static unsigned next_readable(struct hot_keys *state, size_t node, uint64_t now_
     return 0;
 }
 
+/* Turns an insert into the next write of the node's pair, if that is due. Only an acknowledgement
+ * continues a pair. */
+static void write_pair(struct key_pair *pair, const struct experiment_workload *workload,
+                       struct history_operation *operation)
+{
+    if (pair->rest) {
+        pair->rest--;
+        return;
+    }
+    if (pair->version == UNIQUE_KEYS_PAIR_SECOND)
+        return;
+    if (!pair->version)
+        pair->key = history_key_number(operation->key);
+    unique_keys_set_write(workload, pair->key,
+                          pair->version ? UNIQUE_KEYS_PAIR_SECOND : UNIQUE_KEYS_PAIR_FIRST,
+                          operation);
+    pair->version = 0;
+    pair->rest = PAIR_REST;
+}
+
+/* A node whose reads lag gets more time for its next pair. */
+static bool read_pair(struct key_pair *pair, const struct experiment_workload *workload,
+                      struct history_operation *operation)
+{
+    if (pair->version != UNIQUE_KEYS_PAIR_SECOND ||
+        operation->invoke_ns < pair->acknowledged_ns + (REPLICATION_NS << pair->misses))
+        return false;
+    unique_keys_set_read(workload, pair->key, operation);
+    pair->version = 0;
+    pair->rest = PAIR_REST / 4;
+    pair->has_finished = true;
+    return true;
+}
+
+/* The first pair is quick, so that it precedes the first fault. The others are slow, so that a
+ * fault or a snapshot usually comes between the two writes of some pair. */
+static void note_pair(struct key_pair *pair, const struct history_operation *operation)
+{
+    unsigned version = operation->outcome == HISTORY_OK ? unique_keys_version(operation->value) : 0;
+    if (history_reads(operation->function)) {
+        if (version != UNIQUE_KEYS_PAIR_SECOND && pair->misses < PAIR_MISSES_MAX)
+            pair->misses++;
+    } else if (version) {
+        pair->version = version;
+        pair->acknowledged_ns = operation->return_ns;
+        pair->rest = pair->has_finished ? PAIR_REST : 0;
+    }
+}
+
+static bool has_acknowledged(const struct hot_keys *state)
+{
+    for (size_t i = 0; i < UNIQUE_KEYS_HOT; i++)
+        if (state->keys[i].created_ns)
+            return true;
+    return false;
+}
+
 void hot_keys_apply(struct hot_keys *state, const struct experiment_workload *workload,
                     const struct workload_client *client, size_t node, node_set minority,
                     struct history_operation *operation)
@@ -79,12 +137,16 @@ void hot_keys_apply(struct hot_keys *state, const struct experiment_workload *wo
     if (workload_type_of(workload->kind)->data != WORKLOAD_DATA_UNIQUE_KEYS)
         return;
     if (history_reads(operation->function)) {
+        if (client->only == WORKLOAD_MIX && read_pair(&state->pairs[node], workload, operation))
+            return;
         unsigned key = next_readable(state, node, operation->invoke_ns);
         if (key || client->only == WORKLOAD_READS) {
             unique_keys_set_read(workload, key ?: 1, operation);
             return;
         }
     } else if (unique_keys_version(operation->value) == 0 && !state->is_quiet) {
+        if (!workload->is_insert_only && has_acknowledged(state))
+            write_pair(&state->pairs[node], workload, operation);
         return;
     }
     if (workload->is_insert_only) {
@@ -129,9 +191,15 @@ void hot_keys_note_response(struct hot_keys *state, const struct experiment_work
         note_insert_only(state, operation);
         return;
     }
+    if (workload_type_of(workload->kind)->data != WORKLOAD_DATA_UNIQUE_KEYS)
+        return;
+    unsigned key = history_key_number(operation->key);
+    for (size_t node = 0; node < EXPERIMENT_NODES_MAX; node++)
+        if (state->pairs[node].key == key)
+            note_pair(&state->pairs[node], operation);
     if (operation->outcome != HISTORY_OK || history_reads(operation->function))
         return;
     for (struct hot_key *hot = state->keys; hot < state->keys + UNIQUE_KEYS_HOT; hot++)
-        if (hot->key && !hot->created_ns && hot->key == history_key_number(operation->key))
+        if (hot->key && !hot->created_ns && hot->key == key)
             hot->created_ns = operation->return_ns;
 }

@@ -5,6 +5,9 @@
  * so that a client can find the value in any output. A read has it in `expected`. The version is 0
  * for a key that is written once, and rises from 1 for a hot key.
  *
+ * The next write of a hot key would hide an overwrite that the store has undone. A few new keys
+ * therefore get a pair of values through one node, are read there once, and are then left alone.
+ *
  * If the store is insert-only, every write has a new key, and the first keys that are acknowledged
  * become the hot keys. */
 #ifndef SEVER_CHAOS_WORKLOAD_UNIQUE_KEYS_H
@@ -18,6 +21,10 @@ enum {
     /* The audit uses the versions and the keys above these. */
     UNIQUE_KEYS_LAST_VERSION = 90000,
     UNIQUE_KEYS_LAST_KEY = 800000000,
+    /* These are the versions of a pair, and the one with which the audit may replace them. */
+    UNIQUE_KEYS_PAIR_FIRST = UNIQUE_KEYS_VERSIONS - 3,
+    UNIQUE_KEYS_PAIR_SECOND,
+    UNIQUE_KEYS_PAIR_REWRITE,
 };
 
 /* These set the function, the key and the arguments of the operation. */
@@ -31,6 +38,11 @@ static inline unsigned unique_keys_version(int64_t value)
     return (unsigned)(value % UNIQUE_KEYS_VERSIONS);
 }
 
+static inline bool unique_keys_is_paired(int64_t value)
+{
+    return value > 0 && unique_keys_version(value) >= UNIQUE_KEYS_PAIR_FIRST;
+}
+
 /* All clients share this state, which starts as all zeros. Threads must hold a lock to use it. */
 struct hot_keys {
     bool is_quiet; /* All writes go to UNIQUE_KEYS_BUSY_KEY, so that the others can be compared. */
@@ -40,6 +52,14 @@ struct hot_keys {
         unsigned failed_reads; /* in a row, on any node; counted only for an insert-only store */
     } keys[UNIQUE_KEYS_HOT];
     unsigned reads[EXPERIMENT_NODES_MAX], writes[EXPERIMENT_NODES_MAX];
+    struct key_pair {
+        unsigned key;
+        unsigned version; /* This version was acknowledged, or it is 0 if a new pair is next. */
+        uint64_t acknowledged_ns;
+        unsigned rest;     /* This many inserts come before the next write of a pair. */
+        unsigned misses;   /* This many reads have not returned the second value. */
+        bool has_finished; /* An earlier pair has been read. */
+    } pairs[EXPERIMENT_NODES_MAX];
 };
 enum { UNIQUE_KEYS_BUSY_KEY = 1 };
 

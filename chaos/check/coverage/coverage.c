@@ -86,6 +86,15 @@ static const struct row logs = {{coverage_logs_have_lines, coverage_fault_was_ex
 static const struct row invariants = {
     {coverage_write_was_acknowledged, coverage_fault_was_exercised}, NULL};
 static const struct row command = {{coverage_command_met_faults}, NULL};
+static const struct row fresh_reads = {{coverage_fault_was_exercised, coverage_minority_was_read},
+                                       MORE_LOAD};
+static const struct row complete_leader = {{coverage_fault_was_exercised},
+                                           "add a partition with 'until: read back'"};
+static const struct row agreement = {{coverage_fault_was_exercised},
+                                     "all faults must end, and several nodes must serve reads"};
+static const struct row majority_serves = {
+    {coverage_fault_was_exercised},
+    "isolate or kill a minority until the others serve, or for 30s"};
 
 #define ROW(NAME, name) [EXPECT_##NAME] = &name
 static const struct row *const rows[EXPERIMENT_EXPECTATIONS] = {EXPERIMENT_EXPECTATION_LIST(ROW)};

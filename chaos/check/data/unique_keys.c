@@ -51,6 +51,20 @@ static void report_violation(struct checker *checker, const struct check_audit *
         violation_set(checker, 0, audit->began_ns);
 }
 
+static void report_split_brain(struct checker *checker, const struct check_keys *keys)
+{
+    size_t node = node_set_first(keys->split_off);
+    uint64_t at_ns = checker->begin_ns;
+    for (size_t i = checker->timeline->count; i-- > 0;) {
+        const struct check_period *period = &checker->timeline->periods[i];
+        if (period->faulty && !node_set_has(period->majority, node))
+            at_ns = period->begin_ns;
+    }
+    violation_set(checker, node, at_ns);
+    checker_conclude(checker_classify(checker, "split-brain"), CAUSE_VIOLATION, "%s%s%s",
+                     keys->split_brain, keys->lost ? "; " : "", keys->lost ? keys->summary : "");
+}
+
 void unique_keys_check_lost(struct checker *checker)
 {
     const struct experiment_expectation *expectation = checker->expectation;
@@ -59,7 +73,9 @@ void unique_keys_check_lost(struct checker *checker)
     size_t least = keys->lost, most = least + keys->doubtful + keys->acknowledged - keys->checked;
     bool holds = expectation->at_most ? most <= expectation->count : least >= expectation->count;
     bool fails = expectation->at_most ? least > expectation->count : most < expectation->count;
-    if (fails)
+    if (keys->split_off && expectation->at_most && expectation->count == 0)
+        report_split_brain(checker, keys);
+    else if (fails)
         report_violation(checker, audit);
     else if (!holds)
         checker_conclude(checker, CAUSE_CHECKER_LIMIT, "%s", keys->summary);

@@ -291,3 +291,45 @@ const struct expectation_type expectation_type_tokens = {
     .survives_abort = EXPECTATION_YES,
     .needs_window = EXPECTATION_NO,
 };
+
+const struct expectation_type expectation_type_fresh_reads = {
+    .beginnings = {{"no", " stale reads"}},
+    .only = "this expectation applies only to the workload unique-keys",
+    .workloads = {[EXPERIMENT_UNIQUE_KEYS] = true},
+    .input = INPUT_VALUES,
+    .demand = DEMAND_SAFETY,
+    .subject = SUBJECT_DATA,
+    .fault_free = FAULT_FREE_NOT_NEEDED,
+    .preview = PREVIEW_NONE,
+    .concerns_data = EXPECTATION_YES,
+    .survives_abort = EXPECTATION_NO,
+    .needs_window = EXPECTATION_NO,
+};
+
+const struct expectation_type expectation_type_complete_leader = {
+    .beginnings = {{"leader", " has all writes"}},
+    .only = "this expectation applies only to the workload unique-keys",
+    .workloads = {[EXPERIMENT_UNIQUE_KEYS] = true},
+    .input = INPUT_VALUES,
+    .demand = DEMAND_SAFETY,
+    .subject = SUBJECT_DATA,
+    .fault_free = FAULT_FREE_NOT_NEEDED,
+    .preview = PREVIEW_NONE,
+    .concerns_data = EXPECTATION_YES,
+    .survives_abort = EXPECTATION_NO,
+    .needs_window = EXPECTATION_NO,
+};
+
+const struct expectation_type expectation_type_agreement = {
+    .beginnings = {{"replicas", " agree"}},
+    .only = "this expectation applies only to the workload unique-keys",
+    .workloads = {[EXPERIMENT_UNIQUE_KEYS] = true},
+    .input = INPUT_VALUES,
+    .demand = DEMAND_SAFETY,
+    .subject = SUBJECT_DATA,
+    .fault_free = FAULT_FREE_NOT_NEEDED,
+    .preview = PREVIEW_NONE,
+    .concerns_data = EXPECTATION_YES,
+    .survives_abort = EXPECTATION_NO,
+    .needs_window = EXPECTATION_NO,
+};

@@ -26,7 +26,9 @@
         EXPECTATION(LOGS, logs), EXPECTATION(INVARIANTS, invariants),                              \
         EXPECTATION(COMMAND, command), EXPECTATION(SERVES_AGAIN, serves_again),                    \
         EXPECTATION(EXCLUSION, exclusion), EXPECTATION(TOKENS, tokens),                            \
-        EXPECTATION(TRAFFIC, traffic)
+        EXPECTATION(TRAFFIC, traffic), EXPECTATION(FRESH_READS, fresh_reads),                      \
+        EXPECTATION(COMPLETE_LEADER, complete_leader), EXPECTATION(AGREEMENT, agreement),          \
+        EXPECTATION(MAJORITY_SERVES, majority_serves)
 #define EXPERIMENT_EXPECTATION(NAME, name) EXPECT_##NAME
 enum experiment_expectation_kind {
     EXPERIMENT_EXPECTATION_LIST(EXPERIMENT_EXPECTATION),

@@ -273,3 +273,17 @@ const struct expectation_type expectation_type_serves_again = {
     .survives_abort = EXPECTATION_NO,
     .needs_window = EXPECTATION_NO,
 };
+
+const struct expectation_type expectation_type_majority_serves = {
+    .beginnings = {{"majority", " serves"}},
+    .only = "this expectation applies only to the workload unique-keys",
+    .workloads = {[EXPERIMENT_UNIQUE_KEYS] = true},
+    .input = INPUT_WRITES,
+    .demand = DEMAND_PROGRESS,
+    .subject = SUBJECT_AVAILABILITY,
+    .fault_free = FAULT_FREE_NOT_NEEDED,
+    .preview = PREVIEW_NONE,
+    .concerns_data = EXPECTATION_NO,
+    .survives_abort = EXPECTATION_NO,
+    .needs_window = EXPECTATION_NO,
+};

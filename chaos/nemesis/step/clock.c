@@ -1,7 +1,37 @@
 /* Plays the step `clock`. */
+#include <stdlib.h>
+
 #include "chaos/nemesis/step/play.h"
+#include "proxy/base/array.h"
 #include "proxy/base/clock_words.h"
 #include "proxy/base/units.h"
+
+/* Returns a bound on how far the clock has been from true time under its present rule. */
+static int64_t bound_offset_ns(const struct clock_shift *clock, int64_t now_ns)
+{
+    int64_t first_ns = clock_shift_at(clock, clock->since_ns);
+    int64_t last_ns = clock_shift_at(clock, now_ns);
+    int64_t bound_ns = 0;
+    const int64_t ends_ns[] = {first_ns, last_ns, clock_subtract(0, first_ns),
+                               clock_subtract(0, last_ns)};
+    for (size_t i = 0; i < sizeof(ends_ns) / sizeof(ends_ns[0]); i++)
+        bound_ns = ends_ns[i] > bound_ns ? ends_ns[i] : bound_ns;
+    return clock_add(bound_ns,
+                     clock_add(2 * llabs(clock->rule.strobe_ns), llabs(clock->rule.step_ns)));
+}
+
+/* Ends the node's skew once true time has caught up with it, and begins that of the new rule. */
+static void note_skew(struct nemesis *nemesis, size_t node, const struct clock_rule *rule)
+{
+    struct periods *periods = &nemesis->periods;
+    struct check_skew next = {node, nemesis_now(nemesis), HISTORY_NEVER};
+    int64_t offset_ns = bound_offset_ns(&nemesis->nodes[node].clock, (int64_t)next.begin_ns);
+    for (size_t i = 0; i < periods->skew_count; i++)
+        if (periods->skews[i].node == node && periods->skews[i].end_ns == HISTORY_NEVER)
+            periods->skews[i].end_ns = next.begin_ns + (uint64_t)offset_ns;
+    if (!clock_rule_is_true(rule))
+        ARRAY_APPEND(periods->skews, periods->skew_count, next);
+}
 
 void nemesis_note_clock(struct nemesis *nemesis, size_t node, const struct clock_rule *rule)
 {
@@ -11,6 +41,7 @@ void nemesis_note_clock(struct nemesis *nemesis, size_t node, const struct clock
     if (waits && !clock_rule_same(&clock->rule, rule))
         nemesis_set_proof(nemesis, nemesis->nodes[node].clock_record, NEMESIS_UNPROVED,
                           "the fault ended before the clock had stepped: make 'after' shorter");
+    note_skew(nemesis, node, rule);
     clock_shift_set(clock, rule, now_ns);
 }
 

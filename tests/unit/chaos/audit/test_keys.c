@@ -85,7 +85,7 @@ static struct family {
      .service = MAY_SERVE},
     {"only copy on a node that is down", STOPPED_HOLDER, LOSES_SOME, CHECK_UNKNOWN,
      .service = SERVES},
-    {"split brain that lasts", SPLIT_BRAIN, LOSES_SOME, CHECK_UNKNOWN, .service = SERVES},
+    {"split brain that lasts", SPLIT_BRAIN, LOSES_SOME, CHECK_FAIL, .service = SERVES},
     {"loss of one write", HEALTHY, LOSES_ONE, CHECK_FAIL, .service = SERVES},
     {"loss of some writes", HEALTHY, LOSES_SOME, CHECK_FAIL, .service = SERVES},
     {"total loss", HEALTHY, LOSES_ALL, CHECK_FAIL, .service = SERVES},
