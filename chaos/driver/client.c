@@ -475,7 +475,9 @@ static void check_http_status(const struct client *self, const json_t *response,
                               struct history_operation *operation)
 {
     int status = (int)json_integer_value(json_object_get(response, ANSWER_CURL_STATUS));
-    if (check_status_accept(programs_check_statuses(self->endpoint.programs), self->endpoint.node,
+    bool is_examined = json_is_true(json_object_get(response, ANSWER_CAPTURES_CURL));
+    if (check_status_may_be_expected(status, is_examined) &&
+        check_status_accept(programs_check_statuses(self->endpoint.programs), self->endpoint.node,
                             status, monotonic_now_ns()))
         return;
     operation->outcome = HISTORY_FAIL;

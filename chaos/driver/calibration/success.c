@@ -219,19 +219,28 @@ static uint64_t hash_unfamiliar(const struct success_pattern *pattern,
     return hash;
 }
 
+static bool knows_hidden(const struct success_model *model, const struct success_shape *shape)
+{
+    for (size_t i = 0; i < model->hidden_count; i++)
+        if (model->hidden[i] == shape->hidden)
+            return true;
+    return !shape->hidden;
+}
+
 static bool is_refusal(const struct success_model *model, const struct success_shape *shape)
 {
     for (size_t i = 0; i < model->refusal_count; i++)
-        if (model->refusals[i] == shape->skeleton)
+        if (model->refusals[i] == shape->skeleton || model->refusals[i] == shape->hidden)
             return true;
     return false;
 }
 
 static void add_refusal(struct success_model *model, const struct success_shape *shape)
 {
-    bool is_new = find_pattern(model, shape) == model->count && !is_refusal(model, shape);
+    bool looks_familiar = find_pattern(model, shape) < model->count;
+    bool is_new = !(looks_familiar && knows_hidden(model, shape)) && !is_refusal(model, shape);
     if (is_new && model->refusal_count < SUCCESS_PATTERNS_MAX)
-        model->refusals[model->refusal_count++] = shape->skeleton;
+        model->refusals[model->refusal_count++] = looks_familiar ? shape->hidden : shape->skeleton;
 }
 
 enum success_match success_classify(const struct success_model *model,
@@ -244,7 +253,9 @@ enum success_match success_classify(const struct success_model *model,
     size_t index = find_pattern(model, shape);
     if (index == model->count || (shape->is_blank && model->distrusts_blank))
         return SUCCESS_UNFAMILIAR;
-    return hash_unfamiliar(&model->patterns[index], shape) ? SUCCESS_UNFAMILIAR : SUCCESS_FAMILIAR;
+    if (hash_unfamiliar(&model->patterns[index], shape))
+        return SUCCESS_UNFAMILIAR;
+    return knows_hidden(model, shape) ? SUCCESS_FAMILIAR : SUCCESS_UNCONFIRMED;
 }
 
 /* Returns whether a field may be all that distinguishes a refusal from this success. */
@@ -265,9 +276,14 @@ void success_learn(struct success_model *model, const struct success_sample *sam
     for (size_t i = 0; i < count; i++)
         if (samples[i].is_stored && !(samples[i].shape.error_signs & SIGN_HTTP_ERROR))
             model->harmless_signs &= samples[i].shape.error_signs;
-    for (size_t i = 0; i < count; i++)
-        if (samples[i].is_stored && !is_error(model, &samples[i].shape))
-            add_success(model, &samples[i].shape);
+    for (size_t i = 0; i < count; i++) {
+        const struct success_shape *shape = &samples[i].shape;
+        if (!samples[i].is_stored || is_error(model, shape))
+            continue;
+        add_success(model, shape);
+        if (!knows_hidden(model, shape) && model->hidden_count < SUCCESS_PATTERNS_MAX)
+            model->hidden[model->hidden_count++] = shape->hidden;
+    }
     bool has_lost_blank = false;
     for (size_t i = 0; i < count; i++) {
         if (samples[i].is_stored)

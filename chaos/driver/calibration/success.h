@@ -33,6 +33,7 @@ struct success_shape {
     uint64_t skeleton;                   /* a hash */
     uint64_t fields[SUCCESS_FIELDS_MAX]; /* Each is the value of a single digit, or else a hash. */
     size_t field_count;
+    uint64_t hidden;      /* the skeleton with the output that the command has discarded, or 0 */
     uint64_t incidental;  /* one bit for each incidental field */
     uint32_t error_signs; /* one bit for each sign of an error, such as the word "timeout" */
     bool is_blank;        /* It has neither text nor an HTTP status. */
@@ -66,14 +67,17 @@ struct success_model {
     size_t count;
     uint64_t refusals[SUCCESS_PATTERNS_MAX]; /* No write with these skeletons was stored. */
     size_t refusal_count;
+    uint64_t hidden[SUCCESS_PATTERNS_MAX]; /* The successes had these hidden skeletons. */
+    size_t hidden_count;
     uint32_t harmless_signs; /* Every success has these, as in "error": null. */
     size_t ambiguous_count;  /* This many samples looked like a success, but were not stored. */
     bool distrusts_blank;    /* One of them was blank, so the client hides its errors. */
 };
 
 enum success_match {
-    SUCCESS_FAMILIAR,   /* The write is acknowledged. */
-    SUCCESS_UNFAMILIAR, /* The write counts only if it can be read back. */
+    SUCCESS_FAMILIAR,    /* The write is acknowledged. */
+    SUCCESS_UNCONFIRMED, /* Only its discarded output is new, so any node may confirm it. */
+    SUCCESS_UNFAMILIAR,  /* The write counts only if it can be read back. */
     SUCCESS_UNLIKELY, /* The same applies, but it is probably a refusal, so nothing waits for it. */
     SUCCESS_ERROR,    /* The outcome is unknown, even if the write can be read back. */
 };

@@ -5,7 +5,7 @@ from pathlib import Path
 
 import pytest
 
-from harness import FAIL, PASS, UNKNOWN, sever
+from harness import CANNOT_RUN, FAIL, PASS, UNKNOWN, sever
 
 REQUIRES = ['namespaces']
 # This store hangs up on the workload's first write, and treats a later one as its argument says.
@@ -63,6 +63,14 @@ def test_a_check_fails_only_on_an_error_that_the_rehearsal_did_not_see():
     assert 'HTTP 500' in sever(FAIL, 'run', str(experiment))
 
 
+def test_a_check_that_ignores_a_lasting_server_error_proves_nothing():
+    Path('web.py').write_text(SERVICE.replace('401', '500'))
+    Path('check.sh').write_text('curl -s localhost:7001')
+    output = sever(CANNOT_RUN, 'try', '--only', 'kill', '--check', 'sh check.sh', '--',
+                   'python3', 'web.py')
+    assert 'never succeeded' in output and '500' in output
+
+
 def run_store(status, mode, write, rehearses=False):
     """Returns the output, and whether the affected write was acknowledged."""
     Path('store.py').write_text(STORE)
@@ -83,8 +91,10 @@ def run_store(status, mode, write, rehearses=False):
                        if line['type'] == 'ok' and line['f'] == 'write')
 
 
-@pytest.mark.parametrize('mode, options', [('busy', '>/dev/null'), ('error', '-f -o /dev/null')],
-                         ids=['redirection', 'option'])
+@pytest.mark.parametrize('mode, options', [
+    ('busy', '>/dev/null'), ('error', '-f -o /dev/null'), ('busy', '-f -o /dev/null'),
+    ('busy', '-o /dev/null -w %{time_total}'), ('busy', '>/dev/null && echo done')],
+    ids=['redirection', 'option', 'status', 'shell', 'words'])
 def test_a_refusal_in_a_discarded_body_is_no_acknowledgement(mode, options):
     assert not run_store(PASS, mode, f'{WRITE} {options}')[1]
 

@@ -40,6 +40,21 @@ static void the_http_status_separates_identical_bodies(void **state)
     assert_int_equal(classify(500, ""), SUCCESS_ERROR);
 }
 
+static void discarded_output_must_be_familiar_too(void **state)
+{
+    (void)state;
+    struct success_sample samples[3];
+    for (size_t i = 0; i < 3; i++) {
+        samples[i] = sample(200, "", i == 0);
+        samples[i].shape.hidden = i + 1;
+    }
+    success_learn(&model, samples, 2);
+    assert_int_equal(model.ambiguous_count, 0);
+    assert_int_equal(success_classify(&model, &samples[0].shape), SUCCESS_FAMILIAR);
+    assert_int_equal(success_classify(&model, &samples[1].shape), SUCCESS_UNLIKELY);
+    assert_int_equal(success_classify(&model, &samples[2].shape), SUCCESS_UNCONFIRMED);
+}
+
 static void only_fields_that_vary_are_ignored(void **state)
 {
     (void)state;
@@ -137,6 +152,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(the_http_status_separates_identical_bodies),
+        cmocka_unit_test(discarded_output_must_be_familiar_too),
         cmocka_unit_test(only_fields_that_vary_are_ignored),
         cmocka_unit_test(a_new_term_becomes_familiar_after_enough_confirmations_in_a_row),
         cmocka_unit_test(another_leader_or_version_is_a_success),
