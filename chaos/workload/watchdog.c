@@ -10,6 +10,8 @@
 #define READABLE_NS (3 * NS_PER_S)    /* if the node answers reads, which may be stale */
 #define PATIENT_INTERVAL_NS NS_PER_S
 #define TIMEOUT_MIN_NS NS_PER_S
+#define EAGER_NS (5 * NS_PER_S)
+#define EAGER_TIMEOUT_NS (200 * NS_PER_MS)
 enum { TIMEOUT_LATENCIES = 4 }; /* A slow system gets this multiple of its usual latency. */
 
 unsigned watchdog_count(const struct experiment_workload *workload, size_t node_count)
@@ -62,13 +64,19 @@ uint64_t watchdog_plan(struct watchdog *watchdog, const struct watchdog_view *vi
     if (view->any_idle || now_ns < view->stuck_since_ns + STUCK_NS + 2 * view->usual_ns ||
         (watchdog->patient && now_ns < watchdog->began_ns + PATIENT_INTERVAL_NS))
         return 0;
+    if (!watchdog->began_ns || now_ns > watchdog->began_ns + workload->timeout_ns)
+        watchdog->eager_until_ns = now_ns + EAGER_NS;
     watchdog->began_ns = now_ns;
-    bool writes = !watchdog->patient && experiment_workload_has_writes(workload) &&
-                  now_ns >= write_due_ns(watchdog, view);
+    uint64_t needed_ns = TIMEOUT_LATENCIES * larger(view->latency_ns, view->usual_ns);
+    bool is_eager = view->usual_ns && TIMEOUT_LATENCIES * view->usual_ns < TIMEOUT_MIN_NS &&
+                    now_ns < watchdog->eager_until_ns;
+    uint64_t due_ns =
+        is_eager ? watchdog->wrote_ns + 2 * WATCHDOG_INTERVAL_NS : write_due_ns(watchdog, view);
+    bool writes =
+        !watchdog->patient && experiment_workload_has_writes(workload) && now_ns >= due_ns;
     client->only = writes ? WORKLOAD_WRITES : WORKLOAD_READS;
     client->slot = (now_ns - start_ns) / workload_slot_ns(workload); /* It selects the keys. */
-    uint64_t timeout_ns =
-        larger(TIMEOUT_MIN_NS, TIMEOUT_LATENCIES * larger(view->latency_ns, view->usual_ns));
+    uint64_t timeout_ns = larger(is_eager ? EAGER_TIMEOUT_NS : TIMEOUT_MIN_NS, needed_ns);
     return !watchdog->patient && timeout_ns < workload->timeout_ns ? timeout_ns
                                                                    : workload->timeout_ns;
 }
@@ -79,6 +87,8 @@ void watchdog_note(struct watchdog *watchdog, const struct workload_client *clie
     if (client->only == WORKLOAD_WRITES) {
         watchdog->wrote_ns = now_ns;
         watchdog->write_answered = answered;
+        if (answered)
+            watchdog->eager_until_ns = 0;
     } else if (!answered) {
         watchdog->read_failed_ns = now_ns;
     }

@@ -11,6 +11,9 @@
  * workload's timeout is longer than a second, each node therefore has a second, patient watchdog.
  * That one sends at most one read a second, and waits as long as the workload's clients do.
  *
+ * The stuck clients would notice a failover only after their timeout. If a rehearsal has found the
+ * node to be quick, the watchdog therefore tries several writes a second, until one succeeds or 5 s have passed.
+ *
  * A watchdog is also active while all clients have failed over from its node to others.
  *
  * Watchdogs are numbered after the workload's clients. Like those, number k belongs to node k
@@ -45,6 +48,7 @@ void watchdog_view_add(struct watchdog_view *view, uint64_t busy_since_ns, uint6
 struct watchdog {                      /* the state of one watchdog */
     uint64_t read_failed_ns, wrote_ns; /* when its last failed read and its last write ended */
     uint64_t began_ns;                 /* when its last operation began */
+    uint64_t eager_until_ns;           /* Its writes are frequent until this time. */
     bool write_answered, patient;
 };
 /* Returns the initial state of the watchdog with this client number. */
