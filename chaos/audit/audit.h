@@ -44,7 +44,10 @@ struct audit_operations {
     int (*find_leaders)(void *context, node_set nodes, node_set *leaders, struct error *error);
     /* Performs the request, and fills in its outcome. */
     int (*send)(void *context, size_t node, struct workload_request *request, uint64_t deadline_ns);
-    /* Does the same for the probe with this index. It is used only if there are probes. */
+    /* Sends requests[node] to each of these nodes at once. This may be NULL. */
+    void (*send_to_each)(void *context, node_set nodes, struct workload_request *requests,
+                         uint64_t deadline_ns);
+    /* Sends the probe with this index. It is used only if there are probes. */
     int (*probe)(void *context, size_t probe, size_t node, struct workload_request *request,
                  uint64_t deadline_ns);
     /* Returns whether the node responds as it must after a start. This function may be NULL. */

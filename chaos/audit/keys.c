@@ -485,6 +485,20 @@ static void count_new_anomalies(const struct keys_search *search, size_t *counts
     }
 }
 
+static void read_recent_writes(struct keys_search *search)
+{
+    while (keys_count_pending(search) && !keys_must_stop(search)) {
+        keys_read_pending(search, NS_PER_S);
+        if (keys_count_pending(search) == keys_count(search, KEYS_UNREAD))
+            continue;
+        if (!keys_retry(search, search->found_ns + allow_latency_ns(search->audit, SPOT_NS),
+                        keys_count(search, KEYS_MISSING)
+                            ? "acknowledged writes are missing, and may be lost"
+                            : "Sever is reading the writes back"))
+            return;
+    }
+}
+
 int audit_spot_check(const struct audit_setup *setup, uint64_t from_ns,
                      struct audit_spot_check *result)
 {
@@ -494,13 +508,7 @@ int audit_spot_check(const struct audit_setup *setup, uint64_t from_ns,
     search.count = keys_limit_reads(setup, search.count); /* They are shuffled. */
     keys_await_agreement(&search, await_demotion(&search) ? QUIET_NS : QUIET_NS / 2);
     search.found_ns = audit_now_ns(&audit);
-    do {
-        keys_read_pending(&search, NS_PER_S);
-    } while (keys_count_pending(&search) &&
-             keys_retry(&search, search.found_ns + allow_latency_ns(&audit, SPOT_NS),
-                        keys_count(&search, KEYS_MISSING)
-                            ? "acknowledged writes are missing, and may be lost"
-                            : "Sever is reading the writes back"));
+    read_recent_writes(&search);
     size_t unread = keys_count(&search, KEYS_UNREAD);
     *result = (struct audit_spot_check){.checked = search.count - unread,
                                         .missing = keys_count_pending(&search) - unread,

@@ -44,6 +44,7 @@ struct keys_search {
     struct keys_node {
         unsigned timeouts; /* in a row */
         uint64_t skipped_until_ns;
+        struct history_operation prefetched; /* Unless its key is empty, this is the next read. */
     } nodes[EXPERIMENT_NODES_MAX];
     unsigned canaries[KEYS_CANARIES], canary_count; /* These have not succeeded yet. */
     unsigned

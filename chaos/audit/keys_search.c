@@ -15,6 +15,7 @@
 #define WRITE_INTERVAL_NS (5 * NS_PER_S)
 #define RETRY_NS (200 * NS_PER_MS)
 #define SPOT_PAUSE_NS (200 * NS_PER_MS)
+#define SLOW_READ_NS (50 * NS_PER_MS)
 #define SERIES_NS (5 * NS_PER_S)
 #define SAMPLE_NS (20 * NS_PER_S)
 enum { SERIES_MIN = 4, TIMEOUTS_MAX = 2, OLDER_SAMPLE = 20, SAMPLE_MIN = 8, SAMPLE_SIZE = 500 };
@@ -198,6 +199,45 @@ static size_t take_node(node_set *nodes, size_t preferred)
     return node;
 }
 
+static bool can_prefetch(const struct audit *audit)
+{
+    return audit->setup.operations->send_to_each && audit->experiment->cluster.client.calibrates &&
+           audit->experiment->workload.read_latency_ns >= SLOW_READ_NS;
+}
+
+/* A slow client reads keys[node] on all of these nodes at once. The caller then takes each result
+ * with keys_read. */
+static void prefetch(struct keys_search *search, node_set nodes, const unsigned *keys)
+{
+    struct audit *audit = search->audit;
+    const struct experiment_workload *workload = &audit->experiment->workload;
+    if (!can_prefetch(audit) || audit->is_interrupted)
+        return;
+    struct workload_request requests[EXPERIMENT_NODES_MAX] = {0};
+    for (node_set left = nodes; left;) {
+        size_t node = take_node(&left, 0);
+        node_set_put(&nodes, node, search->nodes[node].timeouts == 0);
+        requests[node].operation.outcome = HISTORY_FAIL;
+        unique_keys_set_read(workload, keys[node], &requests[node].operation);
+    }
+    audit->setup.operations->send_to_each(audit->setup.context, nodes, requests,
+                                          audit_now_ns(audit) + workload->timeout_ns);
+    while (nodes) {
+        size_t node = take_node(&nodes, 0);
+        if (!requests[node].operation.timed_out)
+            search->nodes[node].prefetched = requests[node].operation;
+        workload_request_free(&requests[node]);
+    }
+}
+
+static void prefetch_everywhere(struct keys_search *search, unsigned key)
+{
+    unsigned keys[EXPERIMENT_NODES_MAX];
+    for (size_t node = 0; node < EXPERIMENT_NODES_MAX; node++)
+        keys[node] = key;
+    prefetch(search, key ? search->audit->running : 0, keys);
+}
+
 /* Returns whether the node has answered. A node that is skipped times out at once. */
 static bool send_request(struct keys_search *search, size_t node,
                          struct history_operation *operation)
@@ -205,6 +245,12 @@ static bool send_request(struct keys_search *search, size_t node,
     struct audit *audit = search->audit;
     struct keys_node *state = &search->nodes[node];
     struct workload_request request = {.operation = *operation};
+    if (*state->prefetched.key) {
+        assert(strcmp(state->prefetched.key, operation->key) == 0);
+        *operation = state->prefetched;
+        state->prefetched.key[0] = '\0';
+        return history_is_answered(operation);
+    }
     if (audit_now_ns(audit) < state->skipped_until_ns) {
         outcome_refuse(operation, HISTORY_TIMED_OUT);
         operation->timed_out = true;
@@ -330,6 +376,7 @@ static node_set compare_key(struct keys_search *search, unsigned key)
     struct audit *audit = search->audit;
     int64_t values[EXPERIMENT_NODES_MAX] = {0}, newest = 0;
     node_set answered = 0;
+    prefetch_everywhere(search, key);
     for (node_set left = audit->running; left;) {
         size_t node = take_node(&left, 0);
         struct history_operation read;
@@ -353,6 +400,7 @@ static node_set compare_key(struct keys_search *search, unsigned key)
 
 static node_set compare_versions(struct keys_search *search, bool writes)
 {
+    uint64_t began_ns = audit_now_ns(search->audit);
     node_set stale = 0;
     for (size_t i = 0; i < UNIQUE_KEYS_HOT; i++) {
         struct hot_key *hot = &search->hot[i];
@@ -361,6 +409,10 @@ static node_set compare_versions(struct keys_search *search, bool writes)
         if (writes && hot->version + 1 < UNIQUE_KEYS_VERSIONS)
             keys_write_version(search, hot->key, ++hot->version);
         stale |= compare_key(search, hot->key);
+        /* A very slow client, or a store whose writes hang, gets no further key in this round. */
+        if (search->audit->experiment->cluster.rehearses && search->compared &&
+            audit_now_ns(search->audit) >= began_ns + SERIES_NS)
+            break;
     }
     return stale;
 }
@@ -369,6 +421,7 @@ static node_set find_holders(struct keys_search *search, unsigned key)
 {
     struct audit *audit = search->audit;
     node_set holders = 0;
+    prefetch_everywhere(search, key);
     for (node_set left = key ? audit->running : 0; left;) {
         size_t node = take_node(&left, 0);
         struct history_operation read;
@@ -440,9 +493,40 @@ static void read_back(struct keys_search *search, struct keys_write *write)
         search->reappeared++;
 }
 
+/* Gives each current node one of the next unread writes. Returns whether all were found. */
+static bool read_in_parallel(struct keys_search *search)
+{
+    struct keys_write *chosen[EXPERIMENT_NODES_MAX] = {0};
+    unsigned keys[EXPERIMENT_NODES_MAX] = {0};
+    node_set idle = search->compared & ~search->stale & search->audit->running, busy = 0;
+    for (size_t i = search->next; idle && i < search->count; i++) {
+        if (search->writes[i].state != KEYS_UNREAD)
+            continue;
+        size_t node = take_node(&idle, 0);
+        chosen[node] = &search->writes[i];
+        keys[node] = history_key_number(chosen[node]->operation->key);
+        busy |= node_set_of(node);
+    }
+    if (node_set_count(busy) < 2)
+        return false;
+    prefetch(search, busy, keys);
+    for (size_t node = 0; node < EXPERIMENT_NODES_MAX; node++) {
+        struct history_operation read;
+        if (!chosen[node] || !keys_read(search, node, keys[node], &read))
+            continue;
+        chosen[node]->state = KEYS_FOUND;
+        search->found_ns = search->advanced_ns = audit_now_ns(search->audit);
+        busy &= ~node_set_of(node);
+    }
+    return !busy;
+}
+
 void keys_read_pending(struct keys_search *search, uint64_t limit_ns)
 {
     uint64_t until_ns = audit_now_ns(search->audit) + limit_ns;
+    while (can_prefetch(search->audit) && !keys_must_stop(search) && read_in_parallel(search))
+        if (audit_now_ns(search->audit) >= until_ns)
+            return;
     for (size_t i = 0; i < search->count && !keys_must_stop(search); i++) {
         struct keys_write *write = &search->writes[search->next];
         search->next = (search->next + 1) % search->count;

@@ -4,7 +4,7 @@
  *     a leader, so these responses teach nothing.
  *  2. It settles the port of every other node, which may refuse all requests while it follows.
  *  3. It writes and overwrites a few keys through each node, and learns from the responses.
- *     A store that rejects every overwrite while it accepts new keys is insert-only.
+ *     A store that rejects or ignores every overwrite while it accepts new keys is insert-only.
  *
  * A later run of the same try knows the ports, and skips phase 3 if its responses are familiar.
  *
@@ -211,6 +211,17 @@ static bool rejects_overwrites(struct calibration *self, size_t first, size_t se
     return confirmed == CONFIRMATIONS;
 }
 
+/* A write that names a version, or inserts only if the key is absent, may succeed without effect.
+ * The old value would then look like a stale read. */
+static bool ignores_overwrites(const struct calibration *self, size_t first)
+{
+    for (size_t i = first; i < self->write_count; i++)
+        if (self->writes[i].is_stored)
+            return false;
+    return self->setup->may_avoid_overwrites &&
+           self->learned->model.ambiguous_count >= SUCCESS_VALUES;
+}
+
 /* Returns whether an apparent success from the index `first` on has a field that may vary. */
 static bool needs_samples(const struct calibration *self, size_t first)
 {
@@ -270,8 +281,13 @@ static void learn_responses(struct calibration *self)
     size_t sent = calibrate_overwrite(self, self->is_slow ? last_round : 0);
     calibrate_read_back(self, is_ambiguous ? REPLICATION_NS / 4 : REPLICATION_NS);
     self->is_insert_only = rejects_overwrites(self, first, sent);
-    if (!self->learned->model.ambiguous_count)
+    self->ignores_overwrites = !is_ambiguous && ignores_overwrites(self, first);
+    if (self->ignores_overwrites) {
+        self->is_insert_only = true;
+        self->learned->model.ambiguous_count = 0;
+    } else if (!self->learned->model.ambiguous_count) {
         learn_versions(self, first);
+    }
 }
 
 /* Replicas that lag cannot confirm a write in time, so they must not count for a majority. */

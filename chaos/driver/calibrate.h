@@ -26,6 +26,7 @@ struct calibrate_setup {
     void *context;
     struct calibrate_memory *memory; /* This is NULL unless the cluster can be started again. */
     struct text *warnings;
+    bool may_avoid_overwrites; /* If they have no effect, each key is written once. */
 };
 
 struct calibrate_result {

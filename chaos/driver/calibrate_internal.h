@@ -46,7 +46,7 @@ struct calibration {
     bool is_starting;   /* The cluster has recently done something new. */
     bool sends_nothing; /* The latest writes have sent no packet. */
     bool has_forgotten; /* A write was read back, and was missing later. */
-    bool is_insert_only;
+    bool is_insert_only, ignores_overwrites;
     struct calibrated_response rejection; /* the response of such a store to an overwrite */
     struct random_stream random;
     unsigned key_count;

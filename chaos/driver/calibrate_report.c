@@ -288,7 +288,13 @@ static void add_warnings(const struct calibration *self, struct text *warnings)
                         ? "only writes that are read back count as acknowledged, so make the write "
                           "command print its errors"
                         : "the store loses writes, or the write command hides its errors");
-    if (self->is_insert_only)
+    if (self->ignores_overwrites)
+        text_append(
+            warnings,
+            "the store acknowledges overwrites, but keeps returning the old value even without "
+            "a fault, so each key is written once and stale reads cannot be tested; if "
+            "the write should replace a value, the store loses it or caches its reads\n");
+    else if (self->is_insert_only && *self->rejection.quote)
         text_append(warnings,
                     "the store rejects every overwrite, so each key is written once and stale "
                     "reads cannot be tested; to test them, use a write that replaces a value (an "

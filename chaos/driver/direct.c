@@ -2,6 +2,7 @@
 
 #include <errno.h>
 #include <poll.h>
+#include <pthread.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -161,6 +162,34 @@ int direct_send(const struct driver_setup *setup, const struct driver *driver, s
     if (visit.error.code)
         outcome_refuse(&request->operation, visit.error.message);
     return code;
+}
+
+static void *send_in_thread(void *context)
+{
+    const struct visit *visit = context;
+    direct_send(visit->setup, driver_of(visit->setup->system), visit->node, visit->request,
+                visit->deadline_ns);
+    return NULL;
+}
+
+void direct_send_to_each(const struct driver_setup *setup, node_set nodes,
+                         struct workload_request *requests, uint64_t deadline_ns)
+{
+    struct visit *visits = memory_allocate_zeroed(setup->node_count, sizeof(*visits));
+    pthread_t threads[EXPERIMENT_NODES_MAX];
+    size_t started = 0;
+    for (; nodes; nodes &= nodes - 1) {
+        size_t node = node_set_first(nodes);
+        visits[node] = (struct visit){
+            .setup = setup, .node = node, .request = &requests[node], .deadline_ns = deadline_ns};
+        if (pthread_create(&threads[started], NULL, send_in_thread, &visits[node]) == 0)
+            started++;
+        else
+            send_in_thread(&visits[node]);
+    }
+    for (size_t i = 0; i < started; i++)
+        pthread_join(threads[i], NULL);
+    free(visits);
 }
 
 static void end_abandoned(struct visit *visit, void *client)

@@ -26,5 +26,8 @@ bool direct_find_master(const struct driver_setup *setup, const struct text *sta
  * drains a queue. */
 int direct_send(const struct driver_setup *setup, const struct driver *driver, size_t node,
                 struct workload_request *request, uint64_t deadline_ns);
+/* Sends requests[node] to each of these nodes at once, and waits for all responses. */
+void direct_send_to_each(const struct driver_setup *setup, node_set nodes,
+                         struct workload_request *requests, uint64_t deadline_ns);
 
 #endif

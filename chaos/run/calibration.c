@@ -8,6 +8,7 @@
 #include "chaos/cluster/local/activity.h"
 #include "chaos/driver/calibrate.h"
 #include "chaos/driver/external/write_first.h"
+#include "chaos/experiment/expect/type.h"
 #include "chaos/experiment/type.h"
 #include "chaos/process/reach.h"
 #include "chaos/run/lessons.h"
@@ -107,17 +108,19 @@ int run_calibrate_client(struct run *run, struct error *error)
     struct calibrating state = {.run = run};
     if (experiment->cluster.rehearses)
         state.activity = activity_create(run->cluster);
-    const struct calibrate_setup setup = {.driver = &run->driver_setup,
-                                          .find_ports = find_ports,
-                                          .has_open_port = has_open_port,
-                                          .print = print_line,
-                                          .read_traffic =
-                                              checks_traffic(run->context) ? read_traffic : NULL,
-                                          .is_starting = state.activity ? is_starting : NULL,
-                                          .show_response = show_response,
-                                          .context = &state,
-                                          .memory = lessons ? &lessons->calibration : NULL,
-                                          .warnings = &run->context->report.verdicts.warnings};
+    const struct calibrate_setup setup = {
+        .driver = &run->driver_setup,
+        .find_ports = find_ports,
+        .has_open_port = has_open_port,
+        .print = print_line,
+        .read_traffic = checks_traffic(run->context) ? read_traffic : NULL,
+        .is_starting = state.activity ? is_starting : NULL,
+        .show_response = show_response,
+        .context = &state,
+        .may_avoid_overwrites =
+            experiment->cluster.rehearses && !experiment_expects(experiment, EXPECT_BEHIND),
+        .memory = lessons ? &lessons->calibration : NULL,
+        .warnings = &run->context->report.verdicts.warnings};
     int code = calibrate_client(&setup, &result, error);
     activity_destroy(state.activity);
     if (lessons && code == -ERESTART)

@@ -12,6 +12,7 @@ struct run_lessons { /* It begins zeroed. */
     /* A run sets this if its rehearsal has failed, but a new cluster may succeed with what it has
      * learned. The try clears it, and plays the same rows again. */
     bool wants_new_start;
+    bool lacked_writes; /* After some fault, a node has lacked writes until the wait ended. */
     struct calibrate_memory calibration;
     struct steady_memory reactions;
     struct rehearsal_lessons {

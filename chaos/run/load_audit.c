@@ -57,6 +57,7 @@ static int wait_until(void *context, uint64_t until_ns, const char *reason)
     struct pollfd interruption = {.fd = access->setup->abort_fd, .events = POLLIN};
     error_set(&access->progress, -EAGAIN, "%s", reason);
     show_progress(access);
+    watch_consider_handover(access->load->watch);
     uint64_t from_ns = monotonic_now_ns(), left_ns = until_ns > from_ns ? until_ns - from_ns : 0;
     poll(&interruption, 1, (int)(left_ns / NS_PER_MS) + 1); /* A signal may end this with EINTR. */
     return is_interrupted(access) ? -ECANCELED : cluster_check_view(access->load->cluster, NULL);
@@ -83,6 +84,14 @@ static int send_request(void *context, size_t node, struct workload_request *req
         direct_send(access->setup, driver_of(access->setup->system), node, request, deadline_ns);
     watch_note_response(access->load->watch, access->setup->nodes[node], &request->operation);
     return code;
+}
+
+static void send_to_each(void *context, node_set nodes, struct workload_request *requests,
+                         uint64_t deadline_ns)
+{
+    const struct access *access = context;
+    show_progress(access);
+    direct_send_to_each(access->setup, nodes, requests, deadline_ns);
 }
 
 static int send_probe(void *context, size_t probe, size_t node, struct workload_request *request,
@@ -207,6 +216,7 @@ static const struct audit_operations operations = {.now_ns = now_ns,
                                                    .find_exits = find_exits,
                                                    .find_leaders = find_leaders,
                                                    .send = send_request,
+                                                   .send_to_each = send_to_each,
                                                    .probe = send_probe,
                                                    .responds = responds,
                                                    .read_statuses = read_statuses,
@@ -227,7 +237,9 @@ void load_measure_baseline(struct load *load, const struct driver_setup *setup)
         .experiment = experiment, .operations = &operations, .context = &access};
     node_set nodes = node_set_all(experiment->cluster.node_count) &
                      ~(experiment->cluster.unqueried | experiment->cluster.clientless);
-    if (experiment_workload_has_clients(&experiment->workload) && !experiment->startup_ns)
+    /* A calibrated client cannot read a key that has not been written yet. */
+    if (experiment_workload_has_clients(&experiment->workload) && !experiment->startup_ns &&
+        !experiment->cluster.client.calibrates)
         load->baseline.reads = audit_find_readable(&audit, nodes);
     if (load->baseline.reads) {
         cluster_await_ports(load->cluster, nodes & ~load->baseline.reads);

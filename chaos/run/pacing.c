@@ -14,6 +14,7 @@
 #define LEAD_NS (500 * NS_PER_MS)
 #define STEADY_LEAD_NS (200 * NS_PER_MS)
 #define HANDOVER_NS (15 * NS_PER_S)
+#define EARLY_HANDOVER_NS (2 * NS_PER_S)
 #define PROGRESS_NS (500 * NS_PER_MS)
 #define LAST_CHANCE_NS (10 * NS_PER_S) /* the final audit's wait after a whole wait here */
 enum { FIXED_TIMEOUTS = 2 };           /* A fixed fault waits this long for a request. */
@@ -232,16 +233,14 @@ static bool is_back(struct pacing *pacing)
     return effect_count_serving(&after) >= effect_count_serving(&before);
 }
 
-/* A recovery may take minutes. Once a new cluster would have been much quicker, that gets the later
- * faults. */
-static void consider_handover(struct pacing *pacing)
+/* If the run still waits at this time, a new cluster gets the later faults. 0 cancels that. */
+static void plan_handover(struct pacing *pacing, uint64_t at_ns)
 {
-    struct load *load = &pacing->run->load;
-    if (!load->watch || !load->watch->began_ns)
+    struct run_watch *watch = pacing->run->load.watch;
+    if (!watch || !watch->began_ns)
         return;
-    uint64_t start_ns = load->start_ns - load->watch->began_ns;
-    if (monotonic_now_ns() >= pacing->episode.end_ns + start_ns + HANDOVER_NS)
-        load->watch->last_episode = json_array_size(pacing->entries) + 1;
+    watch->episode = json_array_size(pacing->entries) + 1;
+    watch->handover_ns = at_ns;
 }
 
 /* TCP and most clients back off, so they may pause for as long as the fault has lasted. */
@@ -251,6 +250,10 @@ static int await_return(struct pacing *pacing, struct error *error)
     struct experiment_audit *audit = &pacing->run->context->experiment.audit;
     uint64_t backoff_ns = audit->states_limit ? 0 : episode->end_ns - episode->begin_ns;
     uint64_t deadline_ns = episode->end_ns + audit->within_ns + backoff_ns;
+    const struct load *load = &pacing->run->load;
+    if (load->watch) /* By then, starting a new cluster would have been much quicker. */
+        plan_handover(pacing,
+                      episode->end_ns + (load->start_ns - load->watch->began_ns) + HANDOVER_NS);
     while (!episode->is_back && monotonic_now_ns() < deadline_ns) {
         if (!restart_exited_nodes(pacing))
             return 0;
@@ -259,7 +262,7 @@ static int await_return(struct pacing *pacing, struct error *error)
             return code;
         episode->is_back = is_back(pacing);
         if (!episode->is_back)
-            consider_handover(pacing);
+            watch_consider_handover(load->watch);
     }
     if (!episode->is_back && audit->within_ns > LAST_CHANCE_NS)
         audit->within_ns = LAST_CHANCE_NS;
@@ -290,10 +293,18 @@ static int audit_episode(struct pacing *pacing, struct error *error)
     int code = await_return(pacing, error);
     uint64_t from_ns = pacing->checked_ns;
     pacing->checked_ns = monotonic_now_ns();
+    /* A wait for the data that was in vain once will probably be in vain again. */
+    struct run_lessons *lessons = run->context->options.lessons;
+    plan_handover(pacing,
+                  lessons && lessons->lacked_writes ? pacing->checked_ns + EARLY_HANDOVER_NS : 0);
     if (code == 0 && episode->is_back && load_has_unique_keys(&run->load))
         code = load_check_writes(&run->load, &run->driver_setup, run->nemesis, &pacing->history,
                                  from_ns, &episode->writes, error);
     nemesis_halt(run->nemesis, false);
+    plan_handover(pacing, 0);
+    if (lessons)
+        lessons->lacked_writes |=
+            episode->writes.lagging || episode->writes.lacking || episode->writes.missing;
     run->stops |= !episode_ended_well(run, episode);
     run->stops |= run->load.watch && run->load.watch->last_episode;
     return code ?: record_episode(pacing, error);

@@ -3,6 +3,14 @@
 #include <stdarg.h>
 #include <stdio.h>
 
+#include "proxy/base/monotonic.h"
+
+void watch_consider_handover(struct run_watch *watch)
+{
+    if (watch && watch->handover_ns && monotonic_now_ns() >= watch->handover_ns)
+        watch->last_episode = watch->episode;
+}
+
 void watch_note_activity(struct run_watch *watch, const char *format, ...)
 {
     va_list arguments;

@@ -12,12 +12,15 @@ struct run_watch {
     uint64_t began_ns;
     /* A run whose cluster is slow to recover then sets this, and ends after this many episodes. */
     size_t last_episode;
+    size_t episode;       /* This one becomes the last if the run still waits at the next time. */
+    uint64_t handover_ns; /* This is 0 if no handover is planned. */
     bool loses_without_fault;      /* The run sets this when it has been audited. */
     char activity[WATCH_TEXT_MAX]; /* what the run is waiting for */
     char response[WATCH_TEXT_MAX]; /* the latest response, with its node */
 };
 
 /* Each of these accepts NULL as the watch. */
+void watch_consider_handover(struct run_watch *watch);
 void watch_note_activity(struct run_watch *watch, const char *format, ...)
     __attribute__((format(printf, 2, 3)));
 void watch_note_response(struct run_watch *watch, const char *node,

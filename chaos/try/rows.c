@@ -186,13 +186,22 @@ void rows_leave_out_repeats(struct trial *trial)
     }
 }
 
+/* A node that merely stays behind is no finding. */
+static bool is_under_suspicion(const struct try_row *row)
+{
+    if (!(row->is_held || row->is_stuck) || row_has_ended_well(row))
+        return false;
+    return !json_object_get(row->effect, "back_after_ns") ||
+           number_of(row->effect, "writes_missing") || row_find_exit(row);
+}
+
 bool row_may_be_repeat(const struct trial *trial, const struct try_row *row)
 {
     size_t count = count_repeats(trial, row);
     for (size_t i = 0; i < trial->row_count; i++) {
         const struct try_row *other = &trial->rows[i];
-        if ((other->is_held || other->is_stuck) && plan_are_alike(other->fault, row->fault))
-            count += !row_has_ended_well(other);
+        if (plan_are_alike(other->fault, row->fault))
+            count += is_under_suspicion(other);
     }
     return !trial->options.only_count && count >= REPEATS_MAX;
 }

@@ -28,7 +28,7 @@ class Handler(http.server.BaseHTTPRequestHandler):
         exists = Path('data' + self.path).exists()
         if exists and mode == 'insert':
             return self.reply(409, 'conflict')
-        if number == 1:
+        if number == 1 and not (exists and mode == 'ignore'):
             Path(value).write_text(value)
             Path(value).rename('data' + self.path)
         if exists and mode == 'late':
@@ -104,6 +104,12 @@ def test_a_store_that_rejects_overwrites_gets_each_key_once():
     lines = map(json.loads, Path('out/history.jsonl').read_text().splitlines())
     keys = [line['key'] for line in lines if line['type'] == 'invoke' and line['f'] == 'write']
     assert keys and len(keys) == len(set(keys))
+
+
+def test_ignored_overwrites_are_neither_stale_reads_nor_ambiguous_successes():
+    output = run(0, 'ignore', calibrated(), {**LOCALHOST, 'rehearse': True},
+                 expect=['no node crashes'])
+    assert 'keeps returning the old value' in output and 'ambiguous' not in output
 
 
 def test_an_overwrite_that_is_stored_in_spite_of_an_error_is_not_rejected():
