@@ -16,8 +16,8 @@ struct effect_scope episode_select_requests(const struct run *run, const struct 
     const struct experiment_workload *sender = run->load.clients || !experiment->probe_count
                                                    ? &experiment->workload
                                                    : &experiment->probes->workload;
-    return (struct effect_scope){history, &experiment->cluster, !has_writes, begin_ns,
-                                 end_ns,  sender->timeout_ns};
+    return (struct effect_scope){history, &experiment->cluster, !has_writes,      begin_ns,
+                                 end_ns,  sender->timeout_ns,   run->load.erratic};
 }
 
 bool episode_has_crash(const struct run *run, const struct episode *episode)

@@ -28,6 +28,7 @@ struct load {
     const struct check_silent_links *silent;
     const struct experiment *experiment;
     struct real_cluster *cluster;
+    node_set erratic;     /* as in struct effect_scope */
     bool has_read_writes; /* as in struct audit_setup */
     bool is_wrapped;      /* The steps arrive from outside, and the user ends the load. */
     /* This implements the audit's operation of the same name. */

@@ -28,7 +28,8 @@ struct pacing {
     uint64_t first_fault_ns, checked_ns;
     json_t *entries;
     struct steady_memory *reactions;
-    uint64_t copied_ns; /* when the requests were last copied for the progress line */
+    bool is_provisional; /* as in struct steady_fault */
+    uint64_t copied_ns;  /* when the requests were last copied for the progress line */
 };
 
 static const struct check_period *present_period(const struct run *run)
@@ -47,6 +48,24 @@ static bool gets_requests(const struct pacing *pacing, node_set nodes)
 static int watch(struct pacing *pacing, struct error *error)
 {
     return load_watch_requests(&pacing->run->load, pacing->run->nemesis, &pacing->history, error);
+}
+
+/* If the run still waits at this time, a new cluster gets the later faults. 0 cancels that. */
+static void plan_handover(struct pacing *pacing, uint64_t at_ns)
+{
+    struct run_watch *watch = pacing->run->load.watch;
+    if (!watch || !watch->began_ns)
+        return;
+    watch->episode = json_array_size(pacing->entries) + 1;
+    watch->handover_ns = at_ns;
+}
+
+/* A wait may take minutes. This hands over once a new cluster would have been much quicker. */
+static void plan_late_handover(struct pacing *pacing, uint64_t from_ns)
+{
+    const struct load *load = &pacing->run->load;
+    if (load->watch)
+        plan_handover(pacing, from_ns + (load->start_ns - load->watch->began_ns) + HANDOVER_NS);
 }
 
 /* ---- during an episode ----------------------------------------------------------------------- */
@@ -138,6 +157,7 @@ static struct steady_fault describe_fault(const struct pacing *pacing,
         .minimum_ns = step->for_ns,
         .limit_ns = step->limit_ns,
         .is_partition = step_is_partition(step->action),
+        .is_provisional = pacing->is_provisional,
         .is_fixed = !step->awaits_steady};
     if (step_stops_nodes(step->action) &&
         (fault.others || episode->affected == node_set_all(cluster_node_count(run->cluster))))
@@ -145,6 +165,18 @@ static struct steady_fault describe_fault(const struct pacing *pacing,
     if (fault.is_fixed)
         fault.limit_ns = step->for_ns + FIXED_TIMEOUTS * fault.scope.timeout_ns;
     return fault;
+}
+
+/* Most clusters that have not failed over by now never will, so the later faults go ahead. */
+static void share_long_wait(struct pacing *pacing)
+{
+    struct run_watch *shared = pacing->run->load.watch;
+    if (!shared || pacing->is_provisional || pacing->reactions->has_waited)
+        return;
+    plan_late_handover(pacing, pacing->episode.begin_ns);
+    watch_consider_handover(shared);
+    if (shared->last_episode)
+        shared->awaits_failover = pacing->reactions->is_waiting = true;
 }
 
 static int await_steady(struct pacing *pacing, const struct nemesis_record *record,
@@ -155,6 +187,7 @@ static int await_steady(struct pacing *pacing, const struct nemesis_record *reco
     int code = 0;
     nemesis_halt(run->nemesis, true);
     load_copy_requests(&run->load, &pacing->history);
+    pacing->is_provisional = pacing->reactions->is_waiting;
     struct steady_fault fault = describe_fault(pacing, record->step);
     fault.minimum_ns -= find_lead_ns(record->step); /* That time follows the halt. */
     while (code == 0 && (wait = steady_decide(&fault, pacing->reactions)) != STEADY_ENDS) {
@@ -164,6 +197,8 @@ static int await_steady(struct pacing *pacing, const struct nemesis_record *reco
                                     (double)NS_PER_S);
         else
             watch_note_activity(run->load.watch, "waiting for steady responses");
+        if (wait == STEADY_AWAITS_FAILOVER)
+            share_long_wait(pacing);
         code = watch(pacing, error);
         fault.scope.end_ns = monotonic_now_ns();
     }
@@ -233,16 +268,6 @@ static bool is_back(struct pacing *pacing)
     return effect_count_serving(&after) >= effect_count_serving(&before);
 }
 
-/* If the run still waits at this time, a new cluster gets the later faults. 0 cancels that. */
-static void plan_handover(struct pacing *pacing, uint64_t at_ns)
-{
-    struct run_watch *watch = pacing->run->load.watch;
-    if (!watch || !watch->began_ns)
-        return;
-    watch->episode = json_array_size(pacing->entries) + 1;
-    watch->handover_ns = at_ns;
-}
-
 /* TCP and most clients back off, so they may pause for as long as the fault has lasted. */
 static int await_return(struct pacing *pacing, struct error *error)
 {
@@ -250,10 +275,7 @@ static int await_return(struct pacing *pacing, struct error *error)
     struct experiment_audit *audit = &pacing->run->context->experiment.audit;
     uint64_t backoff_ns = audit->states_limit ? 0 : episode->end_ns - episode->begin_ns;
     uint64_t deadline_ns = episode->end_ns + audit->within_ns + backoff_ns;
-    const struct load *load = &pacing->run->load;
-    if (load->watch) /* By then, starting a new cluster would have been much quicker. */
-        plan_handover(pacing,
-                      episode->end_ns + (load->start_ns - load->watch->began_ns) + HANDOVER_NS);
+    plan_late_handover(pacing, episode->end_ns);
     while (!episode->is_back && monotonic_now_ns() < deadline_ns) {
         if (!restart_exited_nodes(pacing))
             return 0;
@@ -262,7 +284,7 @@ static int await_return(struct pacing *pacing, struct error *error)
             return code;
         episode->is_back = is_back(pacing);
         if (!episode->is_back)
-            watch_consider_handover(load->watch);
+            watch_consider_handover(pacing->run->load.watch);
     }
     if (!episode->is_back && audit->within_ns > LAST_CHANCE_NS)
         audit->within_ns = LAST_CHANCE_NS;
@@ -326,6 +348,11 @@ static void remember_reaction(struct pacing *pacing)
     load_copy_requests(&pacing->run->load, &pacing->history);
     const struct steady_fault fault = describe_fault(pacing, record->step);
     steady_remember(&fault, exit_ns, pacing->reactions);
+    struct run_watch *shared = pacing->run->load.watch;
+    if (shared && shared->awaits_failover)
+        shared->awaits_failover = pacing->reactions->is_waiting = false;
+    if (shared && fault.is_provisional && !fault.is_fixed)
+        shared->provisional_episode = json_array_size(pacing->entries) + 1;
 }
 
 static void show_progress(struct pacing *pacing)

@@ -410,6 +410,10 @@ int rehearsal_perform(struct run *run, struct error *error)
     activity_destroy(self.activity);
     if (code == 0 && !run->stops) {
         adopt_results(&self);
+        load_copy_requests(&run->load, &self.history);
+        const struct effect_scope baseline = episode_select_requests(
+            run, &self.history, run->load.baseline.begin_ns, monotonic_now_ns());
+        run->load.erratic = effect_find_erratic(&baseline);
         code = read_first_writes(run, error);
     }
     nemesis_halt(run->nemesis, false);

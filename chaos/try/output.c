@@ -91,7 +91,7 @@ void output_print_rows(struct trial *trial)
         has_headings |= trial->rows[i].is_printed;
     for (size_t i = 0; !trial->options.json && i < trial->row_count; i++) {
         struct try_row *row = &trial->rows[i];
-        bool is_open = row->state == TRY_PENDING || row->is_held;
+        bool is_open = row->state == TRY_PENDING || row->is_held || row->is_provisional;
         follows_pending |= is_open;
         if (is_open || row->is_printed || (follows_pending && !row->run))
             continue;

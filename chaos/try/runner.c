@@ -6,7 +6,9 @@
  *    that it has not reached are free again.
  * 3. The next run may start during that final audit, or during a slow recovery, unless both
  *    clusters could reach the same real data.
- * 4. The try ends if a cluster never starts, or loses writes without a fault. */
+ * 4. It may also start during the one long wait for a failover. Its rows are then provisional, and
+ *    are played again if that wait shows that they were too short.
+ * 5. The try ends if a cluster never starts, or loses writes without a fault. */
 #include <assert.h>
 #include <inttypes.h>
 #include <stdio.h>
@@ -209,6 +211,7 @@ static void read_effects(struct runner *runner, struct active_run *run)
     while (run->effects < json_array_size(effects) &&
            !(row = find_present_row(trial, run))->is_held) {
         row_take_effect(row, json_array_get(effects, run->effects++));
+        row->is_provisional = run->effects == run->watch->provisional_episode;
         if (!row_has_ended_well(row) || run->effects == run->watch->last_episode)
             release_rows(trial, run);
         row->is_held = !find_open_row(trial, run);
@@ -225,6 +228,31 @@ static void read_effects(struct runner *runner, struct active_run *run)
     }
     json_decref(effects);
     text_free(&content);
+}
+
+/* Applies rule 4. A finding counts however short its fault was. */
+static void settle_provisional_rows(struct runner *runner)
+{
+    struct trial *trial = runner->trial;
+    const struct steady_memory *reactions = &runner->shared->lessons.reactions;
+    for (size_t i = 0; !reactions->is_waiting && i < trial->row_count; i++) {
+        struct try_row *row = &trial->rows[i];
+        if (!row->is_provisional || row->is_held)
+            continue;
+        uint64_t length_ns = number_of(row->effect, "length_ns");
+        bool lacked_failover = row_state_of(row, "others", "service") != EFFECT_SERVES &&
+                               length_ns < 2 * reactions->failover_ns;
+        bool lacked_reaction =
+            plan_leaves_minority(row->fault) && length_ns < reactions->reaction_ns;
+        row->is_provisional = false;
+        if (row->state == TRY_PASS && (lacked_failover || lacked_reaction)) {
+            json_decref(row->effect);
+            row->effect = NULL;
+            row->state = TRY_PENDING;
+            row->run = 0;
+        }
+        output_print_rows(trial);
+    }
 }
 
 static void show_progress(struct trial *trial, const struct active_run *run)
@@ -260,6 +288,7 @@ static void follow_runs(void *context)
         if (run->number > newest->number)
             newest = run;
     }
+    settle_provisional_rows(runner);
     show_progress(runner->trial, newest);
 }
 
@@ -358,6 +387,9 @@ static bool take_run(void *context, struct child_result *child)
     }
     release_rows(trial, run);
     run->number = 0;
+    if (run->watch->awaits_failover) /* It has broken off. */
+        lessons->reactions.is_waiting = false;
+    settle_provisional_rows(runner);
     rows_leave_out_repeats(trial);
     if (run->effects || !trial->error.length)
         output_print_rows(trial);

@@ -60,11 +60,12 @@ struct try_row {
     struct text target; /* the nodes, as a step selects them */
     struct text name;   /* such as "isolate n1" */
     enum try_state state;
-    struct text reason; /* why it was skipped, is unknown or could not run */
-    json_t *effect;     /* its entry in faults.json, or NULL */
-    unsigned run;       /* the number of its experiment, from 1, or 0 */
-    bool is_held;       /* It has been played, and waits for the verdict of its run. */
-    bool is_stuck;      /* Its cluster is slow to recover, so the later rows do not wait for it. */
+    struct text reason;  /* why it was skipped, is unknown or could not run */
+    json_t *effect;      /* its entry in faults.json, or NULL */
+    unsigned run;        /* the number of its experiment, from 1, or 0 */
+    bool is_held;        /* It has been played, and waits for the verdict of its run. */
+    bool is_stuck;       /* Its cluster is slow to recover, so the later rows do not wait for it. */
+    bool is_provisional; /* It may have been too short, which another cluster will show. */
     bool is_printed;
     bool is_left_out; /* Other rows of its kind have had the same finding. */
     bool knows_loss;

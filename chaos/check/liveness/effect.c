@@ -185,14 +185,16 @@ static bool serves_better(const struct effect *one, const struct effect *other)
     return one->after_ns < other->after_ns;
 }
 
-/* Beside a dead shard, one of many nodes often has a lucky series, so the nodes vote on that. */
+/* Beside a dead shard, one of many nodes often has a lucky series, so the nodes vote on that.
+ * The erratic nodes only break a tie. */
 struct effect effect_of_group(const struct effect_scope *scope, node_set nodes)
 {
     struct effect best = {0}, partial = {0};
     size_t votes[EFFECT_STATES] = {0};
     for (; nodes; nodes &= nodes - 1) {
         struct effect own = effect_of_node(scope, node_set_first(nodes));
-        votes[own.state]++;
+        votes[own.state] +=
+            node_set_has(scope->erratic, node_set_first(nodes)) ? 1 : EXPERIMENT_NODES_MAX;
         if (own.state == EFFECT_SERVES_IN_PART)
             partial = own;
         if (serves_better(&own, &best))
@@ -218,17 +220,43 @@ size_t effect_count_serving(const struct effect_scope *scope)
     size_t count = 0;
     for (size_t node = 0; node < scope->cluster->node_count; node++) {
         struct requests all = collect(scope, node);
-        count += measure_series(&all) > 0;
+        if (node_set_has(scope->erratic, node))
+            count += find_next_success_ns(&all, 0) != 0;
+        else
+            count += measure_series(&all) > 0;
         free(all.items);
     }
     return count;
 }
 
-/* A short series is enough, because a store that always fails some requests would rarely have a
- * long one on all nodes at once. The audit finds a dead shard anyway. */
+node_set effect_find_erratic(const struct effect_scope *scope)
+{
+    enum { RELAPSES_MIN = 2, PARTS = 10 };
+    node_set erratic = 0;
+    for (size_t node = 0; node < scope->cluster->node_count; node++) {
+        struct requests all = collect(scope, node);
+        size_t failures = 0, relapses = 0;
+        for (size_t i = 1; i < all.count; i++) {
+            bool has_failed = all.items[i].outcome != EFFECT_SERVES;
+            relapses += has_failed && all.items[i - 1].outcome == EFFECT_SERVES;
+            failures += has_failed && relapses;
+        }
+        node_set_put(&erratic, node, relapses >= RELAPSES_MIN && failures * PARTS >= all.count);
+        free(all.items);
+    }
+    return erratic;
+}
+
+/* Erratic nodes rarely have a series all at once, so their first success is enough. The audit
+ * finds a dead shard anyway. */
 static bool find_return(const struct effect_scope *scope, size_t node, uint64_t *after_ns)
 {
     struct requests all = collect(scope, node);
+    if (node_set_has(scope->erratic, node)) {
+        *after_ns = find_next_success_ns(&all, 0);
+        free(all.items);
+        return *after_ns != 0;
+    }
     size_t series = measure_series(&all);
     bool has_failed = series < all.count;
     bool is_back = series >= (has_failed ? SERIES : SERIES / 2) &&

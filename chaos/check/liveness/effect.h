@@ -15,6 +15,7 @@ struct effect_scope {
     bool selects_reads; /* Otherwise only writes count. Probes are reads. */
     uint64_t begin_ns, end_ns;
     uint64_t timeout_ns; /* that of the requests */
+    node_set erratic;    /* These nodes fail many requests even without a fault. */
 };
 
 enum { EFFECT_PHASES_MAX = 4 };
@@ -37,8 +38,10 @@ struct effect {              /* Its times count from the beginning of the interv
 
 /* Returns the effect of the node that serves best, or else of the one that has served longest. */
 struct effect effect_of_group(const struct effect_scope *scope, node_set nodes);
-/* Returns the number of nodes whose last request has succeeded. */
+/* Returns the number of nodes whose last request has succeeded, or any if they are erratic. */
 size_t effect_count_serving(const struct effect_scope *scope);
+/* Returns the nodes that have failed at least a tenth of their requests after a first success. */
+node_set effect_find_erratic(const struct effect_scope *scope);
 /* Returns whether `count` nodes serve, and sets *after_ns to the time that they needed. */
 bool effect_find_return(const struct effect_scope *scope, size_t count, uint64_t *after_ns);
 

@@ -11,7 +11,7 @@ enum { WINDOW_LATENCIES = 3, WINDOWS_PER_FAILOVER = 8, ERRATIC_WINDOWS = 3, FAIL
 
 uint64_t steady_find_wait_ns(const struct steady_fault *fault, const struct steady_memory *memory)
 {
-    if (!memory->has_waited)
+    if (!memory->has_waited && !fault->is_provisional)
         return fault->limit_ns;
     if (!memory->failover_ns)
         return fault->minimum_ns;
@@ -91,7 +91,8 @@ void steady_remember(const struct steady_fault *fault, uint64_t exit_ns,
     bool lacked_service =
         fault->others && (others.state != EFFECT_SERVES || others.after_ns > fault->minimum_ns);
     memory->failover_ns = max_uint64(memory->failover_ns, others.after_ns);
-    memory->has_waited |= lacked_service && !fault->is_fixed;
+    if (lacked_service && !fault->is_fixed && !fault->is_provisional)
+        memory->has_waited = true;
     if (!fault->is_partition)
         return;
     memory->reaction_ns = max_uint64(memory->reaction_ns, exit_ns);

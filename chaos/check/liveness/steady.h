@@ -18,6 +18,7 @@ struct steady_memory {    /* This describes the earlier faults, and begins zeroe
     uint64_t failover_ns; /* The spared nodes have served again after at most this time. */
     uint64_t reaction_ns; /* A node that was cut off has stopped after at most this time. */
     bool has_waited;      /* A fault has waited for a failover beyond its minimum. */
+    bool is_waiting;      /* One is doing so now, while other clusters get the later faults. */
 };
 
 struct steady_fault {
@@ -25,6 +26,7 @@ struct steady_fault {
     node_set affected, others; /* These are running, and get requests. */
     uint64_t minimum_ns, limit_ns;
     bool is_partition, is_fixed;
+    bool is_provisional; /* Another cluster does the long wait, so this fault does not. */
 };
 
 enum steady_wait {

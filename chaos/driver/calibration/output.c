@@ -154,3 +154,13 @@ void output_remove_trace(char *text)
     }
     *out = '\0';
 }
+
+void output_remove_jvm_warnings(char *text)
+{
+    for (char *at = text; (at = strstr(at, "][warning][perf,memops]"));) {
+        const char *rest = at + line_length(at);
+        while (at > text && at[-1] != '\n')
+            at--;
+        memmove(at, rest, strlen(rest) + 1);
+    }
+}

@@ -24,5 +24,8 @@ int output_take_http_status(char *text);
 const char *output_skip_headers(const char *text, int *status);
 /* Removes curl's progress meter, and the lines that its option -v prints. */
 void output_remove_trace(char *text);
+/* Each client has its own PID namespace, so two JVMs may get the same file in /tmp/hsperfdata. This
+ * removes their warning about that, which would look like an error of the store. */
+void output_remove_jvm_warnings(char *text);
 
 #endif

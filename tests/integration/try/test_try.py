@@ -104,6 +104,14 @@ def test_a_new_cluster_plays_on_while_the_old_one_does_not_recover(monkeypatch):
     assert 'kill: all' not in Path('out/run-2.yaml').read_text()
 
 
+def test_a_row_that_went_ahead_is_played_again_after_a_slow_failover(monkeypatch):
+    monkeypatch.delenv('CI', raising=False)
+    write_project('elects')
+    check = ('--check', 'curl -d 1 localhost:{port}/key')
+    rows = run_try(PASS, '--json', rows=['isolate n1', 'split'], client=check)['rows']
+    assert [row['effect']['others']['service'] for row in rows] == ['serve', 'serve']
+
+
 def test_an_undeclared_shutdown_is_a_crash_that_spoils_no_later_row():
     write_project('exits')
     output = run_try(FAIL, '--for', '7s', '--out', 'out', rows=['isolate n2', 'delay'])

@@ -239,6 +239,19 @@ static int serve(void *context, size_t node, struct workload_request *request, u
     return 0;
 }
 
+static void serve_each(void *context, node_set nodes, struct workload_request *requests,
+                       uint64_t deadline_ns)
+{
+    struct store *store = context;
+    uint64_t began_ns = store->elapsed_ns, ended_ns = began_ns;
+    for (; nodes; nodes &= nodes - 1) {
+        store->elapsed_ns = began_ns;
+        serve(store, node_set_first(nodes), &requests[node_set_first(nodes)], deadline_ns);
+        ended_ns = store->elapsed_ns > ended_ns ? store->elapsed_ns : ended_ns;
+    }
+    store->elapsed_ns = ended_ns;
+}
+
 static uint64_t now_ns(void *context)
 {
     return END_NS + ((struct store *)context)->elapsed_ns;
@@ -283,8 +296,11 @@ static void record_load(struct store *store)
 
 static struct audit_setup create(struct store *store, const struct family *family, unsigned seed)
 {
-    static const struct audit_operations operations = {
-        .now_ns = now_ns, .wait = wait_until, .find_exits = find_exits, .send = serve};
+    static const struct audit_operations operations = {.now_ns = now_ns,
+                                                       .wait = wait_until,
+                                                       .find_exits = find_exits,
+                                                       .send = serve,
+                                                       .send_to_each = serve_each};
     struct error error = {0};
     *store =
         (struct store){.family = family, .random = {random_key_fold_text(seed, family->name), 0}};
@@ -511,6 +527,25 @@ static void a_spot_check_reads_recent_writes_and_a_sample(void **state)
     destroy(&store);
 }
 
+static void a_slow_client_reads_on_all_nodes_at_once(void **state)
+{
+    (void)state;
+    for (int loses = 0; loses <= 1; loses++) {
+        const struct family family = {"slow", .loss = loses ? LOSES_ALL : LOSES_NOTHING};
+        struct store store;
+        struct audit_spot_check result;
+        struct audit_setup setup = create(&store, &family, 0);
+        store.experiment.cluster.client.calibrates = true;
+        store.experiment.workload.read_latency_ns = store.latency_ns = NS_PER_S;
+        store.only_leader_reads = false;
+        assert_int_equal(audit_spot_check(&setup, 0, &result), 0);
+        assert_compare(result.checked, >=, loses ? 1 : 20);
+        assert_int_equal(result.missing, loses ? result.checked : 0);
+        assert_compare(store.elapsed_ns, <=, 12 * NS_PER_S);
+        destroy(&store);
+    }
+}
+
 static void a_spot_check_gives_up_soon(void **state)
 {
     (void)state;
@@ -553,15 +588,16 @@ static void a_sample_has_the_last_write_before_a_fault(void **state)
 int main(void)
 {
     enum { COUNT = sizeof(families) / sizeof(families[0]) };
-    struct CMUnitTest tests[COUNT + 6] = {
+    struct CMUnitTest tests[COUNT + 7] = {
         cmocka_unit_test(only_a_lasting_gap_fails_a_store_that_must_be_replicated),
         cmocka_unit_test(a_spot_check_with_a_calibrated_client_compares_the_replicas),
         cmocka_unit_test(only_a_replica_that_has_stopped_does_not_come_back),
         cmocka_unit_test(a_spot_check_reads_recent_writes_and_a_sample),
         cmocka_unit_test(a_sample_has_the_last_write_before_a_fault),
+        cmocka_unit_test(a_slow_client_reads_on_all_nodes_at_once),
         cmocka_unit_test(a_spot_check_gives_up_soon)};
     for (size_t i = 0; i < COUNT; i++)
-        tests[i + 6] = (struct CMUnitTest){
+        tests[i + 7] = (struct CMUnitTest){
             .name = families[i].name, .test_func = audit_family, .initial_state = &families[i]};
     return cmocka_run_group_tests_name("audit of unique keys", tests, NULL, NULL);
 }

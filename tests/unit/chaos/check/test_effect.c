@@ -32,7 +32,8 @@ static struct effect_scope scope_of(const char *first, const char *second)
         }
     }
     history_sort(&history);
-    return (struct effect_scope){&history, &cluster, false, 0, strlen(first) * SLOT_NS, TIMEOUT_NS};
+    return (struct effect_scope){&history,   &cluster, false, 0, strlen(first) * SLOT_NS,
+                                 TIMEOUT_NS, 0};
 }
 
 static void expect(const char *first, const char *second, enum effect_state state, uint64_t slots)
@@ -82,6 +83,32 @@ static void the_slowest_node_that_is_needed_ends_a_recovery(void **state)
     scope = scope_of("+++++-----", "-----+++++");
     assert_int_equal(effect_count_serving(&scope), 1);
     assert_false(effect_find_return(&scope, 2, &after_ns));
+}
+
+static void the_usual_failures_of_a_node_are_not_blamed_on_the_fault(void **state)
+{
+    (void)state;
+    uint64_t after_ns = 0;
+    struct effect_scope scope = scope_of("--++++++++-++++++++++++", "++-++-+-++--++-+++-++-+");
+    scope.erratic = effect_find_erratic(&scope);
+    assert_int_equal(scope.erratic, node_set_of(1));
+    assert_int_equal(effect_of_group(&scope, node_set_all(2)).state, EFFECT_SERVES);
+    assert_int_equal(effect_of_group(&scope, scope.erratic).state, EFFECT_SERVES_IN_PART);
+    assert_true(effect_find_return(&scope, 2, &after_ns));
+}
+
+static void a_provisional_fault_neither_waits_nor_ends_the_long_wait(void **state)
+{
+    (void)state;
+    struct steady_memory memory = {.is_waiting = true};
+    const struct steady_fault fault = {.scope = scope_of("------------", ""),
+                                       .others = node_set_of(0),
+                                       .minimum_ns = NS_PER_S,
+                                       .limit_ns = 90 * NS_PER_S,
+                                       .is_provisional = true};
+    assert_int_equal(steady_decide(&fault, &memory), STEADY_ENDS);
+    steady_remember(&fault, 0, &memory);
+    assert_false(memory.has_waited);
 }
 
 static void no_single_request_decides(void **state)
@@ -152,6 +179,8 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_group_serves_once_one_node_does),
+        cmocka_unit_test(the_usual_failures_of_a_node_are_not_blamed_on_the_fault),
+        cmocka_unit_test(a_provisional_fault_neither_waits_nor_ends_the_long_wait),
         cmocka_unit_test(no_single_request_decides),
         cmocka_unit_test(a_group_has_the_phases_of_the_node_that_served_longest),
         cmocka_unit_test(a_fault_lasts_until_every_node_is_steady),

@@ -43,9 +43,18 @@ static void the_headers_of_all_redirects_are_skipped(void **state)
     assert_int_equal(status, 201);
 }
 
+static void a_warning_of_the_jvm_is_no_part_of_the_response(void **state)
+{
+    (void)state;
+    char text[] = "a\n[0.019s][warning][perf,memops] Cannot use file /tmp/hsperfdata_u/92\nOK\n";
+    output_remove_jvm_warnings(text);
+    assert_string_equal(text, "a\nOK\n");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(a_warning_of_the_jvm_is_no_part_of_the_response),
         cmocka_unit_test(the_highest_version_of_the_tag_is_found),
         cmocka_unit_test(base64_is_found_at_any_alignment),
         cmocka_unit_test(the_trace_and_the_progress_meter_of_curl_are_removed),
