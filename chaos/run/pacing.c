@@ -65,7 +65,7 @@ static void plan_late_handover(struct pacing *pacing, uint64_t from_ns)
 {
     const struct load *load = &pacing->run->load;
     if (load->watch)
-        plan_handover(pacing, from_ns + (load->start_ns - load->watch->began_ns) + HANDOVER_NS);
+        plan_handover(pacing, from_ns + load->watch->start_length_ns + HANDOVER_NS);
 }
 
 /* ---- during an episode ----------------------------------------------------------------------- */
@@ -405,6 +405,8 @@ int pacing_play(struct run *run, struct error *error)
                             .entries = json_array(),
                             .reactions = lessons ? &lessons->reactions : &reactions};
     uint64_t next_ns = 0;
+    if (run->load.watch)
+        run->load.watch->start_length_ns = run->load.start_ns - run->load.watch->began_ns;
     int code = take_turn(&pacing, &next_ns, error);
     while (code == 0 && next_ns && !run->stops)
         code =

@@ -10,6 +10,7 @@ enum { WATCH_TEXT_MAX = 200 };
 struct run_watch {
     /* If the command can play the later faults elsewhere, it sets this to when the run began. */
     uint64_t began_ns;
+    uint64_t start_length_ns; /* The run sets this to the time that its cluster took to start. */
     /* A run whose cluster is slow to recover then sets this, and ends after this many episodes. */
     size_t last_episode;
     size_t episode;       /* This one becomes the last if the run still waits at the next time. */

@@ -5,7 +5,8 @@
  * 2. Its timeline ends at the first trouble. That row is held until the run's verdict, and the rows
  *    that it has not reached are free again.
  * 3. The next run may start during that final audit, or during a slow recovery, unless both
- *    clusters could reach the same real data.
+ *    clusters could reach the same real data. If the first run has had no trouble, a cluster that
+ *    starts quickly may do so during its last row.
  * 4. It may also start during the one long wait for a failover. Its rows are then provisional, and
  *    are played again if that wait shows that they were too short.
  * 5. The try ends if a cluster never starts, or loses writes without a fault. */
@@ -27,6 +28,7 @@
 #include "chaos/verdict/failover.h"
 #include "proxy/base/text_file.h"
 
+#define QUICK_START_NS (4 * NS_PER_S)
 enum { CLUSTERS_MAX = 4, NEW_STARTS_MAX = 8, RUN_NAME_MAX = 32 };
 
 struct shared { /* The runs write to this memory. */
@@ -128,12 +130,22 @@ unsigned runner_count_clusters(const struct trial *trial)
     return is_isolated(&trial->facts) && !trial->options.virtual.is_requested ? CLUSTERS_MAX : 1;
 }
 
-static bool is_playing(const struct trial *trial)
+static size_t count_scheduled(const struct trial *trial)
 {
+    size_t count = 0;
     for (size_t i = 0; i < trial->row_count; i++)
-        if (trial->rows[i].state == TRY_PENDING && trial->rows[i].run && !trial->rows[i].is_stuck)
-            return true;
-    return false;
+        count +=
+            trial->rows[i].state == TRY_PENDING && trial->rows[i].run && !trial->rows[i].is_stuck;
+    return count;
+}
+
+/* The start of a heavy cluster would distort the times in the other one's last row. */
+static bool may_start_run(const struct runner *runner, uint64_t index)
+{
+    const struct active_run *first = runner->runs;
+    bool may_overlap =
+        index == 1 && first->effects > 0 && first->watch->start_length_ns < QUICK_START_NS;
+    return count_scheduled(runner->trial) <= (may_overlap ? 1U : 0U);
 }
 
 /* Two rows get runs of their own, because they change the cluster: the power loss needs another
@@ -161,7 +173,7 @@ static uint64_t next_run(void *context, uint64_t index, size_t running)
                             .timeline.follows_isolations = trial->options.only_count == 0};
     struct error error = {0};
     (void)running;
-    if (trial->error.length || is_playing(trial))
+    if (trial->error.length || !may_start_run(runner, index))
         return 0;
     assign_rows(trial, (unsigned)index + 1, &file.timeline);
     if (!file.timeline.steps.length)
