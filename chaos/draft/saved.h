@@ -15,6 +15,7 @@ struct try_timeline {
     /* Unless this is NULL, the steps wait only for the failover that a table has shown. */
     const struct steady_memory *reactions;
     bool follows_isolations; /* Each node has been isolated, so other partitions may be short. */
+    size_t leader;           /* This voter is taken for the leader in the next compound fault. */
     bool loses_power, runs_scripts;
 };
 

@@ -40,6 +40,7 @@
 
 #include "chaos/driver/external/programs.h"
 #include "chaos/experiment/type.h"
+#include "chaos/workload/hurry.h"
 #include "chaos/workload/read_back.h"
 #include "chaos/workload/unique_keys.h"
 #include "chaos/workload/watchdog.h"
@@ -57,6 +58,7 @@ struct client_thread {
     void *connection;             /* the driver's client */
     const struct address *target; /* the address of that connection */
     struct history history;
+    size_t reported; /* threads_report_writes has seen this many of its operations. */
     _Atomic size_t node;
     bool has_failed;                          /* Its last operation was not answered. */
     uint64_t waited_from_ns, waited_until_ns; /* its last operation, with all attempts */
@@ -93,7 +95,7 @@ struct threads {
     int stop_fd;                 /* Once this is readable, no new operation begins. */
     int abort_fd;                /* Once this is readable, operations in flight are abandoned. */
     _Atomic uint64_t outage_ns;  /* when most nodes were last seen to be down */
-    atomic_uint next_process;
+    atomic_uint next_process, wanted_writes;
     atomic_uint wakeups; /* This counts the calls of threads_wake. */
     pthread_mutex_t lock;
     struct workload_counts *counts;
@@ -467,30 +469,40 @@ static void send_load(struct client_thread *self)
         serve_slot(self, &process, self->client.slot + 1);
 }
 
+/* Returns the timeout of the watchdog's next operation, or 0 if none is due. */
+static uint64_t plan_watchdog(struct client_thread *self, struct watchdog *watchdog)
+{
+    struct threads *workload = self->workload;
+    const struct pace pace = copy_pace(workload);
+    struct experiment_workload parameters = workload->parameters;
+    if (workload->wanted_writes && !workload->is_quiet)
+        return hurry_plan(watchdog, &pace.limits, &parameters, workload->start_ns,
+                          monotonic_now_ns(), &self->client);
+    /* The two watchdogs of a node share the rate of its clients. */
+    uint64_t due_ns = watchdog->began_ns + 2 * pace_find_interval_ns(&pace, self->node);
+    if (pace_is_unknown(&pace) || monotonic_now_ns() < due_ns)
+        return 0;
+    parameters.timeout_ns = pace.limits.timeout_ns ?: parameters.timeout_ns;
+    struct watchdog_view view = {.usual_ns = pace.limits.latency_ns};
+    size_t rank = node_set_rank(workload->nodes, self->node);
+    size_t step = parameters.fails_over ? 1 : node_set_count(workload->nodes);
+    for (size_t i = rank % step; i < watchdog_watched(&parameters, rank); i += step)
+        if (workload->clients[i].node == self->node)
+            watchdog_view_add(&view, atomic_load(&workload->clients[i].busy_since_ns),
+                              atomic_load(&workload->clients[i].latency_ns));
+    return watchdog_plan(watchdog, &view, &parameters, workload->start_ns, monotonic_now_ns(),
+                         &self->client);
+}
+
 static void watch_node(struct client_thread *self)
 {
     struct threads *workload = self->workload;
-    size_t node_count = node_set_count(workload->nodes);
-    size_t rank = node_set_rank(workload->nodes, self->node);
     struct watchdog watchdog =
-        watchdog_begin(&workload->parameters, node_count, self->client.index);
+        watchdog_begin(&workload->parameters, node_set_count(workload->nodes), self->client.index);
     uint32_t process = UINT32_MAX; /* It takes a number when it first needs one. */
-    struct experiment_workload parameters = workload->parameters;
-    while (wait_until(workload, monotonic_now_ns() + WATCHDOG_INTERVAL_NS)) {
-        const struct pace pace = copy_pace(workload);
-        /* The two watchdogs of a node share the rate of its clients. */
-        uint64_t due_ns = watchdog.began_ns + 2 * pace_find_interval_ns(&pace, self->node);
-        if (pace_is_unknown(&pace) || monotonic_now_ns() < due_ns)
-            continue;
-        parameters.timeout_ns = pace.limits.timeout_ns ?: parameters.timeout_ns;
-        struct watchdog_view view = {.usual_ns = pace.limits.latency_ns};
-        size_t step = workload->parameters.fails_over ? 1 : node_count;
-        for (size_t i = rank % step; i < watchdog_watched(&workload->parameters, rank); i += step)
-            if (workload->clients[i].node == self->node)
-                watchdog_view_add(&view, atomic_load(&workload->clients[i].busy_since_ns),
-                                  atomic_load(&workload->clients[i].latency_ns));
-        uint64_t timeout_ns = watchdog_plan(&watchdog, &view, &parameters, workload->start_ns,
-                                            monotonic_now_ns(), &self->client);
+    while (wait_until(workload, monotonic_now_ns() +
+                                    hurry_find_rest_ns(&watchdog, workload->wanted_writes))) {
+        uint64_t timeout_ns = plan_watchdog(self, &watchdog);
         if (timeout_ns == 0)
             continue;
         if (process == UINT32_MAX)
@@ -683,6 +695,26 @@ void threads_copy_operations(struct threads *workload, struct history *copy)
         }
     }
     pthread_mutex_unlock(&workload->lock);
+}
+
+void threads_report_writes(struct threads *workload, threads_write_fn *report, void *context)
+{
+    pthread_mutex_lock(&workload->lock);
+    for (size_t i = 0; i < workload->count; i++) {
+        struct client_thread *client = &workload->clients[i];
+        while (client->reported < client->history.count) {
+            const struct history_operation *operation =
+                &client->history.operations[client->reported++];
+            if (operation->outcome == HISTORY_OK && !history_reads(operation->function))
+                report(context, operation);
+        }
+    }
+    pthread_mutex_unlock(&workload->lock);
+}
+
+void threads_want_writes(struct threads *workload, unsigned count)
+{
+    atomic_store(&workload->wanted_writes, count);
 }
 
 void threads_set_pace(struct threads *workload, const struct pace_limits *limits)

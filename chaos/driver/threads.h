@@ -83,6 +83,12 @@ struct experiment;
 /* Keeps the clients from overwriting the evidence of a loss, if the experiment needs that. */
 void threads_hold_keys(struct threads *workload, const struct experiment *experiment);
 
+/* Reports each write that was acknowledged since the last call. A transaction counts as one. */
+typedef void threads_write_fn(void *context, const struct history_operation *write);
+void threads_report_writes(struct threads *workload, threads_write_fn *report, void *context);
+/* Unless the count is 0, extra clients send requests (chaos/workload/hurry.h). */
+void threads_want_writes(struct threads *workload, unsigned count);
+
 void threads_set_pace(struct threads *workload, const struct pace_limits *limits);
 /* Returns the average processor time of an operation's commands. */
 uint64_t threads_find_cost_ns(struct threads *workload);

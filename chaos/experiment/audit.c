@@ -53,6 +53,32 @@ bool experiment_is_paced(const struct experiment *experiment)
     return false;
 }
 
+bool experiment_sends_writes(const struct experiment *experiment)
+{
+    return experiment_workload_has_clients(&experiment->workload) &&
+           experiment_workload_has_writes(&experiment->workload);
+}
+
+bool experiment_can_read_back(const struct experiment *experiment)
+{
+    return workload_type_of(experiment->workload.kind)->data == WORKLOAD_DATA_UNIQUE_KEYS;
+}
+
+/* Returns why the random nemesis cannot play compound faults, or NULL. */
+static const char *why_no_compound(const struct reader *reader)
+{
+    const struct experiment *experiment = reader->experiment;
+    node_set voters =
+        node_set_all(experiment->cluster.node_count) & ~experiment->cluster.non_voters;
+    if (!experiment_sends_writes(experiment))
+        return "needs a workload whose clients write";
+    if (experiment->nemesis.spares_majority || experiment->nemesis.spared & voters)
+        return "hits every voter, so 'spare' must not name one or a majority";
+    if (!reader_awaits_nodes(reader) && node_set_count(voters) < 3)
+        return "needs at least three voters";
+    return NULL;
+}
+
 int experiment_check_pacing(const struct reader *reader, const struct document_node *root)
 {
     const struct experiment *experiment = reader->experiment;
@@ -61,6 +87,9 @@ int experiment_check_pacing(const struct reader *reader, const struct document_n
     if (audits && (experiment->nemesis.is_random || experiment->startup_ns))
         return reader_refuse(reader, document_get(root, "audit"),
                              "'each_fault' cannot be combined with 'nemesis' or 'startup'");
+    if (experiment->nemesis.kinds >> NEMESIS_COMPOUND & 1 && why_no_compound(reader))
+        return reader_refuse(reader, document_get(root, "nemesis"), "the fault 'compound' %s",
+                             why_no_compound(reader));
     if (!experiment_is_paced(experiment))
         return 0;
     bool has_requests =

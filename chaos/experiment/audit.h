@@ -27,6 +27,9 @@ struct experiment_audit {
 int experiment_read_audit(const struct reader *reader, const struct document_node *map);
 /* Returns whether the timeline waits for the cluster's service (chaos/run/pacing.h). */
 bool experiment_is_paced(const struct experiment *experiment);
+/* These return whether a step can have `until: N writes`, and `until: read back`. */
+bool experiment_sends_writes(const struct experiment *experiment);
+bool experiment_can_read_back(const struct experiment *experiment);
 /* Refuses such a timeline if it cannot work. Call it after the whole file has been read. */
 int experiment_check_pacing(const struct reader *reader, const struct document_node *root);
 

@@ -58,6 +58,7 @@ static const struct {
                            .disk = DISK_READ_ONLY, DISK_READ_ONLY},
     [NEMESIS_CPU] = {"cpu", NEMESIS_NEEDS_MACHINES, .action = EXPERIMENT_CPU},
     [NEMESIS_NEW_ADDRESS] = {"new-address", NEMESIS_NEEDS_MACHINES, .action = EXPERIMENT_RESTART},
+    [NEMESIS_COMPOUND] = {"compound", NEMESIS_NEEDS_WRITES, .action = EXPERIMENT_ISOLATE},
 };
 
 const char *experiment_nemesis_kind_name(enum nemesis_kind kind)
@@ -86,6 +87,7 @@ unsigned experiment_nemesis_optional_kinds(void)
 {
     return experiment_nemesis_kinds_needing(NEMESIS_NEEDS_DISKS) |
            experiment_nemesis_kinds_needing(NEMESIS_NEEDS_MACHINES) |
+           experiment_nemesis_kinds_needing(NEMESIS_NEEDS_WRITES) |
            experiment_nemesis_kinds_needing(NEMESIS_NEEDS_REQUESTS) |
            experiment_nemesis_kinds_needing(NEMESIS_NEEDS_CONNECTIONS);
 }
@@ -104,6 +106,8 @@ const char *experiment_nemesis_kind_advice(enum nemesis_kind kind)
         return "use TCP between each other (only a timeline can disturb the clients' links)";
     if (kinds[kind].need == NEMESIS_NEEDS_MACHINES)
         return "keep running, and respond again after a restart";
+    if (kind == NEMESIS_COMPOUND)
+        return "talk to each other, and acknowledge writes while one of them is isolated";
     if (kind == NEMESIS_READ_ERROR)
         return "read files in {dir} (if they do so only when they start, add the fault kill)";
     return kinds[kind].need == NEMESIS_NEEDS_DISKS
@@ -117,6 +121,8 @@ enum nemesis_kind experiment_nemesis_kind_of(const struct experiment_step *step)
         return step->fault.reset_peer.wait_for_data ? NEMESIS_LOST_REPLY
                : step->fault.reset_peer.timeout_ns  ? NEMESIS_SILENCE
                                                     : NEMESIS_RESET;
+    if (step->awaited_writes)
+        return NEMESIS_COMPOUND;
     if (step->changes_address)
         return NEMESIS_NEW_ADDRESS;
     bool changes_members = step_type_of(step->action)->change == STEP_CHANGES_MEMBERS;
@@ -435,6 +441,7 @@ int experiment_read_nemesis(const struct reader *reader, const struct document_n
     for (unsigned kind = 0; !nemesis->kinds_are_listed && kind < NEMESIS_KINDS; kind++)
         if (step_type_of(kinds[kind].action)->family != STEP_DISK &&
             kinds[kind].need != NEMESIS_NEEDS_MACHINES &&
+            kinds[kind].need != NEMESIS_NEEDS_WRITES &&
             kinds[kind].need != NEMESIS_NEEDS_CONNECTIONS && !why_unavailable(reader, kind))
             nemesis->kinds |= 1U << kind;
     if (!nemesis->kinds_are_listed && cluster_type_of(experiment->cluster.network)->restarts_slowly)

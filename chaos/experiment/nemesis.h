@@ -39,8 +39,12 @@ enum nemesis_kind {
     NEMESIS_READ_ONLY,
     NEMESIS_CPU,
     NEMESIS_NEW_ADDRESS,
+    NEMESIS_COMPOUND,
     NEMESIS_KINDS
 };
+
+/* No compound fault begins once the timeline has halted for so many times its duration. */
+enum { NEMESIS_COMPOUND_DURATIONS = 2 };
 
 /* These kinds can be injected while the cluster first starts. */
 enum {
@@ -58,6 +62,7 @@ enum nemesis_need {
     NEMESIS_NEEDS_REQUESTS,
     NEMESIS_NEEDS_CONNECTIONS, /* links that carry TCP */
     NEMESIS_NEEDS_MACHINES,    /* the speed and the addresses of real nodes */
+    NEMESIS_NEEDS_WRITES,      /* links, and clients whose writes the nemesis can await */
 };
 
 struct experiment_nemesis {

@@ -97,6 +97,9 @@ static bool is_overdue(struct search *search, size_t index, uint64_t at_ns)
     const struct nemesis_record *fault = &search->nemesis->records[index];
     uint64_t origin_ns = fault->origin_ns + search->nemesis->periods.halted_ns - fault->halted_ns;
     uint64_t end_ns = origin_ns + at_ns;
+    if (fault->step
+            ->awaited_writes) /* An early end would leave a gap before the adjoining fault. */
+        return false;
     if (!fault->done_ns || fault->successors || search->origin_ns < origin_ns + NEMESIS_LATE_NS ||
         (step_has_link_fault(fault->step->action) && fault->proof == NEMESIS_PENDING))
         return false;

@@ -70,8 +70,16 @@ struct nemesis_takeover {
     uint64_t
         followed_ns; /* The origin includes the present halt up to this time, unless it is 0. */
     uint64_t poll_ns;
+    bool awaits_writes;       /* See writes.h. */
     bool is_halted_by_caller; /* See nemesis_halt. */
     uint64_t held_from_ns;    /* See nemesis_hold_steps. */
+};
+
+struct nemesis_writes {
+    node_set latest;    /* This node has acknowledged the write that was sent last. */
+    uint64_t latest_ns; /* when that write was sent */
+    unsigned changes;   /* how often `latest` has changed before the first step */
+    size_t open_count;  /* the number of records in the state WRITES_AWAITED */
 };
 
 struct nemesis {
@@ -96,6 +104,7 @@ struct nemesis {
     size_t replacement_count;                 /* the number of steps that wait for new pods */
     node_set replacing;                       /* the nodes whose pods are being replaced */
     struct nemesis_takeover takeover;
+    struct nemesis_writes writes;
 
     struct nemesis_rule *rules;
     size_t rule_count;
@@ -223,6 +232,8 @@ int nemesis_follow_replacements(struct nemesis *nemesis, struct error *error);
 void takeover_expect(struct nemesis *nemesis, struct nemesis_record *record, int leader);
 /* Returns whether the timeline stands still, so that no step may begin. */
 bool takeover_halts(const struct nemesis *nemesis);
+/* Sets one of the flags in nemesis->takeover that halt the timeline. */
+void takeover_set_halt(struct nemesis *nemesis, bool *cause, bool halts);
 /* Begins, continues or ends a halt, and lowers *next_ns to the time of the next poll. */
 void takeover_follow(struct nemesis *nemesis, uint64_t *next_ns);
 

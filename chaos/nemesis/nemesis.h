@@ -23,6 +23,9 @@ struct nemesis_events { /* Each may be NULL. A record is valid only during the c
     /* A step with `until` has waited for a leader. `leaders` is empty if nobody has taken over. */
     void (*on_takeover)(void *context, const struct nemesis_record *record, node_set leaders,
                         uint64_t waited_ns);
+    /* A step has ended its wait for writes, and its fault is still active. With `until: read back`,
+     * this function does the reading. An error ends the run. */
+    int (*on_writes)(void *context, const struct nemesis_record *record, struct error *error);
     void (*on_exit)(void *context, const struct nemesis_exit *exit);
     /* The machine has not let Sever or a node run for stalled_ns, until now. */
     void (*on_stall)(void *context, uint64_t now_ns, uint64_t stalled_ns);

@@ -49,6 +49,8 @@ struct nemesis_tally nemesis_count_kinds(const struct experiment_nemesis *option
             records[i].is_in_startup)
             continue;
         tally.injected[kind]++;
+        if (records[i].writes.state == WRITES_ARRIVED && records[i].proof == NEMESIS_PROVED)
+            tally.missing &= ~(1U << kind);
         if ((records[i].proof == NEMESIS_PROVED ||
              (records[i].proof == NEMESIS_PENDING && records[i].awaits_load)) &&
             step_type_of(step->action)->clients != STEP_CLIENTS_FOLLOW_SIDE)

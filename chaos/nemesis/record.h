@@ -30,6 +30,17 @@ struct nemesis_match {
     size_t writer;
 };
 
+/* The progress of a step with `until: N writes` (writes.h). */
+struct nemesis_write_wait {
+    enum { WRITES_NOT_AWAITED, WRITES_AWAITED, WRITES_ARRIVED, WRITES_MISSED } state;
+    unsigned count;
+    uint64_t first_ns; /* when the first of them was acknowledged, or 0 */
+    node_set affected; /* The fault has hit these nodes, so their writes do not count. */
+    node_set writers;  /* These nodes have acknowledged the writes. */
+    node_set leader;   /* the node that led at the end, if that is known */
+    bool is_abandoned; /* An adjoining step before it has missed its writes. */
+};
+
 /* One step as it was played. Times are monotonic, and 0 means that the moment was not reached. */
 struct nemesis_record {
     const struct experiment_step *step;
@@ -49,7 +60,8 @@ struct nemesis_record {
     node_set subjects;    /* the nodes for which a request of the step is pending */
     node_set successors;  /* The timeline halts until one of these nodes leads. */
     uint64_t takeover_ns; /* when one of them did, or the time for that was over */
-    uint64_t halted_ns;   /* for how long, in total, the timeline had halted before the step */
+    struct nemesis_write_wait writes;
+    uint64_t halted_ns; /* for how long, in total, the timeline had halted before the step */
     uint64_t began_ns, done_ns; /* when it was first tried, and when it had taken effect */
     uint64_t played_ns;         /* when it had finished waiting for its nodes or its trigger */
     uint64_t aimed_ns;          /* when it had finished waiting for a disk operation, if it did */

@@ -9,6 +9,7 @@
 #include "chaos/experiment/experiment.h"
 #include "chaos/experiment/step/step.h"
 #include "chaos/nemesis/internal.h"
+#include "chaos/nemesis/writes.h"
 #include "proxy/base/monotonic.h"
 #include "proxy/base/text.h"
 
@@ -178,6 +179,8 @@ void replay_timeline(const struct nemesis_record *records, size_t record_count, 
         at_ns = at_ns > aimed_ns ? at_ns - aimed_ns : 0;
         if (!has_simulated_time &&
             (follows_trigger(records, played) || follows_start(records, played)))
+            at_ns = last_ns;
+        if (writes_find_adjoining(records, played))
             at_ns = last_ns;
         /* A check of the leader must go to whichever node leads in the replay. */
         steps[played] = record->is_skipped || step_is_check(record->step->action) ? *record->step

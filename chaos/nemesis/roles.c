@@ -6,12 +6,28 @@
 
 #include "chaos/experiment/experiment.h"
 #include "chaos/nemesis/internal.h"
+#include "chaos/nemesis/writes.h"
 #include "proxy/base/monotonic.h"
 
 /* The active faults may rule out an election, so a step waits no longer than this for one. */
 #define ELECTION_NS (3 * NS_PER_S)
 
 /* ---- recording ------------------------------------------------------------------------------- */
+
+static bool draws_compound(const struct experiment *experiment)
+{
+    return experiment->nemesis.kinds >> NEMESIS_COMPOUND & 1;
+}
+
+void roles_note_writer(const struct nemesis *nemesis, struct nemesis_record *record)
+{
+    const struct experiment *experiment = nemesis->setup.experiment;
+    if (experiment->cluster.leader_line || !draws_compound(experiment))
+        return;
+    int leader = writes_find_leader(nemesis);
+    if (leader != SELECT_NO_LEADER && !record->step->leader[0] && !step_ends_fault(record->step))
+        record->leader = node_set_of((size_t)leader);
+}
 
 /* A node that is down reports nothing, so its last role would seem to go on. */
 static bool was_stopped(const struct observations *observed,
@@ -65,17 +81,20 @@ static bool may_trade_names(const struct observations *observed, const struct ex
             return false;
         has_chosen |= record->is_external && !record->is_not_replayed; /* It has seen who led. */
     }
-    return has_chosen && replay->cluster.leader_line && replay->cluster.node_count > 1 &&
-           !replay->nemesis.spared;
+    if (!replay->cluster.leader_line)
+        return draws_compound(replay);
+    return has_chosen && replay->cluster.node_count > 1 && !replay->nemesis.spared;
 }
 
 /* A step that must follow a log line or another step at once has no time to ask who leads. */
 static void record_leader(const struct observations *observed, const struct nemesis_record *record,
                           const struct experiment *replay, struct experiment_step *step)
 {
-    node_set leader = record->owned_step && step->limit_ns ? record->nodes : record->leader;
-    if (!leader && record->owned_step && !record->is_in_startup && !step_ends_fault(step) &&
-        !step_has_trigger(step) && (step == replay->steps || step[-1].at_ns < step->at_ns))
+    bool is_drawn = record->owned_step && !step->awaited_writes;
+    node_set leader = is_drawn && step->limit_ns ? record->nodes : record->leader;
+    if (!leader && is_drawn && replay->cluster.leader_line && !record->is_in_startup &&
+        !step_ends_fault(step) && !step_has_trigger(step) &&
+        (step == replay->steps || step[-1].at_ns < step->at_ns))
         leader = find_observed_leader(&replay->cluster, observed, record->played_ns);
     snprintf(step->leader, sizeof(step->leader), "%s",
              leader ? replay->cluster.nodes[node_set_first(leader)] : STEP_NO_LEADER);
@@ -144,9 +163,11 @@ bool roles_follow(struct nemesis *nemesis, struct nemesis_record *record)
     if (node == nemesis->state.count ||
         nemesis->cluster->state(nemesis->context, node) != CLUSTER_RUNNING)
         return true;
-    int leader = nemesis_find_leader(nemesis);
+    int leader = writes_find_leader(nemesis);
+    bool may_wait = nemesis->setup.experiment->cluster.leader_line &&
+                    !writes_find_adjoining(nemesis->records, (size_t)(record - nemesis->records));
     if (leader == SELECT_NO_LEADER)
-        return nemesis_now(nemesis) >= record->began_ns + ELECTION_NS;
+        return !may_wait || nemesis_now(nemesis) >= record->began_ns + ELECTION_NS;
     record->leader = node_set_of((size_t)leader);
     if (are_interchangeable(nemesis, node, (size_t)leader)) {
         memmove(nemesis->recorded_names[node], nemesis->recorded_names[leader], RULESET_NAME_MAX);

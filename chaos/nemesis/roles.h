@@ -11,6 +11,8 @@
 struct experiment;
 struct nemesis;
 
+/* Without roles, this notes in the record of a random fault which node acknowledges the writes. */
+void roles_note_writer(const struct nemesis *nemesis, struct nemesis_record *record);
 /* Adds the roles to the result of replay_timeline. A timeline without random faults just gets its
  * own words back. A simulation needs neither, because its replay elects the same nodes. */
 void roles_record(const struct observations *observed, struct experiment *replay);

@@ -7,7 +7,7 @@
  * The first step of the queue may have to wait, for example for a leader. A step that takes effect
  * late moves the origin, which postpones the rest of the timeline, so that its fault keeps its
  * length. The faults that are active by then keep theirs, too, because their ends may overtake the
- * queue (ends.c). A fault with `until` halts the whole timeline instead (takeover.c). */
+ * queue (ends.c). A fault with `until` halts the whole timeline instead (takeover.c, writes.h). */
 #include <assert.h>
 #include <errno.h>
 #include <stdio.h>
@@ -19,6 +19,7 @@
 #include "chaos/nemesis/random/generator.h"
 #include "chaos/nemesis/roles.h"
 #include "chaos/nemesis/triggers.h"
+#include "chaos/nemesis/writes.h"
 #include "proxy/base/array.h"
 #include "proxy/base/monotonic.h"
 #include "proxy/base/units.h"
@@ -302,6 +303,8 @@ static int begin_first(struct nemesis *nemesis, uint64_t *next_ns, struct error 
     enum trigger_state state = check_first(nemesis, next_ns);
     if (state == TRIGGER_WAITING)
         return -EAGAIN;
+    if (writes_halt_at(nemesis, nemesis->records[index].step->at_ns))
+        return -EAGAIN;
     if (branch_take(nemesis))
         return 0;
     if (nemesis->records[index].step->is_omitted) {
@@ -364,7 +367,9 @@ static int begin_first(struct nemesis *nemesis, uint64_t *next_ns, struct error 
 /* Begins all steps that can begin now, and lowers *next_ns to the time of the next overtaking. */
 static int begin_steps(struct nemesis *nemesis, uint64_t *next_ns, struct error *error)
 {
-    int code;
+    int code = writes_follow(nemesis, error);
+    if (code < 0)
+        return code;
     takeover_follow(nemesis, next_ns);
     uint64_t held_from_ns = nemesis->takeover.held_from_ns;
     bool is_held = held_from_ns && nemesis_now(nemesis) >= held_from_ns;

@@ -99,6 +99,8 @@ static struct experiment_group *describe_by_role(const struct experiment_step *s
             if (strcmp(step->groups[g].members[m].name, leader) == 0 && !leaders++)
                 leader_group = g;
         }
+    if (step->awaited_writes) /* The word `follower` cannot say which one has fallen behind. */
+        return NULL;
     if (step_ends_fault(step) || step_is_check(step->action) ||
         step_type_of(step->action)->candidates == STEP_AMONG_NON_MEMBERS || step->when.node[0] ||
         step->shape || named > node_count || leaders > 1 || (!leaders && named != 1) ||

@@ -40,7 +40,7 @@ void takeover_expect(struct nemesis *nemesis, struct nemesis_record *record, int
 
 bool takeover_halts(const struct nemesis *nemesis)
 {
-    if (nemesis->takeover.is_halted_by_caller)
+    if (nemesis->takeover.is_halted_by_caller || nemesis->takeover.awaits_writes)
         return true;
     return nemesis->takeover.awaited && nemesis->completed == nemesis->played && !nemesis->finished;
 }
@@ -99,7 +99,7 @@ void takeover_follow(struct nemesis *nemesis, uint64_t *next_ns)
     uint64_t passed_ns = nemesis_now(nemesis) - takeover->followed_ns;
     nemesis->origin_ns += passed_ns;
     nemesis->periods.halted_ns += passed_ns;
-    bool goes_on = takeover->awaited || takeover->is_halted_by_caller;
+    bool goes_on = takeover->awaited || takeover->is_halted_by_caller || takeover->awaits_writes;
     takeover->followed_ns = goes_on ? takeover->followed_ns + passed_ns : 0;
     if (takeover->awaited && takeover->poll_ns < *next_ns)
         *next_ns = takeover->poll_ns;
@@ -110,12 +110,16 @@ void nemesis_hold_steps(struct nemesis *nemesis, uint64_t from_ns)
     nemesis->takeover.held_from_ns = from_ns;
 }
 
+void takeover_set_halt(struct nemesis *nemesis, bool *cause, bool halts)
+{
+    *cause = true;
+    takeover_follow(nemesis, &(uint64_t){0}); /* This accounts for the time until now. */
+    *cause = halts;
+    if (!takeover_halts(nemesis))
+        nemesis->takeover.followed_ns = 0;
+}
+
 void nemesis_halt(struct nemesis *nemesis, bool halts)
 {
-    struct nemesis_takeover *takeover = &nemesis->takeover;
-    takeover->is_halted_by_caller = true;
-    takeover_follow(nemesis, &(uint64_t){0}); /* This accounts for the time until now. */
-    takeover->is_halted_by_caller = halts;
-    if (!takeover_halts(nemesis))
-        takeover->followed_ns = 0;
+    takeover_set_halt(nemesis, &nemesis->takeover.is_halted_by_caller, halts);
 }

@@ -3,6 +3,7 @@
 #include "chaos/check/data/unique_keys.h"
 #include "chaos/experiment/type.h"
 #include "chaos/report/suite.h"
+#include "chaos/run/awaited_writes.h"
 #include "chaos/run/timeline.h"
 #include "proxy/base/monotonic.h"
 
@@ -64,7 +65,7 @@ static size_t count_stale_reads(const struct effect_scope *scope, node_set nodes
     return count;
 }
 
-static json_t *encode_names(const struct experiment_cluster *cluster, node_set nodes)
+json_t *episode_encode_names(const struct experiment_cluster *cluster, node_set nodes)
 {
     json_t *names = json_array();
     for (; nodes; nodes &= nodes - 1)
@@ -86,7 +87,7 @@ static json_t *encode_group(const struct run *run, struct effect_scope scope, no
 {
     struct effect service = effect_of_group(&scope, nodes);
     json_t *group =
-        json_pack("{s:o, s:s, s:I}", "nodes", encode_names(scope.cluster, nodes), "service",
+        json_pack("{s:o, s:s, s:I}", "nodes", episode_encode_names(scope.cluster, nodes), "service",
                   effect_state_name(service.state), "after_ns", (json_int_t)service.after_ns);
     json_object_set_new(group, "phases", encode_phases(&service));
     if (scope.selects_reads)
@@ -115,7 +116,7 @@ static json_t *encode_exits(const struct run *run, const struct episode *episode
     return list;
 }
 
-/* Sets `steps`, and `no_effect` unless one of them has had an effect. */
+/* Sets `steps`, and `no_effect` unless one of them has had an effect. A compound fault needs all. */
 static void encode_steps(const struct run *run, const struct episode *episode, json_t *entry)
 {
     size_t count;
@@ -128,10 +129,11 @@ static void encode_steps(const struct run *run, const struct episode *episode, j
             continue;
         json_array_append_new(steps, suite_encode_text(records[i].description));
         had_effect |= records[i].proof != NEMESIS_UNPROVED;
-        evidence = records[i].evidence;
+        if (records[i].proof == NEMESIS_UNPROVED)
+            evidence = records[i].evidence;
     }
     json_object_set_new(entry, "steps", steps);
-    if (!had_effect)
+    if (!had_effect || (episode->is_compound && evidence))
         json_object_set_new(entry, "no_effect", suite_encode_text(evidence ?: "nothing met it"));
 }
 
@@ -143,6 +145,8 @@ json_t *episode_encode(const struct run *run, const struct episode *episode,
     node_set others = node_set_all(scope.cluster->node_count) & ~episode->affected;
     json_t *entry = json_object();
     encode_steps(run, episode, entry);
+    if (episode->is_compound)
+        json_object_set_new(entry, "stages", awaited_writes_encode(run, episode->first_record));
     json_object_set_new(entry, "length_ns",
                         json_integer((json_int_t)(episode->end_ns - episode->begin_ns)));
     json_object_set_new(entry, "others", encode_group(run, scope, others));
@@ -155,8 +159,10 @@ json_t *episode_encode(const struct run *run, const struct episode *episode,
         json_object_set_new(entry, "writes_checked",
                             json_integer((json_int_t)episode->writes.checked));
     json_object_set_new(entry, "writes_missing", json_integer((json_int_t)episode->writes.missing));
-    json_object_set_new(entry, "lagging", encode_names(scope.cluster, episode->writes.lagging));
-    json_object_set_new(entry, "lacking", encode_names(scope.cluster, episode->writes.lacking));
+    json_object_set_new(entry, "lagging",
+                        episode_encode_names(scope.cluster, episode->writes.lagging));
+    json_object_set_new(entry, "lacking",
+                        episode_encode_names(scope.cluster, episode->writes.lacking));
     json_object_set_new(entry, "converged", json_boolean(episode->writes.has_converged));
     for (enum check_anomaly_kind kind = 0; kind < ANOMALY_KINDS; kind++)
         if (episode->writes.anomalies[kind])

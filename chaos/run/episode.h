@@ -14,6 +14,7 @@ struct episode {
     uint64_t begin_ns, end_ns;       /* Each is 0 until that moment has come. */
     node_set affected;
     node_set restarted; /* These nodes had exited, and Sever has started them again. */
+    bool is_compound;   /* One of its faults waits for writes. */
     bool is_back;
     uint64_t back_after_ns;
     struct audit_spot_check writes;
@@ -25,6 +26,7 @@ struct effect_scope episode_select_requests(const struct run *run, const struct 
 bool episode_has_crash(const struct run *run, const struct episode *episode);
 /* Returns whether the next fault would find a healthy cluster. */
 bool episode_ended_well(const struct run *run, const struct episode *episode);
+json_t *episode_encode_names(const struct experiment_cluster *cluster, node_set nodes);
 /* Returns a new entry for faults.json. */
 json_t *episode_encode(const struct run *run, const struct episode *episode,
                        const struct history *history);

@@ -13,6 +13,7 @@ struct run_lessons { /* It begins zeroed. */
      * learned. The try clears it, and plays the same rows again. */
     bool wants_new_start;
     bool lacked_writes; /* After some fault, a node has lacked writes until the wait ended. */
+    bool shows_leader;  /* The nodes report roles, or only one of them acknowledges writes. */
     struct calibrate_memory calibration;
     struct steady_memory reactions;
     struct rehearsal_lessons {

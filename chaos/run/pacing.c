@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "chaos/nemesis/external.h"
+#include "chaos/nemesis/writes.h"
 #include "chaos/run/episode.h"
 #include "chaos/run/lessons.h"
 #include "chaos/run/timeline.h"
@@ -93,7 +94,12 @@ static void follow_episode(struct pacing *pacing)
     const struct nemesis_record *records = nemesis_records(pacing->run->nemesis, &count);
     bool is_active = false;
     uint64_t last_end_ns = 0;
-    for (size_t i = episode->first_record; i < count && records[i].played_ns; i++) {
+    for (size_t i = episode->first_record; i < count; i++) {
+        if (!records[i].played_ns) {
+            is_active |= writes_find_adjoining(records, i) != NULL;
+            break;
+        }
+        episode->is_compound |= records[i].step->awaited_writes > 0;
         if (records[i].is_automatic)
             last_end_ns = records[i].played_ns;
         if (!records[i].step->for_ns || records[i].is_skipped)
@@ -215,7 +221,8 @@ static int prolong_fault(struct pacing *pacing, struct error *error)
     for (; pacing->prolonged < count && records[pacing->prolonged].done_ns; pacing->prolonged++) {
         const struct nemesis_record *record = &records[pacing->prolonged];
         const struct experiment_step *step = record->step;
-        bool is_fixed = rehearses && step->for_ns && !step->limit_ns;
+        bool is_fixed =
+            rehearses && step->for_ns && !step->limit_ns && !pacing->episode.is_compound;
         if (!(step->awaits_service || is_fixed) ||
             external_has_ended(pacing->run->nemesis, pacing->prolonged))
             continue;
@@ -390,7 +397,8 @@ static int take_turn(struct pacing *pacing, uint64_t *next_ns, struct error *err
     show_progress(pacing);
     if (!pacing->episode.end_ns)
         return prolong_fault(pacing, error);
-    remember_reaction(pacing);
+    if (!pacing->episode.is_compound)
+        remember_reaction(pacing);
     if (pacing->run->context->experiment.audit.follows_each_fault)
         code = audit_episode(pacing, error);
     begin_next_episode(pacing);
@@ -407,6 +415,8 @@ int pacing_play(struct run *run, struct error *error)
     uint64_t next_ns = 0;
     if (run->load.watch)
         run->load.watch->start_length_ns = run->load.start_ns - run->load.watch->began_ns;
+    if (lessons)
+        lessons->shows_leader = writes_can_find_leader(run->nemesis);
     int code = take_turn(&pacing, &next_ns, error);
     while (code == 0 && next_ns && !run->stops)
         code =

@@ -11,6 +11,7 @@
 #include "chaos/experiment/format.h"
 #include "chaos/experiment/type.h"
 #include "chaos/nemesis/external.h"
+#include "chaos/run/awaited_writes.h"
 #include "chaos/run/localhost.h"
 #include "chaos/run/store_load.h"
 #include "chaos/run/verdicts.h"
@@ -357,6 +358,7 @@ static void on_tick(void *argument, uint64_t now_ns, const uint8_t *side)
     note_outage(run);
     load_tick(&run->load, now);
     note_requests(run, now);
+    awaited_writes_tick(run);
     note_traffic(run);
     run->printer.has_store_load = store_load_tick(run->store_load, now);
     events_print_sides(&run->printer, now_ns, side, now);
@@ -383,6 +385,7 @@ void run_begin_timeline(struct run *run, uint64_t start_ns)
                    .on_effect = on_effect,
                    .on_proof = on_proof,
                    .on_takeover = on_takeover,
+                   .on_writes = awaited_writes_end,
                    .on_exit = on_exit_by_itself,
                    .on_stall = on_stall,
                    .on_tick = on_tick},

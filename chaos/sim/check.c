@@ -132,6 +132,11 @@ static int check_built_in(const struct experiment *experiment, struct error *err
     if (experiment_expects(experiment, EXPECT_TRAFFIC))
         return error_set_at(error, -EOPNOTSUPP, "expect",
                             "sever sim cannot check that traffic resumes: use sever run");
+    for (size_t i = 0; i < experiment->step_count; i++)
+        if (experiment->steps[i].reads_back)
+            return error_set_at(
+                error, -EOPNOTSUPP, "timeline",
+                "sever sim lacks 'until: read back': write 'until: 4 writes', or use sever run");
     if (experiment_is_paced(experiment))
         return error_set_at(error, -EOPNOTSUPP, "timeline",
                             "sever sim has neither 'until: others serve', 'until: steady' nor "

@@ -7,6 +7,7 @@
 
 #include "chaos/experiment/experiment.h"
 #include "chaos/experiment/type.h"
+#include "chaos/nemesis/writes.h"
 #include "chaos/sim/world.h"
 #include "chaos/workload/unique_keys.h"
 #include "chaos/workload/watchdog.h"
@@ -84,6 +85,9 @@ static void record(struct sim_client *client)
         client->process = client->world->clients->next_process++;
     history_add(&client->history, operation);
     sim_note_request(client->world, client->session->node, operation);
+    if (client->world->result->nemesis &&
+        history_is_acknowledged_write(&client->history, operation))
+        writes_note(client->world->result->nemesis, client->session->node, operation->invoke_ns);
     hot_keys_note_response(&client->world->clients->hot_keys, &client->world->experiment->workload,
                            operation);
     read_back_note_response(&client->world->read_back, client->session->node, operation,

@@ -8,6 +8,9 @@
 #include "chaos/try/try.h"
 #include "proxy/base/monotonic.h"
 
+#define TRY_BASELINE_NS (500 * NS_PER_MS) /* This follows the rehearsal. */
+#define TRY_GAP_NS (200 * NS_PER_MS)
+#define TRY_FAILOVER_LIMIT_NS (90 * NS_PER_S)
 #define TRY_PHASE_MIN_NS (1500 * NS_PER_MS) /* The table omits shorter phases. */
 
 /* ---- plan.c ---------------------------------------------------------------------------------- */
@@ -20,18 +23,37 @@ bool plan_are_alike(enum try_fault one, enum try_fault other);
 /* Returns whether another node might take over from those that the row hits. */
 bool plan_expects_failover(const struct trial *trial, enum try_fault fault, const char *target);
 bool plan_restarts_nodes(enum try_fault fault);
+bool plan_loses_power(enum try_fault fault);
 bool plan_checks_writes(const struct trial *trial);
 /* Returns whether the others are still a majority if one node is isolated. */
 bool plan_has_majority(const struct trial *trial);
 /* Inserts a pending row, which invalidates all pointers to rows. */
 struct try_row *plan_insert_row(struct trial *trial, size_t index, enum try_fault fault,
                                 const char *target);
+void plan_free_row(struct try_row *row);
 
 void plan_add_step(const struct trial *trial, const struct try_row *row,
                    struct try_timeline *timeline);
 /* Adds the row's fault for each node in turn, if another node could lead in another run. */
 void plan_add_steps_for_any_leader(const struct trial *trial, const struct try_row *row,
                                    struct try_timeline *timeline);
+
+/* ---- compound_rows.c ------------------------------------------------------------------------- */
+
+/* Returns NULL unless the fault is one of the schedules. */
+const struct compound_schedule *compound_rows_schedule(enum try_fault fault);
+bool compound_rows_need(enum try_fault fault, enum nemesis_kind kind);
+/* Appends the row TRY_COMPOUND to the table of a replicated store, or all schedules with --only. */
+void compound_rows_add(struct trial *trial);
+struct run_lessons;
+/* Replaces that row with the schedules or skips it, once the other rows allow that decision. */
+void compound_rows_decide(struct trial *trial, const struct run_lessons *lessons);
+void compound_rows_add_steps(const struct trial *trial, enum try_fault fault,
+                             struct try_timeline *timeline);
+/* Skips the row if its situation did not arise. */
+void compound_rows_take_effect(struct try_row *row);
+void compound_rows_append_others(const struct try_row *row, struct text *out);
+void compound_rows_append_affected(const struct try_row *row, struct text *out);
 
 /* ---- file.c ---------------------------------------------------------------------------------- */
 

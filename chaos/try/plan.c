@@ -5,13 +5,10 @@
 #include "proxy/base/array.h"
 #include "proxy/base/units.h"
 
-#define BASELINE_NS (500 * NS_PER_MS) /* This follows the rehearsal. */
-#define GAP_NS (200 * NS_PER_MS)
 #define REST_MAX_NS (30 * NS_PER_S)
-#define FAILOVER_LIMIT_NS (90 * NS_PER_S)
 #define SHORT_PARTITION_NS (2 * NS_PER_S)
 
-enum { STEPS_MAX = 2 };
+enum { STEPS_MAX = 2, SCHEDULE_ATTEMPTS = 4 };
 
 /* In a name or a step, @ stands for the row's target. Without one, a step hits all nodes. */
 static const struct {
@@ -34,6 +31,7 @@ static const struct {
     [TRY_KILL_ALL] = {"kill-all", "kill all", {"kill: @"}, 1, false},
     [TRY_POWER] = {"power-off", "power-off all", {"power-off: @"}, 1, false},
     [TRY_SCRIPTS] = {"node-scripts", "restart by script", {"kill: @"}, 1, false},
+    [TRY_COMPOUND] = {"compound", "compound", {NULL}, 0, true},
     [TRY_FINAL_AUDIT] = {"final-audit", "final audit", {NULL}, 0, false},
     [TRY_NO_FAULT] = {"no-fault", "no fault", {NULL}, 0, false},
     [TRY_SEARCH] = {"search", "search", {NULL}, 0, false},
@@ -41,7 +39,8 @@ static const struct {
 
 const char *plan_fault_name(enum try_fault fault)
 {
-    return faults[fault].word;
+    const struct compound_schedule *schedule = compound_rows_schedule(fault);
+    return schedule ? schedule->file_name : faults[fault].word;
 }
 
 bool plan_leaves_minority(enum try_fault fault)
@@ -49,13 +48,22 @@ bool plan_leaves_minority(enum try_fault fault)
     return fault == TRY_ISOLATE || fault == TRY_SPLIT;
 }
 
+bool plan_loses_power(enum try_fault fault)
+{
+    return fault == TRY_POWER || compound_rows_need(fault, NEMESIS_POWER_OFF);
+}
+
 bool plan_restarts_nodes(enum try_fault fault)
 {
-    return fault == TRY_KILL || fault == TRY_KILL_ALL || fault == TRY_POWER || fault == TRY_SCRIPTS;
+    if (plan_loses_power(fault) || compound_rows_need(fault, NEMESIS_KILL))
+        return true;
+    return fault == TRY_KILL || fault == TRY_KILL_ALL || fault == TRY_SCRIPTS;
 }
 
 bool plan_are_alike(enum try_fault one, enum try_fault other)
 {
+    if (compound_rows_schedule(one) || compound_rows_schedule(other))
+        return compound_rows_schedule(one) && compound_rows_schedule(other);
     if (faults[one].is_partition)
         return faults[other].is_partition;
     return plan_restarts_nodes(one) ? plan_restarts_nodes(other) : one == other;
@@ -122,7 +130,8 @@ struct try_row *plan_insert_row(struct trial *trial, size_t index, enum try_faul
 {
     struct try_row row = {.fault = fault};
     text_append(&row.target, "%s", target);
-    append_pattern(faults[fault].name, target, &row.name);
+    const struct compound_schedule *schedule = compound_rows_schedule(fault);
+    append_pattern(schedule ? schedule->name : faults[fault].name, target, &row.name);
     ARRAY_APPEND(trial->rows, trial->row_count, row);
     memmove(&trial->rows[index + 1], &trial->rows[index],
             (trial->row_count - 1 - index) * sizeof(row));
@@ -255,12 +264,15 @@ static void add_all_rows(struct trial *trial)
     add_row(trial, TRY_POWER, "", *no_restart ? no_restart : trial->facts.no_power);
     if (*trial->facts.skipped_script)
         add_row(trial, TRY_SCRIPTS, "", "");
+    compound_rows_add(trial);
 }
 
 static bool begins_with_words(const struct try_row *row, const char *words)
 {
     const char *name = text_get(&row->name);
     size_t length = strlen(words);
+    if (compound_rows_schedule(row->fault) && strcmp(words, faults[TRY_COMPOUND].name) == 0)
+        return true;
     return strncmp(name, words, length) == 0 && (name[length] == '\0' || name[length] == ' ');
 }
 
@@ -278,7 +290,7 @@ static int check_selection(const struct trial *trial, const char *words, struct 
     return -EINVAL;
 }
 
-static void free_row(struct try_row *row)
+void plan_free_row(struct try_row *row)
 {
     text_free(&row->target);
     text_free(&row->name);
@@ -305,7 +317,7 @@ int try_plan(struct trial *trial, struct error *error)
         if (is_selected)
             trial->rows[kept++] = trial->rows[i];
         else
-            free_row(&trial->rows[i]);
+            plan_free_row(&trial->rows[i]);
     }
     trial->row_count = kept;
     return code;
@@ -314,7 +326,7 @@ int try_plan(struct trial *trial, struct error *error)
 void try_free(struct trial *trial)
 {
     for (size_t i = 0; i < trial->row_count; i++)
-        free_row(&trial->rows[i]);
+        plan_free_row(&trial->rows[i]);
     free(trial->rows);
     free(trial->lessons);
     try_free_search(&trial->search);
@@ -342,7 +354,7 @@ static uint64_t choose_limit_ns(const struct trial *trial, enum try_fault kind, 
                                 const struct try_timeline *timeline)
 {
     const struct steady_fault fault = {.limit_ns =
-                                           trial->options.partition_ns ?: FAILOVER_LIMIT_NS};
+                                           trial->options.partition_ns ?: TRY_FAILOVER_LIMIT_NS};
     if (!plan_expects_failover(trial, kind, target))
         return 0;
     if (!timeline->reactions)
@@ -367,7 +379,7 @@ static void add_step(const struct trial *trial, enum try_fault fault, const char
 {
     struct text *out = &timeline->steps, all = {0};
     char duration[UNITS_TEXT_MAX];
-    uint64_t at_ns = (timeline->next_ns ?: BASELINE_NS) + timeline->rest_ns;
+    uint64_t at_ns = (timeline->next_ns ?: TRY_BASELINE_NS) + timeline->rest_ns;
     uint64_t for_ns = choose_length_ns(trial, fault, timeline);
     uint64_t limit_ns = choose_limit_ns(trial, fault, target, timeline);
     bool is_extended = faults[fault].is_partition && timeline->partition_ns > for_ns;
@@ -385,7 +397,7 @@ static void add_step(const struct trial *trial, enum try_fault fault, const char
         text_append(out, "}\n");
     }
     text_free(&all);
-    timeline->next_ns = at_ns + for_ns + GAP_NS;
+    timeline->next_ns = at_ns + for_ns + TRY_GAP_NS;
     timeline->loses_power |= fault == TRY_POWER;
     timeline->runs_scripts |= fault == TRY_SCRIPTS;
 }
@@ -393,13 +405,19 @@ static void add_step(const struct trial *trial, enum try_fault fault, const char
 void plan_add_step(const struct trial *trial, const struct try_row *row,
                    struct try_timeline *timeline)
 {
-    add_step(trial, row->fault, text_get(&row->target), timeline);
+    if (compound_rows_schedule(row->fault))
+        compound_rows_add_steps(trial, row->fault, timeline);
+    else
+        add_step(trial, row->fault, text_get(&row->target), timeline);
 }
 
 void plan_add_steps_for_any_leader(const struct trial *trial, const struct try_row *row,
                                    struct try_timeline *timeline)
 {
     bool follows_role = has_roles(trial) && row->fault != TRY_ISOLATE;
+    /* The outcome of an election is a matter of chance, so a schedule gets several attempts. */
+    for (unsigned i = 1; compound_rows_schedule(row->fault) && i < SCHEDULE_ATTEMPTS; i++)
+        plan_add_step(trial, row, timeline);
     if (row->target.length == 0 || follows_role) {
         plan_add_step(trial, row, timeline);
         return;

@@ -20,6 +20,7 @@ static const struct kind {
     {"kill", TRY_KILL_ALL, TRY_KILL_ALL, false},
     {"delay, loss", TRY_SLOW_NETWORK, TRY_SLOW_NETWORK, true},
     {"power-off", TRY_POWER, TRY_POWER, false},
+    {"compound", TRY_FIRST_SCHEDULE, TRY_LAST_SCHEDULE, true},
 };
 enum { KINDS = sizeof(kinds) / sizeof(kinds[0]) };
 
@@ -28,7 +29,7 @@ enum severity { KEEPS_MEMORY, LOSES_MEMORY, LOSES_POWER };
 
 static enum severity find_severity(enum try_fault fault)
 {
-    if (fault == TRY_POWER)
+    if (plan_loses_power(fault))
         return LOSES_POWER;
     return plan_restarts_nodes(fault) ? LOSES_MEMORY : KEEPS_MEMORY;
 }

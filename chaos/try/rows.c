@@ -18,6 +18,7 @@ void row_take_effect(struct try_row *row, json_t *effect)
         row->state = TRY_SKIPPED;
         text_append(&row->reason, "the fault had no effect: %s", string_of(effect, "no_effect"));
     }
+    compound_rows_take_effect(row);
 }
 
 static const struct result_expectation *find_doubt(const struct run_result *result)
@@ -99,7 +100,7 @@ void row_take_result(const struct trial *trial, struct try_row *row,
         row->state = TRY_FAIL;
     } else if (has_error(result)) {
         /* Only the power loss needs another file system, on which a server may refuse to start. */
-        bool lacks_disk = row->fault == TRY_POWER && result->operations == 0;
+        bool lacks_disk = plan_loses_power(row->fault) && result->operations == 0;
         row->state = lacks_disk ? TRY_SKIPPED : TRY_CANNOT_RUN;
         text_append(&row->reason, "%s", run_result_describe_error(result));
     } else if (doubt) {

@@ -156,6 +156,9 @@ static void assign_rows(struct trial *trial, unsigned number, struct try_timelin
         struct try_row *row = &trial->rows[i];
         if ((row->fault == TRY_POWER || row->fault == TRY_SCRIPTS) && timeline->steps.length)
             break;
+        if (row->fault == TRY_COMPOUND ||
+            (compound_rows_schedule(row->fault) && timeline->runs_scripts))
+            break;
         if (row->state != TRY_PENDING || row->run || row_may_be_repeat(trial, row))
             continue;
         row->run = number;
@@ -175,6 +178,7 @@ static uint64_t next_run(void *context, uint64_t index, size_t running)
     (void)running;
     if (trial->error.length || !may_start_run(runner, index))
         return 0;
+    compound_rows_decide(trial, &runner->shared->lessons);
     assign_rows(trial, (unsigned)index + 1, &file.timeline);
     if (!file.timeline.steps.length)
         return 0;

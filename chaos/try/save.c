@@ -26,6 +26,11 @@ static const struct test {
      TRY_POWER, TRY_POWER, TRY_KILL, TRY_POWER},
     {"node-scripts", "All nodes are killed at once, and their scripts start them again.",
      TRY_SCRIPTS, TRY_SCRIPTS, TRY_KILL, TRY_KILL_ALL},
+    {"compound",
+     "Each fault begins as the previous one ends, so the cluster cannot recover between them.",
+     TRY_FIRST_SCHEDULE, TRY_FIRST_POWER_SCHEDULE - 1, TRY_ISOLATE, TRY_KILL},
+    {"compound-power", "Nodes lose power while others are behind, or in the middle of a write.",
+     TRY_FIRST_POWER_SCHEDULE, TRY_LAST_SCHEDULE, TRY_ISOLATE, TRY_LAST_SCHEDULE},
 };
 enum { TESTS = sizeof(tests) / sizeof(tests[0]) };
 
@@ -90,6 +95,7 @@ static int save_test(struct trial *trial, const struct test *test, struct draft_
     file.basis = observe(trial, test);
     note_known_failures(trial, test->first_similar, test->last_similar, &file);
     note_known_failures(trial, test->first, test->last, &file);
+    file.basis.is_measured &= !compound_rows_schedule(test->first); /* Their times vary widely. */
     file.timeline.reactions = &trial->reactions;
     file.timeline.partition_ns = expectations_partition_ns(&file.basis);
     for (size_t i = 0; i < trial->row_count; i++)

@@ -18,6 +18,7 @@
 
 #include "chaos/check/liveness/steady.h"
 #include "chaos/draft/saved.h"
+#include "chaos/nemesis/compound.h"
 #include "chaos/report/report.h"
 #include "chaos/verdict/outcome.h"
 #include "chaos/verdict/result.h"
@@ -45,7 +46,11 @@ enum try_fault {
     TRY_KILL,
     TRY_KILL_ALL,
     TRY_POWER,
-    TRY_SCRIPTS, /* All nodes are killed, and restart through the scripts that other rows skip. */
+    TRY_SCRIPTS,  /* All nodes are killed, and restart through the scripts that other rows skip. */
+    TRY_COMPOUND, /* This row stands for the next ones, until the table shows whether they fit. */
+    TRY_FIRST_SCHEDULE,
+    TRY_FIRST_POWER_SCHEDULE = TRY_FIRST_SCHEDULE + COMPOUND_FIRST_POWER_LOSS,
+    TRY_LAST_SCHEDULE = TRY_FIRST_SCHEDULE + COMPOUND_SCHEDULES - 1,
     TRY_FINAL_AUDIT, /* This row has what a run has found after its last fault had ended well. */
     TRY_NO_FAULT,    /* This row has a loss that needs no fault. */
     TRY_SEARCH,      /* This row has the result of --time. */
@@ -100,6 +105,7 @@ struct trial {
     bool has_saved;
     struct try_search search;
     struct run_lessons *lessons;    /* what the runs of the table have learned, or NULL */
+    bool shows_leader;              /* as in struct run_lessons */
     struct steady_memory reactions; /* This is set when the rows have been played. */
     uint64_t progress_ns;           /* when a row or the progress was last shown */
 };

@@ -54,7 +54,9 @@ static void append_service(const struct try_row *row, const char *key, struct te
 static void append_others(const struct try_row *row, struct text *out)
 {
     bool accepts_writes = row_state_of(row, "others", "service") >= EFFECT_SERVES_IN_PART;
-    if (!accepts_writes && row_state_of(row, "others", "reads") == EFFECT_SERVES)
+    if (compound_rows_schedule(row->fault))
+        compound_rows_append_others(row, out);
+    else if (!accepts_writes && row_state_of(row, "others", "reads") == EFFECT_SERVES)
         text_append(out, "serve only reads");
     else
         append_service(row, "others", out);
@@ -121,6 +123,8 @@ static void append_affected(const struct try_row *row, struct text *out)
         text_append(out, "crash");
     else if (row->is_forgetful_cache)
         text_append(out, "forget writes, as a cache may");
+    else if (compound_rows_schedule(row->fault))
+        compound_rows_append_affected(row, out);
     else if (!has_sides(row))
         append_whole_cluster(row, out);
     else if (are_stopped && !hits_all_requests(row))
@@ -159,7 +163,8 @@ void words_append_cell(const struct trial *trial, const struct try_row *row, enu
         text_append(out, "%s", text_get(&row->name));
     if (!was_played || row->fault == TRY_SEARCH)
         return;
-    if (column == COLUMN_FAULT && row->effect && !hits_all_nodes(row))
+    if (column == COLUMN_FAULT && row->effect && !hits_all_nodes(row) &&
+        !compound_rows_schedule(row->fault))
         text_append(out, ", %.0fs", seconds_of(row->effect, "length_ns"));
     else if (column == COLUMN_OTHERS && has_sides(row))
         append_others(row, out);

@@ -91,7 +91,7 @@ static int check_step(const struct experiment *experiment, const struct experime
         return error_set(error, -EINVAL,
                          "a step that is sent to a running cluster cannot have a command: run it "
                          "with severctl lab exec");
-    if (step->awaits_service)
+    if (step->awaits_service || step->awaited_writes)
         return error_set(error, -EINVAL, "'until: %s' works only in a timeline",
                          step_name_until(step));
     if (needs_disks && !experiment->cluster.has_disks)

@@ -130,7 +130,10 @@ void step_format(const struct experiment_step *step, struct text *out)
     text_append(out, ", ");
     trigger_format(step, out);
     step_format_action(step, out);
-    if (step->limit_ns)
+    if (step->awaited_writes && !step->reads_back)
+        text_append(out, ", until: %u write%s", step->awaited_writes,
+                    step->awaited_writes == 1 ? "" : "s");
+    else if (step->limit_ns)
         text_append(out, ", until: %s", step_name_until(step));
     if (step->limit_ns && step->limit_ns != STEP_UNTIL_LIMIT_NS) {
         text_append(out, ", limit: ");

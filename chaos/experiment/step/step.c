@@ -263,6 +263,7 @@ bool step_equal(const struct experiment_step *a, const struct experiment_step *b
                 a->within_ns == b->within_ns && a->retry_ns == b->retry_ns &&
                 a->needs_fault == b->needs_fault && a->limit_ns == b->limit_ns &&
                 a->awaits_service == b->awaits_service && a->awaits_steady == b->awaits_steady &&
+                a->awaited_writes == b->awaited_writes && a->reads_back == b->reads_back &&
                 a->is_final == b->is_final && same_fault(&a->fault, &b->fault) &&
                 clock_rule_same(&a->clock, &b->clock) && a->except.count == b->except.count &&
                 same_disk(&a->disk, &b->disk) && same_trigger(&a->when, &b->when) &&
@@ -302,6 +303,8 @@ uint64_t step_find_end_ns(const struct experiment_step *steps, size_t count, siz
 
 const char *step_name_until(const struct experiment_step *step)
 {
+    if (step->awaited_writes)
+        return step->reads_back ? "read back" : "N writes";
     if (step->awaits_steady)
         return "steady";
     return step->awaits_service ? "others serve" : "new leader";

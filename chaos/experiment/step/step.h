@@ -65,6 +65,8 @@ struct experiment_trigger {
  * and then not for another 51 s, so a longer partition would delay the recovery by that much. */
 #define STEP_UNTIL_LIMIT_NS UINT64_C(50000000000)
 #define STEP_UNTIL_FOR_NS UINT64_C(2000000000)
+#define STEP_WRITES_FOR_NS UINT64_C(100000000) /* the default `for` of a step that awaits writes */
+enum { STEP_READ_BACK_WRITES = 4, STEP_WRITES_MAX = 100000 };
 
 #define STEP_NO_LEADER "unknown"
 
@@ -74,8 +76,10 @@ struct experiment_step {
     /* With `until`, for_ns counts from when another node leads, and the whole fault lasts at most
      * this long. Otherwise this is 0. */
     uint64_t limit_ns;
-    bool awaits_steady;  /* With `until: steady`, the next member is set too. */
-    bool awaits_service; /* With `until: others serve`, for_ns is the least length instead. */
+    bool awaits_steady;      /* With `until: steady`, the next member is set too. */
+    bool awaits_service;     /* With `until: others serve`, for_ns is the least length instead. */
+    unsigned awaited_writes; /* The same holds with `until: N writes`. */
+    bool reads_back;         /* With `until: read back`, that number is STEP_READ_BACK_WRITES. */
     struct experiment_trigger when;
     enum experiment_action action;
     /* The partition's or fault's name, which is never empty. For heal and clear, it names what to
@@ -195,7 +199,7 @@ void step_append_quoted(struct text *out, const char *string);
 /* Returns true if the two steps do the same at the same time, however they were written. */
 bool step_equal(const struct experiment_step *a, const struct experiment_step *b);
 
-/* Returns the value of the key `until` of a step that has it. */
+/* Returns the value of the key `until` of a step that has it, with N in place of a number. */
 const char *step_name_until(const struct experiment_step *step);
 
 #endif

@@ -13,6 +13,7 @@
 #include "chaos/experiment/shorthand.h"
 #include "chaos/experiment/step/syntax.h"
 #include "chaos/experiment/step/words.h"
+#include "proxy/base/minmax.h"
 #include "proxy/base/monotonic.h"
 #include "proxy/base/text.h"
 #include "proxy/base/units.h"
@@ -272,12 +273,26 @@ static const char *why_no_takeover(const struct experiment *experiment,
 {
     if (!step_lasts(step))
         return "this step begins no fault that could end: remove 'until'";
-    if (!experiment->cluster.leader_line && !step->awaits_service)
+    if (step->awaited_writes && !experiment_sends_writes(experiment))
+        return "this 'until' needs a workload whose clients write";
+    if (step->reads_back && !experiment_can_read_back(experiment))
+        return "'until: read back' needs the workload unique-keys: write 'until: 4 writes' instead";
+    if (!experiment->cluster.leader_line && !step->awaits_service && !step->awaited_writes)
         return "'until' needs nodes that report their roles: add 'leader' to the cluster, or "
                "'role' to its client";
     if (step->at_ns < experiment->startup_ns)
         return "a fault during the startup cannot wait for a leader: remove 'until'";
     return NULL;
+}
+
+/* Returns the number in a text such as "4 writes", or 0. */
+static unsigned parse_writes(const char *text)
+{
+    char *unit;
+    unsigned long count = strtoul(text, &unit, 10);
+    if (*text < '1' || *text > '9' || count > STEP_WRITES_MAX)
+        return 0;
+    return strcmp(unit, " writes") == 0 || strcmp(unit, " write") == 0 ? (unsigned)count : 0;
 }
 
 /* Reads `until` and `limit`, after `for`. */
@@ -292,16 +307,23 @@ static int read_until(const struct reader *reader, const struct document_node *n
         return limit ? reader_refuse(reader, limit, "'limit' needs 'until: new leader'") : 0;
     step->awaits_steady = strcmp(until->text ?: "", "steady") == 0;
     step->awaits_service = step->awaits_steady || strcmp(until->text ?: "", "others serve") == 0;
-    if (!step->awaits_service && strcmp(until->text ?: "", "new leader") != 0)
-        return reader_refuse(reader, until,
-                             "'until' must be 'new leader', 'others serve' or 'steady': use 'for' "
-                             "to give a fixed length");
+    step->reads_back = strcmp(until->text ?: "", "read back") == 0;
+    step->awaited_writes =
+        step->reads_back ? STEP_READ_BACK_WRITES : parse_writes(until->text ?: "");
+    if (!step->awaits_service && !step->awaited_writes &&
+        strcmp(until->text ?: "", "new leader") != 0)
+        return reader_refuse(
+            reader, until,
+            "'until' must be 'new leader', 'others serve', 'steady', 'read back', or 'N writes' "
+            "with a number from 1 to %d: use 'for' to give a fixed length",
+            STEP_WRITES_MAX);
     const char *reason = why_no_takeover(reader->experiment, step);
     if (reason)
         return reader_refuse(reader, until, "%s", reason);
     uint64_t left_ns = reader->experiment->duration_ns - step->at_ns;
     if (!step->for_ns)
-        step->for_ns = left_ns < STEP_UNTIL_FOR_NS ? left_ns : STEP_UNTIL_FOR_NS;
+        step->for_ns =
+            min_uint64(left_ns, step->awaited_writes ? STEP_WRITES_FOR_NS : STEP_UNTIL_FOR_NS);
     step->limit_ns = STEP_UNTIL_LIMIT_NS;
     int result = limit ? reader_duration(reader, limit, "limit", NS_PER_MS, 24 * 3600 * NS_PER_S,
                                          &step->limit_ns)
@@ -337,7 +359,7 @@ static int read_time(const struct reader *reader, const struct document_node *no
 static int read_leader(const struct reader *reader, const struct document_node *node,
                        struct experiment_step *step)
 {
-    if (!reader->experiment->cluster.leader_line)
+    if (!reader->experiment->cluster.leader_line && !experiment_sends_writes(reader->experiment))
         return reader_refuse(reader, node, "the nodes report no roles: remove 'leader'");
     if (!node->text || strcmp(node->text, STEP_NO_LEADER) != 0)
         return reader_node_name(reader, node, "leader", step->leader);
@@ -435,6 +457,8 @@ static int check_quiet(const struct reader *reader, const struct document_node *
 uint64_t experiment_longest_halt_ns(const struct experiment *experiment)
 {
     uint64_t halt_ns = experiment_nemesis_forces_failover(experiment) ? STEP_UNTIL_LIMIT_NS : 0;
+    if (experiment->nemesis.kinds >> NEMESIS_COMPOUND & 1)
+        halt_ns += NEMESIS_COMPOUND_DURATIONS * experiment->duration_ns + 4 * STEP_UNTIL_LIMIT_NS;
     for (size_t i = 0; i < experiment->step_count; i++) {
         halt_ns += experiment->steps[i].limit_ns;
         if (experiment->audit.follows_each_fault)

@@ -222,6 +222,13 @@ const struct experiment_step *generator_add(struct generator *generator,
     return enqueue(generator, &step);
 }
 
+void generator_add_complete(struct generator *generator, struct experiment_step *step)
+{
+    if (step_changes_network(step->action))
+        name_step(generator->nemesis, step);
+    enqueue(generator, step);
+}
+
 void generator_add_command(struct generator *generator, const struct experiment_step *command,
                            node_set nodes)
 {

@@ -26,7 +26,7 @@ struct pattern {
 
 enum { REST_INTERVALS = 3 };     /* So many intervals without faults end a burst. */
 enum { PATIENCE_INTERVALS = 3 }; /* A fault waits so many intervals for a rare sync. */
-enum { PATTERNS_MAX = 56 };
+enum { PATTERNS_MAX = 64 };
 extern const struct pattern patterns[];
 extern const size_t pattern_count;
 
@@ -188,6 +188,8 @@ node_set generator_victims(struct generator *generator, size_t first, size_t cou
 const struct experiment_step *generator_add(struct generator *generator,
                                             struct experiment_step step, node_set victims,
                                             node_set first, node_set second);
+/* Takes over a step that has its nodes and its times. No other fault is drawn until it has begun. */
+void generator_add_complete(struct generator *generator, struct experiment_step *step);
 /* Adds a copy of a `run` step for these nodes to the timeline. */
 void generator_add_command(struct generator *generator, const struct experiment_step *command,
                            node_set nodes);
@@ -220,6 +222,8 @@ bool pattern_force_failover(struct generator *generator);
 
 /* pattern.c */
 pattern_fn pattern_delay_links, pattern_crash_briefly;
+/* pattern_compound.c */
+pattern_fn pattern_play_compound;
 /* pattern_election.c */
 pattern_fn pattern_contest_election, pattern_outlast_election, pattern_strand_candidate;
 /* pattern_membership.c */

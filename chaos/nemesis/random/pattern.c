@@ -516,6 +516,7 @@ void pattern_inject_simple(struct generator *generator, unsigned kinds, size_t n
         [NEMESIS_READ_ONLY] = {make_read_only},
         [NEMESIS_CPU] = {slow_nodes},
         [NEMESIS_NEW_ADDRESS] = {change_address},
+        [NEMESIS_COMPOUND] = {cut_off},
     };
     if (!kinds)
         return;
@@ -574,6 +575,10 @@ const struct pattern patterns[] = {
     {NEMESIS_READ_ONLY, PATTERN_TIMER, 60, make_read_only},
     {NEMESIS_CPU, PATTERN_TIMER, 60, slow_nodes},
     {NEMESIS_NEW_ADDRESS, PATTERN_TIMER, 60, change_address},
+    /* These rows stand for several schedules, so together they get about a third of the draws. */
+    {NEMESIS_COMPOUND, PATTERN_TIMER, 100, pattern_play_compound},
+    {NEMESIS_COMPOUND, PATTERN_TIMER, 100, pattern_play_compound},
+    {NEMESIS_COMPOUND, PATTERN_TIMER, 50, pattern_play_compound},
 };
 const size_t pattern_count = sizeof(patterns) / sizeof(patterns[0]);
 _Static_assert(sizeof(patterns) / sizeof(patterns[0]) <= PATTERNS_MAX, "raise PATTERNS_MAX");

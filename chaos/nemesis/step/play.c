@@ -6,7 +6,9 @@
 
 #include "chaos/experiment/experiment.h"
 #include "chaos/experiment/step/link.h"
+#include "chaos/nemesis/roles.h"
 #include "chaos/nemesis/triggers.h"
+#include "chaos/nemesis/writes.h"
 
 #define ADDRESS(NAME, name) &step_player_##name
 
@@ -143,6 +145,18 @@ static void name_step(struct play *play)
     play->record->named = named;
 }
 
+/* Returns the nodes that the step stops or cuts off. Of two sides, that is the smaller one. */
+static node_set find_affected(const struct play *play)
+{
+    const node_set *groups = play->selection.groups;
+    if (!step_is_partition(play->step->action))
+        return step_stops_nodes(play->step->action) ? play->record->nodes : 0;
+    if (play->step->group_count != 2)
+        return play->record->nodes;
+    size_t first = node_set_count(groups[0]), second = node_set_count(groups[1]);
+    return first == second ? 0 : groups[first > second];
+}
+
 int nemesis_act(struct nemesis *nemesis, size_t record, int leader, struct error *error)
 {
     struct play play = {.nemesis = nemesis,
@@ -164,12 +178,15 @@ int nemesis_act(struct nemesis *nemesis, size_t record, int leader, struct error
     play.record->is_in_startup = nemesis->is_starting;
     if (leader != SELECT_NO_LEADER)
         play.record->leader = node_set_of((size_t)leader);
+    roles_note_writer(nemesis, play.record);
     name_step(&play);
     triggers_keep_writer(nemesis, play.record, &play.selection,
                          memory.meant[EXPERIMENT_NODE_WRITER]);
     if (play.step->group_count == 1 && !play.step->shape)
         play.record->nodes = play.selection.groups[0];
-    if (play.step->limit_ns && !play.step->awaits_service)
+    if (play.step->awaited_writes)
+        writes_expect(nemesis, record, find_affected(&play));
+    else if (play.step->limit_ns && !play.step->awaits_service)
         takeover_expect(nemesis, play.record, leader);
     describe(&play);
     code = dispatch(&play, error);

@@ -1,0 +1,293 @@
+/* Plans and describes the rows with compound faults (chaos/nemesis/compound.h).
+ *
+ * 1. They need a store with at least three voters, and come last.
+ * 2. A whole table has them only if the others served in each isolation, and if the measured pace lets
+ *    them end within about two minutes. Otherwise one row says why they were left out.
+ * 3. A schedule with restarts or power losses needs a clean result of the simple row for that fault.
+ *    It would only show the same defect again.
+ * 4. --only plays them regardless of rules 2 and 3, unless their faults are impossible. */
+#include <assert.h>
+#include <inttypes.h>
+
+#include "chaos/run/lessons.h"
+#include "chaos/try/internal.h"
+#include "proxy/base/minmax.h"
+
+#define BUDGET_NS (130 * NS_PER_S)
+#define STAGE_LIMIT_NS (30 * NS_PER_S)
+enum { VOTERS_MIN = 3, READS_PER_WRITE = 2 };
+
+const struct compound_schedule *compound_rows_schedule(enum try_fault fault)
+{
+    if (fault < TRY_FIRST_SCHEDULE || fault > TRY_LAST_SCHEDULE)
+        return NULL;
+    return &compound_schedules[fault - TRY_FIRST_SCHEDULE];
+}
+
+bool compound_rows_need(enum try_fault fault, enum nemesis_kind kind)
+{
+    const struct compound_schedule *schedule = compound_rows_schedule(fault);
+    return schedule && compound_find_kinds(schedule) >> kind & 1;
+}
+
+static size_t list_voters(const struct cluster_facts *facts, bool needs_requests,
+                          const char **names)
+{
+    size_t count = 0;
+    for (size_t i = 0; i < facts->node_count; i++)
+        if (facts->nodes[i].votes && (facts->nodes[i].gets_requests || !needs_requests))
+            names[count++] = facts->nodes[i].name;
+    return count;
+}
+
+/* A witness such as a Sentinel cannot lead. Behind a router, no voter gets requests. */
+static size_t list_cast(const struct cluster_facts *facts, const char **names)
+{
+    return list_voters(facts, true, names) ?: list_voters(facts, false, names);
+}
+
+/* ---- which rows are played ------------------------------------------------------------------- */
+
+static const struct try_row *find_row(const struct trial *trial, enum try_fault fault)
+{
+    size_t index = 0;
+    while (trial->rows[index].fault != fault) {
+        index++;
+        assert(index < trial->row_count);
+    }
+    return &trial->rows[index];
+}
+
+static void add_schedule(struct trial *trial, enum try_fault fault)
+{
+    struct try_row *row = plan_insert_row(trial, trial->row_count, fault, "");
+    if (!plan_restarts_nodes(fault))
+        return;
+    const struct try_row *simple =
+        find_row(trial, plan_loses_power(fault) ? TRY_POWER : TRY_KILL_ALL);
+    bool is_clean = simple->state == TRY_PASS && !simple->is_held && !simple->is_forgetful_cache;
+    if (trial->options.only_count) {
+        row->state = simple->state;
+        text_append(&row->reason, "%s", text_get(&simple->reason));
+    } else if (simple->state == TRY_SKIPPED && !simple->is_left_out) {
+        row->state = TRY_SKIPPED;
+        text_append(&row->reason, "the reason is the same as for '%s'", text_get(&simple->name));
+    } else if (!is_clean) {
+        row->state = TRY_SKIPPED;
+        row->is_left_out = true;
+        text_append(&row->reason, "'%s' was not clean; --only '%s' plays this row",
+                    text_get(&simple->name), text_get(&row->name));
+    }
+}
+
+static void add_schedules(struct trial *trial)
+{
+    for (enum try_fault fault = TRY_FIRST_SCHEDULE; fault <= TRY_LAST_SCHEDULE; fault++)
+        add_schedule(trial, fault);
+}
+
+void compound_rows_add(struct trial *trial)
+{
+    const char *names[EXPERIMENT_NODES_MAX];
+    if (!plan_checks_writes(trial) || list_cast(&trial->facts, names) < VOTERS_MIN)
+        return;
+    if (trial->options.only_count)
+        add_schedules(trial);
+    else
+        plan_insert_row(trial, trial->row_count, TRY_COMPOUND, "");
+}
+
+/* A row in trouble may wait long for its verdict, which the decision does not need. */
+static bool awaits_other_rows(const struct trial *trial)
+{
+    for (size_t i = 0; i + 1 < trial->row_count; i++) {
+        const struct try_row *row = &trial->rows[i];
+        if ((row->state == TRY_PENDING && !row->is_stuck) ||
+            (row->is_held && row_has_ended_well(row)))
+            return true;
+    }
+    return false;
+}
+
+static bool has_failover(const struct trial *trial)
+{
+    size_t served = 0;
+    for (size_t i = 0; i < trial->row_count; i++) {
+        const struct try_row *row = &trial->rows[i];
+        enum effect_state others = row_state_of(row, "others", "service");
+        if (row->fault != TRY_ISOLATE || row->state <= TRY_SKIPPED)
+            continue;
+        if (others == EFFECT_SERVES)
+            served++;
+        else if (plan_expects_failover(trial, row->fault, text_get(&row->target)))
+            return false;
+    }
+    return served > 1;
+}
+
+/* Elections vary, so the slowest one would exaggerate the sum of twenty. */
+static uint64_t find_mean_failover_ns(const struct trial *trial)
+{
+    uint64_t sum_ns = 0, count = 0;
+    for (size_t i = 0; i < trial->row_count; i++) {
+        uint64_t after_ns = number_of(json_object_get(trial->rows[i].effect, "others"), "after_ns");
+        sum_ns += after_ns;
+        count += after_ns > 0;
+    }
+    return count ? sum_ns / count : 0;
+}
+
+static uint64_t estimate_length_ns(const struct trial *trial, const struct pace_limits *pace)
+{
+    uint64_t failover_ns = find_mean_failover_ns(trial), length_ns = 0;
+    uint64_t back_ns = number_of(find_row(trial, TRY_KILL_ALL)->effect, "back_after_ns");
+    uint64_t restart_ns = back_ns - min_uint64(back_ns, failover_ns);
+    uint64_t write_ns = max_uint64(pace->cluster_interval_ns, pace->machine_interval_ns) / 2 +
+                        READS_PER_WRITE * pace->latency_ns;
+    for (enum try_fault fault = TRY_FIRST_SCHEDULE; fault <= TRY_LAST_SCHEDULE; fault++) {
+        const struct compound_schedule *schedule = compound_rows_schedule(fault);
+        if (plan_loses_power(fault) && find_row(trial, TRY_POWER)->state != TRY_PASS)
+            continue;
+        length_ns += schedule->elections * failover_ns + schedule->restarts * restart_ns;
+        length_ns += compound_count_writes(schedule) * write_ns;
+    }
+    return length_ns;
+}
+
+void compound_rows_decide(struct trial *trial, const struct run_lessons *lessons)
+{
+    struct try_row *row = &trial->rows[trial->row_count - 1];
+    trial->shows_leader = lessons->shows_leader;
+    if (row->fault != TRY_COMPOUND || row->state != TRY_PENDING)
+        return;
+    if (awaits_other_rows(trial) || row_may_be_repeat(trial, row))
+        return;
+    uint64_t length_ns = estimate_length_ns(trial, &lessons->rehearsal.results[0].limits);
+    if (has_failover(trial) && length_ns <= BUDGET_NS) {
+        plan_free_row(row);
+        trial->row_count--;
+        add_schedules(trial);
+        return;
+    }
+    row->state = TRY_SKIPPED;
+    row->is_left_out = true;
+    if (has_failover(trial))
+        text_append(&row->reason, "these rows would take %" PRIu64 " s",
+                    length_ns / NS_PER_S / 10 * 10);
+    else
+        text_append(&row->reason, "these rows need a failover");
+    text_append(&row->reason, "; --only compound plays them");
+}
+
+/* ---- the steps ------------------------------------------------------------------------------- */
+
+static bool contains_directory(const char *outer, const char *inner)
+{
+    size_t length = strlen(outer);
+    if (strcmp(outer, ".") == 0)
+        return true;
+    return strncmp(outer, inner, length) == 0 && (!inner[length] || inner[length] == '/');
+}
+
+static bool shares_disk(const struct cluster_facts *facts)
+{
+    const json_t *data = facts->data ?: facts_find_key(facts, "cluster", "data");
+    if (json_is_string(data))
+        return !strchr(json_string_value(data), '{');
+    for (size_t i = 0; i < facts->node_count; i++) {
+        const char *own = string_of(data, facts->nodes[i].name);
+        for (size_t k = 0; *own && k < facts->node_count; k++)
+            if (k != i && contains_directory(own, string_of(data, facts->nodes[k].name)))
+                return true;
+    }
+    return false;
+}
+
+void compound_rows_add_steps(const struct trial *trial, enum try_fault fault,
+                             struct try_timeline *timeline)
+{
+    struct experiment_step steps[COMPOUND_STEPS_MAX];
+    const char *workload = json_string_value(facts_find_key(&trial->facts, "workload", "kind"));
+    uint64_t usual_ns = trial->options.only_count ? TRY_FAILOVER_LIMIT_NS : STAGE_LIMIT_NS;
+    struct compound_setting setting = {
+        .first = timeline->leader,
+        .at_ns = timeline->next_ns ?: TRY_BASELINE_NS,
+        .limit_ns = max_uint64(trial->options.partition_ns ?: usual_ns, STAGE_LIMIT_NS),
+        .knows_leader = trial->shows_leader,
+        .can_read_back = strcmp(workload, "unique-keys") == 0,
+        .shares_disk = shares_disk(&trial->facts)};
+    setting.voter_count = list_cast(&trial->facts, setting.voters);
+    size_t count = compound_make_steps(compound_rows_schedule(fault), &setting, steps);
+    text_append(&timeline->steps, "  # %s\n", compound_rows_schedule(fault)->name);
+    for (size_t i = 0; i < count; i++) {
+        text_append(&timeline->steps, "  - ");
+        step_format(&steps[i], &timeline->steps);
+        text_append(&timeline->steps, "\n");
+        experiment_free_step(&steps[i]);
+    }
+    timeline->leader = setting.first;
+    timeline->next_ns = setting.at_ns + TRY_GAP_NS;
+    timeline->loses_power |= plan_loses_power(fault);
+}
+
+/* ---- the results ----------------------------------------------------------------------------- */
+
+static const json_t *find_missed_stage(const struct try_row *row)
+{
+    const json_t *stages = json_object_get(row->effect, "stages");
+    for (size_t i = 0; i < json_array_size(stages); i++)
+        if (json_is_false(json_object_get(json_array_get(stages, i), "complete")))
+            return json_array_get(stages, i);
+    return NULL;
+}
+
+/* Returns the last leader if it had missed the stage before. The harmed node has not led then. */
+static const char *find_wrong_leader(const struct try_row *row)
+{
+    const json_t *stages = json_object_get(row->effect, "stages");
+    size_t count = json_array_size(stages);
+    const json_t *leader = json_object_get(json_array_get(stages, count - 1), "leader");
+    const json_t *stale = json_object_get(json_array_get(stages, count - 2), "nodes");
+    for (size_t i = 0; i < json_array_size(stale); i++)
+        if (json_equal(json_array_get(stale, i), leader))
+            return json_string_value(leader);
+    return NULL;
+}
+
+void compound_rows_take_effect(struct try_row *row)
+{
+    const json_t *missed = find_missed_stage(row);
+    if (!missed)
+        return;
+    row->state = TRY_SKIPPED;
+    text_clear(&row->reason);
+    text_append(&row->reason,
+                "the situation did not arise, because only %" PRIu64 " of %" PRIu64
+                " writes were acknowledged during '%s'",
+                number_of(missed, "writes"), number_of(missed, "wanted"),
+                string_of(missed, "step"));
+}
+
+void compound_rows_append_others(const struct try_row *row, struct text *out)
+{
+    const json_t *stages = json_object_get(row->effect, "stages");
+    uint64_t slowest_ns = 0;
+    for (size_t i = 0; i < json_array_size(stages); i++)
+        slowest_ns = max_uint64(slowest_ns, number_of(json_array_get(stages, i), "after_ns"));
+    if (find_missed_stage(row))
+        text_append(out, "stop serving");
+    else if (stages)
+        text_append(out, "serve within %.1f s", (double)slowest_ns / (double)NS_PER_S);
+}
+
+void compound_rows_append_affected(const struct try_row *row, struct text *out)
+{
+    const json_t *stages = json_object_get(row->effect, "stages");
+    const char *leader = string_of(json_array_get(stages, json_array_size(stages) - 1), "leader");
+    if (!*leader || find_missed_stage(row))
+        return;
+    if (find_wrong_leader(row))
+        text_append(out, "did not lead; %s did", leader);
+    else
+        text_append(out, "%s leads in the end", leader);
+}
