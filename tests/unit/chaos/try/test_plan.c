@@ -1,6 +1,7 @@
 #include "tests/lib/test.h"
 
 #include "chaos/experiment/experiment.h"
+#include "chaos/run/lessons.h"
 #include "chaos/try/internal.h"
 
 static struct trial survey_nodes(int count)
@@ -49,6 +50,11 @@ static void every_size_of_cluster_gets_a_valid_experiment(void **state)
         trial = survey_nodes(count);
         json_object_set_new(json_object_get(trial.facts.sections, "cluster"), "leader",
                             json_string("role:leader"));
+        check_plan(&trial);
+        if (count < 3)
+            continue;
+        trial = survey_nodes(count);
+        trial.options = (struct try_options){.only = {"compound"}, .only_count = 1};
         check_plan(&trial);
     }
 }
@@ -145,7 +151,8 @@ static void two_equal_findings_leave_out_the_rest_of_their_kind(void **state)
     text_append(&rows[2].findings[FINDING_LOSS], "lost");
     rows_leave_out_repeats(&trial);
     for (size_t i = 3; i < trial.row_count; i++)
-        assert_int_equal(rows[i].is_left_out, rows[i].fault <= TRY_ONE_WAY);
+        assert_int_equal(rows[i].is_left_out,
+                         rows[i].fault <= TRY_ONE_WAY || rows[i].fault == TRY_COMPOUND);
     assert_non_null(strstr(text_get(&rows[3].reason), "--only 'isolate n3'"));
     try_free(&trial);
 }
@@ -185,9 +192,67 @@ static void a_row_has_phases_and_says_that_nobody_took_over(void **state)
     try_free(&trial);
 }
 
+static struct trial finish_simple_rows(const char *service, json_int_t failover_s,
+                                       enum try_state power)
+{
+    static const struct run_lessons lessons;
+    struct trial trial = survey_nodes(3);
+    json_t *effect = json_pack("{s:{s:s, s:I}}", "others", "service", service, "after_ns",
+                               failover_s * (json_int_t)NS_PER_S);
+    assert_int_equal(try_plan(&trial, &(struct error){0}), 0);
+    for (size_t i = 0; i + 1 < trial.row_count; i++)
+        row_take_effect(&trial.rows[i], effect);
+    trial.rows[trial.row_count - 2].state = power;
+    compound_rows_decide(&trial, &lessons);
+    json_decref(effect);
+    return trial;
+}
+
+static void compound_rows_need_a_quick_failover_and_clean_simple_rows(void **state)
+{
+    static const struct {
+        const char *service;
+        json_int_t failover_s;
+        enum try_state power;
+        size_t pending;
+        const char *reason;
+    } cases[] = {
+        {"serve", 1, TRY_PASS, COMPOUND_SCHEDULES, ""},
+        {"serve", 1, TRY_FAIL, COMPOUND_FIRST_POWER_LOSS, "'power-off all' was not clean"},
+        {"serve", 20, TRY_PASS, 0, " s; --only compound"},
+        {"block", 0, TRY_PASS, 0, "need a failover; --only compound"},
+    };
+    (void)state;
+    for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+        struct trial trial =
+            finish_simple_rows(cases[i].service, cases[i].failover_s, cases[i].power);
+        size_t pending = 0;
+        for (size_t k = 0; k < trial.row_count; k++)
+            pending += trial.rows[k].state == TRY_PENDING;
+        assert_int_equal(pending, cases[i].pending);
+        assert_non_null(strstr(text_get(&trial.rows[trial.row_count - 1].reason), cases[i].reason));
+        try_free(&trial);
+    }
+}
+
+static void a_compound_row_says_that_its_situation_did_not_arise(void **state)
+{
+    (void)state;
+    struct trial trial = survey_nodes(3);
+    json_t *effect = json_pack("{s:[{s:s, s:i, s:b}]}", "stages", "step", "isolate n2", "wanted", 4,
+                               "complete", false);
+    row_take_effect(plan_insert_row(&trial, 0, TRY_FIRST_SCHEDULE, ""), effect);
+    assert_int_equal(trial.rows->state, TRY_SKIPPED);
+    assert_non_null(strstr(text_get(&trial.rows->reason), "0 of 4 writes"));
+    json_decref(effect);
+    try_free(&trial);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(compound_rows_need_a_quick_failover_and_clean_simple_rows),
+        cmocka_unit_test(a_compound_row_says_that_its_situation_did_not_arise),
         cmocka_unit_test(every_size_of_cluster_gets_a_valid_experiment),
         cmocka_unit_test(a_node_that_cannot_restart_is_not_killed),
         cmocka_unit_test(each_service_of_an_application_is_killed),
