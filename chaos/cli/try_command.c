@@ -37,6 +37,10 @@ static const struct option_row try_options[] = {
      "finding. Shrinking that finding has its own limit of 5 to 10 minutes.",
      option_read_duration, AT(trial.search_ns), .minimum = NS_PER_S},
     VIRTUAL_OPTION_ROWS(offsetof(struct try_arguments, trial.virtual)),
+    {"--consensus", NULL,
+     "Claim what Raft promises. Stale reads, a leader that lacks a write, replicas that disagree "
+     "and a majority that never serves then fail too.",
+     option_read_flag, AT(trial.claims_consensus)},
     {"--for", "TIME",
      "The length of each partition, and the longest wait for a failover after a pause or kill. By "
      "default, a fault lasts until the cluster has reacted, up to 90s.",
@@ -77,7 +81,7 @@ static const struct command_line try_line = {
              "  sever try --check 'curl -f localhost:5000/orders' Procfile\n",
     .options = {wrap_shared_options, try_options},
     .notes = "etcd, MongoDB, PostgreSQL, Redis and Valkey need no commands.\n\n"
-             "exit status: 0 pass, 1 a lost write, a crash or a lasting outage, 2 cannot run,\n"
+             "exit status: 0 pass, 1 a finding such as a lost write or a crash, 2 cannot run,\n"
              "3 unknown\n",
     .maximum = 1,
     .has_rest = true,
@@ -157,6 +161,10 @@ static int survey(struct try_arguments *arguments, struct trial *trial, struct e
         json_object_set_new(trial->warnings, json_text(json_array_get(warnings, i)), json_true());
     if (code == 0 && options.is_for_guests) /* A guest keeps all changes in its memory. */
         return try_use_virtual_time(trial, error);
+    if (code == 0 && trial->options.claims_consensus && !trial->facts.checks_writes)
+        return error_set_at(error, -EINVAL, "--consensus",
+                            "Sever has no writes to check in this cluster: give --write and --read "
+                            "instead of --check, or remove this option");
     const char *outside = trial->facts.outside;
     if (code == 0 && *outside && !arguments->allows_real_data)
         return error_set(error, -EPERM,

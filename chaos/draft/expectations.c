@@ -15,6 +15,10 @@ const char *const draft_findings[FINDING_CLASSES] = {
     [FINDING_LOSS] = "no acknowledged write lost",
     [FINDING_CRASH] = "no node crashes",
     [FINDING_OUTAGE] = "serves again",
+    [FINDING_STALE_READ] = "no stale reads",
+    [FINDING_LEADER_GAP] = "leader has all writes",
+    [FINDING_DIVERGENCE] = "replicas agree",
+    [FINDING_MAJORITY_OUTAGE] = "majority serves",
 };
 
 static void add_finding(json_t *list, enum finding_class finding, bool is_optional)
@@ -158,7 +162,8 @@ json_t *expectations_for_session(const struct experiment_cluster *section,
  * 3. A minority must shut down, keep serving or stop, if it has done so in every partition. The
  *    partitions outlast that deadline, and are mostly spent after the failover.
  * 4. The cluster must recover in time, if every recovery was measured.
- * 5. Replicas that have always converged, and have lost nothing, must converge again. */
+ * 5. Replicas that have always converged, and have lost nothing, must converge again.
+ * 6. The promises of consensus are optional, because most faults test only some of them. */
 
 static bool stays_healthy(const struct table_basis *basis)
 {
@@ -180,6 +185,8 @@ uint64_t expectations_partition_ns(const struct table_basis *basis)
 
 bool expectations_demand_convergence(const struct table_basis *basis)
 {
+    if (basis->claims_consensus) /* An expectation demands it then. */
+        return false;
     return stays_healthy(basis) && !basis->is_known[FINDING_LOSS] && !basis->may_diverge;
 }
 
@@ -207,9 +214,12 @@ static void add_sides(json_t *list, const struct table_basis *basis)
 json_t *expectations_for_table(const struct table_basis *basis)
 {
     json_t *list = json_array();
-    for (enum finding_class i = 0; i < FINDING_CLASSES; i++)
+    for (enum finding_class i = 0; i < FINDING_FIRST_ANOMALY; i++)
         if (i != FINDING_LOSS || basis->checks_writes)
             add_finding(list, i, false);
+    for (enum finding_class i = FINDING_FIRST_ANOMALY; i < FINDING_CLASSES; i++)
+        if (basis->claims_consensus)
+            add_finding(list, i, true);
     if (!stays_healthy(basis))
         return list;
     if (basis->leaves_minority)
@@ -222,11 +232,22 @@ json_t *expectations_for_table(const struct table_basis *basis)
     return list;
 }
 
+/* Which nodes lack a write, and whether a client reads it there, differs between runs. */
+bool expectations_is_known(const struct table_basis *basis, enum finding_class finding)
+{
+    const bool *is_known = basis->is_known;
+    if (is_known[finding] || finding < FINDING_FIRST_ANOMALY || !basis->claims_consensus)
+        return is_known[finding];
+    if (finding == FINDING_MAJORITY_OUTAGE)
+        return is_known[FINDING_OUTAGE];
+    return is_known[FINDING_LOSS] || is_known[FINDING_LEADER_GAP] || is_known[FINDING_DIVERGENCE];
+}
+
 json_t *expectations_list_known(const struct table_basis *basis)
 {
     json_t *list = json_array();
     for (enum finding_class i = 0; i < FINDING_CLASSES; i++)
-        if (basis->is_known[i])
+        if (expectations_is_known(basis, i))
             ADD(list, "may fail %s", draft_findings[i]);
     return list;
 }

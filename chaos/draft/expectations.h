@@ -8,8 +8,19 @@
 #include "chaos/draft/loss.h"
 #include "chaos/experiment/experiment.h"
 
-/* Every cluster should avoid these, whatever it promises otherwise. */
-enum finding_class { FINDING_LOSS, FINDING_CRASH, FINDING_OUTAGE, FINDING_CLASSES };
+enum finding_class {
+    /* Every cluster should avoid these, whatever it promises otherwise. */
+    FINDING_LOSS,
+    FINDING_CRASH,
+    FINDING_OUTAGE,
+    /* These count if the user claims consensus, and have the order of enum check_anomaly_kind. */
+    FINDING_FIRST_ANOMALY,
+    FINDING_STALE_READ = FINDING_FIRST_ANOMALY,
+    FINDING_LEADER_GAP,
+    FINDING_DIVERGENCE,
+    FINDING_MAJORITY_OUTAGE,
+    FINDING_CLASSES,
+};
 extern const char *const draft_findings[FINDING_CLASSES]; /* the expectation that detects each */
 
 /* Returns a deadline for something that has been measured once. */
@@ -62,7 +73,7 @@ struct minority_counts { /* Each member counts the partitions in which that has 
 };
 
 struct table_basis { /* This describes the rows that one file repeats. */
-    bool checks_writes;
+    bool checks_writes, claims_consensus;
     bool is_known[FINDING_CLASSES];
     bool is_measured; /* The other members are valid. */
     bool leaves_minority, has_majority;
@@ -71,6 +82,8 @@ struct table_basis { /* This describes the rows that one file repeats. */
     struct minority_counts minority;
 };
 json_t *expectations_for_table(const struct table_basis *basis);
+/* Returns whether the finding is known, or can follow from a known one. */
+bool expectations_is_known(const struct table_basis *basis, enum finding_class finding);
 /* Returns the list `expected`. */
 json_t *expectations_list_known(const struct table_basis *basis);
 /* Returns how long a partition must last to test those expectations, or 0. */

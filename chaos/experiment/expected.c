@@ -2,6 +2,7 @@
 
 #include <string.h>
 
+#include "chaos/experiment/expect/optional.h"
 #include "chaos/experiment/experiment.h"
 #include "chaos/experiment/format.h"
 #include "chaos/experiment/reader.h"
@@ -50,7 +51,7 @@ size_t experiment_expected_names(const struct experiment_expected *expected, con
 {
     size_t count = 0;
     for (size_t i = 0; i < expected->failures.count; i++)
-        count += strcmp(expected->failures.items[i], text) == 0;
+        count += optional_is_named(text, expected->failures.items[i]);
     return count;
 }
 

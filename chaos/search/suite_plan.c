@@ -10,6 +10,7 @@
 
 #include "chaos/cluster/validate.h"
 #include "chaos/experiment/document.h"
+#include "chaos/experiment/expect/optional.h"
 #include "chaos/experiment/format.h"
 #include "chaos/experiment/variables.h"
 #include "chaos/process/results_name.h"
@@ -64,7 +65,7 @@ static void add_path_result(struct plan *plan, const char *path, enum suite_resu
 static bool has_expectation(const struct experiment *experiment, const char *text)
 {
     for (size_t i = 0; i < experiment->expectation_count; i++)
-        if (strcmp(experiment->expectations[i].text, text) == 0)
+        if (optional_is_named(experiment->expectations[i].text, text))
             return true;
     return false;
 }

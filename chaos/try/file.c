@@ -8,6 +8,7 @@ int try_file_write(const struct trial *trial, struct try_file *file, int directo
     struct text name = {0}, content = {0};
     text_append(&name, "%s.yaml", file->name);
     file->basis.checks_writes = plan_checks_writes(trial);
+    file->basis.claims_consensus = trial->options.claims_consensus;
     draft_append_try_file(&trial->facts, file, &content);
     if (secrets)
         saved_secrets_check(&content, true, secrets);

@@ -38,8 +38,8 @@ static json_t *list_known(const json_t *expectations, const struct table_basis *
         const char *text = json_text(json_array_get(expectations, i)), *plain = text;
         if (strncmp(text, OPTIONAL_PREFIX, strlen(OPTIONAL_PREFIX)) == 0)
             plain += strlen(OPTIONAL_PREFIX);
-        for (size_t k = 0; k < FINDING_CLASSES; k++)
-            if (basis->is_known[k] && strcmp(plain, draft_findings[k]) == 0)
+        for (enum finding_class k = 0; k < FINDING_CLASSES; k++)
+            if (expectations_is_known(basis, k) && strcmp(plain, draft_findings[k]) == 0)
                 json_array_append_new(known, json_sprintf("may fail %s", text));
     }
     return known;

@@ -124,6 +124,20 @@ enum verdict_outcome rows_decide(const struct trial *trial);
 
 struct minority_counts rows_count_minority(const struct trial *trial);
 
+/* ---- behaviour.c ----------------------------------------------------------------------------- */
+
+_Static_assert(FINDING_FIRST_ANOMALY + ANOMALY_KINDS == FINDING_CLASSES, "each has a finding");
+
+/* `counts` is an entry of faults.json, or the `audit` of a result. */
+void behaviour_take(struct try_row *row, const json_t *counts);
+void behaviour_take_audit(const struct trial *trial, struct try_row *last, const json_t *audit);
+void behaviour_append_remark(const struct trial *trial, const struct try_row *row,
+                             struct text *out);
+/* Continues the verdict's line. */
+void behaviour_append_counts(const struct trial *trial, struct text *out);
+bool behaviour_suggests_consensus(const struct trial *trial);
+json_t *behaviour_encode(const struct trial *trial, const struct try_row *row); /* a new list */
+
 /* ---- words.c and reports.c ------------------------------------------------------------------- */
 
 enum try_column { COLUMN_FAULT, COLUMN_OTHERS, COLUMN_AFFECTED, COLUMN_BACK, COLUMN_LOST, COLUMNS };

@@ -177,6 +177,7 @@ static void append_verdict(const struct trial *trial, struct text *out)
         text_append(out, " (%" PRIu64 " writes checked)", trial->writes_checked);
     if (outcome == VERDICT_PASS && trial->writes_checked && trial->writes_checked < TRY_WRITES_MIN)
         text_append(out, ", but so few writes can miss a rare loss");
+    behaviour_append_counts(trial, out);
     text_append(out, "\n");
 }
 

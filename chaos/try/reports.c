@@ -18,7 +18,7 @@ static json_t *encode_text(const struct text *text)
     return suite_encode_text(text->length ? text_get(text) : NULL);
 }
 
-static json_t *encode_row(const struct try_row *row)
+static json_t *encode_row(const struct trial *trial, const struct try_row *row)
 {
     json_t *findings = json_object();
     for (size_t i = 0; i < FINDING_CLASSES; i++)
@@ -31,6 +31,7 @@ static json_t *encode_row(const struct try_row *row)
     json_object_set_new(object, "writes_checked", json_integer((json_int_t)row->writes_checked));
     json_object_set_new(object, "writes_lost",
                         row->knows_loss ? json_integer((json_int_t)row->writes_lost) : json_null());
+    json_object_set_new(object, "behaviour", behaviour_encode(trial, row));
     return object;
 }
 
@@ -41,7 +42,7 @@ void reports_append_json(const struct trial *trial, struct text *out)
     const char *warning;
     const json_t *unused;
     for (size_t i = 0; i < trial->row_count; i++)
-        json_array_append_new(rows, encode_row(&trial->rows[i]));
+        json_array_append_new(rows, encode_row(trial, &trial->rows[i]));
     json_object_foreach(trial->warnings, warning, unused)
     {
         json_array_append_new(warnings, suite_encode_text(warning));
@@ -55,6 +56,7 @@ void reports_append_json(const struct trial *trial, struct text *out)
                   *trial->facts.store.name ? trial->facts.store.name : NULL, "rows", rows,
                   "writes_checked", (json_int_t)trial->writes_checked, "conclusion",
                   encode_text(&conclusion), "warnings", warnings);
+    json_object_set_new(all, "consensus", json_boolean(trial->options.claims_consensus));
     if (trial->search.totals)
         json_object_set_new(all, "search", search_words_encode(&trial->search));
     char *json = memory_must(json_dumps(all, JSON_INDENT(2)));

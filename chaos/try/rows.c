@@ -12,6 +12,7 @@ void row_take_effect(struct try_row *row, json_t *effect)
 {
     row->effect = json_incref(effect);
     row->state = TRY_PASS;
+    behaviour_take(row, effect);
     row->writes_checked = number_of(effect, "writes_checked");
     row->knows_loss = json_object_get(effect, "writes_checked") != NULL;
     if (*string_of(effect, "no_effect")) {
@@ -46,6 +47,7 @@ static void take_writes(struct try_row *row, const struct run_result *result)
                       json_object_get(result->audit, "writes_checked");
     row->writes_checked = number_of(result->audit, "writes_checked");
     row->writes_lost = number_of(result->audit, "writes_lost");
+    row->has_split_brain = json_is_true(json_object_get(result->audit, "split_brain"));
 }
 
 /* Returns whether there is a finding. */
@@ -57,10 +59,10 @@ static bool take_findings(const struct trial *trial, struct try_row *row,
     bool may_forget =
         loss_decide(LOSS_IN_TRY, loss_facts_of(&trial->facts) | restart) == LOSS_IS_NORMAL;
     bool has_finding = false;
-    for (size_t i = 0; i < FINDING_CLASSES; i++) {
+    for (enum finding_class i = 0; i < FINDING_CLASSES; i++) {
         const struct result_expectation *failure =
             run_result_find_failure(result, draft_findings[i]);
-        if (failure && i == FINDING_LOSS && may_forget) {
+        if (failure && i == FINDING_LOSS && may_forget && !row->has_split_brain) {
             row->is_forgetful_cache = true;
         } else if (failure) {
             text_append(&row->findings[i], "%s", text_get(&failure->summary));
@@ -90,6 +92,7 @@ void row_take_result(const struct trial *trial, struct try_row *row,
 {
     const struct result_expectation *doubt = find_doubt(result);
     take_writes(row, result);
+    behaviour_take_audit(trial, row, result->audit);
     bool has_finding = take_findings(trial, row, result);
     bool ended_well = row_has_ended_well(row);
     /* A fault without an effect leaves the expectations untested, which is no further news. */

@@ -45,6 +45,8 @@ static void note_known_failures(const struct trial *trial, enum try_fault first,
 {
     for (size_t i = 0; i < trial->row_count; i++) {
         const struct try_row *row = &trial->rows[i];
+        /* A replica that serves its own data can be stale under any fault. */
+        file->basis.is_known[FINDING_STALE_READ] |= row->findings[FINDING_STALE_READ].length > 0;
         if (row->fault != TRY_FINAL_AUDIT && (row->fault < first || row->fault > last))
             continue;
         for (size_t k = 0; k < FINDING_CLASSES; k++)

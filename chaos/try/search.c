@@ -74,7 +74,7 @@ const struct result_expectation *try_find_new(const struct table_basis *basis, c
         run_result_find_failure(result, draft_findings[FINDING_CRASH]);
     if (!failure)
         return NULL;
-    if (basis->is_known[finding])
+    if (expectations_is_known(basis, finding))
         return failure == crash ? find_new_crash(causes, result, crash) : NULL;
     bool follows_known_crash = crash && basis->is_known[FINDING_CRASH];
     return follows_known_crash && causes_is_lack_of_service(failure) ? NULL : failure;
@@ -96,7 +96,7 @@ static bool take_failure(struct searcher *searcher, const struct run_result *res
         searcher->trial->search.known_seeds++;
         return false;
     }
-    for (size_t i = 0; i < FINDING_CLASSES; i++)
+    for (enum finding_class i = 0; i < FINDING_CLASSES; i++)
         searcher->trial->search.has_failed[i] = run_result_find_failure(result, draft_findings[i]);
     searcher->trial->search.seed = result->seed;
     text_append(&searcher->directory, "%s/" TRY_SEARCH_DIRECTORY "/seed-%" PRIu64,
@@ -109,6 +109,7 @@ static bool take_seed(void *context, const struct run_result *result)
     struct searcher *searcher = context;
     struct try_row *row = searcher->row;
     row->writes_checked += number_of(result->audit, "writes_checked");
+    behaviour_take(row, result->audit);
     if (verdict_of_run(result) != VERDICT_FAIL || !take_failure(searcher, result))
         return false;
     row->knows_loss = row->findings[FINDING_LOSS].length > 0;

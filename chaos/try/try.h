@@ -33,6 +33,7 @@ struct try_options {       /* The strings are borrowed. */
     uint64_t search_ns; /* With 0, no search follows the table. */
     struct virtual_options virtual;
     const char *save;
+    bool claims_consensus;
     bool json;
 };
 
@@ -75,7 +76,9 @@ struct try_row {
     bool is_left_out; /* Other rows of its kind have had the same finding. */
     bool knows_loss;
     uint64_t writes_checked, writes_lost;
-    bool is_forgetful_cache;               /* The loss is behaviour, and no finding. */
+    bool is_forgetful_cache; /* The loss is behaviour, and no finding. */
+    bool has_split_brain;
+    bool anomalies[ANOMALY_KINDS];
     struct text findings[FINDING_CLASSES]; /* the summary of each failed expectation */
     struct text again;                     /* the command that repeats them */
     struct text shrinking;                 /* These lines say what is left of a search's faults. */

@@ -147,7 +147,9 @@ static void append_return(const struct try_row *row, struct text *out)
 
 static void append_loss(const struct trial *trial, const struct try_row *row, struct text *out)
 {
-    if (row->knows_loss)
+    if (row->has_split_brain)
+        text_append(out, "split brain");
+    else if (row->knows_loss)
         text_append(out, "%" PRIu64 " of %" PRIu64, row->writes_lost, row->writes_checked);
     else if (row->findings[FINDING_LOSS].length)
         text_append(out, "some");
@@ -202,6 +204,10 @@ void words_append_remark(const struct trial *trial, const struct try_row *row, s
         text_append(out, "%s: %s", label_reason(row), text_get(&row->reason));
         return;
     }
+    if (row->has_split_brain) {
+        text_append(out, "the cluster stayed split after the heal");
+        return;
+    }
     for (size_t i = 0; i < json_array_size(lagging); i++)
         text_append(out, "%s%s", i ? "," : "", json_string_value(json_array_get(lagging, i)));
     if (json_array_size(lagging))
@@ -214,6 +220,8 @@ void words_append_remark(const struct trial *trial, const struct try_row *row, s
         text_append(out, "writes vanish without any fault, so Sever has stopped");
     else if (row == find_first_without_failover(trial))
         text_append(out, "no other node took over in this time; --for sets a longer wait");
+    else
+        behaviour_append_remark(trial, row, out);
 }
 
 void words_append_findings(const struct try_row *row, struct text *out)
@@ -248,6 +256,10 @@ static bool has_never_reacted(const struct trial *trial)
 static const char *describe_minority(const struct trial *trial,
                                      const struct minority_counts *minority)
 {
+    for (size_t i = 0; i < trial->row_count; i++)
+        if (trial->rows[i].has_split_brain && trial->rows[i].state == TRY_FAIL)
+            return "The cluster split into groups that all accept writes and no longer share them. "
+                   "In the terms of CAP, it gave up consistency even after the fault had ended.";
     if (minority->partitions == 0)
         return "No partition was played against a node that gets requests, so this table does not "
                "show what a minority does.";
@@ -295,6 +307,9 @@ void words_append_conclusion(const struct trial *trial, struct text *out)
     if (minority.majority_stops)
         text_append(out, " In %zu partition%s, the other nodes did not fully serve.",
                     minority.majority_stops, minority.majority_stops == 1 ? "" : "s");
+    if (behaviour_suggests_consensus(trial))
+        text_append(out, " Raft and Paxos rule out some of this behaviour. If your store promises "
+                         "the same, add --consensus, which makes it a failure.");
     if (rows_decide(trial) == VERDICT_PASS && !trial->search.totals)
         text_append(
             out, " Even a clean table is no proof, because a few fixed faults rarely hit a race.");

@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "chaos/experiment/expect/optional.h"
 #include "chaos/verdict/causes.h"
 #include "chaos/verdict/verdict.h"
 #include "proxy/base/array.h"
@@ -484,7 +485,7 @@ const struct result_expectation *run_result_find_failure(const struct run_result
 {
     for (size_t i = 0; i < result->expectation_count; i++)
         if (result->expectations[i].verdict == CHECK_FAIL &&
-            (!text || strcmp(text, text_get(&result->expectations[i].text)) == 0))
+            (!text || optional_is_named(text_get(&result->expectations[i].text), text)))
             return &result->expectations[i];
     return NULL;
 }

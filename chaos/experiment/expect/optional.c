@@ -14,6 +14,11 @@ const char *optional_skip_prefix(const char *sentence)
     return strncasecmp(sentence, OPTIONAL_PREFIX, length) == 0 ? sentence + length : sentence;
 }
 
+bool optional_is_named(const char *sentence, const char *name)
+{
+    return strcmp(sentence, name) == 0 || strcmp(optional_skip_prefix(sentence), name) == 0;
+}
+
 bool expectation_is_optional(const struct experiment_expectation *expectation)
 {
     return expectation->text && optional_skip_prefix(expectation->text) != expectation->text;

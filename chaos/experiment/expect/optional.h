@@ -12,6 +12,8 @@ struct experiment_expectation;
 #define OPTIONAL_PREFIX "if tested, "
 
 const char *optional_skip_prefix(const char *sentence);
+/* Returns whether the name is this sentence, with or without its prefix. */
+bool optional_is_named(const char *sentence, const char *name);
 bool expectation_is_optional(const struct experiment_expectation *expectation);
 size_t expectation_count_required(const struct experiment *experiment);
 /* Implies `serves again` (see experiment_imply), which is optional unless `expected` names it. */

@@ -52,6 +52,8 @@ def get(key):
     if port == PORTS[0] or is_stuck.is_set():
         return data.get(key)
     value = ask(PORTS[0], key)
+    if not value and 'caches' in behaviours:
+        return data.get(key)
     if value:
         data[key] = value
     return value

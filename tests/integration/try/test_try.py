@@ -34,6 +34,7 @@ def test_a_healthy_store_gets_a_table_and_keeps_its_files():
     output = run_try(PASS, '--out', 'out', rows=['isolate n2', 'kill all'])
     table = output[output.index('fault  '):].split('\n\n')[0].splitlines()
     assert max(map(len, table)) <= 100
+    assert '--consensus' not in output
     assert 'CAP' in output and 'no proof' in ' '.join(output.split())
     isolation, kill = json.loads(Path('out/try.json').read_text())['rows']
     assert isolation['effect']['affected']['nodes'] == ['n2']
@@ -54,6 +55,18 @@ def test_a_loss_is_a_finding_that_its_command_repeats():
     assert pause['result'] == 'pass'
     assert list(kill['findings']) == [LOSS] and kill['writes_lost'] > 0
     assert f'FAIL     {LOSS}' in sever(FAIL, kill['again'].removeprefix('sever '))
+
+
+def test_stale_reads_are_a_finding_only_with_consensus():
+    write_project('caches')
+    output = run_try(PASS, rows=['isolate n2'])
+    assert 'behaviour: stale reads in 1 row' in output and '--consensus' in output
+    result = run_try(FAIL, '--consensus', '--json', '--save', 'saved', rows=['isolate n2'])
+    assert list(result['rows'][0]['findings']) == ['no stale reads']
+    assert '--consensus' not in result['conclusion']
+    assert 'may fail no stale reads' in Path('saved/random.yaml').read_text()
+    assert 'known' in sever(PASS, 'test saved/partitions.yaml').lower()
+    assert '--write' in run_try(CANNOT_RUN, '--consensus', client=('--check', 'true'))
 
 
 def write_project_with_script(setup):

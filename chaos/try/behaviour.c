@@ -1,0 +1,114 @@
+/* Counts and words what a consensus protocol rules out. Without --consensus, it is no finding.
+ *
+ * 1. A row shows an anomaly if the check after its fault has found one.
+ * 2. What only the final audit of a run has found belongs to the last row of that run. Replicas
+ *    that disagree belong to the first row after which one lacked a write, if there is such a row.
+ * 3. The option is suggested only if it would turn the verdict into a failure, and the store is not
+ *    known to promise less. */
+#include "chaos/try/internal.h"
+
+static const struct {
+    const char *name, *remark;
+} words[ANOMALY_KINDS] = {
+    [ANOMALY_STALE_READ] = {"stale reads", "a read missed an earlier write"},
+    [ANOMALY_LEADER_GAP] = {"a leader without a write",
+                            "the leader lacked an acknowledged write, which reappeared later"},
+    [ANOMALY_DIVERGENCE] = {"replicas that disagree", "the replicas still disagreed at the end"},
+    [ANOMALY_MAJORITY_OUTAGE] = {"a majority that never served",
+                                 "a connected majority did not serve"},
+};
+
+void behaviour_take(struct try_row *row, const json_t *counts)
+{
+    for (enum check_anomaly_kind kind = 0; kind < ANOMALY_KINDS; kind++)
+        row->anomalies[kind] |= number_of(counts, check_anomaly_name(kind)) > 0;
+}
+
+static bool explains(const struct try_row *row, enum check_anomaly_kind kind)
+{
+    if (kind == ANOMALY_DIVERGENCE && json_array_size(json_object_get(row->effect, "lacking")))
+        return true;
+    return row->anomalies[kind];
+}
+
+void behaviour_take_audit(const struct trial *trial, struct try_row *last, const json_t *audit)
+{
+    for (enum check_anomaly_kind kind = 0; kind < ANOMALY_KINDS; kind++) {
+        struct try_row *row = trial->rows;
+        while (row < last && !(row->run == last->run && explains(row, kind)))
+            row++;
+        row->anomalies[kind] |= number_of(audit, check_anomaly_name(kind)) > 0;
+    }
+}
+
+/* The reads of a cache that has forgotten its keys are no further news. */
+static bool shows(const struct trial *trial, const struct try_row *row,
+                  enum check_anomaly_kind kind)
+{
+    if (trial->options.claims_consensus || row->fault == TRY_SCRIPTS || row->is_forgetful_cache)
+        return false;
+    return row->state != TRY_PENDING && row->anomalies[kind];
+}
+
+static size_t count_rows(const struct trial *trial, enum check_anomaly_kind kind)
+{
+    size_t count = 0;
+    for (size_t i = 0; i < trial->row_count; i++)
+        count += shows(trial, &trial->rows[i], kind);
+    return count;
+}
+
+/* An asynchronous replica has stale reads in every row, so one mention is enough. */
+static bool has_mentioned_stale_reads(const struct trial *trial, const struct try_row *row)
+{
+    for (const struct try_row *earlier = trial->rows; earlier < row; earlier++)
+        if (shows(trial, earlier, ANOMALY_STALE_READ))
+            return true;
+    return row_has_stale_reads(row);
+}
+
+void behaviour_append_remark(const struct trial *trial, const struct try_row *row, struct text *out)
+{
+    const char *separator = "";
+    for (enum check_anomaly_kind kind = 0; kind < ANOMALY_KINDS; kind++) {
+        bool is_shown = shows(trial, row, kind) && !row->findings[FINDING_LOSS].length;
+        if (kind == ANOMALY_STALE_READ && has_mentioned_stale_reads(trial, row))
+            is_shown = false;
+        if (!is_shown && !row->findings[FINDING_FIRST_ANOMALY + kind].length)
+            continue;
+        text_append(out, "%s%s", separator, words[kind].remark);
+        separator = "; ";
+    }
+}
+
+void behaviour_append_counts(const struct trial *trial, struct text *out)
+{
+    const char *separator = "; behaviour: ";
+    for (enum check_anomaly_kind kind = 0; kind < ANOMALY_KINDS; kind++) {
+        size_t count = count_rows(trial, kind);
+        if (count == 0)
+            continue;
+        text_append(out, "%s%s in %zu row%s", separator, words[kind].name, count,
+                    count == 1 ? "" : "s");
+        separator = ", ";
+    }
+}
+
+bool behaviour_suggests_consensus(const struct trial *trial)
+{
+    size_t count = 0;
+    if (trial->facts.store.is_asynchronous || trial->facts.store.is_cache)
+        return false;
+    for (enum check_anomaly_kind kind = 0; kind < ANOMALY_KINDS; kind++)
+        count += count_rows(trial, kind);
+    return count > 0 && rows_decide(trial) != VERDICT_FAIL;
+}
+
+json_t *behaviour_encode(const struct trial *trial, const struct try_row *row)
+{
+    json_t *names = json_array();
+    for (enum check_anomaly_kind kind = 0; kind < ANOMALY_KINDS; kind++)
+        if (shows(trial, row, kind))
+            json_array_append_new(names, json_string(check_anomaly_name(kind)));
+    return names;
+}
