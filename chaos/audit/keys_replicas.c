@@ -135,7 +135,7 @@ void keys_report_replicas(const struct keys_search *search)
             findings->stale_replica.reason, sizeof(findings->stale_replica.reason),
             "%.200s had returned other nodes' writes before the faults, but did not do so again",
             text_get(&names));
-    } else if (search->stale) {
+    } else if (search->stale && !findings->keys.split_off) {
         audit_append_names(audit, search->stale, &names);
         snprintf(findings->warning, sizeof(findings->warning), "at the end, %.200s still %s%s",
                  text_get(&names),
