@@ -31,10 +31,16 @@ static struct {
 } failed_rename = {.lock = PTHREAD_MUTEX_INITIALIZER};
 
 static bool had_read_only_fault[VIEW_NODES_MAX];
+static bool wants_renames;
+
+void view_limits_want_renames(void)
+{
+    wants_renames = true;
+}
 
 bool view_limits_intercepts_renames(void)
 {
-    return reach_is_closed() && view_layers_get_limits().lacks_redirects;
+    return (reach_is_closed() || wants_renames) && view_layers_get_limits().lacks_redirects;
 }
 
 void view_limits_note_read_only_fault(size_t node)

@@ -10,8 +10,9 @@
 enum { VIEW_UNKNOWN_NODE = -1, VIEW_NODES_MAX = 64 };
 
 /* Returns whether the renames on localhost go through view_renames.h. A signal can then interrupt
- * them, so only closed clusters take that risk. */
+ * them, so only closed clusters take that risk, and tries that call the second function. */
 bool view_limits_intercepts_renames(void);
+void view_limits_want_renames(void);
 /* Remembers that Sever's own fault has made the node's disk read-only. */
 void view_limits_note_read_only_fault(size_t node);
 /* Remembers that a directory could not be renamed. Any thread may call it. */

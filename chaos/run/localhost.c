@@ -4,9 +4,11 @@
 #include <fcntl.h>
 #include <fts.h>
 #include <libgen.h>
+#include <linux/magic.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/vfs.h>
 #include <unistd.h>
 
 #include "chaos/cluster/local/discovery.h"
@@ -18,6 +20,7 @@
 #include "chaos/process/private_view.h"
 #include "chaos/process/reach.h"
 #include "chaos/process/results_name.h"
+#include "chaos/process/view_limits.h"
 #include "chaos/run/project.h"
 #include "chaos/run/timeline.h"
 #include "proxy/base/file_tree.h"
@@ -88,6 +91,18 @@ static bool has_host_programs(const struct experiment_cluster *cluster)
     return false;
 }
 
+/* The kernel stacks only two overlays, and a node's volume needs one of them. */
+static bool can_cover_commands(const struct run *run)
+{
+    const struct experiment *experiment = &run->context->experiment;
+    bool has_commands = experiment->cluster.client.calibrates;
+    struct statfs project;
+    for (size_t i = 0; i < experiment->probe_count; i++)
+        has_commands |= !experiment->probes[i].client.on_node && !experiment->probes[i].is_ports;
+    return has_commands && statfs(run->file_directory, &project) == 0 &&
+           project.f_type != OVERLAYFS_SUPER_MAGIC;
+}
+
 /* A guest keeps all changes in memory, and a control run has a private view already. */
 static int enter_view_if_needed(const struct run *run, struct error *error)
 {
@@ -96,7 +111,8 @@ static int enter_view_if_needed(const struct run *run, struct error *error)
         private_view_covers(run->file_directory))
         return 0;
     bool protects_files = cluster->is_closed || run->context->options.protects_files;
-    if (cluster->localhost || (protects_files && has_host_programs(cluster)))
+    bool runs_host_programs = has_host_programs(cluster) || can_cover_commands(run);
+    if (cluster->localhost || (protects_files && runs_host_programs))
         return enter_view(run, PROTECT_USER_FILES, error);
     return cluster->is_closed && !reach_is_closed() ? enter_view(run, PROTECT_SOCKETS, error) : 0;
 }
@@ -106,6 +122,8 @@ int run_enter_fresh_project(const struct run *run, struct error *error)
     const struct experiment_localhost *own = run->context->experiment.cluster.localhost;
     if (run->context->options.wrap)
         return 0;
+    if (run->context->experiment.cluster.rehearses)
+        view_limits_want_renames();
     int code = enter_view_if_needed(run, error);
     int root = open(run->file_directory, O_PATH | O_DIRECTORY | O_CLOEXEC);
     for (size_t i = 0; code == 0 && own && i < own->fresh.count; i++)
@@ -118,6 +136,8 @@ int run_enter_fresh_project(const struct run *run, struct error *error)
 
 int run_enter_guarded_project(const struct run *run, bool is_offline, struct error *error)
 {
+    if (!is_offline)
+        view_limits_want_renames();
     return enter_view(run, is_offline ? PROTECT_SERVICES : PROTECT_SYSTEM_DATA, error)
                ?: run_enter_fresh_project(run, error);
 }

@@ -2,11 +2,12 @@
 
 import json
 import os
+import subprocess
 from pathlib import Path
 
 import oci
 import yaml
-from harness import PASS, sever, wait_until
+from harness import PASS, also_as_nobody, sever, wait_until
 from localhost import ctl, screen, wrap
 from test_compose import setup_function, write_stack  # noqa: F401
 
@@ -18,10 +19,13 @@ def play(*options):
                  "compose.yaml")
 
 
-def test_a_check_reaches_a_published_port():
+@also_as_nobody
+def test_a_check_reaches_a_published_port_and_changes_no_file():
     write_stack("exec busybox httpd -f -p 7000 -h /shared", healthcheck={"disable": True},
                 ports=[{"target": 7000, "published": "8080"}])
-    play("--check", "curl localhost:8080/greeting | grep hello")
+    play("--check", "curl localhost:8080/greeting | grep hello >page")
+    is_on_overlay = subprocess.check_output(["stat", "-fc%T", "."]) == b"overlayfs\n"
+    assert Path("page").exists() == is_on_overlay
     assert yaml.safe_load(Path("out/run-1.yaml").read_text())["probes"]["check"]["nodes"] == ["web"]
 
 
