@@ -14,13 +14,14 @@ static const struct kind {
     const char *names;          /* as in the key `faults` */
     enum try_fault first, last; /* the rows that vouch for it */
     bool needs_writes;
+    bool is_in_schedules; /* The compound rows that contain it vouch for it too. */
 } kinds[] = {
-    {"partition", TRY_ISOLATE, TRY_ONE_WAY, false},
-    {"pause", TRY_PAUSE, TRY_PAUSE, false},
-    {"kill", TRY_KILL_ALL, TRY_KILL_ALL, false},
-    {"delay, loss", TRY_SLOW_NETWORK, TRY_SLOW_NETWORK, true},
-    {"power-off", TRY_POWER, TRY_POWER, false},
-    {"compound", TRY_FIRST_SCHEDULE, TRY_LAST_SCHEDULE, true},
+    {"partition", TRY_ISOLATE, TRY_ONE_WAY, false, true},
+    {"pause", TRY_PAUSE, TRY_PAUSE, false, false},
+    {"kill", TRY_KILL_ALL, TRY_KILL_ALL, false, true},
+    {"delay, loss", TRY_SLOW_NETWORK, TRY_SLOW_NETWORK, true, false},
+    {"power-off", TRY_POWER, TRY_POWER, false, true},
+    {"compound", TRY_FIRST_SCHEDULE, TRY_LAST_SCHEDULE, true, false},
 };
 enum { KINDS = sizeof(kinds) / sizeof(kinds[0]) };
 
@@ -34,14 +35,21 @@ static enum severity find_severity(enum try_fault fault)
     return plan_restarts_nodes(fault) ? LOSES_MEMORY : KEEPS_MEMORY;
 }
 
+static bool vouches_for(enum try_fault fault, const struct kind *kind)
+{
+    enum severity severity = find_severity(kind->first);
+    if (kind->is_in_schedules && compound_rows_schedule(fault))
+        return severity == KEEPS_MEMORY || severity == find_severity(fault);
+    return fault >= kind->first && fault <= kind->last;
+}
+
 static bool is_drawn(const struct trial *trial, const struct kind *kind, enum severity limit)
 {
     if (find_severity(kind->first) > limit || (kind->needs_writes && !plan_checks_writes(trial)))
         return false;
     for (size_t i = 0; i < trial->row_count; i++) {
         const struct try_row *row = &trial->rows[i];
-        bool is_of_kind = row->fault >= kind->first && row->fault <= kind->last;
-        if (is_of_kind && (row->state == TRY_PASS || row->state == TRY_FAIL))
+        if (vouches_for(row->fault, kind) && (row->state == TRY_PASS || row->state == TRY_FAIL))
             return true;
     }
     return false;

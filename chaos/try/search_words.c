@@ -24,9 +24,9 @@ void search_words_append_shrinking(const struct try_search *search, struct text 
     const json_t *shrunk = search->shrunk, *steps = json_object_get(shrunk, "timeline");
     uint64_t before = number_of(json_object_get(shrunk, "before"), "faults");
     uint64_t after = number_of(json_object_get(shrunk, "after"), "faults");
-    if (!*string_of(shrunk, "file") || after == before) {
-        text_append(out, "No fault could be removed in the time for shrinking. To go on, give the "
-                         "seed's directory to sever shrink.\n");
+    if (!*string_of(shrunk, "file")) {
+        text_append(out, "Shrinking ended before the failure had occurred again. To try longer, "
+                         "give the seed's directory to sever shrink.\n");
         return;
     }
     text_append(out, "Shrinking has kept %" PRIu64 " of %" PRIu64 " faults.", after, before);
@@ -35,6 +35,8 @@ void search_words_append_shrinking(const struct try_search *search, struct text 
     else if (number_of(shrunk, "repetitions"))
         text_append(out, " They failed in %" PRIu64 " of %" PRIu64 " runs.",
                     number_of(shrunk, "failures"), number_of(shrunk, "repetitions"));
+    if (json_is_false(json_object_get(shrunk, "complete")))
+        text_append(out, " With more time, sever shrink may remove more.");
     text_append(out, "\n");
     for (size_t i = 0; json_array_size(steps) <= STEPS_SHOWN_MAX && i < json_array_size(steps); i++)
         text_append(out, "%s\n", json_text(json_array_get(steps, i)));

@@ -8,7 +8,7 @@ from fixture import ENV, SEVER, GuestTest, write
 class Try(GuestTest):
     def test_a_finding_of_the_table_repeats_exactly(self):
         write(self.project / "start.sh",
-              "raftkv --id n1 -p 7001 --data data --bug ack-before-fsync\n")
+              f"{SEVER.parent}/raftkv --id n1 -p 7001 --data data --bug ack-before-fsync\n")
         done = subprocess.run([SEVER, "try", "--virtual", "--json", "--only", "power-off all",
                                "--out", self.top / "try", "--", "sh", "start.sh"],
                               cwd=self.project, env=ENV, stdout=subprocess.PIPE, text=True)

@@ -49,6 +49,7 @@ void virtual_lessons_take(int directory_fd, const char *run, struct run_lessons 
     int fd = openat(directory_fd, text_get(&path), O_RDONLY | O_NOFOLLOW | O_CLOEXEC);
     if (fd >= 0 && read(fd, &learned, sizeof(learned)) == sizeof(learned)) {
         add_reactions(&lessons->reactions, &learned.lessons.reactions);
+        learned.lessons.shows_leader |= lessons->shows_leader;
         *lessons = learned.lessons;
         *watch = learned.watch;
         unlinkat(directory_fd, text_get(&path), 0);
