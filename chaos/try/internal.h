@@ -77,7 +77,7 @@ int random_save(const struct trial *trial, struct draft_secrets *secrets, struct
 #define TRY_FOUND_NAME "found"
 #define TRY_FOUND_FILE TRY_FOUND_NAME ".yaml"
 
-/* Returns a seed's failure of this class if it is new, or NULL. `causes` has the table's crashes. */
+/* Returns a seed's failure of this class if it is new, or NULL. `causes` are the table's. */
 const struct result_expectation *try_find_new(const struct table_basis *basis, const json_t *causes,
                                               const struct run_result *result,
                                               enum finding_class finding);

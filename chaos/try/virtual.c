@@ -9,10 +9,10 @@
 
 int try_check_virtual(const struct virtual_options *options, struct error *error)
 {
-    const struct run_options run = {.mode = options->is_requested ? CLUSTER_MODE_VIRTUAL
-                                                                  : CLUSTER_MODE_REAL,
-                                    .virtual = *options};
-    return run_virtual_check(&(struct experiment){0}, &run, error);
+    const struct experiment experiment = {.virtual.enabled = options->is_requested};
+    struct run_options run = {.virtual = *options};
+    return run_virtual_merge_options(&experiment, &run, error)
+               ?: run_virtual_check(&experiment, &run, error);
 }
 
 int try_use_virtual_time(struct trial *trial, struct error *error)
