@@ -114,7 +114,7 @@ static struct experiment_step *add_power_loss(struct builder *self, node_set nod
     struct experiment_step *step =
         add_step(self, EXPERIMENT_POWER_OFF, self->setting->shares_disk ? 0 : nodes);
     step->disk = (struct disk_fault){.kind = DISK_POWER_OFF, .torn = tears};
-    if (tears)
+    if (tears && self->setting->can_aim)
         step->disk.aim = (struct disk_aim){.during = DISK_SYNC, .within_ns = SYNC_WAIT_NS};
     return step;
 }

@@ -71,6 +71,7 @@ struct compound_setting {
     uint64_t at_ns;
     uint64_t limit_ns; /* Each stage waits this long, and longer for many writes. */
     bool knows_leader, can_read_back;
+    bool can_aim;     /* A power loss can wait for a sync, which it cannot in the simulator. */
     bool shares_disk; /* A power loss has to hit all nodes. */
 };
 

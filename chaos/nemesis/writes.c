@@ -166,11 +166,15 @@ int writes_follow(struct nemesis *nemesis, struct error *error)
     if (!nemesis->takeover.awaits_writes)
         return 0;
     while (find_due_wait(nemesis, nemesis->records[nemesis->played].step->at_ns, &index)) {
+        int code =
+            has_writes(&nemesis->records[index]) ? nemesis_look_for_proof(nemesis, error) : 0;
+        if (code < 0)
+            return code;
         if (!is_over(nemesis, index)) {
             restart_returned_nodes(nemesis, nemesis->records[index].writes.affected);
             return 0;
         }
-        int code = end_wait(nemesis, &nemesis->records[index], error);
+        code = end_wait(nemesis, &nemesis->records[index], error);
         if (code < 0)
             return code;
     }

@@ -1,8 +1,9 @@
 /* Plans and describes the rows with compound faults (chaos/nemesis/compound.h).
  *
  * 1. They need a store with at least three voters, and come last.
- * 2. A whole table has them only if the others served in each isolation, and if the measured pace lets
- *    them end within about two minutes. Otherwise one row says why they were left out.
+ * 2. A whole table has them only if the others served in each isolation. At the measured pace, they
+ *    must also end within about two minutes, if need be without the longest. Otherwise one row says
+ *    why they were left out.
  * 3. A schedule with restarts or power losses needs a clean result of the simple row for that fault.
  *    It would only show the same defect again.
  * 4. --only plays them regardless of rules 2 and 3, unless their faults are impossible. */
@@ -13,7 +14,7 @@
 #include "chaos/try/internal.h"
 #include "proxy/base/minmax.h"
 
-#define BUDGET_NS (130 * NS_PER_S)
+#define BUDGET_NS (110 * NS_PER_S)
 #define STAGE_LIMIT_NS (30 * NS_PER_S)
 enum { VOTERS_MIN = 3, READS_PER_WRITE = 2 };
 
@@ -137,21 +138,47 @@ static uint64_t find_mean_failover_ns(const struct trial *trial)
     return count ? sum_ns / count : 0;
 }
 
-static uint64_t estimate_length_ns(const struct trial *trial, const struct pace_limits *pace)
+static uint64_t estimate_row_ns(const struct trial *trial, enum try_fault fault,
+                                const struct pace_limits *pace)
 {
-    uint64_t failover_ns = find_mean_failover_ns(trial), length_ns = 0;
+    const struct compound_schedule *schedule = compound_rows_schedule(fault);
+    uint64_t failover_ns = find_mean_failover_ns(trial);
     uint64_t back_ns = number_of(find_row(trial, TRY_KILL_ALL)->effect, "back_after_ns");
     uint64_t restart_ns = back_ns - min_uint64(back_ns, failover_ns);
     uint64_t write_ns = max_uint64(pace->cluster_interval_ns, pace->machine_interval_ns) / 2 +
                         READS_PER_WRITE * pace->latency_ns;
-    for (enum try_fault fault = TRY_FIRST_SCHEDULE; fault <= TRY_LAST_SCHEDULE; fault++) {
-        const struct compound_schedule *schedule = compound_rows_schedule(fault);
-        if (plan_loses_power(fault) && find_row(trial, TRY_POWER)->state != TRY_PASS)
-            continue;
-        length_ns += schedule->elections * failover_ns + schedule->restarts * restart_ns;
-        length_ns += compound_count_writes(schedule) * write_ns;
+    if (plan_loses_power(fault) && find_row(trial, TRY_POWER)->state != TRY_PASS)
+        return 0;
+    return schedule->elections * failover_ns + schedule->restarts * restart_ns +
+           compound_count_writes(schedule) * write_ns;
+}
+
+static void leave_out_for_length(struct try_row *row, uint64_t length_ns)
+{
+    row->state = TRY_SKIPPED;
+    row->is_left_out = true;
+    text_clear(&row->reason);
+    text_append(&row->reason, "this would take about %" PRIu64 " s; --only '%s' plays it",
+                length_ns / NS_PER_S / 10 * 10, text_get(&row->name));
+}
+
+static void expand_within_budget(struct trial *trial, const struct pace_limits *pace)
+{
+    size_t first = trial->row_count - 1, longest = 0;
+    uint64_t lengths_ns[COMPOUND_SCHEDULES], sum_ns = 0;
+    for (size_t i = 0; i < COMPOUND_SCHEDULES; i++) {
+        lengths_ns[i] = estimate_row_ns(trial, (enum try_fault)(TRY_FIRST_SCHEDULE + i), pace);
+        sum_ns += lengths_ns[i];
+        longest = lengths_ns[i] > lengths_ns[longest] ? i : longest;
     }
-    return length_ns;
+    if (sum_ns - lengths_ns[longest] > BUDGET_NS) {
+        leave_out_for_length(&trial->rows[first], sum_ns);
+        return;
+    }
+    plan_free_row(&trial->rows[--trial->row_count]);
+    add_schedules(trial);
+    if (sum_ns > BUDGET_NS)
+        leave_out_for_length(&trial->rows[first + longest], lengths_ns[longest]);
 }
 
 void compound_rows_decide(struct trial *trial, const struct run_lessons *lessons)
@@ -162,21 +189,13 @@ void compound_rows_decide(struct trial *trial, const struct run_lessons *lessons
         return;
     if (awaits_other_rows(trial) || row_may_be_repeat(trial, row))
         return;
-    uint64_t length_ns = estimate_length_ns(trial, &lessons->rehearsal.results[0].limits);
-    if (has_failover(trial) && length_ns <= BUDGET_NS) {
-        plan_free_row(row);
-        trial->row_count--;
-        add_schedules(trial);
+    if (has_failover(trial)) {
+        expand_within_budget(trial, &lessons->rehearsal.results[0].limits);
         return;
     }
     row->state = TRY_SKIPPED;
     row->is_left_out = true;
-    if (has_failover(trial))
-        text_append(&row->reason, "these rows would take %" PRIu64 " s",
-                    length_ns / NS_PER_S / 10 * 10);
-    else
-        text_append(&row->reason, "these rows need a failover");
-    text_append(&row->reason, "; --only compound plays them");
+    text_append(&row->reason, "these rows need a failover; --only compound plays them");
 }
 
 /* ---- the steps ------------------------------------------------------------------------------- */
@@ -215,6 +234,7 @@ void compound_rows_add_steps(const struct trial *trial, enum try_fault fault,
         .limit_ns = max_uint64(trial->options.partition_ns ?: usual_ns, STAGE_LIMIT_NS),
         .knows_leader = trial->shows_leader,
         .can_read_back = strcmp(workload, "unique-keys") == 0,
+        .can_aim = true,
         .shares_disk = shares_disk(&trial->facts)};
     setting.voter_count = list_cast(&trial->facts, setting.voters);
     size_t count = compound_make_steps(compound_rows_schedule(fault), &setting, steps);

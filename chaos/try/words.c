@@ -261,7 +261,8 @@ static const char *describe_minority(const struct trial *trial,
             return "The cluster split into groups that all accept writes and no longer share them. "
                    "In the terms of CAP, it gave up consistency even after the fault had ended.";
     if (minority->partitions == 0)
-        return "No partition was played against a node that gets requests, so this table does not "
+        return "No long partition was played against a node that gets requests, so this table does "
+               "not "
                "show what a minority does.";
     if (minority->shutdowns == minority->partitions && !minority->losses)
         return "The minority shut down. In the terms of CAP, it gave up availability (CP).";

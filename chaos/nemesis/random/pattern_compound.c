@@ -60,6 +60,7 @@ static struct compound_setting draw_setting(struct generator *generator)
         .limit_ns = max_uint64(LIMIT_MIN_NS, LIMIT_INTERVALS * generator->options->interval_ns),
         .knows_leader = writes_find_leader(nemesis) != SELECT_NO_LEADER,
         .can_read_back = experiment_can_read_back(experiment) && nemesis->setup.events.on_writes,
+        .can_aim = nemesis->cluster->aim_disk != NULL,
         .shares_disk = shared_data_nodes(&experiment->cluster) != 0};
     for (node_set left = generator->voters, one; left; left &= ~one) {
         one = generator_draw_one(generator, left);

@@ -219,7 +219,8 @@ static void compound_rows_need_a_quick_failover_and_clean_simple_rows(void **sta
     } cases[] = {
         {"serve", 1, TRY_PASS, COMPOUND_SCHEDULES, ""},
         {"serve", 1, TRY_FAIL, COMPOUND_FIRST_POWER_LOSS, "'power-off all' was not clean"},
-        {"serve", 20, TRY_PASS, 0, " s; --only compound"},
+        {"serve", 20, TRY_PASS, 0, " s; --only 'compound'"},
+        {"serve", 6, TRY_PASS, COMPOUND_SCHEDULES - 1, ""},
         {"block", 0, TRY_PASS, 0, "need a failover; --only compound"},
     };
     (void)state;
