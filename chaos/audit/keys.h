@@ -84,7 +84,7 @@ void keys_select_overwrites(const struct audit *audit, struct hash_table *overwr
 
 /* Returns whether this node has acknowledged a new key. */
 bool keys_write_on(struct keys_search *search, size_t node, unsigned key);
-/* Returns whether the node has returned a value of this key, other than the first of a pair. */
+/* Returns whether the node has returned a value of this key, and not one that a pair replaces. */
 bool keys_read(struct keys_search *search, size_t node, unsigned key,
                struct history_operation *read);
 /* Returns whether a node has acknowledged the write, and otherwise sets `outage`. */

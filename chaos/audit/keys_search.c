@@ -118,7 +118,11 @@ static size_t collect_writes(struct keys_search *search)
         write.overwrite =
             (enum keys_overwrite)hash_table_get(&overwrites, operation->value, KEYS_NO_OVERWRITE);
         write.is_suspect = notes && hash_table_get(&notes->suspects, operation->value, 0);
-        if (unique_keys_version(operation->value) == 0 || write.overwrite)
+        /* A pair whose overwrite cannot be checked must still have one of its values. */
+        unsigned version = unique_keys_version(operation->value);
+        bool is_unpaired = version == UNIQUE_KEYS_PAIR_FIRST &&
+                           !hash_table_get(&overwrites, operation->value + 1, KEYS_NO_OVERWRITE);
+        if (version == 0 || is_unpaired || write.overwrite)
             search->writes[count++] = write;
         else if (!is_insert_only && !unique_keys_is_paired(operation->value))
             note_hot_key(search, operation);
@@ -267,6 +271,16 @@ static bool send_request(struct keys_search *search, size_t node,
     return is_answered;
 }
 
+static bool is_replaced(const struct keys_search *search, int64_t value)
+{
+    if (unique_keys_version(value) != UNIQUE_KEYS_PAIR_FIRST)
+        return false;
+    for (size_t i = 0; i < search->count; i++)
+        if (search->writes[i].overwrite && search->writes[i].operation->value == value + 1)
+            return true;
+    return false;
+}
+
 bool keys_read(struct keys_search *search, size_t node, unsigned key,
                struct history_operation *read)
 {
@@ -286,7 +300,7 @@ bool keys_read(struct keys_search *search, size_t node, unsigned key,
                     (is_overwritten || unique_keys_version(read->value) == 0);
     if (has_value && is_valid) {
         search->serving |= node_set_of(node);
-        bool is_older = unique_keys_version(read->value) == UNIQUE_KEYS_PAIR_FIRST;
+        bool is_older = is_replaced(search, read->value);
         search->has_read_older |= is_older;
         return !is_older;
     }
@@ -346,7 +360,7 @@ enum keys_state keys_find(struct keys_search *search, unsigned key)
         if (keys_read(search, node, key, &read)) {
             search->reader = node;
             unsigned version = unique_keys_version(read.value);
-            if (version && version != UNIQUE_KEYS_PAIR_SECOND) {
+            if (version == 1 || version == UNIQUE_KEYS_PAIR_REWRITE) {
                 search->has_read_rewrite = true;
                 return KEYS_MISSING;
             }
@@ -558,7 +572,8 @@ bool keys_rewrite(struct keys_search *search, struct keys_write *write)
         if (is_returned(write->state) || search->has_read_rewrite)
             return true;
         keys_write_version(search, search->rewritten_key,
-                           write->overwrite ? UNIQUE_KEYS_PAIR_REWRITE : 1);
+                           unique_keys_is_paired(write->operation->value) ? UNIQUE_KEYS_PAIR_REWRITE
+                                                                          : 1);
         error_set(&search->outage, -EAGAIN, "the key %s could not be written and read on any node",
                   write->operation->key);
     } while (retry_soon(search, search->audit->deadline_ns));

@@ -295,8 +295,8 @@ def has_declined_transfer(run):
 
 
 def lacks_data_for_good(run):
-    if run.cell.workload == 'unique-keys':  # The first three keys are overwritten.
-        return any(each.wrote[0][0] > 3 for each in run.lost_writes())
+    if run.cell.workload == 'unique-keys':  # Only version 0 is never overwritten.
+        return any(int(each.wrote[0][1]) % 100000 == 0 for each in run.lost_writes())
     if run.cell.workload in ('register', 'rw-register'):
         # A later write may have repaired the key, so this looks at the reads after the workload.
         return run.shows(*LOSING) and any(is_stale(run, each, 0) for each in run.answered

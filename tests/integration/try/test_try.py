@@ -65,7 +65,7 @@ def test_stale_reads_are_a_finding_only_with_consensus():
     assert list(result['rows'][0]['findings']) == ['no stale reads']
     assert '--consensus' not in result['conclusion']
     assert 'may fail no stale reads' in Path('saved/random.yaml').read_text()
-    assert 'known' in sever(PASS, 'test saved/partitions.yaml').lower()
+    assert 'EXPECTED FAIL' in sever(PASS, 'test saved/partitions.yaml')
     assert '--write' in run_try(CANNOT_RUN, '--consensus', client=('--check', 'true'))
 
 

@@ -142,6 +142,14 @@ static void grant_twice(void)
     "2 > write k1 1", "2 < write k1 1", "2 > write k1 2", "2 < write k1 2", "1 > read k1 null",    \
         "1 < read k1 1"
 
+static void find_anomalies(void)
+{
+    run.audit.keys.is_audited = true;
+    for (size_t kind = 0; kind < ANOMALY_KINDS; kind++)
+        run.audit.keys.anomalies[kind] =
+            (struct check_anomaly){.count = 1, .node = 1, .at_ns = MS(13000 + kind)};
+}
+
 static const struct scenario {
     const char *node;
     uint64_t at_ms;
@@ -151,6 +159,10 @@ static const struct scenario {
     int64_t final[2];
 } scenarios[EXPERIMENT_EXPECTATIONS] = {
     [EXPECT_LINEARIZABLE] = {"n1", 13500, .lines = {STALE_READ}},
+    [EXPECT_FRESH_READS] = {"n2", 13000, .prepare = find_anomalies},
+    [EXPECT_COMPLETE_LEADER] = {"n2", 13001, .prepare = find_anomalies},
+    [EXPECT_AGREEMENT] = {"n2", 13002, .prepare = find_anomalies},
+    [EXPECT_MAJORITY_SERVES] = {"n2", 13003, .prepare = find_anomalies},
     [EXPECT_BEHIND] = {"n1", 13500, .lines = {STALE_READ}},
     [EXPECT_TRANSACTIONS] = {"n1", 13500, .expectation.model = "strict-serializable",
                              .lines = {STALE_READ}},
