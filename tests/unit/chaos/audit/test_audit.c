@@ -368,7 +368,7 @@ static void audit_scenario(void **state)
                                                        find_exits,
                                                        find_leaders,
                                                        serve,
-                                                       serve_probe,
+                                                       .probe = serve_probe,
                                                        .responds = responds,
                                                        .read_statuses = read_statuses,
                                                        .find_failures = find_failures};
