@@ -3,14 +3,15 @@
  *
  * Theory of operation
  *
- * A schedule has three actors, of which A leads at first. Each stage hits one of them, and lasts until
- * the other two have acknowledged some writes (writes.h). If two stages in a row hit different actors,
- * only the third has all writes, so only that one can win the election. Every schedule ends in that way,
- * and reads the data back from the actor that it has harmed. If nothing shows who leads, two such stages
- * first make A the leader.
+ * A schedule has three actors, of which A leads at first. Each stage hits one of them, and lasts
+ * until the other two have acknowledged some writes (writes.h). If two stages in a row hit
+ * different actors, only the third has all writes, so only that one can win the election. Every
+ * schedule ends in that way, and reads the data back from the actor that it has harmed. If nothing
+ * shows who leads, two such stages first make A the leader.
  *
- * A larger cluster has two groups of partners, which fill each stage up to the largest minority in turn.
- * The stages become ordinary steps, whose key `leader` gives the actors' parts to the right nodes (roles.h). */
+ * A larger cluster has two groups of partners, which fill each stage up to the largest minority in
+ * turn. The stages become ordinary steps, whose key `leader` gives the actors' parts to the right
+ * nodes (roles.h). */
 #ifndef SEVER_CHAOS_NEMESIS_COMPOUND_H
 #define SEVER_CHAOS_NEMESIS_COMPOUND_H
 
@@ -75,8 +76,8 @@ struct compound_setting {
     bool shares_disk; /* A power loss has to hit all nodes. */
 };
 
-/* Makes the steps, which the caller frees with experiment_free_step, and returns their number. It advances
- * `at_ns` to their end, and `first` to the voter that then leads. */
+/* Makes the steps, which the caller frees with experiment_free_step, and returns their number. It
+ * advances `at_ns` to their end, and `first` to the voter that then leads. */
 size_t compound_make_steps(const struct compound_schedule *schedule,
                            struct compound_setting *setting,
                            struct experiment_step steps[COMPOUND_STEPS_MAX]);

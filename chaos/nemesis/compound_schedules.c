@@ -2,7 +2,8 @@
 #include "chaos/nemesis/compound.h"
 
 const struct compound_schedule compound_schedules[COMPOUND_SCHEDULES] = {
-    /* A node wins an election without the latest writes, or a deposed leader still answers reads. */
+    /* A node wins an election without the latest writes, or a deposed leader still answers
+     * reads. */
     {"stale follower returns", "stale-follower", .elections = 2,
      .stages =
          {
@@ -10,7 +11,8 @@ const struct compound_schedule compound_schedules[COMPOUND_SCHEDULES] = {
              {STAGE_ISOLATE, ACTOR_A, .writes = COMPOUND_READ_BACK},
              {STAGE_ISOLATE, ACTOR_C, .writes = COMPOUND_READ_BACK, .leader = ACTOR_C},
          }},
-    /* Writes pile up in the log of an isolated leader, and a vote prefers that longer log to a newer one. */
+    /* Writes pile up in the log of an isolated leader, and a vote prefers that longer log to a
+     * newer one. */
     {"chase the leader", "chase", .elections = 5,
      .stages =
          {
@@ -55,7 +57,8 @@ const struct compound_schedule compound_schedules[COMPOUND_SCHEDULES] = {
              {STAGE_MUTE, ACTOR_B, .writes = 2, .leader = ACTOR_B},
              {STAGE_ISOLATE, ACTOR_C, .writes = COMPOUND_READ_BACK, .leader = ACTOR_C},
          }},
-    /* A node confirms a write before it has synced it. B is first a follower, and then the leader. */
+    /* A node confirms a write before it has synced it. B is first a follower, and then the
+     * leader. */
     {"majority loses power", "majority-power", .elections = 2, .restarts = 2,
      .stages =
          {

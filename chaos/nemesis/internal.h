@@ -79,7 +79,8 @@ struct nemesis_writes {
     node_set latest;    /* This node has acknowledged the write that was sent last. */
     uint64_t latest_ns; /* when that write was sent */
     unsigned changes;   /* how often `latest` has changed before the first step */
-    size_t open_count;  /* the number of records in the state WRITES_AWAITED */
+    uint64_t poll_ns;
+    size_t open_count; /* the number of records in the state WRITES_AWAITED */
 };
 
 struct nemesis {

@@ -135,6 +135,15 @@ static bool follows_start(const struct nemesis_record *records, size_t index)
     return index > 0 && step->disk.aim.during && records[index - 1].step->at_ns == step->at_ns;
 }
 
+static bool shares_instant(const struct nemesis_record *records, size_t index,
+                           bool has_simulated_time)
+{
+    if (writes_find_adjoining(records, index))
+        return true;
+    return !has_simulated_time &&
+           (follows_trigger(records, index) || follows_start(records, index));
+}
+
 /* Returns the planned length of a fault if the run ended before the step that ends it, or 0. */
 static uint64_t find_planned_length(const struct nemesis_record *records, size_t count,
                                     size_t index)
@@ -177,10 +186,7 @@ void replay_timeline(const struct nemesis_record *records, size_t record_count, 
         }
         uint64_t at_ns = time_of(record, start_ns + record->halted_ns, has_simulated_time);
         at_ns = at_ns > aimed_ns ? at_ns - aimed_ns : 0;
-        if (!has_simulated_time &&
-            (follows_trigger(records, played) || follows_start(records, played)))
-            at_ns = last_ns;
-        if (writes_find_adjoining(records, played))
+        if (shares_instant(records, played, has_simulated_time))
             at_ns = last_ns;
         /* A check of the leader must go to whichever node leads in the replay. */
         steps[played] = record->is_skipped || step_is_check(record->step->action) ? *record->step

@@ -367,7 +367,7 @@ static int begin_first(struct nemesis *nemesis, uint64_t *next_ns, struct error 
 /* Begins all steps that can begin now, and lowers *next_ns to the time of the next overtaking. */
 static int begin_steps(struct nemesis *nemesis, uint64_t *next_ns, struct error *error)
 {
-    int code = writes_follow(nemesis, error);
+    int code = writes_follow(nemesis, next_ns, error);
     if (code < 0)
         return code;
     takeover_follow(nemesis, next_ns);

@@ -5,6 +5,7 @@
 #include "chaos/experiment/experiment.h"
 #include "chaos/nemesis/external.h"
 #include "chaos/nemesis/internal.h"
+#include "proxy/base/minmax.h"
 #include "proxy/base/monotonic.h"
 
 #define PROOF_WAIT_NS (10 * NS_PER_S) /* TCP may still be backing off from an earlier cut. */
@@ -114,6 +115,7 @@ bool writes_halt_at(struct nemesis *nemesis, uint64_t at_ns)
     if (is_ending || !find_due_wait(nemesis, at_ns, &(size_t){0}))
         return false;
     takeover_set_halt(nemesis, &nemesis->takeover.awaits_writes, true);
+    nemesis->writes.poll_ns = nemesis_now(nemesis) + NEMESIS_TICK_NS;
     return true;
 }
 
@@ -160,14 +162,11 @@ static void restart_returned_nodes(struct nemesis *nemesis, node_set affected)
             external_note_return(nemesis, node);
 }
 
-int writes_follow(struct nemesis *nemesis, struct error *error)
+static int poll_waits(struct nemesis *nemesis, struct error *error)
 {
     size_t index;
-    if (!nemesis->takeover.awaits_writes)
-        return 0;
     while (find_due_wait(nemesis, nemesis->records[nemesis->played].step->at_ns, &index)) {
-        int code =
-            has_writes(&nemesis->records[index]) ? nemesis_look_for_proof(nemesis, error) : 0;
+        int code = nemesis_look_for_proof(nemesis, error);
         if (code < 0)
             return code;
         if (!is_over(nemesis, index)) {
@@ -180,4 +179,19 @@ int writes_follow(struct nemesis *nemesis, struct error *error)
     }
     takeover_set_halt(nemesis, &nemesis->takeover.awaits_writes, false);
     return 0;
+}
+
+/* The random nemesis takes extra turns. The polls have their own times, so that a simulated replay
+ * ends each wait at the same instant. */
+int writes_follow(struct nemesis *nemesis, uint64_t *next_ns, struct error *error)
+{
+    struct nemesis_writes *writes = &nemesis->writes;
+    if (!nemesis->takeover.awaits_writes)
+        return 0;
+    if (nemesis_now(nemesis) < writes->poll_ns) {
+        *next_ns = min_uint64(*next_ns, writes->poll_ns);
+        return 0;
+    }
+    writes->poll_ns = nemesis_now(nemesis) + NEMESIS_TICK_NS;
+    return poll_waits(nemesis, error);
 }

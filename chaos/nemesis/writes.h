@@ -17,13 +17,15 @@
 
 /* Reports that the node has acknowledged a write, which was sent at this time. */
 void writes_note(struct nemesis *nemesis, size_t node, uint64_t invoke_ns);
-/* Returns how many more writes the active faults need, which is at least 1 while any of them waits. */
+/* Returns how many more writes the active faults need, which is at least 1 while any of them
+ * waits. */
 unsigned writes_count_wanted(const struct nemesis *nemesis);
 /* Returns whether roles or writes can show which node leads. */
 bool writes_can_find_leader(const struct nemesis *nemesis);
 /* Returns the leader according to the roles or else the writes, or SELECT_NO_LEADER. */
 int writes_find_leader(const struct nemesis *nemesis);
-/* Returns the fault with a wait for writes that has ended at the instant of this record, before it, or NULL. */
+/* Returns the fault with a wait for writes that has ended at the instant of this record, before it,
+ * or NULL. */
 const struct nemesis_record *writes_find_adjoining(const struct nemesis_record *records,
                                                    size_t index);
 
@@ -33,7 +35,7 @@ const struct nemesis_record *writes_find_adjoining(const struct nemesis_record *
 void writes_expect(struct nemesis *nemesis, size_t index, node_set affected);
 /* Halts the timeline and returns true, if a fault that still waits would end by this time. */
 bool writes_halt_at(struct nemesis *nemesis, uint64_t at_ns);
-/* Ends such a halt when its wait is over. */
-int writes_follow(struct nemesis *nemesis, struct error *error);
+/* Ends such a halt when its wait is over, or lowers *next_ns to the time of the next poll. */
+int writes_follow(struct nemesis *nemesis, uint64_t *next_ns, struct error *error);
 
 #endif

@@ -116,7 +116,8 @@ static json_t *encode_exits(const struct run *run, const struct episode *episode
     return list;
 }
 
-/* Sets `steps`, and `no_effect` unless one of them has had an effect. A compound fault needs all. */
+/* Sets `steps`, and `no_effect` unless one of them has had an effect. A compound fault needs
+ * all. */
 static void encode_steps(const struct run *run, const struct episode *episode, json_t *entry)
 {
     size_t count;

@@ -4,8 +4,8 @@
  * 2. A whole table has them only if the others served in each isolation. At the measured pace, they
  *    must also end within about two minutes, if need be without the longest. Otherwise one row says
  *    why they were left out.
- * 3. A schedule with restarts or power losses needs a clean result of the simple row for that fault.
- *    It would only show the same defect again.
+ * 3. A schedule with restarts or power losses needs a clean result of the simple row for that
+ *    fault. It would only show the same defect again.
  * 4. --only plays them regardless of rules 2 and 3, unless their faults are impossible. */
 #include <assert.h>
 #include <inttypes.h>

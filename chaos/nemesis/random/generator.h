@@ -188,7 +188,8 @@ node_set generator_victims(struct generator *generator, size_t first, size_t cou
 const struct experiment_step *generator_add(struct generator *generator,
                                             struct experiment_step step, node_set victims,
                                             node_set first, node_set second);
-/* Takes over a step that has its nodes and its times. No other fault is drawn until it has begun. */
+/* Takes over a step that has its nodes and its times. No other fault is drawn until it has
+ * begun. */
 void generator_add_complete(struct generator *generator, struct experiment_step *step);
 /* Adds a copy of a `run` step for these nodes to the timeline. */
 void generator_add_command(struct generator *generator, const struct experiment_step *command,

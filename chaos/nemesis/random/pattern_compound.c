@@ -1,7 +1,8 @@
 /* Plays a variation of a compound schedule (chaos/nemesis/compound.h).
  *
- * Its stages halt the timeline, so any other fault would last throughout, and might leave no majority.
- * It therefore begins as soon as the earlier faults have ended, and the next one may follow at once. */
+ * Its stages halt the timeline, so any other fault would last throughout, and might leave no
+ * majority. It therefore begins as soon as the earlier faults have ended, and the next one may
+ * follow at once. */
 #include "chaos/experiment/experiment.h"
 #include "chaos/experiment/shared_data.h"
 #include "chaos/nemesis/compound.h"

@@ -16,7 +16,8 @@ enum { NODES_MAX = 7, ELECTION_MS = 700, KILL_MS = 150 };
     "timeline: [{at: 1s, isolate: n1, until: 3 writes, limit: 5s}, {at: 1.1s, isolate: n2, "       \
     "until: read back, limit: 5s}]"
 
-/* This store reports no roles. It elects a connected node with the longest log, and commits one write in each tick. */
+/* This store reports no roles. It elects a connected node with the longest log, and commits one
+ * write in each tick. */
 struct store {
     size_t count, leader;
     bool forwards, never_elects;
