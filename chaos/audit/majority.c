@@ -4,7 +4,8 @@
  *    links to other nodes are cut in both directions. A one-way cut or a bridge is thus none.
  * 2. It has an outage if none of these nodes has acknowledged a write in its last 25 s, although
  *    each was still sent writes in the second half of that silence.
- * 3. The silence must also last twice as long as the slowest failover before it.
+ * 3. The silence must also last twice as long as the slowest failover before it. It must clearly
+ *    outlast the partitions that lead up to it, because TCP backs off during those.
  * 4. The time in which the machine has stalled does not count. */
 #include <stdio.h>
 
@@ -79,6 +80,14 @@ static void describe(const struct audit *audit, const struct stretch *stretch,
     text_free(&names);
 }
 
+static uint64_t find_earlier_cuts_ns(const struct audit *audit, const struct check_period *period)
+{
+    const struct check_period *first = period;
+    while (first > audit->setup.periods && (first[-1].partitioned || first[-1].changing))
+        first--;
+    return period->begin_ns - first->begin_ns;
+}
+
 /* If no write has ever worked, the client may be to blame. */
 static bool has_acknowledged(const struct history *history)
 {
@@ -98,12 +107,13 @@ struct check_anomaly anomalies_find_majority_outages(const struct audit *audit)
         return found;
     while (period < end) {
         struct stretch stretch = {.nodes = find_majority(period), .begin_ns = period->begin_ns};
+        uint64_t backoff_ns = find_earlier_cuts_ns(audit, period) * 3 / 2;
         for (; period < end && find_majority(period) == stretch.nodes; period++)
             stretch.end_ns = period->end_ns;
         if (!stretch.nodes)
             continue;
         note_writes(audit, &stretch);
-        bool is_outage = has_outage(audit, &stretch, limit_ns);
+        bool is_outage = has_outage(audit, &stretch, max_uint64(limit_ns, backoff_ns));
         found.examined += is_outage || stretch.first_ack_ns;
         if (is_outage && found.count++ == 0)
             describe(audit, &stretch, &found);

@@ -40,6 +40,7 @@ enum {
     RUNS_PER_FAILURE_MAX = 6,
     SINGLE_FAULT_RUNS = 12,
     QUICK_RUNS = 10,
+    COMPOUND_TRIES = 2,
     GROUP_MIN = 4, /* Trying to omit smaller groups costs more runs than it saves. */
 };
 
@@ -354,6 +355,25 @@ static bool try_each_suspect(struct minimizer *minimizer)
     return false;
 }
 
+/* No single stage of a compound fault is likely to fail alone, so the nearest ones are tried
+ * whole. */
+static bool try_compound_faults(struct minimizer *minimizer)
+{
+    const struct shrinker *shrinker = &minimizer->shrinker;
+    uint64_t tried_from = UINT64_MAX;
+    for (size_t i = 0, tried = 0; i < shrinker->likely_count && tried < COMPOUND_TRIES; i++) {
+        struct shrinker_change change =
+            shrinker_find_compound(shrinker, shrinker->suspects[i].step);
+        if (!change.size || change.from == tried_from)
+            continue;
+        if (try_seeds(minimizer, change, shrinker->best.seed, REAL_TURNS))
+            return true;
+        tried_from = change.from;
+        tried++;
+    }
+    return false;
+}
+
 /* If one half passes, the other is assumed to fail, and only the last suspect is verified. Twenty
  * faults thus take one run for the nearest, five for the bisection, and three to verify. */
 bool minimizer_isolate(struct minimizer *minimizer, const struct suspect_clues *clues)
@@ -361,7 +381,7 @@ bool minimizer_isolate(struct minimizer *minimizer, const struct suspect_clues *
     struct shrinker *shrinker = &minimizer->shrinker;
     shrinker_rank(shrinker, clues);
     size_t from = 0, count = shrinker->likely_count;
-    if (shrinker->suspect_count < 2 || count == 0)
+    if (shrinker->suspect_count < 2 || count == 0 || try_compound_faults(minimizer))
         return false;
     if (minimizer->is_slow)
         return try_likeliest_suspects(minimizer);

@@ -19,12 +19,14 @@
 #include "chaos/experiment/step/step.h"
 #include "chaos/nemesis/variation.h"
 #include "proxy/base/array.h"
+#include "proxy/base/minmax.h"
 #include "proxy/base/monotonic.h"
 
 #define TIME_UNIT_NS (100 * NS_PER_MS) /* the shortest run, and the smallest cut */
 #define SINGLE_START_NS (2 * NS_PER_S) /* Some writes come before a fault that is tried alone. */
 #define IDLE_END_NS (10 * NS_PER_S)    /* A failure gets this long to show after the last fault. */
 #define REAL_RESTART_NS NS_PER_S
+#define BRIEF_FAULT_NS NS_PER_S    /* A shorter fault may join two stages of a compound one. */
 #define RECOVERY_NS (2 * NS_PER_S) /* A run that is cut after its failure goes on this long. */
 enum { RATE_MIN_PER_S = 10 };
 
@@ -300,6 +302,43 @@ static struct experiment keep_suspects(const struct shrinker *shrinker,
     return after;
 }
 
+struct shrinker_change shrinker_find_compound(const struct shrinker *shrinker, size_t step)
+{
+    const struct experiment *best = &shrinker->best;
+    size_t first = 0, next = 0, waits = 0;
+    for (uint64_t end_ns = 0; next < best->step_count; next++) {
+        const struct experiment_step *own = &best->steps[next];
+        if (own->at_ns > end_ns && next > step)
+            break;
+        if (own->at_ns > end_ns) {
+            first = next;
+            waits = 0;
+        }
+        waits += own->awaited_writes > 0;
+        if (own->awaited_writes || own->for_ns < BRIEF_FAULT_NS)
+            end_ns = max_uint64(end_ns, own->at_ns + own->for_ns);
+    }
+    bool fits = waits > 1 && !shrinker->keeps_load && !shrinker->pins_commands;
+    return (struct shrinker_change){SHRINKER_COMPOUND, fits ? next - first : 0, first, true};
+}
+
+static struct experiment keep_compound(const struct shrinker *shrinker,
+                                       const struct shrinker_change *change)
+{
+    struct experiment after = shrinker->best;
+    after.step_count = (size_t)change->size;
+    after.steps = memory_copy(after.steps + change->from, after.step_count, sizeof(*after.steps));
+    uint64_t first_ns = after.steps->at_ns, end_ns = 0;
+    for (struct experiment_step *step = after.steps; step < after.steps + after.step_count;
+         step++) {
+        step->at_ns -= first_ns - min_uint64(first_ns, after.startup_ns + SINGLE_START_NS);
+        end_ns = max_uint64(end_ns, step->at_ns + step->for_ns);
+    }
+    after.duration_ns =
+        min_uint64(after.duration_ns, end_ns + after.expectations->within_ns + RECOVERY_NS);
+    return after;
+}
+
 /* A pinned step may select the `writer` of a fault's trigger. That fault is then replaced by a
  * command that waits for the same line and does nothing. */
 void shrinker_remove_faults(const struct shrinker *shrinker, struct experiment *candidate)
@@ -342,6 +381,8 @@ struct experiment shrinker_apply(const struct shrinker *shrinker,
 {
     if (change->kind >= SHRINKER_SINGLE && change->kind <= SHRINKER_NAMED_SUSPECTS)
         return keep_suspects(shrinker, change);
+    if (change->kind == SHRINKER_COMPOUND)
+        return keep_compound(shrinker, change);
     struct experiment after = shrinker->best;
     struct experiment_workload *workload = &after.workload;
     unsigned clients_min =

@@ -18,6 +18,7 @@ struct shrinker_change {
         SHRINKER_SINGLE,         /* keeps one suspect in a short run */
         SHRINKER_SUSPECTS,       /* keeps a range of them at their own times */
         SHRINKER_NAMED_SUSPECTS, /* does the same without replacing names with roles */
+        SHRINKER_COMPOUND,       /* keeps the steps of one compound fault in a short run */
         SHRINKER_OMIT,           /* removes faults and their ends, as a branch can (branch.h) */
         SHRINKER_VARY,           /* makes the variation whose seed is `from` */
         SHRINKER_ALL_ROLES,      /* replaces all names of nodes with roles */
@@ -85,5 +86,8 @@ void shrinker_accept(struct shrinker *shrinker, size_t index, uint64_t seed);
 
 /* Makes a copy of the original the best experiment again. The other versions remain. */
 void shrinker_start_over(struct shrinker *shrinker);
+
+/* Returns the change that keeps only the compound fault with this step, or one whose size is 0. */
+struct shrinker_change shrinker_find_compound(const struct shrinker *shrinker, size_t step);
 
 #endif

@@ -480,9 +480,29 @@ static void a_cancelled_attempt_does_not_inherit_the_failure_of_the_next(void **
     experiment_free(&original);
 }
 
+static void a_compound_fault_is_first_tried_as_a_whole(void **state)
+{
+    (void)state;
+    struct experiment original;
+    struct world world = {{.context = &world, .run = run}, .percent = 100};
+    parse_original(&original);
+    for (size_t i = 2; i <= 4; i++) {
+        original.steps[i].awaited_writes = 1;
+        original.steps[i].for_ns = (i < 4 ? 2 : 1) * NS_PER_S;
+    }
+    world.minimizer.shrinker = shrinker_create(&original, NULL, 0, 10 * NS_PER_S);
+    minimizer_isolate(&world.minimizer, &(struct suspect_clues){.failure_ns = 12 * NS_PER_S});
+    assert_int_equal(world.minimizer.runs, 1);
+    assert_int_equal(world.minimizer.shrinker.best.step_count, 3);
+    assert_int_equal(world.minimizer.shrinker.best.duration_ns, 9 * NS_PER_S);
+    minimizer_free(&world.minimizer);
+    experiment_free(&original);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(a_compound_fault_is_first_tried_as_a_whole),
         cmocka_unit_test(a_rare_failure_shrinks_to_its_cause),
         cmocka_unit_test(a_result_that_fails_often_is_preferred_to_a_smaller_one),
         cmocka_unit_test(a_rare_failure_in_virtual_time_keeps_a_seed_that_fails),
