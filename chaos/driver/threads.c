@@ -732,6 +732,18 @@ uint64_t threads_find_cost_ns(struct threads *workload)
     return cost_ns;
 }
 
+void threads_find_overdue(struct threads *workload, uint64_t *sent_ns)
+{
+    uint64_t slow_ns = NS_PER_S / 2 + 2 * copy_pace(workload).limits.latency_ns;
+    memset(sent_ns, 0, workload->setup.node_count * sizeof(*sent_ns));
+    for (size_t i = 0; i < workload->count; i++) {
+        size_t node = workload->clients[i].node;
+        uint64_t own_ns = workload->clients[i].sent_ns;
+        if (own_ns + slow_ns < monotonic_now_ns())
+            sent_ns[node] = max_uint64(sent_ns[node], own_ns);
+    }
+}
+
 uint64_t threads_find_settled_ns(const struct threads *workload)
 {
     uint64_t oldest_ns = monotonic_now_ns();

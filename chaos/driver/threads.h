@@ -94,6 +94,8 @@ void threads_set_pace(struct threads *workload, const struct pace_limits *limits
 uint64_t threads_find_cost_ns(struct threads *workload);
 /* Returns when the oldest operation in flight began, or else the present time. */
 uint64_t threads_find_settled_ns(const struct threads *workload);
+/* Sets sent_ns[node] to when the latest of its requests began that are hanging now, or to 0. */
+void threads_find_overdue(struct threads *workload, uint64_t *sent_ns);
 /* Appends the whole response to the node's latest failed write or probe. It needs a pace. */
 void threads_quote_failure(struct threads *workload, size_t node, struct text *out);
 

@@ -185,6 +185,13 @@ static void share_long_wait(struct pacing *pacing)
         shared->awaits_failover = pacing->reactions->is_waiting = true;
 }
 
+static enum steady_wait decide(const struct pacing *pacing, struct steady_fault *fault)
+{
+    if (pacing->run->load.clients)
+        threads_find_overdue(pacing->run->load.clients, fault->overdue_ns);
+    return steady_decide(fault, pacing->reactions);
+}
+
 static int await_steady(struct pacing *pacing, const struct nemesis_record *record,
                         struct error *error)
 {
@@ -196,7 +203,7 @@ static int await_steady(struct pacing *pacing, const struct nemesis_record *reco
     pacing->is_provisional = pacing->reactions->is_waiting;
     struct steady_fault fault = describe_fault(pacing, record->step);
     fault.minimum_ns -= find_lead_ns(record->step); /* That time follows the halt. */
-    while (code == 0 && (wait = steady_decide(&fault, pacing->reactions)) != STEADY_ENDS) {
+    while (code == 0 && (wait = decide(pacing, &fault)) != STEADY_ENDS) {
         if (wait == STEADY_AWAITS_FAILOVER)
             watch_note_activity(run->load.watch, "waiting up to %.0f s for the others to serve",
                                 (double)steady_find_wait_ns(&fault, pacing->reactions) /

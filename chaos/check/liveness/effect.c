@@ -58,8 +58,23 @@ static uint64_t latency_of(const struct phase_request *request)
     return request->ended_ns - request->sent_ns;
 }
 
+/* Returns whether a later request has succeeded within the interval, and much more quickly. */
+static bool was_overtaken(const struct effect_scope *scope, size_t node, size_t index,
+                          uint64_t waited_ns)
+{
+    for (size_t i = index + 1; waited_ns > PROMPT_NS && i < scope->history->count; i++) {
+        if (!is_in_scope(scope, node, &scope->history->operations[i]))
+            continue;
+        struct phase_request later = describe(scope, &scope->history->operations[i]);
+        if (later.outcome == EFFECT_SERVES)
+            return waited_ns > PROMPT_NS + 2 * latency_of(&later);
+    }
+    return false;
+}
+
 /* The end of the interval or a watchdog may cut a request short. It then counts as blocked only if
- * it has waited for half of the timeout, and for longer than the node's latest response took. */
+ * it has waited for half of the timeout, and for longer than the node's latest response took.
+ * It also does if it was overtaken, or else a dead shard would leave only successes at the end. */
 static struct requests collect(const struct effect_scope *scope, size_t node)
 {
     struct requests all = {0};
@@ -72,9 +87,10 @@ static struct requests collect(const struct effect_scope *scope, size_t node)
             continue;
         struct phase_request request = describe(scope, &scope->history->operations[i]);
         uint64_t waited_ns = latency_of(&request);
+        bool is_brief = waited_ns < scope->timeout_ns / 2 || waited_ns < response_ns;
         if (request.outcome != EFFECT_BLOCKS)
             response_ns = waited_ns;
-        else if (waited_ns < scope->timeout_ns / 2 || waited_ns < response_ns)
+        else if (is_brief && !was_overtaken(scope, node, i, waited_ns))
             continue;
         ARRAY_APPEND(all.items, all.count, request);
     }
@@ -152,9 +168,8 @@ static uint64_t find_change_ns(const struct phase_request *next)
     return next[-1].phase == EFFECT_BLOCKS ? next->ended_ns : next->sent_ns;
 }
 
-static struct effect effect_of_node(const struct effect_scope *scope, size_t node)
+static struct effect find_phases(const struct effect_scope *scope, struct requests all)
 {
-    struct requests all = collect(scope, node);
     struct effect effect = {.latency_ns = find_median_latency_ns(&all)};
     uint64_t begin_ns = 0;
     phases_assign(all.items, all.count);
@@ -169,10 +184,43 @@ static struct effect effect_of_node(const struct effect_scope *scope, size_t nod
             begin_ns = find_change_ns(request + 1);
         }
     }
+    return effect;
+}
+
+static struct effect effect_of_node(const struct effect_scope *scope, size_t node)
+{
+    struct requests all = collect(scope, node);
+    struct effect effect = find_phases(scope, all);
     if (effect.state == EFFECT_SERVES)
         effect.changed_ns = effect.after_ns =
             find_resumption_ns(scope, node, &all, effect.latency_ns);
     free(all.items);
+    return effect;
+}
+
+static int compare_times(const void *left, const void *right)
+{
+    const struct phase_request *a = left, *b = right;
+    return COMPARE(a->sent_ns, b->sent_ns);
+}
+
+/* At a low rate, no single node has enough requests to show a dead shard. This merges the requests
+ * that have followed each node's first success. */
+static struct effect effect_of_merged(const struct effect_scope *scope, node_set nodes)
+{
+    struct requests merged = {0};
+    for (; nodes; nodes &= nodes - 1) {
+        struct requests own = collect(scope, node_set_first(nodes));
+        uint64_t from_ns = find_next_success_ns(&own, 0);
+        for (size_t i = 0; i < own.count; i++)
+            if (own.items[i].sent_ns >= from_ns)
+                ARRAY_APPEND(merged.items, merged.count, own.items[i]);
+        free(own.items);
+    }
+    if (merged.count)
+        qsort(merged.items, merged.count, sizeof(*merged.items), compare_times);
+    struct effect effect = find_phases(scope, merged);
+    free(merged.items);
     return effect;
 }
 
@@ -190,17 +238,23 @@ static bool serves_better(const struct effect *one, const struct effect *other)
 struct effect effect_of_group(const struct effect_scope *scope, node_set nodes)
 {
     struct effect best = {0}, partial = {0};
+    node_set accepting = 0;
     size_t votes[EFFECT_STATES] = {0};
     for (; nodes; nodes &= nodes - 1) {
         struct effect own = effect_of_node(scope, node_set_first(nodes));
         votes[own.state] +=
             node_set_has(scope->erratic, node_set_first(nodes)) ? 1 : EXPERIMENT_NODES_MAX;
+        node_set_put(&accepting, node_set_first(nodes), own.state >= EFFECT_SERVES_IN_PART);
         if (own.state == EFFECT_SERVES_IN_PART)
             partial = own;
         if (serves_better(&own, &best))
             best = own;
     }
     bool is_partial = partial.phase_count && votes[EFFECT_SERVES_IN_PART] >= votes[EFFECT_SERVES];
+    if (!is_partial && node_set_count(accepting & ~scope->erratic) > 1) {
+        partial = effect_of_merged(scope, accepting & ~scope->erratic);
+        is_partial = partial.state == EFFECT_SERVES_IN_PART;
+    }
     return is_partial ? partial : best;
 }
 

@@ -44,6 +44,9 @@ static bool are_all_steady(const struct steady_fault *fault, uint64_t window_ns)
         struct effect reads = effect_of_group(&of_reads, node);
         if (service.state == EFFECT_NO_REQUESTS || !is_steady(&fault->scope, &service, window_ns))
             return false;
+        if (service.state == EFFECT_SERVES &&
+            fault->overdue_ns[node_set_first(node)] > fault->scope.begin_ns + service.after_ns)
+            return false;
         if (of_reads.end_ns < of_reads.begin_ns + reads.changed_ns + window_ns)
             return false;
     }

@@ -24,6 +24,7 @@ struct steady_memory {    /* This describes the earlier faults, and begins zeroe
 struct steady_fault {
     struct effect_scope scope; /* It reaches from the beginning of the fault until now. */
     node_set affected, others; /* These are running, and get requests. */
+    uint64_t overdue_ns[EXPERIMENT_NODES_MAX]; /* when a node's latest hanging request was sent */
     uint64_t minimum_ns, limit_ns;
     bool is_partition, is_fixed;
     bool is_provisional; /* Another cluster does the long wait, so this fault does not. */

@@ -66,6 +66,8 @@ static void a_lucky_series_does_not_hide_a_dead_shard(void **state)
     expect("++-+-++--+-+++++", "", EFFECT_SERVES_IN_PART, 0);
     expect("+-+-++-+-++-++++++++++++++++++++++++++++++", "", EFFECT_SERVES, 12);
     expect("++-+-++--+-+++++", "++++++++++++++++", EFFECT_SERVES_IN_PART, 0);
+    expect("+++-++++-+++++", "++++++-++++-++", EFFECT_SERVES_IN_PART, 0);
+    expect("+---+++++++++", "+----++++++++", EFFECT_SERVES, 4);
     expect("--+---+----+--+---+--", "", EFFECT_SERVES_IN_PART, 0);
 }
 
@@ -109,6 +111,21 @@ static void a_provisional_fault_neither_waits_nor_ends_the_long_wait(void **stat
     assert_int_equal(steady_decide(&fault, &memory), STEADY_ENDS);
     steady_remember(&fault, 0, &memory);
     assert_false(memory.has_waited);
+}
+
+static void requests_that_still_hang_count_against_a_serving_node(void **state)
+{
+    (void)state;
+    struct steady_fault fault = {.scope = scope_of("++++++++++++", ""),
+                                 .others = node_set_of(0),
+                                 .minimum_ns = NS_PER_S,
+                                 .limit_ns = 90 * NS_PER_S};
+    assert_int_equal(steady_decide(&fault, &(struct steady_memory){0}), STEADY_ENDS);
+    fault.overdue_ns[0] = NS_PER_S;
+    assert_int_equal(steady_decide(&fault, &(struct steady_memory){0}), STEADY_AWAITS_NODES);
+    fault.scope = scope_of("+T++T+T++T+++", "");
+    fault.scope.timeout_ns = 5 * NS_PER_S;
+    assert_int_equal(effect_of_group(&fault.scope, fault.others).state, EFFECT_SERVES_IN_PART);
 }
 
 static void no_single_request_decides(void **state)
@@ -181,6 +198,7 @@ int main(void)
         cmocka_unit_test(a_group_serves_once_one_node_does),
         cmocka_unit_test(the_usual_failures_of_a_node_are_not_blamed_on_the_fault),
         cmocka_unit_test(a_provisional_fault_neither_waits_nor_ends_the_long_wait),
+        cmocka_unit_test(requests_that_still_hang_count_against_a_serving_node),
         cmocka_unit_test(no_single_request_decides),
         cmocka_unit_test(a_group_has_the_phases_of_the_node_that_served_longest),
         cmocka_unit_test(a_fault_lasts_until_every_node_is_steady),
