@@ -3,7 +3,7 @@
  *
  * 1. A node acknowledges one new key after another, so no single shard is to blame.
  * 2. That node returns an old key, so its reads work.
- * 3. No node returns any of the new keys, and no missing write appears, as it would in a backlog. */
+ * 3. No node returns any of the new keys, and no missing write appears, as in a backlog. */
 #include "chaos/audit/keys.h"
 
 enum { CONTROLS = 8 };

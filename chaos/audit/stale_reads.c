@@ -5,7 +5,7 @@
  * 2. A read is stale if a write of a later version began after the read's value was known, and was
  *    itself known before the read began.
  * 3. A read that certainly found nothing is stale if any write of its key was known before.
- * 4. Old values do not count if no read has shown an overwrite, since the store may ignore those. */
+ * 4. Old values do not count if no read has shown an overwrite, as the store may ignore those. */
 #include <stdio.h>
 #include <stdlib.h>
 
