@@ -47,6 +47,7 @@ def sample_servers(ticks, done):
 
 def measure(name, directory):
     servers, done, first_row = {}, threading.Event(), float('nan')
+    simple = float('nan')
     threading.Thread(target=sample_servers, args=(servers, done), daemon=True).start()
     began, ticks, own = time.monotonic(), read_machine_ticks(), time.process_time()
     with subprocess.Popen(COMMAND, cwd=directory, stdout=subprocess.PIPE, text=True) as sever:
@@ -54,13 +55,16 @@ def measure(name, directory):
             print(f'{time.monotonic() - began:5.1f} {line}', end='', file=sys.stderr)
             if line.startswith('fault '):
                 first_row = time.monotonic() - began
+            if line.startswith('power-off all'):
+                simple = time.monotonic() - began
     done.set()
     took = time.monotonic() - began
     ticks = read_machine_ticks() - ticks - sum(servers.values())
     cores = (ticks / os.sysconf('SC_CLK_TCK') - (time.process_time() - own)) / took
     result = json.loads(Path(directory, 'out/try.json').read_text())
     findings = sum(row['result'] == 'fail' for row in result['rows'])
-    print(f'{name}: first row {first_row:.1f} s, table {took:.1f} s, {result["verdict"]}, '
+    print(f'{name}: first row {first_row:.1f} s, simple rows {simple:.1f} s, '
+          f'table {took:.1f} s, {result["verdict"]}, '
           f'{findings} findings, {result["writes_checked"]} writes checked'
           + (f', {cores:.2f} cores' if name == 'healthy' else ''), flush=True)
 

@@ -15,6 +15,7 @@
 #include "chaos/localhost/launcher.h"
 #include "chaos/process/log_tail.h"
 #include "chaos/process/view_limits.h"
+#include "proxy/base/minmax.h"
 
 /* Servers that open their ports within the first of these times are numbered together. A launcher
  * that is still at work gets one of the other two after its latest server. */
@@ -264,12 +265,24 @@ static int report_absence(const struct real_cluster *cluster, int launcher_statu
     return -ECHILD;
 }
 
+/* Returns how long a busy launcher gets after the last new port. On a slow machine, a server that
+ * starts later needs about as long as the first one, and has to share the processors with it. */
+static uint64_t choose_busy_ns(const struct real_cluster *cluster, uint64_t began_ns)
+{
+    enum { FACTOR = 4 };
+    const struct localhost *self = localhost_of(cluster);
+    if (!self->grows || self->is_wrapped || self->view.changed_ns < began_ns)
+        return BUSY_RUN_NS;
+    return max_uint64(BUSY_RUN_NS,
+                      FACTOR * min_uint64(self->view.changed_ns - began_ns, BUSY_RUN_NS));
+}
+
 /* A user can wait for a long build, and can interrupt it. */
 static int await_servers(struct real_cluster *cluster, uint64_t deadline_ns, struct error *error)
 {
     struct localhost *self = localhost_of(cluster);
     struct cluster_wait wait = {.what = "waiting for the servers to open their ports"};
-    uint64_t busy_ns = monotonic_now_ns();
+    uint64_t began_ns = monotonic_now_ns(), busy_ns = began_ns;
     bool is_attended = self->grows && self->is_wrapped;
     for (int code;;) {
         int status;
@@ -280,7 +293,8 @@ static int await_servers(struct real_cluster *cluster, uint64_t deadline_ns, str
         busy_ns = is_busy ? now_ns : busy_ns;
         bool is_idle = now_ns - busy_ns >= QUIET_NS / 2 && quiet_ns >= QUIET_NS;
         bool waits_briefly = is_attended || procfile_nodes_are_settled(cluster);
-        bool is_patient = quiet_ns < (waits_briefly ? BUSY_WRAP_NS : BUSY_RUN_NS);
+        bool is_patient =
+            quiet_ns < (waits_briefly ? BUSY_WRAP_NS : choose_busy_ns(cluster, began_ns));
         bool is_complete = self->view.changed_ns &&
                            (cluster->node_count || self->view.other_count) &&
                            find_missing(cluster, is_patient) == cluster->node_count;
