@@ -291,6 +291,16 @@ static bool is_declared_shutdown(const struct nemesis *nemesis, const struct clu
     return has_reason && reports_no_quorum(nemesis, exit);
 }
 
+/* A fault that waits for writes may end long before a node has decided to shut down. A node can
+ * also lose its quorum because the others are still reconnecting after the previous such fault. */
+static bool follows_brief_fault(const struct nemesis *nemesis, const struct cluster_exit *exit)
+{
+    const struct quorum_loss *loss = &nemesis->nodes[exit->node].quorum;
+    if (nemesis->writes.open_count)
+        return true;
+    return quorum_loss_explains_exit(loss, exit->at_ns) && loss->lost_ns < nemesis->writes.poll_ns;
+}
+
 /* A node without a majority may shut down, as may one that is not a member, but it may not crash.
  * Any program may fail when its peers die, so kills and pauses excuse only a declared status. */
 static bool is_excused(const struct nemesis *nemesis, const struct cluster_exit *exit)
@@ -301,6 +311,7 @@ static bool is_excused(const struct nemesis *nemesis, const struct cluster_exit 
     bool in_minority = nemesis->side[exit->node] == CHECK_SIDE_MINORITY ||
                        !check_belongs(nemesis->state.membership[exit->node]) ||
                        follows_closely(exit, node->cut_off_ns);
+    in_minority |= follows_brief_fault(nemesis, exit);
     if (exit->node_survives || !(in_minority || was_disturbed(nemesis, exit->at_ns)))
         return false;
     return reports_no_quorum(nemesis, exit) ||

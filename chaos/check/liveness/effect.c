@@ -9,6 +9,7 @@
 
 enum { SERIES = 4 }; /* This many successes in a row show that a node is back after a failure. */
 #define PROMPT_NS (NS_PER_S / 2)
+#define USUAL_GAP_NS (2 * NS_PER_S)
 
 struct requests { /* Their times count from the beginning of the interval. */
     struct phase_request *items;
@@ -72,13 +73,38 @@ static bool was_overtaken(const struct effect_scope *scope, size_t node, size_t 
     return false;
 }
 
+/* Returns the first refusal of an erratic node, such as "database is locked", or NULL. */
+static const char *find_usual_refusal(const struct effect_scope *scope, size_t node)
+{
+    struct effect_scope earlier = *scope;
+    bool has_served = false;
+    earlier.begin_ns = 0;
+    for (size_t i = 0; node_set_has(scope->erratic, node) && i < scope->history->count; i++) {
+        const struct history_operation *operation = &scope->history->operations[i];
+        if (operation->settled_ns >= scope->begin_ns || !is_in_scope(&earlier, node, operation))
+            continue;
+        if (history_is_answered(operation))
+            has_served = true;
+        else if (has_served && !operation->timed_out)
+            return operation->reason;
+    }
+    return NULL;
+}
+
+static bool is_usual(const struct history_operation *operation, const char *refusal)
+{
+    return refusal && !history_is_answered(operation) && strcmp(operation->reason, refusal) == 0;
+}
+
 /* The end of the interval or a watchdog may cut a request short. It then counts as blocked only if
- * it has waited for half of the timeout, and for longer than the node's latest response took.
- * It also does if it was overtaken, or else a dead shard would leave only successes at the end. */
+ * it has waited for half of the timeout, and for longer than the node's latest response took. It
+ * also does if it was overtaken, or else a dead shard would leave only successes at the end. A
+ * refusal that is usual without faults counts only once the successes have stopped. */
 static struct requests collect(const struct effect_scope *scope, size_t node)
 {
     struct requests all = {0};
-    uint64_t response_ns = 0;
+    const char *usual = find_usual_refusal(scope, node);
+    uint64_t response_ns = 0, served_ns = 0;
     /* If the calibration has found no port, the node's operations fail without being sent. */
     if (scope->cluster->client.calibrates && node_set_has(scope->cluster->clientless, node))
         return all;
@@ -86,6 +112,11 @@ static struct requests collect(const struct effect_scope *scope, size_t node)
         if (!is_in_scope(scope, node, &scope->history->operations[i]))
             continue;
         struct phase_request request = describe(scope, &scope->history->operations[i]);
+        if (request.outcome == EFFECT_SERVES)
+            served_ns = request.ended_ns;
+        else if (is_usual(&scope->history->operations[i], usual) &&
+                 request.sent_ns < served_ns + USUAL_GAP_NS)
+            continue;
         uint64_t waited_ns = latency_of(&request);
         bool is_brief = waited_ns < scope->timeout_ns / 2 || waited_ns < response_ns;
         if (request.outcome != EFFECT_BLOCKS)
@@ -129,6 +160,7 @@ static uint64_t find_resumption_ns(const struct effect_scope *scope, size_t node
                                    const struct requests *all, uint64_t latency_ns)
 {
     uint64_t slow_ns = PROMPT_NS + 2 * latency_ns, resumed_ns = 0;
+    const char *usual = find_usual_refusal(scope, node);
     for (size_t i = all->count; !resumed_ns && i-- > 0;)
         if (all->items[i].phase != EFFECT_SERVES)
             resumed_ns = find_next_success_ns(all, all->items[i].sent_ns);
@@ -139,7 +171,7 @@ static uint64_t find_resumption_ns(const struct effect_scope *scope, size_t node
         bool has_failed = is_in_scope(scope, node, operation) && !history_is_answered(operation);
         bool has_waited = operation->settled_ns > from_ns + slow_ns &&
                           strcmp(operation->node, scope->cluster->nodes[node]) == 0;
-        if (!has_failed && !has_waited)
+        if ((!has_failed || is_usual(operation, usual)) && !has_waited)
             continue;
         uint64_t next_ns = find_next_success_ns(all, from_ns - scope->begin_ns);
         if (scope->begin_ns + next_ns > from_ns + slow_ns)

@@ -97,6 +97,12 @@ static void the_usual_failures_of_a_node_are_not_blamed_on_the_fault(void **stat
     assert_int_equal(effect_of_group(&scope, node_set_all(2)).state, EFFECT_SERVES);
     assert_int_equal(effect_of_group(&scope, scope.erratic).state, EFFECT_SERVES_IN_PART);
     assert_true(effect_find_return(&scope, 2, &after_ns));
+    scope.begin_ns = 5 * SLOT_NS;
+    assert_int_equal(effect_of_group(&scope, scope.erratic).state, EFFECT_SERVES);
+    scope = scope_of("++-++-+-+-------------------", "");
+    scope.begin_ns = 5 * SLOT_NS;
+    scope.erratic = node_set_of(0);
+    assert_int_equal(effect_of_group(&scope, scope.erratic).state, EFFECT_REFUSES);
 }
 
 static void a_provisional_fault_neither_waits_nor_ends_the_long_wait(void **state)

@@ -23,6 +23,8 @@ struct store {
     bool forwards, never_elects;
     uint64_t seed, now_ms, served_ms, signalled_ms;
     unsigned lengths[NODES_MAX], heals, read_backs;
+    uint64_t exit_ms; /* Unless this is 0, n1 then exits with that status. */
+    int exit_status;
     size_t rules;
     node_set down;
     struct experiment experiment;
@@ -83,6 +85,17 @@ static int confirm(void *context, const struct experiment_step *step, size_t nod
     return store->now_ms < store->signalled_ms + KILL_MS ? -EAGAIN : 0;
 }
 
+static bool poll_exit(void *context, struct cluster_exit *exit)
+{
+    struct store *store = context;
+    if (!store->exit_ms || store->now_ms < store->exit_ms)
+        return false;
+    store->exit_ms = 0;
+    store->down |= node_set_of(0);
+    *exit = (struct cluster_exit){.at_ns = now(store), .status = store->exit_status};
+    return true;
+}
+
 static void elect(struct store *store, node_set connected)
 {
     store->leader = node_set_cycle(connected, store->seed + store->now_ms / 20);
@@ -139,6 +152,7 @@ static void play(struct store *store, const char *faults)
     static const struct cluster_operations operations = {.now = now,
                                                          .wait = wait_until,
                                                          .state = node_state,
+                                                         .poll_exit = poll_exit,
                                                          .change_network = change_network,
                                                          .measure = measure,
                                                          .signal = send_signal,
@@ -207,6 +221,21 @@ static void only_the_first_of_adjoining_steps_waits_in_vain(void **state)
                     5300);
     assert_int_equal(store.read_backs, 0);
     forget(&store);
+}
+
+static void a_late_shutdown_is_undone_but_a_crash_ends_the_wait(void **state)
+{
+    (void)state;
+    for (int status = 0; status <= 1; status++) {
+        struct store store = {.count = 3, .leader = 2, .exit_ms = 3000, .exit_status = status};
+        size_t count;
+        play(&store, "timeline: [{at: 1s, isolate: n1, until: 1 write}, {at: 1.1s, isolate: n2, "
+                     "until: 200 writes}]");
+        assert_int_equal(nemesis_exits(store.nemesis, &count)->excused, status == 0);
+        assert_int_equal(store.records[2].writes.state, status ? WRITES_MISSED : WRITES_ARRIVED);
+        assert_compare(store.now_ms, <, 36000);
+        forget(&store);
+    }
 }
 
 static void play_schedule(struct store *store, const struct compound_schedule *schedule)
@@ -315,6 +344,7 @@ static void impossible_waits_are_refused(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(a_late_shutdown_is_undone_but_a_crash_ends_the_wait),
         cmocka_unit_test(an_isolation_moves_when_its_writes_have_come),
         cmocka_unit_test(only_the_first_of_adjoining_steps_waits_in_vain),
         cmocka_unit_test(each_schedule_and_its_replay_make_a_harmed_node_lead),
