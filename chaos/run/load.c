@@ -7,6 +7,7 @@
 
 #include "chaos/check/data/lock.h"
 #include "chaos/cluster/load.h"
+#include "chaos/cluster/local/activity.h"
 #include "chaos/experiment/experiment.h"
 #include "chaos/experiment/step/step.h"
 #include "chaos/experiment/type.h"
@@ -330,6 +331,23 @@ int load_watch_requests(const struct load *load, struct nemesis *nemesis, struct
                    ?: nemesis_await_turn(nemesis, next_ns ?: until_ns, error);
     load_copy_requests(load, copy);
     return code;
+}
+
+int load_check_output(struct load *load, struct error *error)
+{
+    enum { BLOCKED_SECONDS_MAX = 10 };
+    if (!load->watch || monotonic_now_ns() < load->output_checked_ns + NS_PER_S)
+        return 0;
+    int node = activity_find_blocked_writer(load->cluster);
+    load->output_checked_ns = monotonic_now_ns();
+    load->blocked_seconds = node < 0 ? 0 : load->blocked_seconds + 1;
+    if (load->blocked_seconds < BLOCKED_SECONDS_MAX)
+        return 0;
+    load->watch->has_unread_output = true;
+    return error_set(error, -EPIPE,
+                     "%s hangs because nothing reads its output: make the launcher read its pipes, "
+                     "or send the output to a file",
+                     cluster_node_name(load->cluster, (size_t)node));
 }
 
 bool load_have_probes_succeeded(const struct load *load)

@@ -28,9 +28,11 @@ struct load {
     const struct check_silent_links *silent;
     const struct experiment *experiment;
     struct real_cluster *cluster;
-    node_set erratic;     /* as in struct effect_scope */
-    bool has_read_writes; /* as in struct audit_setup */
-    bool is_wrapped;      /* The steps arrive from outside, and the user ends the load. */
+    uint64_t output_checked_ns;
+    unsigned blocked_seconds; /* A node has been unable to write its output for this long. */
+    node_set erratic;         /* as in struct effect_scope */
+    bool has_read_writes;     /* as in struct audit_setup */
+    bool is_wrapped;          /* The steps arrive from outside, and the user ends the load. */
     /* This implements the audit's operation of the same name. */
     void (*find_failures)(void *owner, bool *has_failed);
     void *owner;
@@ -110,5 +112,9 @@ int load_audit_keys(struct load *load, const struct driver_setup *setup, struct 
 /* If the load is a command, this prints its traffic with each node and the effects of the faults.
  * Call it after nemesis_finish. */
 void load_print_table(const struct load *load, struct event_log *event_log);
+
+/* A launcher may give its nodes pipes that it never reads, which a try must not blame on a fault.
+ * Call this during long waits. It fails once a node has hung like that for 10 s. */
+int load_check_output(struct load *load, struct error *error);
 
 #endif

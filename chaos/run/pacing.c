@@ -16,6 +16,8 @@
 #define STEADY_LEAD_NS (200 * NS_PER_MS)
 #define HANDOVER_NS (15 * NS_PER_S)
 #define EARLY_HANDOVER_NS (2 * NS_PER_S)
+#define HEAVY_CLIENT_NS                                                                            \
+    (500 * NS_PER_MS) /* With a longer interval, the clients use a whole core. */
 #define PROGRESS_NS (500 * NS_PER_MS)
 #define LAST_CHANCE_NS (10 * NS_PER_S) /* the final audit's wait after a whole wait here */
 enum { FIXED_TIMEOUTS = 2 };           /* A fixed fault waits this long for a request. */
@@ -179,6 +181,9 @@ static void share_long_wait(struct pacing *pacing)
     struct run_watch *shared = pacing->run->load.watch;
     if (!shared || pacing->is_provisional || pacing->reactions->has_waited)
         return;
+    const struct run_lessons *lessons = pacing->run->context->options.lessons;
+    if (lessons && lessons->rehearsal.results->limits.machine_interval_ns > HEAVY_CLIENT_NS)
+        return; /* A second set of clients would slow these down. */
     plan_late_handover(pacing, pacing->episode.begin_ns);
     watch_consider_handover(shared);
     if (shared->last_episode)
@@ -213,6 +218,8 @@ static int await_steady(struct pacing *pacing, const struct nemesis_record *reco
         if (wait == STEADY_AWAITS_FAILOVER)
             share_long_wait(pacing);
         code = watch(pacing, error);
+        if (code == 0 && fault.is_partition) /* A pause may stop the reader. */
+            code = load_check_output(&run->load, error);
         fault.scope.end_ns = monotonic_now_ns();
     }
     nemesis_halt(run->nemesis, false);
@@ -293,7 +300,7 @@ static int await_return(struct pacing *pacing, struct error *error)
     while (!episode->is_back && monotonic_now_ns() < deadline_ns) {
         if (!restart_exited_nodes(pacing))
             return 0;
-        int code = watch(pacing, error);
+        int code = watch(pacing, error) ?: load_check_output(&pacing->run->load, error);
         if (code < 0)
             return code;
         episode->is_back = is_back(pacing);

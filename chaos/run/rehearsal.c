@@ -287,6 +287,7 @@ static int measure(struct rehearsal *self, struct error *error)
     while (code == 0 && least != MEASUREMENT_DONE && !run->stops) {
         code = load_watch_requests(&run->load, run->nemesis, &self->history, error)
                    ?: check_crashes(run, error);
+        code = code ?: load_check_output(&run->load, error);
         follow_start(self);
         least = MEASUREMENT_DONE;
         for (struct sender *sender = self->senders; sender < self->senders + self->count;

@@ -16,8 +16,9 @@ struct run_watch {
     size_t episode;       /* This one becomes the last if the run still waits at the next time. */
     uint64_t handover_ns; /* This is 0 if no handover is planned. */
     bool awaits_failover; /* This run does the long wait for all. */
-    size_t provisional_episode;    /* This one was played while another run did that. */
-    bool loses_without_fault;      /* The run sets this when it has been audited. */
+    size_t provisional_episode; /* This one was played while another run did that. */
+    bool has_unread_output;   /* Every cluster would hang, so the try ends with this run's error. */
+    bool loses_without_fault; /* The run sets this when it has been audited. */
     char activity[WATCH_TEXT_MAX]; /* what the run is waiting for */
     char response[WATCH_TEXT_MAX]; /* the latest response, with its node */
 };

@@ -9,7 +9,7 @@
  *    starts quickly may do so during its last row.
  * 4. It may also start during the one long wait for a failover. Its rows are then provisional, and
  *    are played again if that wait shows that they were too short.
- * 5. The try ends if a cluster never starts, or loses writes without a fault. */
+ * 5. The try ends if a cluster never starts, hangs on its own output, or loses writes without a fault. */
 #include <assert.h>
 #include <inttypes.h>
 #include <stdio.h>
@@ -391,7 +391,8 @@ static bool take_run(void *context, struct child_result *child)
         facts_avoid_ports(&trial->facts, learned->avoided_ports, learned->avoided_count);
         if (*learned->router)
             facts_use_router(&trial->facts, learned->router);
-    } else if (lessons->rehearsal.reads_one_page && !result->is_complete) {
+    } else if (run->watch->has_unread_output ||
+               (lessons->rehearsal.reads_one_page && !result->is_complete)) {
         row->state = TRY_PENDING;
         if (!trial->error.length)
             text_append(&trial->error, "%s", run_result_describe_error(result));
@@ -409,7 +410,7 @@ static bool take_run(void *context, struct child_result *child)
     rows_leave_out_repeats(trial);
     if (run->effects || !trial->error.length)
         output_print_rows(trial);
-    return !run->watch->loses_without_fault;
+    return !run->watch->loses_without_fault && !run->watch->has_unread_output;
 }
 
 void try_run(struct trial *trial)

@@ -1,8 +1,10 @@
 #include "chaos/cluster/local/activity.h"
 
 #include <netinet/in.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/syscall.h>
 #include <unistd.h>
 
 #include "chaos/cluster/local/localhost_internal.h"
@@ -135,4 +137,42 @@ bool activity_is_starting(struct activity *self, uint64_t quiet_ns)
 void activity_destroy(struct activity *self)
 {
     free(self);
+}
+
+static bool waits_for_reader(pid_t pid)
+{
+    char path[64], line[64], *arguments;
+    snprintf(path, sizeof(path), "/proc/%d/syscall", (int)pid);
+    FILE *file = fopen(path, "re");
+    if (!file)
+        return false;
+    bool has_line = fgets(line, sizeof(line), file) != NULL;
+    fclose(file);
+    if (!has_line)
+        return false;
+    long call = strtol(line, &arguments, 10);
+    long fd = strtol(arguments, NULL, 16);
+    return (call == SYS_write || call == SYS_writev) &&
+           (fd == STDOUT_FILENO || fd == STDERR_FILENO);
+}
+
+/* A later process of a node may be the idle source of a pipeline, so only the first one counts. */
+int activity_find_blocked_writer(const struct real_cluster *cluster)
+{
+    struct census_process *processes;
+    node_set seen = 0;
+    int node = -1;
+    if (!cluster->experiment->cluster.localhost)
+        return -1;
+    size_t count = census_list_processes(localhost_of(cluster)->census, &processes);
+    for (size_t i = 0; node < 0 && i < count; i++) {
+        const struct census_process *process = &processes[i];
+        if (process->node < 0 || node_set_has(seen, (size_t)process->node))
+            continue;
+        seen |= node_set_of((size_t)process->node);
+        if (process->stat.state == 'S' && waits_for_reader(process->stat.pid))
+            node = process->node;
+    }
+    free(processes);
+    return node;
 }

@@ -21,4 +21,8 @@ struct activity *activity_create(struct real_cluster *cluster);
 bool activity_is_starting(struct activity *activity, uint64_t quiet_ns);
 void activity_destroy(struct activity *activity); /* It accepts NULL. */
 
+/* On localhost, this returns a node whose main thread is blocked in writing its standard output or
+ * standard error. Otherwise it returns -1. */
+int activity_find_blocked_writer(const struct real_cluster *cluster);
+
 #endif

@@ -125,6 +125,21 @@ def test_a_row_that_went_ahead_is_played_again_after_a_slow_failover(monkeypatch
     assert [row['effect']['others']['service'] for row in rows] == ['serve', 'serve']
 
 
+def test_a_node_that_hangs_on_its_unread_output_is_no_finding():
+    Path('web.py').write_text('''
+import http.server, signal
+signal.signal(signal.SIGCONT, lambda *_: print('x' * 2000000))
+class Handler(http.server.SimpleHTTPRequestHandler):
+    def log_message(self, *_):
+        pass
+http.server.HTTPServer(('127.0.0.1', 7001), Handler).serve_forever()
+''')
+    launcher = "import subprocess as s; s.Popen(['python3', 'web.py'], stdout=s.PIPE).wait()"
+    output = sever(CANNOT_RUN, 'try', '--check', 'curl localhost:7001', '--only', 'pause', '--',
+                   'python3', '-c', launcher)
+    assert 'nothing reads its output' in ' '.join(output.split())
+
+
 def test_an_undeclared_shutdown_is_a_crash_that_spoils_no_later_row():
     write_project('exits')
     output = run_try(FAIL, '--for', '7s', '--out', 'out', rows=['isolate n2', 'delay'])
