@@ -135,15 +135,27 @@ int external_play(struct nemesis *nemesis, struct experiment_step *step, size_t 
     return code;
 }
 
+static struct experiment_step *make_restart(const char *name)
+{
+    struct experiment_selector member = {0};
+    struct text text = {0};
+    snprintf(member.name, sizeof(member.name), "%s", name);
+    text_append(&text, "restart: %s", name);
+    const struct experiment_group group = {.members = memory_copy(&member, 1, sizeof(member)),
+                                           .count = 1};
+    const struct experiment_step step = {.action = EXPERIMENT_RESTART,
+                                         .text = text.data,
+                                         .groups = memory_copy(&group, 1, sizeof(group)),
+                                         .group_count = 1};
+    return memory_copy(&step, 1, sizeof(step));
+}
+
 bool external_note_return(struct nemesis *nemesis, size_t node)
 {
     const struct nemesis_record *stop = external_find_stop(nemesis, node);
-    struct experiment_step *step = NULL;
-    char text[2 * RULESET_NAME_MAX];
-    snprintf(text, sizeof(text), "{restart: '%s'}", nemesis->setup.experiment->cluster.nodes[node]);
-    if (nemesis->nodes[node].unconfirmed ||
-        step_read_external(nemesis->setup.experiment, text, &step, &(struct error){0}) < 0)
+    if (nemesis->nodes[node].unconfirmed)
         return false;
+    struct experiment_step *step = make_restart(nemesis->setup.experiment->cluster.nodes[node]);
     struct nemesis_record record = external_make_record(nemesis, step);
     record.is_external = !stop || stop->is_external;
     record.is_not_replayed = true; /* The launcher will do this again. */

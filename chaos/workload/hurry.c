@@ -21,7 +21,9 @@ uint64_t hurry_plan(struct watchdog *watchdog, const struct pace_limits *limits,
     if (now_ns < watchdog->began_ns + interval_ns * (watchdog->write_answered ? 1 : 2))
         return 0;
     watchdog->began_ns = now_ns;
-    client->only = watchdog->patient ? WORKLOAD_READS : WORKLOAD_WRITES;
+    bool has_failed = client->only == WORKLOAD_WRITES && !watchdog->write_answered;
+    bool is_alone = watchdog_count(workload, 1) == 1;
+    client->only = watchdog->patient || (is_alone && has_failed) ? WORKLOAD_READS : WORKLOAD_WRITES;
     client->slot = (now_ns - start_ns) / workload_slot_ns(workload);
     uint64_t needed_ns = TIMEOUT_LATENCIES * (limits->latency_ns ?: UNMEASURED_LATENCY_NS);
     return min_uint64(TIMEOUT_MIN_NS + needed_ns, limits->timeout_ns ?: workload->timeout_ns);

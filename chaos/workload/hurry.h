@@ -1,8 +1,9 @@
 /* While a step waits for writes, the watchdogs (watchdog.h) send extra requests. Such a step may
  * last only a fraction of a second, in which the ordinary clients may hang, or may not be due.
  *
- * 1. A node's first watchdog writes, and the second reads. Both give up early, so that they notice
- *    a new leader at once, and so that writes pile up at an isolated one.
+ * 1. A node's first watchdog writes, and the second reads. Without a second, the first reads after
+ *    each failed write. Both give up early, so that they notice a new leader at once, and so that
+ *    writes pile up at an isolated one.
  * 2. A node that acknowledges writes gets them quickly only if many are wanted. A step that wants
  *    one write should not get ten.
  * 3. No request comes sooner than the cluster and the machine can afford (pace.h). */
