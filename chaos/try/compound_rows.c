@@ -9,6 +9,7 @@
  * 4. --only plays them regardless of rules 2 and 3, unless their faults are impossible. */
 #include <assert.h>
 #include <inttypes.h>
+#include <stdlib.h>
 
 #include "chaos/run/lessons.h"
 #include "chaos/try/internal.h"
@@ -225,7 +226,7 @@ static bool shares_disk(const struct cluster_facts *facts)
 void compound_rows_add_steps(const struct trial *trial, enum try_fault fault,
                              struct try_timeline *timeline)
 {
-    struct experiment_step steps[COMPOUND_STEPS_MAX];
+    struct experiment_step *steps = memory_allocate_zeroed(COMPOUND_STEPS_MAX, sizeof(*steps));
     const char *workload = json_string_value(facts_find_key(&trial->facts, "workload", "kind"));
     uint64_t usual_ns = trial->options.only_count ? TRY_FAILOVER_LIMIT_NS : STAGE_LIMIT_NS;
     struct compound_setting setting = {
@@ -245,6 +246,7 @@ void compound_rows_add_steps(const struct trial *trial, enum try_fault fault,
         text_append(&timeline->steps, "\n");
         experiment_free_step(&steps[i]);
     }
+    free(steps);
     timeline->leader = setting.first;
     timeline->next_ns = setting.at_ns + TRY_GAP_NS;
     timeline->loses_power |= plan_loses_power(fault);

@@ -3,6 +3,8 @@
  * Its stages halt the timeline, so any other fault would last throughout, and might leave no
  * majority. It therefore begins as soon as the earlier faults have ended, and the next one may
  * follow at once. */
+#include <stdlib.h>
+
 #include "chaos/experiment/experiment.h"
 #include "chaos/experiment/shared_data.h"
 #include "chaos/nemesis/compound.h"
@@ -78,20 +80,23 @@ static bool is_calm(const struct generator *generator)
 static void play(struct generator *generator, size_t unused)
 {
     (void)unused;
-    struct experiment_step steps[COMPOUND_STEPS_MAX];
     if (!is_calm(generator) || node_set_count(generator->voters) < 3)
         return;
     const struct compound_schedule schedule = draw_schedule(generator);
     struct compound_setting setting = draw_setting(generator);
+    struct experiment_step *steps = memory_allocate_zeroed(COMPOUND_STEPS_MAX, sizeof(*steps));
     size_t count = compound_make_steps(&schedule, &setting, steps);
-    if (setting.at_ns >= generator->limit_ns ||
-        generator->nemesis->step_count + count > EXPERIMENT_STEPS_MAX) {
-        for (size_t i = 0; i < count; i++)
+    bool fits = setting.at_ns < generator->limit_ns &&
+                generator->nemesis->step_count + count <= EXPERIMENT_STEPS_MAX;
+    for (size_t i = 0; i < count; i++) {
+        if (fits)
+            generator_add_complete(generator, &steps[i]);
+        else
             experiment_free_step(&steps[i]);
-        return;
     }
-    for (size_t i = 0; i < count; i++)
-        generator_add_complete(generator, &steps[i]);
+    free(steps);
+    if (!fits)
+        return;
     for (size_t node = 0; node < generator->node_count; node++)
         generator->nodes[node].plan = NULL;
     generator->healed_ns = setting.at_ns;

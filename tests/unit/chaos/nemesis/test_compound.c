@@ -246,13 +246,14 @@ static void play_schedule(struct store *store, const struct compound_schedule *s
                                        .limit_ns = 30 * NS_PER_S,
                                        .knows_leader = !store->forwards,
                                        .can_read_back = true};
-    struct experiment_step steps[COMPOUND_STEPS_MAX];
+    struct experiment_step *steps = memory_allocate_zeroed(COMPOUND_STEPS_MAX, sizeof(*steps));
     struct text text = {0};
     size_t count = compound_make_steps(schedule, &setting, steps);
     append_timeline(steps, count, &text);
     play(store, text_get(&text));
     for (size_t i = 0; i < count; i++)
         experiment_free_step(&steps[i]);
+    free(steps);
     text_free(&text);
 }
 
