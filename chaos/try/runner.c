@@ -9,7 +9,8 @@
  *    starts quickly may do so during its last row.
  * 4. It may also start during the one long wait for a failover. Its rows are then provisional, and
  *    are played again if that wait shows that they were too short.
- * 5. The try ends if a cluster never starts, hangs on its own output, or loses writes without a fault. */
+ * 5. The try ends if a cluster never starts, hangs on its own output, or loses writes without a
+ *    fault. */
 #include <assert.h>
 #include <inttypes.h>
 #include <stdio.h>

@@ -12,7 +12,8 @@
  * That one sends at most one read a second, and waits as long as the workload's clients do.
  *
  * The stuck clients would notice a failover only after their timeout. If a rehearsal has found the
- * node to be quick, the watchdog therefore tries several writes a second, until one succeeds or 5 s have passed.
+ * node to be quick, the watchdog therefore tries several writes a second, until one succeeds or 5 s
+ * have passed.
  *
  * A watchdog is also active while all clients have failed over from its node to others.
  *
