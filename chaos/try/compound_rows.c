@@ -290,6 +290,11 @@ void compound_rows_take_effect(struct try_row *row)
                 string_of(missed, "step"));
 }
 
+bool compound_rows_hit_more(const struct trial *trial, const struct try_row *row)
+{
+    return row->fault == TRY_FIRST_POWER_SCHEDULE && row->effect && shares_disk(&trial->facts);
+}
+
 void compound_rows_append_others(const struct try_row *row, struct text *out)
 {
     const json_t *stages = json_object_get(row->effect, "stages");

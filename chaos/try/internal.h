@@ -52,6 +52,8 @@ void compound_rows_add_steps(const struct trial *trial, enum try_fault fault,
                              struct try_timeline *timeline);
 /* Skips the row if its situation did not arise. */
 void compound_rows_take_effect(struct try_row *row);
+/* Returns whether all nodes have lost power, although the row's name speaks of a majority. */
+bool compound_rows_hit_more(const struct trial *trial, const struct try_row *row);
 void compound_rows_append_others(const struct try_row *row, struct text *out);
 void compound_rows_append_affected(const struct try_row *row, struct text *out);
 

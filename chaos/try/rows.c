@@ -235,6 +235,8 @@ struct minority_counts rows_count_minority(const struct trial *trial)
         const struct try_row *row = &trial->rows[i];
         enum effect_state service = row_state_of(row, "affected", "service");
         enum effect_state others = row_state_of(row, "others", "service");
+        if (compound_rows_schedule(row->fault) && !plan_loses_power(row->fault))
+            minority.losses += row->findings[FINDING_LOSS].length > 0;
         if (!plan_leaves_minority(row->fault) || row->state <= TRY_SKIPPED)
             continue;
         minority.majority_stops += others != EFFECT_NO_REQUESTS && others != EFFECT_SERVES;

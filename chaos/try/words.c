@@ -197,6 +197,7 @@ static const struct try_row *find_first_without_failover(const struct trial *tri
 
 void words_append_remark(const struct trial *trial, const struct try_row *row, struct text *out)
 {
+    size_t length = out->length;
     const json_t *lagging = json_object_get(row->effect, "lagging");
     const char *lacking =
         json_string_value(json_array_get(json_object_get(row->effect, "lacking"), 0));
@@ -222,6 +223,8 @@ void words_append_remark(const struct trial *trial, const struct try_row *row, s
         text_append(out, "no other node took over in this time; --for sets a longer wait");
     else
         behaviour_append_remark(trial, row, out);
+    if (out->length == length && compound_rows_hit_more(trial, row))
+        text_append(out, "the rest lost power too; --data gives each node a disk of its own");
 }
 
 void words_append_findings(const struct try_row *row, struct text *out)

@@ -249,9 +249,20 @@ static void a_compound_row_says_that_its_situation_did_not_arise(void **state)
     try_free(&trial);
 }
 
+static void a_loss_in_a_compound_row_enters_the_conclusion(void **state)
+{
+    (void)state;
+    struct trial trial = survey_nodes(3);
+    text_append(&plan_insert_row(&trial, 0, TRY_FIRST_SCHEDULE, "")->findings[FINDING_LOSS],
+                "lost");
+    assert_int_equal(rows_count_minority(&trial).losses, 1);
+    try_free(&trial);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(a_loss_in_a_compound_row_enters_the_conclusion),
         cmocka_unit_test(compound_rows_need_a_quick_failover_and_clean_simple_rows),
         cmocka_unit_test(a_compound_row_says_that_its_situation_did_not_arise),
         cmocka_unit_test(every_size_of_cluster_gets_a_valid_experiment),
