@@ -161,7 +161,7 @@ static void play(struct store *store, const char *faults)
         fail_msg("%s in %s", store->error.message, faults);
     store->nemesis = nemesis_create(&(struct nemesis_setup){
         .experiment = &store->experiment,
-        .cluster = {&operations, store},
+        .cluster = {.operations = &operations, .context = store},
         .seed = store->seed,
         .start_ns = now(store),
         .events = {.context = store, .on_tick = on_tick, .on_writes = on_writes}});
