@@ -6,11 +6,14 @@
 #include "chaos/run/timeline.h"
 #include "proxy/base/monotonic.h"
 
+/* A wrap may have renamed the node since the write. */
 static void note_write(void *context, const struct history_operation *write)
 {
     struct run *run = context;
-    writes_note(run->nemesis, nemesis_find_node(&run->context->experiment.cluster, write->node),
-                write->invoke_ns);
+    const struct experiment_cluster *cluster = &run->context->experiment.cluster;
+    size_t node = nemesis_find_node(cluster, write->node);
+    if (node < cluster->node_count)
+        writes_note(run->nemesis, node, write->invoke_ns);
 }
 
 void awaited_writes_tick(struct run *run)
