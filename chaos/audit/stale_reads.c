@@ -103,14 +103,13 @@ static void link_versions(struct versions *self)
 static const struct version *find_missed(const struct versions *self,
                                          const struct history_operation *read)
 {
-    int64_t from = read->expected * UNIQUE_KEYS_VERSIONS;
+    int64_t from = read->value == HISTORY_NIL ? read->expected * UNIQUE_KEYS_VERSIONS : read->value;
     uint64_t known_ns = 0;
     if (read->value != HISTORY_NIL) {
         const struct version *own = find_version(self, read->value);
         if (!own || own->write->resent_ns || !self->has_overwrites)
             return NULL;
         known_ns = own->known_ns;
-        from = read->value;
     }
     for (size_t i = find_index(self, from); i < self->count; i++) {
         const struct version *later = &self->items[i];
