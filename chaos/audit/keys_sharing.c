@@ -47,6 +47,8 @@ static bool has_written(const struct audit *audit, const char *node)
 
 bool keys_may_be_shards(const struct audit *audit, const char *one, const char *other)
 {
+    if (audit->experiment->audit.is_replicated)
+        return false;
     if (strcmp(one, other) == 0 || !has_written(audit, one) || !has_written(audit, other))
         return false;
     return !keys_have_shared(audit, one, other);

@@ -83,6 +83,8 @@ def client(cell):
 def load(cell):
     # With a long timeout, every response that the server has sent counts, even on a busy machine.
     timeout = '500ms' if cell.behaviour.startswith('hangs') else '20s'
+    if cell.fault == 'very-long-partition':
+        timeout = '2s'
     if cell.behaviour == 'tests-exit-early':
         return {'workload': {'command': MISSING_MODULE}, 'duration': '2m'}
     if cell.workload == 'command':
@@ -192,7 +194,9 @@ def write(cell, directory):
                'ready': {'within': f'{ready_s}s'}} | processes(cell, server)
     audit = {'within': '2s' if cell.behaviour in (*DEAD, *UNREACHABLE, 'two-masters') else '20s',
              'catch_up': '500ms' if cell.behaviour in (*BROKEN, 'wrong-key') else '10s'}
-    if cell.cluster != 'undeclared' and cell.client not in BUILT_IN:
+    if cell.expectation == 'agreement':  # Nothing else may fail for a replica's gap.
+        audit = {'within': '60s'}
+    elif cell.cluster != 'undeclared' and cell.client not in BUILT_IN:
         audit['replicated'] = True
     if cell.client in BUILT_IN:
         cluster |= {'system': cell.client, 'leader': f'role:{ROLES[cell.client]["leader"]}'}

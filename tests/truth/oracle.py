@@ -219,6 +219,24 @@ def traffic(run):
     return reaction('healthy', 'two-masters', *REACTING)(run)
 
 
+def complete_leader(run):
+    """Only Sever's own reads ask for the keys that are written once."""
+    gaps = [{key for each in run.answered if each.node == node and each.direct and each.wrong
+             for key in each.keys_read} for node in ('n2', 'n3')]
+    return consistent(run, gaps[0] & gaps[1])
+
+
+def agreement(run):
+    if lacks_data_for_good(run):
+        return VIOLATED if run.exercised() else NO_PASS
+    return decide(False, not run.defect)
+
+
+def majority_serves(run):
+    served = any(each.node != 'n1' and 10 < each.at - run.begin < 25 for each in run.writes)
+    return in_time(run, not served, served)
+
+
 def checks(run):
     if run.cell.behaviour == 'check-always-fails':
         return VIOLATED if run.cell.fault == 'none' else {CANNOT_RUN}
@@ -259,6 +277,10 @@ RULES = {
     'one-leader': one_leader,
     'single-leader': single_leader,
     'traffic': traffic,
+    'fresh-reads': fresh,
+    'complete-leader': complete_leader,
+    'agreement': agreement,
+    'majority-serves': majority_serves,
     'checks': checks,
     'invariants': lambda run: {CANNOT_RUN},  # Only a simulation can check them.
 }

@@ -148,6 +148,8 @@ class Server:
         if self.shows('forgets-locks'):
             restart = max((each['at'] for each in self.record.find('restart')), default=0)
             return [each for each in writes if each['at'] > restart]
+        if self.behaviour == 'forgets-while-cut' and self.silent_peers:
+            return writes[len(writes) // 2:]
         for defect in self.record.find('defect'):
             if self.behaviour == 'two-masters':
                 return [each for each in writes if each['at'] < defect['at']

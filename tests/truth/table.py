@@ -31,7 +31,7 @@ LEADER_ONLY = 'leader-only', 'leader-only-errors'  # The other nodes refuse all 
 WITH_RESTART_POLICY = 'exits-once', 'keeps-exiting'
 GARBLING = 'garbage', 'garbage-once', 'garbage-at-the-end', 'invents-once'
 BROKEN = (*LOSING, *DEAD, *GARBLING, 'reverses', 'errors-once', 'grants-twice', 'forgets-locks',
-          'never-starts-again')
+          'never-starts-again', 'forgets-while-cut')
 # In the remaining behaviours, the server is healthy and the experiment has a mistake.
 UNREACHABLE = 'wrong-port', 'missing-program', 'invalid-url'
 # These experiments run, but cannot tell a broken server from a healthy one.
@@ -105,6 +105,10 @@ EXPECTATIONS = {
     'one-leader': Expectation('one leader per term', 'partition', ['register']),
     'single-leader': Expectation('at most one leader within 500ms', 'partition', ['register']),
     'traffic': Expectation('traffic resumes from n1 to n2 within 2s', 'partition', ['register']),
+    'fresh-reads': Expectation('no stale reads', 'consensus', ['unique-keys']),
+    'complete-leader': Expectation('leader has all writes', 'consensus', ['unique-keys']),
+    'agreement': Expectation('replicas agree', 'consensus', ['unique-keys']),
+    'majority-serves': Expectation('majority serves', 'consensus', ['unique-keys']),
     'checks': Expectation('checks pass', 'service', WITH_HISTORY),
     'invariants': Expectation('invariants hold', 'simulation', ['register']),
 }
@@ -123,6 +127,8 @@ FAULTS = {
     'delay': Fault([(0.6, 0.4, DELAY)]),
     'partition': Fault([(0.6, 0.4, {'isolate': 'n1'})]),
     'long-partition': Fault([(0.6, 1.8, {'isolate': 'n1'})]),
+    'very-long-partition': Fault([(0.6, 30, {'isolate': 'n1'})]),
+    'read-back': Fault([(0.6, 1, {'isolate': 'n1', 'until': 'read back', 'limit': '20s'})]),
     'clock': Fault([(0.6, 0.3, {'clock': {'node': 'all', 'offset': '+1h'}})]),
     'disk-full': Fault([(0.6, 0.3, {'disk': {'node': 'all', 'fault': 'full'}})]),
     'kill': Fault([(0.6, 0.2, {'kill': 'all'})], True),
@@ -205,9 +211,23 @@ NEEDS = [
     ('workload', [*TRANSACTIONAL, 'command'], {'client': ['program']}),
     # Each loss takes 30 s to confirm, and each outage several seconds.
     ('workload', ['unique-keys'],
-     {'behaviour': ['healthy', 'slow-restart', 'lags', 'loses-all', 'errors', 'garbage'],
-      'expectation': ['lost', 'serves-again'], 'fault': ['pause', 'partition', 'kill', 'power-off'],
+     {'behaviour': ['healthy', 'slow-restart', 'lags', 'loses-all', 'errors', 'garbage',
+                    'loses-all-on-one', 'forgets-while-cut', 'waits'],
+      'expectation': ['lost', 'serves-again', *about('consensus')],
+      'fault': ['pause', 'partition', 'kill', 'power-off', 'very-long-partition', 'read-back'],
       'way': ['run', 'test'], 'cluster': ['single', 'replicas', 'leader']}),
+    ('expectation', about('consensus'),
+     {'way': ['run'], 'cluster': ['replicas'], 'client': ['http']}),
+    ('expectation', ['fresh-reads'], {'behaviour': ['healthy', 'lags'], 'fault': ['pause']}),
+    ('expectation', ['agreement'],
+     {'behaviour': ['healthy', 'lags', 'loses-all-on-one'], 'fault': ['kill']}),
+    ('expectation', ['complete-leader'],
+     {'behaviour': ['healthy', 'forgets-while-cut'], 'fault': ['read-back']}),
+    ('expectation', ['majority-serves'],
+     {'behaviour': ['healthy', 'waits'], 'fault': ['very-long-partition']}),
+    ('fault', ['read-back'], {'expectation': ['complete-leader']}),
+    ('fault', ['very-long-partition'], {'expectation': ['majority-serves']}),
+    ('behaviour', ['forgets-while-cut'], {'expectation': ['complete-leader']}),
     ('workload', ['probes'], {'client': ['http', 'shell', 'on-node']}),
     ('workload', ['probes', 'command'], {'cluster': ['single', 'replicas', 'witness']}),
     ('cluster', ['undeclared'], {'workload': ['set'],
@@ -216,11 +236,11 @@ NEEDS = [
     ('behaviour', ['exits-once'], {'fault': ['none', 'delay', 'pause', 'partition']}),
     ('behaviour', ['never-starts-again'],
      {'fault': ['startup-kill'], 'expectation': ['serves-again', 'recovers', 'linearizable']}),
-    ('behaviour', REACTING, {'expectation': about('partition')}),
+    ('behaviour', REACTING, {'expectation': about('partition', 'consensus')}),
     ('behaviour', ['slow-restart', 'very-slow-restart', 'loads-on-demand', 'stays-down'],
      {'fault': RESTARTING}),
     ('behaviour', ['lags', *LOSING],
-     {'workload': STATEFUL, 'expectation': about('data', 'partition')}),
+     {'workload': STATEFUL, 'expectation': about('data', 'partition', 'consensus')}),
     ('behaviour', ['lags', 'loses-all-on-one', 'loses-last-on-one'], {'cluster': THREE_NODES}),
     ('behaviour', ['two-masters'], {'cluster': ['leader']}),
     ('behaviour', GARBLING, {'workload': other_than('workload', 'unique-ids', 'lock', 'probes',
