@@ -12,7 +12,7 @@ from pathlib import Path
 TOP = Path(__file__).resolve().parents[2]
 CACHE = Path(os.environ.get('XDG_CACHE_HOME') or Path.home() / '.cache', 'sever/releases')
 MAIN_BRANCH = 'origin/main'
-PAUSE_S = 3 * 3600
+PAUSE_S = 3600  # A landing waits for CI, which takes almost that long.
 KEPT_S = 30 * 24 * 3600
 # The settings of the calling make must not reach the build of another commit.
 MAKE_SETTINGS = ('MAKEFLAGS', 'MFLAGS', 'MAKELEVEL', 'CONFIG', 'BUILD', 'ONLY', 'SUITE', 'WERROR')
@@ -47,17 +47,21 @@ def list_landed_commits(tip: str) -> Iterator[tuple[str, str]]:
     """Yields the candidates for the default release in this order, each with its description:
 
     1. The last commit that the tip shares with the remote's main branch.
-    2. Each commit that was followed by a long pause. Git does not record which commits have landed
-       together, so this is the best guess if the tip has landed itself, or if there is no remote.
-    3. Each other commit, for a history without such a pause."""
+    2. Each earlier state of that branch that this clone has seen, if the tip has landed itself.
+    3. Each commit that was followed by a long pause. A history does not record which commits have
+       landed together, so this is only a guess.
+    4. Each other commit, for a history without such a pause."""
     if shared := git('merge-base', tip, MAIN_BRANCH):
         yield shared, f'the last commit that has landed on {MAIN_BRANCH}'
+    for commit in (git('rev-list', '--walk-reflogs', MAIN_BRANCH, '--') or '').split():
+        if git('merge-base', tip, commit) == commit:
+            yield commit, f'the previous state of {MAIN_BRANCH}'
     lines = git('rev-list', '--first-parent', '--timestamp', tip).splitlines()
     history = [line.split() for line in lines]
     next_s = time.time()
     for seconds, commit in history:
         if next_s - int(seconds) >= PAUSE_S:
-            yield commit, f'the last commit before a pause of at least {PAUSE_S // 3600} hours'
+            yield commit, 'a guess from the times of the commits; RELEASE=COMMIT names another'
         next_s = int(seconds)
     for _, commit in history:
         yield commit, 'the last commit with other sources'

@@ -168,6 +168,9 @@ def test_the_default_is_the_last_landed_commit_with_other_sources() -> None:
     for script in ': first', ': second':
         commit(script)
     assert f'jobs of {landed[:8]}' in compare(0, *ONE_JOB)
+    for state in 'HEAD~', 'HEAD~2', 'HEAD':
+        git('update-ref', 'refs/remotes/origin/main', state)
+    assert f'the release is {landed[:8]}, the previous state' in compare(0, '--prepare')
 
 
 def test_an_api_may_grow_but_must_keep_what_it_has_described() -> None:
