@@ -23,6 +23,7 @@
 #include "chaos/process/reach.h"
 #include "chaos/process/tree_copy.h"
 #include "chaos/process/view_layers.h"
+#include "chaos/process/view_originals.h"
 #include "chaos/process/write_limit.h"
 #include "proxy/base/array.h"
 #include "proxy/base/file_tree.h"
@@ -117,6 +118,7 @@ void private_view_free(struct private_view *view)
     }
     text_free(&view->removable);
     text_free(&view->targets);
+    text_free(&view->volumes);
     text_free(&view->allowed);
     view->count = 0;
 }
@@ -447,6 +449,7 @@ static int cover(struct private_view *view, const char **failed)
         return -EMLINK;
     int results = open(view->results, O_PATH | O_DIRECTORY | O_CLOEXEC);
     int cache = view->cache ? open(view->cache, O_PATH | O_DIRECTORY | O_CLOEXEC) : -1;
+    view_originals_open(&view->volumes);
     code = cover_roots(view, failed);
     if (cache >= 0)
         view_layers_bind(cache, view->cache, MS_REC);
@@ -542,6 +545,8 @@ int private_view_enter(struct private_view *view, const char *scratch, const cha
     /* The results may lie in the project, where the user's tools would find the staged copies. */
     if (code == 0 && mounts && mount("tmpfs", scratch, "tmpfs", 0, "mode=755") < 0)
         code = -errno;
+    if (code == 0 && view->volumes.length)
+        code = view_originals_mount(scratch);
     if (code == 0 && closes)
         code = host_sockets_replace(view, &sockets);
     host_sockets_free(&sockets);

@@ -35,6 +35,7 @@ struct private_view {
     bool guards_system_data;
     /* It sets this to hide the host's services (offline.h). That needs mounts. */
     bool is_offline;
+    struct text volumes; /* It lists the sources of the nodes' volumes (view_originals.h). */
     struct private_root {
         char *path;
         bool is_project, is_system_data;

@@ -14,7 +14,10 @@
 #include "chaos/process/tree_copy.h"
 #include "chaos/process/view_layers.h"
 #include "chaos/process/view_limits.h"
+#include "proxy/base/file_tree.h"
 #include "proxy/base/memory.h"
+
+enum { PREPARED_ENTRIES_MAX = 5000, PREPARED_BYTES_MAX = 256 << 20 };
 
 /* ---- rebuilding a directory ------------------------------------------------------------------ */
 
@@ -88,6 +91,46 @@ static int rebuild(const char *path)
 static int rebuild_if_small(const char *path)
 {
     return tree_fits(path, "", tree_copy_max, &(struct tree_size){0}) ? rebuild(path) : -EFBIG;
+}
+
+struct preparation {
+    const char *work, *results; /* These directories are in use, and must stay. */
+    struct tree_size budget;
+};
+
+static int may_be_renamed(const struct dirent *entry)
+{
+    return is_child(entry) && entry->d_type == DT_DIR && strcmp(entry->d_name, ".git") != 0;
+}
+
+/* NOLINTNEXTLINE(misc-no-recursion): It descends only towards the working directory. */
+static void rebuild_children(struct preparation *self, const char *parent)
+{
+    struct dirent **entries = NULL;
+    int count = scandir(parent, &entries, may_be_renamed, alphasort);
+    for (int i = 0; i < count; i++) {
+        struct text path = {0};
+        struct tree_size size;
+        text_append(&path, "%s/%s", parent, entries[i]->d_name);
+        if (file_tree_is_within(self->work, path.data)) {
+            rebuild_children(self, path.data);
+        } else if (!file_tree_is_within(self->results, path.data) &&
+                   tree_fits(path.data, "", self->budget, &size) && rebuild(path.data) == 0) {
+            self->budget.entries -= size.entries;
+            self->budget.bytes -= size.bytes;
+        }
+        text_free(&path);
+        free(entries[i]);
+    }
+    free(entries);
+}
+
+void view_renames_prepare(const char *project, const char *results)
+{
+    char work[PATH_MAX] = "/";
+    struct preparation preparation = {work, results, {PREPARED_ENTRIES_MAX, PREPARED_BYTES_MAX}};
+    if (view_layers_find(project) && getcwd(work, sizeof(work)))
+        rebuild_children(&preparation, project);
 }
 
 /* ---- the caller's paths ---------------------------------------------------------------------- */

@@ -20,4 +20,8 @@ struct view_rename_path {
 bool view_renames_perform(pid_t pid, int node, struct view_rename_path from,
                           struct view_rename_path to, unsigned flags);
 
+/* Sever does not see the system calls of a lab's nodes. This function therefore replaces the small
+ * directories of the project in advance. */
+void view_renames_prepare(const char *project, const char *results);
+
 #endif

@@ -4,11 +4,9 @@
 #include <fcntl.h>
 #include <fts.h>
 #include <libgen.h>
-#include <linux/magic.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/vfs.h>
 #include <unistd.h>
 
 #include "chaos/cluster/local/discovery.h"
@@ -21,6 +19,7 @@
 #include "chaos/process/reach.h"
 #include "chaos/process/results_name.h"
 #include "chaos/process/view_limits.h"
+#include "chaos/process/view_renames.h"
 #include "chaos/run/project.h"
 #include "chaos/run/timeline.h"
 #include "proxy/base/file_tree.h"
@@ -45,6 +44,28 @@ static int remove_entry(int root, const char *path)
     return code == -ENOENT ? 0 : code;
 }
 
+/* A node with an image writes only to copies of the user's files. */
+static bool has_host_programs(const struct experiment_cluster *cluster)
+{
+    for (size_t i = 0; i < experiment_launch_count(cluster); i++)
+        if (!experiment_image_of(cluster, i))
+            return true;
+    return false;
+}
+
+static void list_volume_sources(const struct run *run, struct text *list)
+{
+    const struct experiment_cluster *cluster = &run->context->experiment.cluster;
+    for (size_t i = 0; i < experiment_launch_count(cluster); i++) {
+        const struct experiment_image *image = experiment_image_of(cluster, i);
+        for (size_t k = 0; image && k < image->volume_count; k++) {
+            const char *source = image->volumes[k].copy;
+            if (source)
+                text_append(list, "%s/%s%c", *source == '/' ? "" : run->file_directory, source, 0);
+        }
+    }
+}
+
 /* These add up. The first has only what a closed cluster gets in any case. */
 enum protection { PROTECT_SOCKETS, PROTECT_USER_FILES, PROTECT_SYSTEM_DATA, PROTECT_SERVICES };
 
@@ -67,8 +88,10 @@ static int enter_view(const struct run *run, enum protection protection, struct 
     if (cluster->is_closed && !view.is_offline)
         private_view_close(&view, cluster->allowed.items, cluster->allowed.count);
     bool covers_files = protection >= PROTECT_USER_FILES;
-    if (covers_files)
+    if (covers_files) {
         private_view_prepare(&view, project, run->file_directory);
+        list_volume_sources(run, &view.volumes);
+    }
     int code = private_view_enter(&view, scratch.data, "", error);
     if (code == 0 && covers_files && !private_view_covers(run->file_directory))
         code = error_set(error, -EPERM,
@@ -76,31 +99,20 @@ static int enter_view(const struct run *run, enum protection protection, struct 
                          "allow: sever doctor explains how to enable them",
                          context->experiment.cluster.localhost ? "a cluster on localhost"
                                                                : "the protection of your files");
+    if (code == 0 && !own && has_host_programs(cluster) && view_limits_intercepts_renames())
+        view_renames_prepare(project, context->absolute);
     private_view_free(&view);
     text_free(&scratch);
     free(project);
     return code;
 }
 
-/* A node with an image writes only to copies of the user's files. */
-static bool has_host_programs(const struct experiment_cluster *cluster)
+static bool has_client_commands(const struct experiment *experiment)
 {
-    for (size_t i = 0; i < experiment_launch_count(cluster); i++)
-        if (!experiment_image_of(cluster, i))
-            return true;
-    return false;
-}
-
-/* The kernel stacks only two overlays, and a node's volume needs one of them. */
-static bool can_cover_commands(const struct run *run)
-{
-    const struct experiment *experiment = &run->context->experiment;
     bool has_commands = experiment->cluster.client.calibrates;
-    struct statfs project;
     for (size_t i = 0; i < experiment->probe_count; i++)
         has_commands |= !experiment->probes[i].client.on_node && !experiment->probes[i].is_ports;
-    return has_commands && statfs(run->file_directory, &project) == 0 &&
-           project.f_type != OVERLAYFS_SUPER_MAGIC;
+    return has_commands;
 }
 
 /* A guest keeps all changes in memory, and a control run has a private view already. */
@@ -111,7 +123,8 @@ static int enter_view_if_needed(const struct run *run, struct error *error)
         private_view_covers(run->file_directory))
         return 0;
     bool protects_files = cluster->is_closed || run->context->options.protects_files;
-    bool runs_host_programs = has_host_programs(cluster) || can_cover_commands(run);
+    bool runs_host_programs =
+        has_host_programs(cluster) || has_client_commands(&run->context->experiment);
     if (cluster->localhost || (protects_files && runs_host_programs))
         return enter_view(run, PROTECT_USER_FILES, error);
     return cluster->is_closed && !reach_is_closed() ? enter_view(run, PROTECT_SOCKETS, error) : 0;

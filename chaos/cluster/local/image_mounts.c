@@ -25,6 +25,7 @@
 #include "chaos/cluster/local/image_internal.h"
 #include "chaos/cluster/local/name_server.h"
 #include "chaos/disk/control.h"
+#include "chaos/process/view_originals.h"
 #include "proxy/base/kernel.h"
 #include "proxy/base/kernel_file.h"
 #include "proxy/base/platform.h"
@@ -300,7 +301,7 @@ static void mount_volume(const struct node_image *image, const struct volume *vo
     const struct experiment_volume *wanted = &volume->wanted;
     const char *files = PATH("%s/files%s", volume->layer.data, wanted->path);
     int lower = volume->origin == VOLUME_FROM_HOST
-                    ? open_path(wanted->copy, O_PATH)
+                    ? open_path(view_originals_find(wanted->copy), O_PATH)
                     : image_mounts_open_inside(base, wanted->path, O_PATH);
     syscall(SYS_umount2, volume->view.data, DETACH);
     if (wanted->is_tmpfs) {

@@ -2,7 +2,6 @@
 
 import json
 import os
-import subprocess
 from pathlib import Path
 
 import oci
@@ -24,9 +23,24 @@ def test_a_check_reaches_a_published_port_and_changes_no_file():
     write_stack("exec busybox httpd -f -p 7000 -h /shared", healthcheck={"disable": True},
                 ports=[{"target": 7000, "published": "8080"}])
     play("--check", "curl localhost:8080/greeting | grep hello >page")
-    is_on_overlay = subprocess.check_output(["stat", "-fc%T", "."]) == b"overlayfs\n"
-    assert Path("page").exists() == is_on_overlay
+    assert not Path("page").exists()
     assert yaml.safe_load(Path("out/run-1.yaml").read_text())["probes"]["check"]["nodes"] == ["web"]
+
+
+def test_a_check_changes_no_file_on_overlayfs_either():
+    for name in "lower", "layers", "site":
+        os.mkdir(name)
+    Path("lower/greeting").write_text("hello")
+    write_stack("exec busybox httpd -f -p 7000 -h /site", healthcheck={"disable": True},
+                ports=[{"target": 7000, "published": "8080"}],
+                volumes=[{"type": "bind", "source": os.path.abspath("site"), "target": "/site"}])
+    script = ("mount -t tmpfs none layers; mkdir layers/upper layers/work; cp -r lower layers; "
+              "mount -t overlay none site "
+              "-o lowerdir=layers/lower,upperdir=layers/upper,workdir=layers/work; "
+              'cp -r compose.yaml .env site; cd site; "$@"; test ! -e page')
+    sever(PASS, "try", "--out", "out", "--only", "kill all", "--check",
+          "curl localhost:8080/greeting | grep hello >page", "compose.yaml",
+          before=["unshare", "-m" if os.geteuid() == 0 else "-rm", "sh", "-ec", script, "sh"])
 
 
 def write_redis(*options, **keys):

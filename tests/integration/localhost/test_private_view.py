@@ -93,6 +93,22 @@ os.rename(os.path.abspath('../sibling/e'), '../sibling/f')
 
 
 @only_as_nobody
+def test_a_lab_node_renames_a_directory_that_existed_before():
+    create('data/a/log')
+    before = read_tree('data')
+    script = ('import os, socket, signal; os.chdir("{experiment_dir}"); '
+              'os.rename("data/a", "data/b"); os.rename("data", "moved"); '
+              'listener = socket.create_server(("", 7001)); signal.pause()')
+    Path('e.yaml').write_text(json.dumps({
+        'name': 'view', 'duration': '200ms', 'expect': ['no node crashes'],
+        'cluster': {'network': 'lab', 'nodes': 1, 'allow': [], 'ports': {'client': 7001},
+                    'command': ['python3', '-c', script]},
+        'probes': {'moved': {'shell': 'test -e {experiment_dir}/moved/b/log'}}}))
+    sever(PASS, 'run', 'e.yaml', '--out', 'out')
+    assert read_tree('data') == before
+
+
+@only_as_nobody
 @pytest.mark.parametrize('recovery', [
     'sys.exit(ctypes.CDLL(None).rename(b"huge", b"moved"))',
     'os.link("started", "../started")'], ids=['silent', 'logged'])
