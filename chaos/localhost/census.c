@@ -3,6 +3,7 @@
 #include <errno.h>
 #include <poll.h>
 #include <signal.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/eventfd.h>
@@ -10,6 +11,7 @@
 #include <sys/ioctl.h>
 #include <sys/mman.h>
 #include <sys/stat.h>
+#include <sys/syscall.h>
 #include <unistd.h>
 
 #include <linux/netlink.h>
@@ -18,6 +20,7 @@
 #include "chaos/localhost/internal.h"
 #include "proxy/base/array.h"
 #include "proxy/base/kernel.h"
+#include "proxy/base/kernel_file.h"
 #include "proxy/base/monotonic.h"
 #include "proxy/lab/message.h"
 #include "proxy/wire/lab_entry.h"
@@ -324,6 +327,21 @@ int census_add_node(struct census *census, const struct census_node_setup *setup
     return 0;
 }
 
+/* A helper such as Python's resource tracker spends its life reading a private pipe. A command that
+ * reads its standard input may instead be waiting for a server to get ready. */
+static bool is_idle_helper(pid_t pid)
+{
+    char path[64], call[64], *arguments;
+    struct stat status;
+    snprintf(path, sizeof(path), "/proc/%d/syscall", (int)pid);
+    long number = strtol(kernel_file_read(path, call, sizeof(call)), &arguments, 10);
+    long fd = strtol(arguments, NULL, 16);
+    if (number != SYS_read || fd <= STDERR_FILENO || program_read_status(pid, "\nThreads:") != 1)
+        return false;
+    snprintf(path, sizeof(path), "/proc/%d/fd/%ld", (int)pid, fd);
+    return stat(path, &status) == 0 && S_ISFIFO(status.st_mode);
+}
+
 /* A process that has children is probably just waiting for them. A random port may be that of a
  * runtime, such as the JVM's, whose server is still starting. */
 static bool is_at_work(const struct census *census, const struct proc_tree *tree, size_t index)
@@ -343,7 +361,7 @@ static bool is_at_work(const struct census *census, const struct proc_tree *tree
              (node >= 0 && census->nodes[node].wanted.argument[0])))
             return false;
     }
-    return program != NULL;
+    return program && !is_idle_helper(tree->items[index].stat.pid);
 }
 
 bool census_is_busy(struct census *census)
