@@ -16,6 +16,7 @@
 #include "proxy/base/minmax.h"
 
 #define BUDGET_NS (110 * NS_PER_S)
+#define VAIN_WAIT_NS (25 * NS_PER_S) /* This is a wait for replicas, and then a new cluster. */
 #define STAGE_LIMIT_NS (30 * NS_PER_S)
 enum { VOTERS_MIN = 3, READS_PER_WRITE = 2 };
 
@@ -139,6 +140,19 @@ static uint64_t find_mean_failover_ns(const struct trial *trial)
     return count ? sum_ns / count : 0;
 }
 
+/* Replicas that have stayed behind after several isolations will do so after each schedule. */
+static uint64_t estimate_check_ns(const struct trial *trial)
+{
+    size_t count = 0;
+    for (size_t i = 0; i < trial->row_count; i++) {
+        const struct try_row *row = &trial->rows[i];
+        if (row->fault == TRY_ISOLATE)
+            count += json_array_size(json_object_get(row->effect, "lagging")) ||
+                     json_array_size(json_object_get(row->effect, "lacking"));
+    }
+    return count > 1 ? VAIN_WAIT_NS : 0;
+}
+
 static uint64_t estimate_row_ns(const struct trial *trial, enum try_fault fault,
                                 const struct pace_limits *pace)
 {
@@ -151,7 +165,7 @@ static uint64_t estimate_row_ns(const struct trial *trial, enum try_fault fault,
     if (plan_loses_power(fault) && find_row(trial, TRY_POWER)->state != TRY_PASS)
         return 0;
     return schedule->elections * failover_ns + schedule->restarts * restart_ns +
-           compound_count_writes(schedule) * write_ns;
+           compound_count_writes(schedule) * write_ns + estimate_check_ns(trial);
 }
 
 static void leave_out_for_length(struct try_row *row, uint64_t length_ns)

@@ -9,7 +9,8 @@
  *    starts quickly may do so during its last row.
  * 4. It may also start during the one long wait for a failover. Its rows are then provisional, and
  *    are played again if that wait shows that they were too short.
- * 5. The try ends if a cluster never starts, hangs on its own output, or loses writes without a
+ * 5. If the cluster starts quickly, the compound power losses run beside the other compound rows.
+ * 6. The try ends if a cluster never starts, hangs on its own output, or loses writes without a
  *    fault. */
 #include <assert.h>
 #include <inttypes.h>
@@ -49,7 +50,8 @@ struct runner {
     struct shared *shared;
     struct active_run runs[CLUSTERS_MAX];
     unsigned new_starts;
-    bool has_started; /* The previous run has got as far as its faults. */
+    bool starts_quickly; /* The first cluster has done so, and a second one may run beside it. */
+    bool has_started;    /* The previous run has got as far as its faults. */
 };
 
 void try_set_error(struct trial *trial, const struct error *error)
@@ -140,22 +142,34 @@ static size_t count_scheduled(const struct trial *trial)
     return count;
 }
 
+static bool has_only_power_schedules_left(const struct trial *trial)
+{
+    for (size_t i = 0; i < trial->row_count; i++)
+        if (trial->rows[i].state == TRY_PENDING && !trial->rows[i].run)
+            return trial->rows[i].fault == TRY_FIRST_POWER_SCHEDULE;
+    return false;
+}
+
 /* The start of a heavy cluster would distort the times in the other one's last row. */
 static bool may_start_run(const struct runner *runner, uint64_t index)
 {
-    const struct active_run *first = runner->runs;
-    bool may_overlap =
-        index == 1 && first->effects > 0 && first->watch->start_length_ns < QUICK_START_NS;
+    if (runner->starts_quickly && has_only_power_schedules_left(runner->trial))
+        return true;
+    bool may_overlap = index == 1 && runner->starts_quickly;
     return count_scheduled(runner->trial) <= (may_overlap ? 1U : 0U);
 }
 
 /* Two rows get runs of their own, because they change the cluster: the power loss needs another
  * file system, and the scripts need another kind of restart. */
-static void assign_rows(struct trial *trial, unsigned number, struct try_timeline *timeline)
+static void assign_rows(const struct runner *runner, unsigned number, struct try_timeline *timeline)
 {
+    struct trial *trial = runner->trial;
     for (size_t i = 0; i < trial->row_count; i++) {
         struct try_row *row = &trial->rows[i];
         if ((row->fault == TRY_POWER || row->fault == TRY_SCRIPTS) && timeline->steps.length)
+            break;
+        if (row->fault == TRY_FIRST_POWER_SCHEDULE && runner->starts_quickly &&
+            timeline->steps.length)
             break;
         if (row->fault == TRY_COMPOUND ||
             (compound_rows_schedule(row->fault) && timeline->runs_scripts))
@@ -180,7 +194,7 @@ static uint64_t next_run(void *context, uint64_t index, size_t running)
     if (trial->error.length || !may_start_run(runner, index))
         return 0;
     compound_rows_decide(trial, &runner->shared->lessons);
-    assign_rows(trial, (unsigned)index + 1, &file.timeline);
+    assign_rows(runner, (unsigned)index + 1, &file.timeline);
     if (!file.timeline.steps.length)
         return 0;
     snprintf(run->name, sizeof(run->name), "run-%" PRIu64, index + 1);
@@ -233,6 +247,8 @@ static void read_effects(struct runner *runner, struct active_run *run)
             release_rows(trial, run);
         row->is_held = !find_open_row(trial, run);
         runner->has_started = true;
+        if (run->number == 1 && runner_count_clusters(trial) > 1)
+            runner->starts_quickly = run->watch->start_length_ns < QUICK_START_NS;
         output_print_rows(trial);
         if (number_of(row->effect, "writes_missing"))
             output_hurry_progress(trial);
