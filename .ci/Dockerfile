@@ -8,7 +8,7 @@
 FROM debian:12 AS build
 WORKDIR /src
 COPY .ci/deps .ci/packages.txt .ci/
-RUN .ci/deps build page dist image package
+RUN .ci/deps build clients page dist image package
 # The kernel comes first, so that a change to Sever does not rebuild it.
 ARG VIRTUAL=false
 COPY chaos/virtual/kernel chaos/virtual/kernel

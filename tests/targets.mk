@@ -32,11 +32,11 @@ help: ## print this list
 	@echo '  JOBS=1 runs one test at a time, and STRICT=1 fails on a skip or repetition that is not expected'
 
 deps: ## install all dependencies on Debian 12 (as root), or list the missing ones
-	@.ci/deps build page manual dist image test test-all lint
+	@.ci/deps build clients page manual dist image test test-all lint
 deps-build:
 	@.ci/deps build
 deps-lint:
-	@.ci/deps build lint
+	@.ci/deps build clients lint
 web-tools: ## download esbuild and dygraphs with npm, for a system without suitable packages
 	@npm install --prefix build/web-tools --ignore-scripts --no-audit --no-fund esbuild@0.17.19 dygraphs@2.2.1
 
@@ -65,17 +65,17 @@ install: all ## install programs, manuals and examples in PREFIX (/usr/local), u
 uninstall: ## remove what make install installed
 	@.ci/install uninstall '$(BUILD)' '$(DESTDIR)$(PREFIX)'
 dist: ## build an archive that runs from any directory without packages: build/sever-VERSION-ARCH.tar.gz
-	@.ci/deps build page dist
+	@.ci/deps build clients page dist
 	@$(MAKE) --no-print-directory -j$(UNIT_JOBS) all $(SIM_PAGE)
 	@.ci/linux-source '$(abspath $(BUILD))'
 	@.ci/dist '$(abspath $(BUILD))'
 deb: ## build a Debian package for this release and architecture: build/sever_VERSION_ARCHITECTURE.deb
-	@.ci/deps build page package
+	@.ci/deps build clients page package
 	@$(MAKE) --no-print-directory -j$(UNIT_JOBS) all $(SIM_PAGE)
 	@.ci/linux-source '$(abspath $(BUILD))'
 	@.ci/deb '$(abspath $(BUILD))'
 image: ## build two container images, one with severd alone and one with all programs: build/*-image.tar
-	@.ci/deps build page image
+	@.ci/deps build clients page image
 	@$(MAKE) --no-print-directory -j$(UNIT_JOBS) all $(SIM_PAGE)
 	@.ci/linux-source '$(abspath $(BUILD))'
 	@.ci/image '$(abspath $(BUILD))'
@@ -177,7 +177,7 @@ check-fuzz: $(FUZZERS)
 test: ## run the unit and simulation tests, and a real scenario for each command
 	@$(MAKE) --no-print-directory $(if $(ONLY),,SUITE=quick) test-all
 test-all: ## run those, and the integration, conformance and browser tests
-	@.ci/deps build test $(if $(SLOW_TESTS),page manual dist image test-all)
+	@.ci/deps build test $(if $(SLOW_TESTS),clients page manual dist image test-all)
 	@tests/progress.sh 'the tests' $(MAKE) --no-print-directory -j$(UNIT_JOBS) build-all
 	@$(MAKE) --no-print-directory check
 

@@ -45,7 +45,7 @@ sizes() { LC_ALL=C awk -f tests/lint/sizes.awk tests/lint/exceptions.txt "${sour
 messages() {
     git ls-files 'chaos/*.c' 'ctl/*.c' 'proxy/*.c' | xargs python3 tests/lint/messages.py chaos/doc/TROUBLESHOOTING.md
 }
-libraries='cmocka jansson libcurl libmicrohttpd libfyaml libpq libnl-route-3.0 libpcap fuse3 libarchive zlib'
+libraries='cmocka jansson libcurl libmicrohttpd libfyaml libpq libnl-route-3.0 libpcap fuse3 libarchive zlib libmariadb'
 packages=$(pkg-config --cflags $libraries 2>/dev/null)
 cached() { # LINTER ARGUMENT...
     python3 -B tests/lint/cached.py \

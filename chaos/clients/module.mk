@@ -1,0 +1,1 @@
+$(eval $(call module,chaos/clients,proxy/base,jansson libcurl))

@@ -1,0 +1,105 @@
+/* The client of Consul's key-value store. The password is an ACL token. */
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "chaos/clients/http.h"
+#include "proxy/base/json_text.h"
+
+#define SELF "/v1/agent/self"
+#define KEYS "/v1/kv/sever/"
+
+/* Only a server has a part in the Raft group. */
+static int identify(struct text *identity, struct error *error)
+{
+    json_t *self = client_http_read_json((struct client_request){.path = SELF}, error);
+    if (!self)
+        return error->code;
+    const json_t *state = json_object_get(json_object_get(self, "Stats"), "consul");
+    bool is_server = strcmp(json_text_at(state, "server"), "true") == 0;
+    text_append(identity, "%s", json_text_at(state, "leader_addr"));
+    json_decref(self);
+    if (!is_server)
+        return error_set(error, -ENOTSUP, "this agent is not a server");
+    return identity->length ? 0 : error_set(error, -EAGAIN, "there is no leader");
+}
+
+static int check_ready(struct error *error)
+{
+    struct text leader = {0};
+    int code = identify(&leader, error);
+    text_free(&leader);
+    return code;
+}
+
+/* Autopilot gives a server that has joined late its vote only after several seconds. */
+static int check_formed(struct error *error)
+{
+    const struct client_request request = {.path = "/v1/operator/raft/configuration"};
+    json_t *group = client_http_read_json(request, error);
+    const json_t *servers = json_object_get(group, "Servers");
+    int code = group || error->code == -EACCES ? 0 : error->code;
+    for (size_t i = 0; i < json_array_size(servers); i++)
+        if (json_is_false(json_object_get(json_array_get(servers, i), "Voter")))
+            code = error_set(error, -EAGAIN, "a server does not vote yet");
+    json_decref(group);
+    return code;
+}
+
+/* The description of an agent is too large for a frequent query. */
+static int find_role(bool *leads, struct error *error)
+{
+    static struct text own;
+    if (!own.length) {
+        json_t *self = client_http_read_json((struct client_request){.path = SELF}, error);
+        if (!self)
+            return error->code;
+        const json_t *member = json_object_get(self, "Member");
+        text_append(&own, "%s:%s", json_text_at(member, "Addr"),
+                    json_text_at(json_object_get(member, "Tags"), "port"));
+        json_decref(self);
+    }
+    const struct client_request request = {.path = "/v1/status/leader"};
+    json_t *leader = client_http_read_json(request, error);
+    if (!leader)
+        return error->code;
+    *leads = strcmp(json_text(leader), text_get(&own)) == 0;
+    json_decref(leader);
+    return 0;
+}
+
+static int write_key(const char *key, const char *value, struct error *error)
+{
+    const struct client_request request = {"PUT", .path = KEYS, .key = key, .body = value};
+    json_t *result = client_http_read_json(request, error);
+    if (!result)
+        return error->code;
+    bool is_stored = json_is_true(result);
+    json_decref(result);
+    return is_stored ? 0 : error_set(error, -EIO, "the server did not store the value");
+}
+
+static int read_key(const char *key, struct text *value, struct error *error)
+{
+    struct text query = {0};
+    text_append(&query, "?raw&%s", client_variable("READS", "consistent"));
+    const struct client_request request = {.path = KEYS, .key = key, .query = text_get(&query)};
+    int code = client_http_send(request, value, error);
+    text_free(&query);
+    return code == -ENOENT ? 0 : code;
+}
+
+int main(int argc, char **argv)
+{
+    static const struct store_client client = {.identify = identify,
+                                               .check_ready = check_ready,
+                                               .check_formed = check_formed,
+                                               .find_role = find_role,
+                                               .write = write_key,
+                                               .read = read_key};
+    if (getenv("SEVER_PASSWORD")) {
+        curl_easy_setopt(client_http_handle(), CURLOPT_HTTPAUTH, CURLAUTH_BEARER);
+        curl_easy_setopt(client_http_handle(), CURLOPT_XOAUTH2_BEARER, getenv("SEVER_PASSWORD"));
+    }
+    return client_main(argc, argv, &client);
+}

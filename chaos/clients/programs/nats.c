@@ -1,0 +1,114 @@
+/* The client of NATS JetStream. Each key is a subject in one stream, which is stored in files. */
+#include <errno.h>
+#include <jansson.h>
+#include <nats/nats.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "chaos/clients/sockets.h"
+#include "proxy/base/json_text.h"
+
+#define STREAM "SEVER"
+/* A request that finds no leader is never answered, so the client must not wait for long. */
+enum { WAIT_MS = 5000, REPLICAS_MAX = 5, NAME_MAX_BYTES = 128 };
+
+static natsConnection *connection;
+static jsCtx *context;
+
+static int check(natsStatus status, struct error *error)
+{
+    int code = -EIO;
+    if (status == NATS_OK)
+        return 0;
+    if (status == NATS_NO_RESPONDERS)
+        code = -EAGAIN;
+    else if (status == NATS_CONNECTION_AUTH_FAILED)
+        code = -EACCES;
+    const char *detail = status == NATS_ERR ? nats_GetLastError(NULL) : NULL;
+    return error_set(error, code, "%s", detail ?: natsStatus_GetText(status));
+}
+
+static int connect_to_server(struct error *error)
+{
+    natsOptions *options = NULL;
+    jsOptions limits;
+    char url[NAME_MAX_BYTES];
+    if (context && natsConnection_Status(connection) == NATS_CONN_STATUS_CONNECTED)
+        return 0;
+    jsCtx_Destroy(context);
+    natsConnection_Destroy(connection);
+    context = NULL;
+    connection = NULL;
+    if (check(natsOptions_Create(&options), error) < 0)
+        return error->code;
+    snprintf(url, sizeof(url), "nats://%s:%d", client_host(), client_port());
+    natsOptions_SetURL(options, url);
+    natsOptions_SetAllowReconnect(options, false); /* It would move to another server. */
+    if (getenv("SEVER_USER"))
+        natsOptions_SetUserInfo(options, getenv("SEVER_USER"), getenv("SEVER_PASSWORD"));
+    else
+        natsOptions_SetToken(options, getenv("SEVER_PASSWORD"));
+    natsStatus status = natsConnection_Connect(&connection, options);
+    natsOptions_Destroy(options);
+    jsOptions_Init(&limits);
+    limits.Wait = WAIT_MS;
+    return check(status ?: natsConnection_JetStream(&context, connection, &limits), error);
+}
+
+/* The library does not return the name of the cluster from the server's greeting. */
+static int identify(struct text *identity, struct error *error)
+{
+    struct text line = {0};
+    int code = client_exchange("", "\n", &line, error);
+    json_t *info = json_loads(strchr(text_get(&line), '{') ?: "", JSON_DISABLE_EOF_CHECK, NULL);
+    if (code == 0 && !json_is_true(json_object_get(info, "jetstream")))
+        code = error_set(error, -ENOTSUP, "JetStream is off, so the server stores nothing");
+    text_append(identity, "%s %s", json_text_at(info, "cluster"), json_text_at(info, "server_id"));
+    json_decref(info);
+    text_free(&line);
+    return code;
+}
+
+static int set_up(struct error *error)
+{
+    const char *subjects[] = {"sever.>"};
+    jsStreamConfig stream;
+    jsStreamConfig_Init(&stream);
+    stream.Name = STREAM;
+    stream.Subjects = subjects;
+    stream.SubjectsLen = 1;
+    stream.Storage = js_FileStorage;
+    stream.Replicas =
+        client_count_replicas() < REPLICAS_MAX ? client_count_replicas() : REPLICAS_MAX;
+    return check(js_AddStream(NULL, context, &stream, NULL, NULL), error);
+}
+
+static int write_key(const char *key, const char *value, struct error *error)
+{
+    char subject[NAME_MAX_BYTES];
+    snprintf(subject, sizeof(subject), "sever.%s", key);
+    return check(js_Publish(NULL, context, subject, value, (int)strlen(value), NULL, NULL), error);
+}
+
+static int read_key(const char *key, struct text *value, struct error *error)
+{
+    char subject[NAME_MAX_BYTES];
+    natsMsg *message = NULL;
+    snprintf(subject, sizeof(subject), "sever.%s", key);
+    natsStatus status = js_GetLastMsg(&message, context, STREAM, subject, NULL, NULL);
+    if (status == NATS_OK)
+        text_append_bytes(value, natsMsg_GetData(message), (size_t)natsMsg_GetDataLength(message));
+    natsMsg_Destroy(message);
+    return status == NATS_NOT_FOUND ? 0 : check(status, error);
+}
+
+int main(int argc, char **argv)
+{
+    static const struct store_client client = {.connect = connect_to_server,
+                                               .identify = identify,
+                                               .set_up = set_up,
+                                               .write = write_key,
+                                               .read = read_key};
+    return client_main(argc, argv, &client);
+}
