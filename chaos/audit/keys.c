@@ -252,6 +252,11 @@ static bool may_have_copy_down(const struct audit *audit)
     return (audit->down & ~experiment->cluster.unqueried) && !experiment->audit.is_replicated;
 }
 
+static bool may_have_been_consumed(const struct keys_search *search)
+{
+    return search->taken_unseen && keys_count(search, KEYS_MISSING) <= search->taken_unseen;
+}
+
 static bool is_loss(enum ending ending)
 {
     return ending == ENDING_CONFIRMED || ending == ENDING_DROPPED;
@@ -268,6 +273,8 @@ static const char *explain_undecided(const struct inquiry *inquiry, enum ending 
         return "the nodes did not agree, and only stale nodes returned them";
     if (may_have_copy_down(search->audit))
         return "a node that is down may have them";
+    if (may_have_been_consumed(search))
+        return "a read whose outcome is unknown may have taken them from the queue";
     if (keys_count(search, KEYS_UNANSWERED))
         return "their reads got no response";
     if (is_loss(ending))
@@ -339,7 +346,7 @@ static void count_writes(const struct inquiry *inquiry, enum ending ending)
     const struct keys_search *search = &inquiry->search;
     struct check_keys *keys = &search->audit->findings->keys;
     struct text loss = {0}, doubt = {0}, summary = {0};
-    if (is_loss(ending) && !may_have_copy_down(search->audit))
+    if (is_loss(ending) && !may_have_copy_down(search->audit) && !may_have_been_consumed(search))
         mark_lost(inquiry, ending, &loss);
     keys->is_audited = true;
     keys->doubtful = count_doubtful(search, &doubt);

@@ -52,6 +52,7 @@ struct keys_search {
     bool has_read_rewrite;
     bool has_read_older;  /* The latest keys_find has met the first value of a pair. */
     bool has_refused;     /* No node has acknowledged the latest write. */
+    size_t taken_unseen;  /* as in struct history_operation */
     uint64_t awaited_ns;  /* how long the search has waited for agreement in all */
     uint64_t reappeared;  /* This many writes were found after they had been missed. */
     uint64_t found_ns;    /* when a write was last found */

@@ -88,6 +88,8 @@ size_t audit_find_page_size(const struct audit_setup *setup, enum audit_moment m
     struct check_audit unused = {0};
     struct audit audit = keys_prepare_audit(setup);
     struct keys_search search = {.audit = &audit};
+    if (setup->experiment->workload.is_queue)
+        return 0;
     audit.findings = &unused;
     audit.taken_keys = (1 + (unsigned)moment) * KEYS_PER_MOMENT;
     if (moment == AUDIT_BEFORE_FAULTS)

@@ -205,6 +205,8 @@ static size_t take_node(node_set *nodes, size_t preferred)
 
 static bool can_prefetch(const struct audit *audit)
 {
+    if (audit->experiment->workload.is_queue) /* One read could take what another looks for. */
+        return false;
     return audit->setup.operations->send_to_each && audit->experiment->cluster.client.calibrates &&
            audit->experiment->workload.read_latency_ns >= SLOW_READ_NS;
 }
@@ -290,6 +292,8 @@ bool keys_read(struct keys_search *search, size_t node, unsigned key,
     int64_t tag = read->expected;
     uint64_t began_ns = audit_now_ns(audit);
     bool has_value = send_request(search, node, read) && read->value != HISTORY_NIL;
+    if (audit->experiment->workload.is_queue && read->taken_unseen > search->taken_unseen)
+        search->taken_unseen = read->taken_unseen;
     read->invoke_ns = began_ns;
     read->return_ns = read->settled_ns = audit_now_ns(audit);
     snprintf(read->node, sizeof(read->node), "%s", audit_node_name(audit, node));

@@ -77,6 +77,13 @@ struct check_keys {
     size_t doubtful;  /* These writes are missing, and may or may not have been acknowledged. */
     size_t unsampled; /* These further acknowledged writes were left out of the audit's sample. */
     char summary[CHECK_AUDIT_TEXT_MAX];
+    struct check_lost_keys {
+        node_set writers;           /* These nodes have acknowledged the lost writes. */
+        uint64_t first_ns, last_ns; /* They did so between these times. */
+        uint64_t seen_ns;           /* Unless this is 0, `reader` has last returned one then. */
+        size_t reader;
+        char answers[CHECK_AUDIT_TEXT_MAX]; /* what the nodes now say to a read of the first */
+    } losses;
     node_set split_off; /* This is the smaller group of a lasting split brain, if there is one. */
     char split_brain[CHECK_AUDIT_TEXT_MAX];
     struct check_anomaly anomalies[ANOMALY_KINDS];

@@ -75,6 +75,10 @@ int request_options_check(const struct cluster_options *options, struct error *e
     if (!options->write != !options->read)
         return error_set(error, -EINVAL, "--write and --read need each other: add %s",
                          options->write ? "--read" : "--write");
+    if ((options->store || options->assignment_count) && options_have_requests(options))
+        return error_set(error, -EINVAL,
+                         "--store and --set are for a store's own client, which "
+                         "--write and --check replace: remove one of them");
     if (options->setup && !options->write)
         return error_set(error, -EINVAL, "--setup needs --write and --read");
     int code = check_command("--write", "write", options->write, error);

@@ -7,4 +7,19 @@
 /* Reports the mistakes that need no knowledge of the cluster. The error's place is the option. */
 int request_options_check(const struct cluster_options *options, struct error *error);
 
+/* These rows point into a struct cluster_options. */
+#define STORE_OPTION_ROW                                                                           \
+    {                                                                                              \
+        "--store", "NAME",                                                                         \
+            "The system or a node of the store to test, or the path of your own system file.",     \
+            option_read_nonempty, OPTION_FIELD(struct cluster_options, store)                      \
+    }
+#define SET_OPTION_ROW                                                                             \
+    {                                                                                              \
+        "--set", "NAME=VALUE",                                                                     \
+            "Change what the store's client assumes, such as queue_type. Can be repeated.",        \
+            option_read_list, OPTION_FIELD(struct cluster_options, assignments),                   \
+            .count = offsetof(struct cluster_options, assignment_count)                            \
+    }
+
 #endif

@@ -30,6 +30,8 @@ struct try_arguments {
 #define LIST(member, counter)                                                                      \
     option_read_list, AT(member), .count = offsetof(struct try_arguments, counter)
 static const struct option_row try_options[] = {
+    STORE_OPTION_ROW,
+    SET_OPTION_ROW,
     {"--save", "DIR", "Keep the faults as tests in this directory.", option_read_nonempty,
      AT(trial.save)},
     {"--time", "TIME",
@@ -80,7 +82,7 @@ static const struct command_line try_line = {
              "            --read 'curl localhost:{port}/kv/{key}' -- ./start.sh\n"
              "  sever try --check 'curl -f localhost:5000/orders' Procfile\n",
     .options = {wrap_shared_options, try_options},
-    .notes = "etcd, MongoDB, PostgreSQL, Redis and Valkey need no commands.\n\n"
+    .notes = "Well-known stores, such as etcd, Galera, Patroni and RabbitMQ, need no commands.\n\n"
              "exit status: 0 pass, 1 a finding such as a lost write or a crash, 2 cannot run,\n"
              "3 unknown\n",
     .maximum = 1,
@@ -149,7 +151,7 @@ static int survey(struct try_arguments *arguments, struct trial *trial, struct e
     options.show_progress = show_progress;
     options.context = trial;
     options.is_for_guests = trial->options.virtual.is_requested;
-    options.rehearses = true;
+    options.rehearses = options.knows_all_systems = true;
     options.timeout_ns = arguments->request_timeout_ns;
     options.reach = arguments->allows_real_data ? SURVEY_REACH_OPEN : SURVEY_REACH_CLOSED;
     options.allowed = arguments->allowed;

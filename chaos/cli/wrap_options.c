@@ -78,6 +78,8 @@ const struct option_row wrap_cluster_options[] = {
      option_read_nonempty, AT(role)},
     {0}};
 static const struct option_row lab_options[] = {
+    STORE_OPTION_ROW,
+    SET_OPTION_ROW,
     {"--clients", "K",
      "The number of extra nodes without a command, for use with severctl lab exec. The default is "
      "1.",
@@ -181,6 +183,8 @@ int wrap_parse_options(const struct command_line *line, int argc, char **argv,
     if (code < 0 && line == &wrap_command_line && options->file &&
         !options_name_experiment(options->file) && !procfile_is_named(options->file))
         return options_refuse_missing_dashes(options->file, error);
+    if (code == 0 && (options->store || options->assignment_count) && !options->load)
+        return error_set(error, -EINVAL, "--store and --set choose the load's client: add --load");
     code = code ?: request_options_check(options, error);
     return code ?: localhost_check_options(options, error) ?: check(options, error);
 }

@@ -31,6 +31,7 @@
 #include "proxy/base/monotonic.h"
 #include "proxy/wire/lab_image.h"
 
+#define BUNDLED_PREFIX "sever-client-" /* No image has these programs. */
 enum { CLIENT_SETS = 1 + EXPERIMENT_PROBES_MAX, LOGINS_MAX = 64 };
 
 struct cluster_clients {
@@ -70,7 +71,9 @@ char *cluster_find_client_program(const struct real_cluster *cluster, const char
 static const struct lab_image *image_of(const struct real_cluster *cluster,
                                         const struct experiment_client *client, size_t node)
 {
-    return client->on_node ? cluster->nodes[node].image : NULL;
+    bool is_bundled = client->command.count && strncmp(client->command.items[0], BUNDLED_PREFIX,
+                                                       strlen(BUNDLED_PREFIX)) == 0;
+    return client->on_node && !is_bundled ? cluster->nodes[node].image : NULL;
 }
 
 static int expand_command(const struct real_cluster *cluster, const struct template_place *places,
@@ -367,6 +370,8 @@ void cluster_try_next_login(struct real_cluster *cluster, size_t node)
         is_settled |= strcmp(experiment->secrets.items[i], "SEVER_PASSWORD") == 0;
     if (is_settled || !refuses_login(cluster, node))
         return;
+    if (experiment->cluster.localhost)
+        node_settings_note_server(node, &cluster->nodes[node].process);
     if (++cluster->refused_logins == LOGINS_MAX ||
         !node_settings_log_in(experiment, directory, cluster->refused_logins)) {
         cluster->refused_logins = LOGINS_MAX;

@@ -3,14 +3,17 @@
 #include <ctype.h>
 #include <dirent.h>
 #include <pwd.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
 #include "chaos/driver/driver.h"
+#include "chaos/experiment/document.h"
 #include "chaos/experiment/image.h"
 #include "chaos/image/image.h"
+#include "chaos/process/proc.h"
 #include "proxy/base/json_text.h"
 #include "proxy/base/text_file.h"
 
@@ -47,6 +50,49 @@ static char *read_file(const char *path)
     if (stat(path, &status) == 0 && S_ISREG(status.st_mode))
         text_file_read(path, FILE_BYTES_MAX, &text, &(struct error){0});
     return text.data;
+}
+
+/* ---- running servers ------------------------------------------------------------------------- */
+
+/* In these texts, a NUL follows each word. */
+static struct running_server {
+    struct text arguments, environment;
+} running[EXPERIMENT_NODES_MAX];
+
+static void append_process_file(pid_t pid, const char *name, struct text *out)
+{
+    char path[64];
+    struct text content = {0};
+    snprintf(path, sizeof(path), "/proc/%d/%s", (int)pid, name);
+    text_file_read(path, FILE_BYTES_MAX, &content, NULL);
+    text_append_bytes(out, text_get(&content), content.length + 1);
+    text_free(&content);
+}
+
+void node_settings_note_server(size_t node, const struct process *process)
+{
+    struct proc_tree tree = {0};
+    text_clear(&running[node].arguments);
+    text_clear(&running[node].environment);
+    if (process->running)
+        process_read_tree(process, &tree);
+    for (size_t i = 0; i < tree.count; i++) {
+        append_process_file(tree.items[i].stat.pid, "cmdline", &running[node].arguments);
+        append_process_file(tree.items[i].stat.pid, "environ", &running[node].environment);
+    }
+    proc_tree_free(&tree);
+}
+
+/* The value follows the name after '=', or as the next word. */
+static char *find_in_running(const struct text *words, const char *name)
+{
+    size_t length = strlen(name);
+    for (size_t at = 0; at + length + 1 < words->length; at += strlen(words->data + at) + 1) {
+        const char *word = words->data + at;
+        if (strncmp(word, name, length) == 0 && strchr("=", word[length]) && word[length + 1])
+            return memory_copy_text(word + length + 1);
+    }
+    return NULL;
 }
 
 /* ---- variables ------------------------------------------------------------------------------- */
@@ -96,7 +142,9 @@ static char *find_in_environment(const struct node_settings *node, const char *n
             ?: find_in_pairs(node, cluster->environment, cluster->environment_count, name);
     if (value)
         return value;
-    return cluster->localhost ? find_inherited(name) : find_in_image(launch_of(node)->image, name);
+    if (cluster->localhost)
+        return find_in_running(&running[node->node].environment, name) ?: find_inherited(name);
+    return find_in_image(launch_of(node)->image, name);
 }
 
 static char *read_mounted_file(const struct node_settings *node, const char *path)
@@ -391,7 +439,8 @@ char *node_settings_find(const struct node_settings *node, const char *setting)
         return find_url(node, &launch->command, setting);
     if (setting[0] != '-')
         return find_call(node, setting);
-    char *value = find_in_words(node, &launch->command, setting);
+    char *value = find_in_running(&running[node->node].arguments, setting)
+                      ?: find_in_words(node, &launch->command, setting);
     if (!value && launch->image)
         value = find_in_words(node, &launch->image->entrypoint, setting);
     for (size_t i = 0; !value && i < launch->settings.environment_count; i++)
@@ -547,4 +596,20 @@ bool node_settings_log_in(const struct experiment *experiment, const char *direc
                 try_secrets(&node, i ? &experiment->system_file.logins[i - 1] : NULL, &skipped))
                 return true;
     return false;
+}
+
+void node_settings_log_in_as(const struct node_settings *node, const struct document_node *system)
+{
+    static const char *const keys[LOGIN_PARTS] = {"user", "password", "database", "if", "unless"};
+    const struct document_node *logins = document_get(system, "login");
+    driver_set_login(NULL, NULL, NULL);
+    for (size_t i = 0; logins && i < logins->count; i++) {
+        struct system_login login = {0};
+        for (size_t k = 0; k < LOGIN_PARTS; k++) {
+            const struct document_node *part = document_get(logins->items[i], keys[k]);
+            login.parts[k] = part ? part->text : NULL;
+        }
+        if (try_login(node, &login, NULL, &(size_t){0}))
+            return;
+    }
 }

@@ -3,6 +3,7 @@
 #define SEVER_CHAOS_CLUSTER_NODE_SETTINGS_H
 
 #include "chaos/experiment/experiment.h"
+#include "chaos/process/process.h"
 
 struct node_settings {
     const struct experiment_cluster *cluster;
@@ -27,5 +28,11 @@ bool node_settings_starts(const struct experiment_words *command, const char *pr
  * are numbered from 0. Returns false and changes nothing if there is none with this number. */
 bool node_settings_log_in(const struct experiment *experiment, const char *directory,
                           size_t number);
+
+/* Gives the drivers the first login in a system's map whose settings exist on this node. */
+void node_settings_log_in_as(const struct node_settings *node, const struct document_node *system);
+/* A launcher on localhost may set anything, so from now on the node's settings include the
+ * arguments and the environment that its processes have now. */
+void node_settings_note_server(size_t node, const struct process *process);
 
 #endif

@@ -19,12 +19,14 @@ enum { FACT_TEXT_MAX = 1024 }; /* A longer text is cut. An empty one means that 
 struct node_facts {
     char name[RULESET_NAME_MAX], description[FACT_TEXT_MAX];
     char cannot_restart[FACT_TEXT_MAX], cannot_shift_clock[FACT_TEXT_MAX]; /* These are reasons. */
+    char own_option[FACT_TEXT_MAX]; /* No other node has this option. */
     bool votes, gets_requests;
 };
 
 struct store_facts { /* This is the store that gets all requests, if there is one. */
     char name[RULESET_NAME_MAX];
-    char sentence[FACT_TEXT_MAX]; /* such as "Found etcd in n1 to n5." */
+    char sentence[FACT_TEXT_MAX];    /* such as "Found etcd in n1 to n5." */
+    char assumptions[FACT_TEXT_MAX]; /* This sentence lists the client's `vars`. */
     bool is_cache;
     bool is_asynchronous; /* It has replicas that may lack acknowledged writes. */
 };
@@ -36,6 +38,7 @@ struct cluster_facts {
     bool checks_writes; /* `no acknowledged write lost` applies to the workload. */
     /* This script starts one node, and the user has not said whether restarts run it. */
     char skipped_script[FACT_TEXT_MAX];
+    char after_total_outage[FACT_TEXT_MAX]; /* as in a system file */
     char outside[FACT_TEXT_MAX];  /* This directory has data, and is not in the private view. */
     char no_power[FACT_TEXT_MAX]; /* why a power loss would not reach the data of every node */
 

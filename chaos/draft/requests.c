@@ -8,6 +8,7 @@
 
 #include "chaos/draft/commands.h"
 #include "chaos/draft/expectations.h"
+#include "chaos/draft/system.h"
 #include "chaos/draft/yaml.h"
 #include "chaos/experiment/format.h"
 #include "chaos/experiment/type.h"
@@ -47,6 +48,10 @@ static void name_store(struct request_choice *choice)
         struct text sentence = {0};
         json_t *name = draft_read_system_key(store->system, "name");
         snprintf(facts->name, sizeof(facts->name), "%s", json_string_value(name) ?: store->system);
+        json_t *procedure = draft_read_system_key(store->system, "after_total_outage");
+        if (procedure && node_set_count(store->nodes) > 1)
+            facts_set_text(choice->facts->after_total_outage, json_text(procedure));
+        json_decref(procedure);
         facts->is_cache = store->is_cache;
         facts->is_asynchronous = is_asynchronous(store);
         draft_describe_store(choice->section, store, &sentence);
@@ -218,33 +223,36 @@ static int use_redis_cluster(struct request_choice *choice, struct error *error)
     return code;
 }
 
-static json_t *encode_system(const struct request_choice *choice,
-                             const struct recognized_store *store)
-{
-    uint16_t port = choice->recognition.ports[node_set_first(store->nodes)];
-    if (choice->section->localhost && !store->user)
-        return json_string(store->system);
-    json_t *system = json_pack("{s:s}", "from", store->system);
-    if (store->user)
-        json_object_set_new(system, "login", json_pack("[{s:s}]", "user", store->user));
-    if (port && choice->section->is_stack)
-        json_object_set_new(system, "port", json_integer(port));
-    return system;
-}
-
-/* Of the bundled client programs, only MongoDB's reads and writes keys. */
+/* Of the programs under `client`, only MongoDB's reads and writes keys. */
 static bool has_keys(const char *system)
 {
     return !find_driver(system)->answers_by_program || strcmp(system, "mongodb") == 0;
 }
 
-static void use_system_workload(struct request_choice *choice, const char *system)
+static bool reports_roles(const char *system)
 {
+    json_t *client = draft_read_system_key(system, "keys_client");
+    const json_t *answers = json_object_get(client, "answers");
+    bool found = json_object_get(client, "role") != NULL;
+    for (size_t i = 0; i < json_array_size(answers); i++)
+        found |= strcmp(json_text(json_array_get(answers, i)), "role") == 0;
+    json_decref(client);
+    return found;
+}
+
+static void use_system_workload(struct request_choice *choice, const struct recognized_store *store)
+{
+    const char *system = store->system;
     json_t *workload = use_unique_keys(choice, !find_driver(system)->answers_by_program);
     json_t *usual = draft_read_system_key(system, "workload");
     json_object_del(usual, "clients");
-    if (has_keys(system)) {
+    if (store->has_keys_client && choice->rehearses)
+        json_object_del(usual, "timeout");
+    if (store->has_keys_client && reports_roles(system))
+        json_object_set_new(choice->cluster, "leader", json_string("role:leader"));
+    if (has_keys(system) || store->has_keys_client) {
         json_object_del(usual, "kind");
+        json_object_del(usual, "mix");
         json_object_del(usual, "rate");
     }
     json_object_update(workload, usual);
@@ -266,9 +274,10 @@ static int use_store(struct request_choice *choice, const struct recognized_stor
     for (size_t i = 0; i < found->store_count; i++)
         if (&found->stores[i] != store)
             text_append(&choice->warnings,
-                        "nothing checks the data of %s, which runs a separate store (%s)\n",
+                        "nothing checks the data of %s, which runs a separate store (%s)%s\n",
                         choice->section->nodes[node_set_first(found->stores[i].nodes)],
-                        found->stores[i].system);
+                        found->stores[i].system,
+                        choice->rehearses ? ": --store chooses another" : "");
     bool needs_shell = !choice->section->is_stack && strcmp(store->system, "mongodb") == 0;
     if (needs_shell && !choice->has_mongo_shell)
         return error_set(error, -ENOENT,
@@ -283,10 +292,10 @@ static int use_store(struct request_choice *choice, const struct recognized_stor
         put_client_ports_first(choice);
     json_object_del(choice->cluster, "client");
     json_object_del(choice->cluster, "leader");
-    json_object_set_new(choice->cluster, "system", encode_system(choice, store));
+    draft_use_system(choice, store);
     if (driver->leader_line)
         json_object_set_new(choice->cluster, "leader", json_string(driver->leader_line));
-    use_system_workload(choice, store->system);
+    use_system_workload(choice, store);
     if (witnesses && driver->has_sentinels)
         json_object_set_new(json_object_get(choice->facts->sections, "workload"), "sentinel",
                             json_string("client"));
@@ -394,6 +403,8 @@ static int choose_workload(struct request_choice *choice, struct error *error)
         use_commands(choice, options->write, options->read);
         return 0;
     }
+    if (options->store)
+        return use_store(choice, store, error);
     if (!options->check && use_own_client(choice))
         return 0;
     if (options->check || json_object_get(choice->original, "probes")) {
@@ -437,7 +448,10 @@ static void set_rehearsed_timeouts(const struct request_choice *choice)
 int draft_choose_requests(struct request_choice *choice, struct error *error)
 {
     const struct request_options *options = &choice->options;
-    int code = choose_workload(choice, error);
+    int code = options->store
+                   ? draft_want_store(&choice->recognition, choice->section, options->store, error)
+                   : 0;
+    code = code ?: choose_workload(choice, error) ?: draft_assign_variables(choice, error);
     if (code < 0)
         return code;
     if (choice->requested)

@@ -1,6 +1,6 @@
 /* Chooses the requests of a generated experiment. The first rule that applies decides:
  *
- * 1. --write and --read become a calibrated client.
+ * 1. --write and --read become a calibrated client, or the store of --store gets its own.
  * 2. --check becomes a probe, and there is no workload.
  * 3. The client of the user's experiment stays, with unique keys if it can read and write keys.
  * 4. The probes of the user's experiment stay, and there is no workload.
@@ -17,7 +17,9 @@
 #include "chaos/draft/stores.h"
 
 struct request_options { /* These are the user's options. Each may be NULL. */
-    const char *file, *write, *read, *setup, *check, *role;
+    const char *file, *write, *read, *setup, *check, *role, *store;
+    const char *const *assignments; /* Each is NAME=VALUE. */
+    size_t assignment_count;
 };
 
 struct request_choice {

@@ -1,7 +1,9 @@
 #include "chaos/draft/stores.h"
 
+#include <errno.h>
 #include <stdio.h>
 #include <string.h>
+#include <strings.h>
 
 #include "chaos/draft/yaml.h"
 #include "chaos/experiment/document.h"
@@ -23,26 +25,112 @@ static bool uses_client_of(const char *system, const char *command)
     return false;
 }
 
-/* The store with the most nodes ranks highest. etcd often only coordinates another store, and a
- * cache matters less than a database. */
-static size_t rank(const struct recognized_store *store)
+static bool share_word(const char *one, const char *other)
 {
-    bool is_auxiliary = store->is_cache || strcmp(store->system, "etcd") == 0;
-    return 2 * node_set_count(store->nodes) + !is_auxiliary;
+    static const char blanks[] = " \t\r\n";
+    for (; *(one += strspn(one, blanks)); one += strcspn(one, blanks)) {
+        size_t length = strcspn(one, blanks);
+        for (const char *at = other; *(at += strspn(at, blanks)); at += strcspn(at, blanks))
+            if (strcspn(at, blanks) == length && strncmp(at, one, length) == 0)
+                return true;
+    }
+    return false;
+}
+
+void draft_add_identified(struct recognition *found, const char *system, size_t node,
+                          const char *const *identities)
+{
+    struct recognized_store joined = {
+        .system = system, .nodes = node_set_of(node), .is_from_survey = true};
+    size_t kept = 0;
+    for (size_t i = 0; i < found->store_count; i++) {
+        const struct recognized_store *store = &found->stores[i];
+        bool is_same = false;
+        for (node_set left = store->nodes; store->system == system && left; left &= left - 1) {
+            const char *other = identities[node_set_first(left)];
+            is_same |= strcmp(identities[node], other) == 0 || share_word(identities[node], other);
+        }
+        if (is_same)
+            joined.nodes |= store->nodes;
+        else
+            found->stores[kept++] = *store;
+    }
+    found->stores[kept] = joined;
+    found->store_count = kept + 1;
+}
+
+int draft_want_store(struct recognition *found, const struct experiment_cluster *section,
+                     const char *name, struct error *error)
+{
+    struct text choices = {0};
+    bool has_match = false;
+    for (size_t i = 0; i < found->store_count; i++) {
+        struct recognized_store *store = &found->stores[i];
+        store->is_wanted =
+            strcasecmp(store->system, name) == 0 ||
+            strcmp(system_type_of(draft_find_driver(store->system))->name, name) == 0 ||
+            (store->nodes & experiment_find_nodes(section, name));
+        has_match |= store->is_wanted;
+        text_append(&choices, "%s%s (%s)", i ? ", " : "the stores are ", store->system,
+                    section->nodes[node_set_first(store->nodes)]);
+    }
+    const char *problem = text_get(&found->problems);
+    if (!has_match)
+        error_set_at(error, -ENOENT, "--store", "no store matches '%s'; %s%s%.*s", name,
+                     choices.data ?: "Sever has recognized none", *problem ? "; " : "",
+                     (int)strcspn(problem, "\n"), problem);
+    text_free(&choices);
+    return has_match ? 0 : -ENOENT;
+}
+
+static bool is_auxiliary(const struct recognized_store *store)
+{
+    return store->is_cache || strcmp(store->system, "etcd") == 0;
+}
+
+/* These rules choose the store. Each decides only if the earlier ones leave a tie:
+ *
+ * 1. --store selects it.
+ * 2. All of Sever's commands recognize it, so that they test the same one.
+ * 3. It has the most nodes.
+ * 4. It is neither a cache nor etcd, which often only coordinates another store.
+ *
+ * Unless --store has selected it, a coordinator then gives way to the store that needs it. */
+static bool is_better(const struct recognized_store *store, const struct recognized_store *best)
+{
+    if (!best || store->is_wanted != best->is_wanted)
+        return !best || store->is_wanted;
+    if (store->is_from_survey != best->is_from_survey)
+        return best->is_from_survey;
+    if (node_set_count(store->nodes) != node_set_count(best->nodes))
+        return node_set_count(store->nodes) > node_set_count(best->nodes);
+    return is_auxiliary(best) && !is_auxiliary(store);
+}
+
+static bool is_coordinated_by(const struct recognized_store *store, const char *coordinator)
+{
+    struct document document = {0};
+    const struct document_node *file = system_file_open_named(store->system, &document);
+    bool result = file && system_file_detects(file, "coordinators", coordinator);
+    document_free(&document);
+    return result;
 }
 
 const struct recognized_store *draft_choose_store(const struct recognition *found,
                                                   const char *command)
 {
-    const struct recognized_store *best = NULL;
-    for (size_t i = 0; i < found->store_count; i++) {
-        const struct recognized_store *store = &found->stores[i];
-        if (command && !uses_client_of(store->system, command))
-            continue;
-        if (!best || rank(store) > rank(best))
+    const struct recognized_store *best = NULL, *coordinated = NULL;
+    const struct recognized_store *end = found->stores + found->store_count;
+    for (const struct recognized_store *store = found->stores; store < end; store++)
+        if ((!command || uses_client_of(store->system, command)) && is_better(store, best))
             best = store;
-    }
-    return best;
+    if (!best || best->is_wanted || command)
+        return best;
+    for (const struct recognized_store *store = found->stores; store < end; store++)
+        if (store != best && is_coordinated_by(store, best->system) &&
+            is_better(store, coordinated))
+            coordinated = store;
+    return coordinated ?: best;
 }
 
 json_t *draft_read_system_key(const char *system, const char *key)

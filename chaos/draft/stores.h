@@ -7,13 +7,16 @@
 #include "chaos/experiment/experiment.h"
 
 struct recognized_store {
-    const char *system;  /* the value for the cluster's key `system` */
-    const char *user;    /* This setting has the user of the login. NULL means the default user. */
-    node_set nodes;      /* These nodes hold the data. */
-    node_set witnesses;  /* These nodes only vote, as Redis Sentinels and MongoDB's arbiters do. */
-    bool is_cache;       /* No node is configured to be durable. */
-    bool delays_commits; /* It is configured to acknowledge a write before it stores it. */
-    bool may_evict;      /* A node may delete any key when its memory is full. */
+    const char *system;   /* the value for the cluster's key `system` */
+    const char *user;     /* This setting has the user of the login. NULL means the default user. */
+    node_set nodes;       /* These nodes hold the data. */
+    node_set witnesses;   /* These nodes only vote, as Redis Sentinels and MongoDB's arbiters do. */
+    bool is_from_survey;  /* A plain wrap and `sever init` would not have found it. */
+    bool is_wanted;       /* --store has selected it. */
+    bool has_keys_client; /* The program of its `keys_client` is installed, and may be used. */
+    bool is_cache;        /* No node is configured to be durable. */
+    bool delays_commits;  /* It is configured to acknowledge a write before it stores it. */
+    bool may_evict;       /* A node may delete any key when its memory is full. */
     uint64_t loss_window_ns; /* the longest that a handshake has reported */
     bool is_sharded; /* It runs in Redis's cluster mode, which the driver does not support. */
     /* If no node would accept the client's writes after startup, this says why one of them would
@@ -30,6 +33,12 @@ struct recognition {
     bool needs_login;                     /* A candidate has refused the login. */
 };
 
+/* Adds a node, and joins all stores of its system whose identities share a word with its own. */
+void draft_add_identified(struct recognition *found, const char *system, size_t node,
+                          const char *const *identities);
+/* Marks the stores that have this system or node. It fails if there is none. */
+int draft_want_store(struct recognition *found, const struct experiment_cluster *section,
+                     const char *name, struct error *error);
 /* Returns the store that gets the requests, or NULL. Unless `command` is NULL, only the stores
  * whose client it uses are considered. */
 const struct recognized_store *draft_choose_store(const struct recognition *found,

@@ -160,6 +160,11 @@ static const struct calibrate_write *try_next_ports(struct calibration *self)
         calibrate_set_up(self, nodes);
     write_and_count_packets(self, nodes);
     calibrate_read_back(self, clamp(elapsed_ns / 3, NS_PER_S / 4, REPLICATION_NS));
+    if (calibrate_find_access(self)) {
+        self->write_count = 0;
+        calibrate_write_new_keys(self, nodes);
+        calibrate_read_back(self, REPLICATION_NS);
+    }
     return find_fastest_stored(self);
 }
 
@@ -276,6 +281,10 @@ static void learn_responses(struct calibration *self)
             break;
     }
     calibrate_read_back(self, REPLICATION_NS);
+    self->is_insert_only =
+        self->learned->access == ACCESS_QUEUE || !self->setup->driver->cluster->client.writes_key;
+    if (self->is_insert_only)
+        return;
     bool is_ambiguous = self->learned->model.ambiguous_count > 0;
     size_t first = self->write_count;
     size_t sent = calibrate_overwrite(self, self->is_slow ? last_round : 0);
@@ -544,6 +553,7 @@ int calibrate_client(const struct calibrate_setup *setup, struct calibrate_resul
         .has_addresses = has_addresses(driver->cluster),
         .random = {.key = random_key_fold_text(driver->seed, driver->prefix)},
     };
+    self.learned->access = driver->cluster->client.reads_key ? ACCESS_BY_KEY : ACCESS_UNKNOWN;
     adapt_commands(&self);
     int code = await_first_port(&self, error);
     if (setup->memory)
@@ -556,10 +566,14 @@ int calibrate_client(const struct calibrate_setup *setup, struct calibrate_resul
     if (code == 0 && fastest) {
         calibrate_report_success(&self);
         *result = (struct calibrate_result){self.learned->clientless, fastest->latency_ns,
-                                            fastest->response.cpu_ns, self.is_insert_only};
+                                            fastest->response.cpu_ns, self.is_insert_only,
+                                            self.learned->access == ACCESS_QUEUE};
     }
     if (code == 0 && setup->read_traffic && !self.known)
         code = check_writes_reach_nodes(&self, error);
+    if (code == 0 && result->is_queue)
+        calibrate_drain_queue(&self);
+    self.learned->is_finished = true;
     if (code == 0 && setup->memory)
         write_memory(&self, result);
     for (size_t i = 0; i < self.node_count; i++)

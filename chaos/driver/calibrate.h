@@ -33,7 +33,8 @@ struct calibrate_result {
     node_set clientless; /* These nodes have no client port. */
     uint64_t latency_ns; /* the duration of the fastest successful write */
     uint64_t cpu_ns;     /* the processor time of its command */
-    bool is_insert_only; /* The store rejects every write to a key that exists. */
+    bool is_insert_only; /* The store cannot overwrite a key. */
+    bool is_queue;
 };
 
 /* Returns 0, or a negative errno with the nodes' responses and advice. -ERESTART means that a new

@@ -45,6 +45,7 @@ struct calibration {
     bool is_slow;       /* The client is so slow that it gets as few requests as possible. */
     bool is_starting;   /* The cluster has recently done something new. */
     bool sends_nothing; /* The latest writes have sent no packet. */
+    bool lacks_id;      /* Only the read has {key}, and no word of a response works for it. */
     bool has_forgotten; /* A write was read back, and was missing later. */
     bool is_insert_only, ignores_overwrites;
     struct calibrated_response rejection; /* the response of such a store to an overwrite */
@@ -76,6 +77,10 @@ size_t calibrate_overwrite(struct calibration *self, size_t first);
 void calibrate_repeat(struct calibration *self, const struct calibrate_write *write);
 /* Reads the writes back, and updates the model. It waits this long for apparent successes. */
 void calibrate_read_back(struct calibration *self, uint64_t wait_ns);
+/* Examines the writes of the current phase. Returns whether it has found a queue or ids. */
+bool calibrate_find_access(struct calibration *self);
+/* Learns how each node responds once the queue is empty. */
+void calibrate_drain_queue(struct calibration *self);
 /* Returns false if the run is interrupted. */
 bool calibrate_pause(const struct calibration *self, int pause_ms);
 

@@ -67,7 +67,11 @@ void calibrate_settle_ports(struct calibration *self, const struct calibrate_wri
         for (size_t i = 0; i < self->node_count; i++)
             if (node_set_has(open, i) && port_search_settle(&self->nodes[i].search, &known))
                 open &= ~node_set_of(i);
-        calibrate_write_new_keys(self, open & ~calibrate_find_readers(self, open, &proof->request));
+        bool is_queue = self->learned->access == ACCESS_QUEUE; /* It returns the proof only once. */
+        node_set readers = is_queue ? 0 : calibrate_find_readers(self, open, &proof->request);
+        calibrate_write_new_keys(self, open & ~readers);
+        if (is_queue)
+            calibrate_read_back(self, 0);
     }
     self->learned->clientless = 0;
     for (size_t i = 0; i < self->node_count; i++)

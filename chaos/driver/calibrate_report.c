@@ -115,6 +115,8 @@ static bool has_unexplained_port(const struct calibration *self)
 bool calibrate_has_mistake(const struct calibration *self)
 {
     enum problem problem = find_problem(self);
+    if (self->lacks_id || (self->has_forgotten && !self->setup->driver->cluster->client.writes_key))
+        return true;
     if (problem == PROBLEM_URL || problem == PROBLEM_LOGIN)
         return !has_unexplained_port(self);
     return problem == PROBLEM_PROGRAM || (problem == PROBLEM_FAILS && self->sends_nothing);
@@ -200,6 +202,10 @@ static const char *choose_advice(const struct calibration *self)
     enum problem problem = find_problem(self);
     if (is_misdirected(self))
         return "give the commands {port}, so that they reach the nodes and no other server";
+    if (self->lacks_id)
+        return "the write does not use {key}, and prints no id that the read finds, so add {key}";
+    if (self->has_forgotten && !self->setup->driver->cluster->client.writes_key)
+        return "the write does not use {key}, and each one replaces the last, so add {key}";
     if (self->has_forgotten)
         return "a value vanished after writes to other keys, so check how the commands use {key}";
     if (problem == PROBLEM_FAILS && self->has_addresses &&

@@ -12,6 +12,7 @@
 #include "chaos/driver/external/answer.h"
 #include "chaos/driver/external/calibrated.h"
 #include "chaos/driver/external/check_status.h"
+#include "chaos/driver/external/inbox.h"
 #include "chaos/driver/external/programs.h"
 #include "chaos/driver/external/write_first.h"
 #include "chaos/driver/protocol.h"
@@ -120,6 +121,49 @@ static void quote_success(const struct client *self, const json_t *response,
     operation->quotes_success = true;
 }
 
+struct queue_read {
+    struct client *client;
+    struct history_operation *operation;
+    int code;
+};
+
+/* Each request gets a long time of its own, because an abandoned one may remove a message. */
+static bool take_message(void *context)
+{
+    struct queue_read *read = context;
+    struct inbox *inbox = programs_inbox(read->client->endpoint.programs);
+    struct history_operation as_write = {.function = HISTORY_WRITE};
+    struct error error;
+    json_t *response = NULL;
+    read->code = call_program(read->client, protocol_build_request(read->operation),
+                              monotonic_now_ns() + DEQUEUE_NS, &response, &(bool){0}, &error);
+    const json_t *message = json_object_get(response, "value");
+    char *text = json_is_null(message) ? NULL : json_dumps(message, JSON_ENCODE_ANY);
+    bool has_message = text != NULL;
+    if (has_message)
+        inbox_receive(inbox, text);
+    else
+        protocol_interpret_response(read->operation, true, response, error.message);
+    /* Only for a write does the protocol tell a refusal from an unknown outcome. */
+    protocol_interpret_response(&as_write, read->code != -ENOTCONN, response, error.message);
+    if (!message && as_write.outcome == HISTORY_UNKNOWN)
+        inbox_note_unknown_read(inbox);
+    free(text);
+    json_decref(response);
+    return has_message;
+}
+
+static int read_queue(struct client *self, struct history_operation *operation)
+{
+    struct inbox *inbox = programs_inbox(self->endpoint.programs);
+    struct queue_read read = {self, operation, 0};
+    operation->outcome = HISTORY_OK;
+    operation->value =
+        inbox_look_up(inbox, operation->expected, take_message, &read) ?: HISTORY_NIL;
+    inbox_mark_read(inbox, operation);
+    return read.code;
+}
+
 static int operate(void *client, struct history_operation *operation, uint64_t deadline_ns)
 {
     const struct client *self = client;
@@ -128,6 +172,11 @@ static int operate(void *client, struct history_operation *operation, uint64_t d
         const struct calibrated_connection connection = {endpoint->programs, self->program,
                                                          &self->caller, endpoint->node};
         return calibrated_operate(&connection, driver_prefix(endpoint), operation, deadline_ns);
+    }
+    if (programs_client(endpoint->programs)->is_queue) {
+        if (history_reads(operation->function))
+            return read_queue(client, operation);
+        inbox_expect(programs_inbox(endpoint->programs), operation->value);
     }
     struct error error;
     json_t *response = NULL;
@@ -435,6 +484,11 @@ static int prepare(void *client, unsigned keys, const char *node, uint64_t deadl
     const struct workload_type *type = workload_type_of(self->endpoint.workload->kind);
     if (!experiment_workload_has_clients(self->endpoint.workload))
         return 1; /* A command or a probe does not need an empty cluster. */
+    if (can->is_queue)
+        return type->data == WORKLOAD_DATA_UNIQUE_KEYS
+                   ? 1
+                   : error_set(error, -EINVAL,
+                               "a client with 'queue' needs the workload unique-keys");
     if (type->transactions)
         return check_keys(self, node, deadline_ns, error);
     if (type->reads_final)

@@ -369,6 +369,10 @@ int etcd_codec_describe_status(const char *body, size_t length, struct text *out
     if (own)
         text_append(out, "role:%s\r\nterm:%s\r\nleader:%s\r\n", leads ? "leader" : "follower",
                     term ? term : "0", led ? leader : "");
+    const char *cluster =
+        json_string_value(json_object_get(json_object_get(response, "header"), "cluster_id"));
+    if (own && cluster)
+        text_append(out, "cluster_id:%s\r\n", cluster);
     if (own)
         workload_describe_ready(led ? "" : "a leader", out);
     json_decref(response);

@@ -3,6 +3,7 @@
 #include <endian.h>
 #include <errno.h>
 #include <poll.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/socket.h>
@@ -33,6 +34,8 @@ static bool query(const struct driver *driver, const struct driver_endpoint *end
     driver->close(client);
     resp_info_field(text_get(status), status->length, "refused", result->refusal,
                     sizeof(result->refusal));
+    resp_info_field(text_get(status), status->length, "cluster_id", result->identity,
+                    sizeof(result->identity));
     result->needs_login = *driver_advise_login(result->refusal) != '\0';
     result->is_primary = resp_info_has_line(text_get(status), status->length, "role:leader") ||
                          resp_info_has_line(text_get(status), status->length, "role:master") ||
@@ -94,8 +97,11 @@ bool handshake_postgres(const struct driver_endpoint *endpoint, uint64_t deadlin
     bool is_confirmed = query(&driver_postgres, endpoint, deadline_ns, "role:", &status, result);
     if (resp_info_has_line(text_get(&status), status.length, "role:primary"))
         result->primary_port = address_port(endpoint->target);
+    struct postgres_settings settings = {0};
+    if (is_confirmed)
+        settings = driver_postgres_read_settings(endpoint, deadline_ns);
+    memcpy(result->identity, settings.identity, sizeof(settings.identity));
     if (result->is_primary) {
-        struct postgres_settings settings = driver_postgres_read_settings(endpoint, deadline_ns);
         result->obstacle = settings.denies_tables ? NOT_PERMITTED : NULL;
         result->delays_commits = settings.delays_commits;
     } else {
@@ -164,6 +170,24 @@ static bool read_appendfsync(const struct driver_endpoint *endpoint, uint64_t de
     return code != -ETIMEDOUT;
 }
 
+/* A Sentinel has its own users, and may need no login. */
+static bool is_open_sentinel(const struct driver_endpoint *endpoint, uint64_t deadline_ns)
+{
+    static const char *const words[] = {"INFO", "sentinel"};
+    static const char sign[] = "sentinel_masters:";
+    struct resp_connection connection;
+    struct resp_reply reply = {.kind = RESP_NIL};
+    resp_init(&connection);
+    int code =
+        resp_connect(&connection, endpoint->target, NULL, deadline_ns, endpoint->abort_fd, NULL)
+            ?: resp_call(&connection, words, 2, deadline_ns, endpoint->abort_fd, &reply, &(bool){0},
+                         NULL);
+    bool found = code == 0 && reply.kind == RESP_BULK &&
+                 memmem(reply.text, reply.length, sign, strlen(sign));
+    resp_close(&connection);
+    return found;
+}
+
 /* raftkv's driver returns all sections of INFO, whereas Redis's own returns only one. */
 bool handshake_redis(const struct driver_endpoint *endpoint, uint64_t deadline_ns,
                      struct handshake *result)
@@ -172,6 +196,11 @@ bool handshake_redis(const struct driver_endpoint *endpoint, uint64_t deadline_n
     char port[8];
     bool is_confirmed =
         query(&driver_raftkv, endpoint, deadline_ns, "redis_version:", &status, result);
+    if (result->needs_login && is_open_sentinel(endpoint, deadline_ns)) {
+        *result = (struct handshake){.is_witness = true, .obstacle = READ_ONLY};
+        text_free(&status);
+        return true;
+    }
     const char *info = text_get(&status);
     /* While Redis loads its data, it reports that it has no append-only file. */
     is_confirmed &= !resp_info_has_line(info, status.length, "loading:1");
@@ -246,6 +275,12 @@ static bool read_mongodb_state(const struct driver_endpoint *endpoint, uint64_t 
     size_t length = call_mongodb(endpoint, deadline_ns, request, sizeof(request), response);
     result->is_primary = memmem(response, length, primary, sizeof(primary) - 1) != NULL;
     result->is_witness = has_field(response, length, "arbiterOnly");
+    static const char set[] = "\2setName"; /* A length of four bytes and the text follow. */
+    const char *name = memmem(response, length, set, sizeof(set));
+    ptrdiff_t room = name ? response + length - name - (ptrdiff_t)sizeof(set) - 4 : 0;
+    if (room > 0)
+        snprintf(result->identity, sizeof(result->identity), "%.*s", (int)room,
+                 name + sizeof(set) + 4);
     if (has_field(response, length, "isreplicaset"))
         result->obstacle = NOT_INITIALIZED;
     else if (!has_field(response, length, "setName"))

@@ -10,6 +10,7 @@ struct handshake {
     /* This is the port of the server's primary, which may be the server itself. It tells separate
      * stores apart, and is 0 if it is unknown. */
     uint16_t primary_port;
+    char identity[64]; /* All servers of a store report the same one, unless it is empty. */
     bool is_primary, is_witness, is_cache, is_sharded;
     bool delays_commits;     /* It is configured to acknowledge a write before it stores it. */
     bool may_evict;          /* It may delete any key when its memory is full. */
@@ -32,9 +33,10 @@ extern const struct driver handshake_mongodb_roles;
 
 struct postgres_settings {
     bool denies_tables, delays_commits;
+    char identity[32]; /* A standby shares this system identifier with its primary. */
 };
 
-/* Both members are false if the server does not respond. */
+/* The result is zeroed if the server does not respond. */
 struct postgres_settings driver_postgres_read_settings(const struct driver_endpoint *endpoint,
                                                        uint64_t deadline_ns);
 

@@ -528,6 +528,11 @@ struct postgres_settings driver_postgres_read_settings(const struct driver_endpo
         settings.delays_commits = PQgetvalue(result, 0, 1)[0] == 't';
     }
     PQclear(result);
+    if (query(self, "SELECT system_identifier FROM pg_control_system()", deadline_ns, &result) ==
+            0 &&
+        PQntuples(result) > 0)
+        snprintf(settings.identity, sizeof(settings.identity), "%s", PQgetvalue(result, 0, 0));
+    PQclear(result);
     close_client(self);
     return settings;
 }

@@ -172,9 +172,11 @@ static int read_shared(const struct reader *reader, const struct document_node *
 
 static int read_program(const struct reader *reader, const struct document_node *node)
 {
-    static const char *const keys[] = {"command", "answers", "shared", "environment", "on_node"};
+    static const char *const keys[] = {"command",     "answers", "shared",
+                                       "environment", "on_node", "queue"};
     struct experiment_client *client = &reader->experiment->cluster.client;
-    int result = reader_check_map(reader, node, "a client with a command", keys, 5, 1);
+    int result = reader_check_map(reader, node, "a client with a command", keys,
+                                  sizeof(keys) / sizeof(keys[0]), 1);
     for (unsigned i = 0; i < EXPERIMENT_REQUEST_FIRST_NAMED; i++)
         client->answers[i] = true;
     const struct document_node *answers = document_get(node, "answers");
@@ -183,6 +185,8 @@ static int read_program(const struct reader *reader, const struct document_node 
         result = read_command(reader, document_get(node, "command"));
     if (!result && answers)
         result = read_answers(reader, answers);
+    if (!result && document_get(node, "queue"))
+        result = reader_flag(reader, document_get(node, "queue"), "queue", &client->is_queue);
     return !result && shared ? read_shared(reader, shared) : result;
 }
 
@@ -344,15 +348,13 @@ static int check_calibrated(const struct reader *reader, const struct document_n
 {
     static const char *const keys[] = {"write", "read",        "calibrate", "setup",      "ready",
                                        "role",  "environment", "on_node",   "avoid_ports"};
-    const struct experiment_client *client = &reader->experiment->cluster.client;
+    struct experiment_client *client = &reader->experiment->cluster.client;
     int result = reader_check_map(reader, node, "a calibrated client", keys,
                                   sizeof(keys) / sizeof(keys[0]), 2);
     if (result)
         return result;
-    if (!request_uses(reader, EXPERIMENT_REQUEST_WRITE, "key"))
-        return reader_refuse(
-            reader, document_get(node, "write"),
-            "'write' does not use {key}, so each write would replace the last: add {key}");
+    client->writes_key = request_uses(reader, EXPERIMENT_REQUEST_WRITE, "key");
+    client->reads_key = request_uses(reader, EXPERIMENT_REQUEST_READ, "key");
     const struct experiment_request *ready = &client->requests[EXPERIMENT_REQUEST_READY];
     if (client->answers[EXPERIMENT_REQUEST_READY] &&
         find_variable(ready->command ?: ready->url, "{port}"))

@@ -73,8 +73,10 @@ struct experiment_client {
     char *patterns[EXPERIMENT_PATTERNS]; /* NULL if not given */
     bool answers[EXPERIMENT_REQUESTS];   /* the requests that the client supports */
     bool shared;                         /* one program serves all clients of a node */
-    bool calibrates;                     /* It finds its port and learns its responses. */
-    bool on_node;                        /* It runs in the namespaces of its node. */
+    bool is_queue;              /* The program's read ignores its key, and takes the next value. */
+    bool writes_key, reads_key; /* These requests of a calibrated client use {key}. */
+    bool calibrates;            /* It finds its port and learns its responses. */
+    bool on_node;               /* It runs in the namespaces of its node. */
     struct experiment_pair *environment; /* values are templates */
     size_t environment_count;
     uint16_t avoided_ports[CLIENT_AVOIDED_PORTS_MAX]; /* The calibration does not try these. */

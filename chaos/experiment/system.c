@@ -3,6 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "chaos/experiment/placeholders.h"
 #include "chaos/experiment/reader.h"
 #include "chaos/experiment/type.h"
 
@@ -46,6 +47,22 @@ static int read_logins(const struct reader *reader, const struct document_node *
     return result;
 }
 
+static int read_bootstrap_options(const struct reader *reader, const struct document_node *list)
+{
+    enum { OPTIONS_MAX = 16, OPTION_LENGTH_MAX = 100 };
+    int result = reader_check_list(reader, list, "bootstrap_options", 0, OPTIONS_MAX);
+    for (size_t i = 0; !result && i < list->count; i++) {
+        const char *option;
+        if ((result = reader_line(reader, list->items[i], "an option", OPTION_LENGTH_MAX, &option)))
+            return result;
+        if (option[0] != '-')
+            return reader_refuse(reader, list->items[i], "an option must begin with a hyphen");
+        placeholders_add_word(&reader->experiment->system_file.bootstrap_options,
+                              memory_copy_text(option));
+    }
+    return result;
+}
+
 int experiment_read_system(const struct reader *reader, const struct document_node *node)
 {
     const struct document_node *part;
@@ -57,6 +74,10 @@ int experiment_read_system(const struct reader *reader, const struct document_no
         result = read_logins(reader, part);
     if (!result && (part = document_get(node, "name")))
         result = reader_line(reader, part, "name", 60, &text);
+    if (!result && (part = document_get(node, "bootstrap_options")))
+        result = read_bootstrap_options(reader, part);
+    if (!result && (part = document_get(node, "after_total_outage")))
+        result = reader_line(reader, part, "after_total_outage", ADVICE_MAX, &text);
     if (result || !(part = document_get(node, "advice")))
         return result;
     result = reader_line(reader, part, "advice", ADVICE_MAX, &text);
@@ -94,6 +115,7 @@ void system_file_free(struct system_file *file)
         for (size_t k = 0; k < LOGIN_PARTS; k++)
             free(file->logins[i].parts[k]);
     free(file->logins);
+    placeholders_free_words(file->bootstrap_options);
     free(file->advice);
     free(file->definition);
     free(file->source);

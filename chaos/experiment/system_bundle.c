@@ -8,27 +8,88 @@
 
 #define EMBED(name) EMBED_FILE(system_text_##name, "chaos/systems/" #name ".yaml")
 EMBED(clickhouse);
+EMBED(consul);
 EMBED(etcd);
 EMBED(galera);
 EMBED(mariadb);
 EMBED(minio);
 EMBED(mongodb);
 EMBED(mysql);
+EMBED(nats);
+EMBED(patroni);
 EMBED(postgres);
 EMBED(rabbitmq);
 EMBED(redis);
 EMBED(valkey);
+EMBED(zookeeper);
+EMBED_FILE(system_source_mongodb, "chaos/systems/mongodb.js");
+EMBED_FILE(system_source_connection, "chaos/systems/rabbitmq_connection.erl");
+EMBED_FILE(system_source_requests, "chaos/systems/rabbitmq_requests.erl");
 
 /* If several files fit a service, `sever init` takes the first. */
 const struct system_bundle system_bundles[] = {
-    {"clickhouse", system_text_clickhouse}, {"etcd", system_text_etcd},
-    {"mysql", system_text_mysql},           {"mariadb", system_text_mariadb},
-    {"galera", system_text_galera},         {"minio", system_text_minio},
-    {"mongodb", system_text_mongodb},       {"postgres", system_text_postgres},
-    {"rabbitmq", system_text_rabbitmq},     {"redis", system_text_redis},
-    {"valkey", system_text_valkey},
+    {"clickhouse", .text = system_text_clickhouse},
+    {"etcd", .text = system_text_etcd},
+    {"mysql", .text = system_text_mysql},
+    {"mariadb", .text = system_text_mariadb},
+    {"galera", .text = system_text_galera},
+    {"minio", .text = system_text_minio},
+    {"mongodb", .text = system_text_mongodb},
+    {"postgres", .text = system_text_postgres},
+    {"rabbitmq", .text = system_text_rabbitmq},
+    {"redis", .text = system_text_redis},
+    {"valkey", .text = system_text_valkey},
+    {"consul", .text = system_text_consul, .needs_survey = true},
+    {"nats", .text = system_text_nats, .needs_survey = true},
+    {"patroni", .text = system_text_patroni, .needs_survey = true},
+    {"zookeeper", .text = system_text_zookeeper, .needs_survey = true},
 };
 const size_t system_bundle_count = sizeof(system_bundles) / sizeof(system_bundles[0]);
+
+static struct system_bundle own_bundle;
+
+int system_catalog_add(const char *path, const char *text, struct error *error)
+{
+    int code = system_file_check(path, text, error);
+    if (code == 0)
+        own_bundle = (struct system_bundle){path, text, .needs_survey = true};
+    return code;
+}
+
+const struct system_bundle *system_catalog_at(size_t index)
+{
+    if (own_bundle.name && index-- == 0)
+        return &own_bundle;
+    return index < system_bundle_count ? &system_bundles[index] : NULL;
+}
+
+const char *system_bundle_find_source(const char *reference)
+{
+    static const struct {
+        const char *reference, *text;
+    } sources[] = {{"bundled:mongodb.js", system_source_mongodb},
+                   {"bundled:rabbitmq_connection.erl", system_source_connection},
+                   {"bundled:rabbitmq_requests.erl", system_source_requests}};
+    for (size_t i = 0; i < sizeof(sources) / sizeof(sources[0]); i++)
+        if (strcmp(sources[i].reference, reference) == 0)
+            return sources[i].text;
+    return NULL;
+}
+
+const struct document_node *system_file_detect(const struct document_node *system, const char *key)
+{
+    static const struct document_node none = {.kind = DOCUMENT_LIST};
+    return document_get(document_get(system, "detect") ?: &none, key) ?: &none;
+}
+
+bool system_file_detects(const struct document_node *system, const char *key, const char *word)
+{
+    const struct document_node *list = system_file_detect(system, key);
+    for (size_t i = 0; i < list->count; i++)
+        if (strcmp(list->items[i]->text, word) == 0)
+            return true;
+    return false;
+}
 
 /* Returns the length without the tag and the digest. A registry's port also follows a colon. */
 static size_t measure_repository(const char *image)
@@ -58,15 +119,16 @@ bool system_file_is_store(const char *image)
     struct document document = {0};
     bool found = false;
     for (size_t i = 0; !found && i < system_bundle_count; i++)
-        found = system_file_has_image(system_file_open(&system_bundles[i], &document), image);
+        found = !system_bundles[i].needs_survey &&
+                system_file_has_image(system_file_open(&system_bundles[i], &document), image);
     document_free(&document);
     return found;
 }
 
 const struct document_node *system_file_open_named(const char *system, struct document *document)
 {
-    for (size_t i = 0; i < system_bundle_count; i++)
-        if (strcmp(system_bundles[i].name, system) == 0)
-            return system_file_open(&system_bundles[i], document);
+    for (size_t i = 0; system_catalog_at(i); i++)
+        if (strcmp(system_catalog_at(i)->name, system) == 0)
+            return system_file_open(system_catalog_at(i), document);
     return NULL;
 }

@@ -1,6 +1,7 @@
 #include "chaos/experiment/system_file.h"
 
 #include <assert.h>
+#include <ctype.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -84,6 +85,11 @@ static int import(struct document *document, const char *text, const char *file,
         node->file = place ? place->file : file;
         node->line = place ? place->line : node->line;
         node->column = place ? place->column : node->column;
+        const char *source = system_bundle_find_source(node->text ?: "");
+        if (source) {
+            free(node->text);
+            node->text = memory_copy_text(source);
+        }
         ARRAY_PUSH(document->nodes, document->node_count, document->node_capacity, node);
     }
     *root = other.root ?: add_text(document, "", &(struct document_node){.line = 1, .column = 1});
@@ -110,7 +116,7 @@ static bool is_driver(const char *name)
     return false;
 }
 
-static bool is_path(const char *name)
+bool system_file_is_path(const char *name)
 {
     const char *suffix = strrchr(name, '.') ?: "";
     return strchr(name, '/') || strcmp(suffix, ".yaml") == 0 || strcmp(suffix, ".yml") == 0;
@@ -141,8 +147,9 @@ static int refuse_name(const struct reader *reader, const struct document_node *
 
 static int check_detect(const struct reader *reader, const struct document_node *map)
 {
-    static const char *const keys[] = {"images", "programs", "sentinels",
-                                       "unless", "joins",    "durable"};
+    static const char *const keys[] = {"images",       "programs", "sentinels", "unless",
+                                       "joins",        "durable",  "processes", "identify",
+                                       "coordinators", "formed"};
     const char *text;
     int result = reader_check_map(reader, map, "detect", keys, sizeof(keys) / sizeof(keys[0]), 0);
     for (size_t i = 1; !result && i < map->count; i += 2) {
@@ -156,8 +163,21 @@ static int check_detect(const struct reader *reader, const struct document_node 
 
 static int check_keys(const struct reader *reader, const struct document_node *map)
 {
-    static const char *const keys[] = {"from",   "nodes",  "name",   "driver", "port",    "login",
-                                       "client", "leader", "advice", "detect", "workload"};
+    static const char *const keys[] = {"from",
+                                       "nodes",
+                                       "name",
+                                       "driver",
+                                       "port",
+                                       "login",
+                                       "client",
+                                       "leader",
+                                       "advice",
+                                       "detect",
+                                       "workload",
+                                       "keys_client",
+                                       "vars",
+                                       "bootstrap_options",
+                                       "after_total_outage"};
     return reader_check_map(reader, map, "a system", keys, sizeof(keys) / sizeof(keys[0]), 0);
 }
 
@@ -173,9 +193,9 @@ static int resolve(const struct reader *reader, const char *source, struct docum
     int result = check_keys(reader, *map);
     if (result || !from || (result = reader_line(reader, from, "system", PATH_LENGTH_MAX, &name)))
         return result;
-    if (is_path(name) && from->file)
+    if (system_file_is_path(name) && from->file)
         return reader_refuse(reader, from, "a system file can only build on a bundled system");
-    if (is_path(name)) {
+    if (system_file_is_path(name)) {
         struct system_file *file = &reader->experiment->system_file;
         file->path = memory_copy_text(name);
         file->source = source ? memory_copy_text(source) : NULL;
@@ -205,6 +225,36 @@ const struct document_node *system_file_open(const struct system_bundle *bundle,
     assert(result == 0);
     (void)result;
     return map;
+}
+
+/* Recognition reads these keys before any experiment has checked them. */
+static int check_recognizable(const struct reader *reader, const struct document_node *map)
+{
+    static const char *const required[] = {"name", "port", "detect"};
+    const struct document_node *port = get(map, "port");
+    const char *text;
+    int result = 0;
+    for (size_t i = 0; i < sizeof(required) / sizeof(required[0]); i++)
+        if (!get(map, required[i]))
+            return reader_refuse(reader, map, "Sever needs the key '%s' to recognize this system",
+                                 required[i]);
+    for (size_t i = 0; !result && i < (port->count ?: 1); i++)
+        result = reader_line(reader, port->count ? port->items[i] : port, "port", PATH_LENGTH_MAX,
+                             &text);
+    return result ?: check_detect(reader, get(map, "detect")) ?: experiment_read_system(reader, map);
+}
+
+int system_file_check(const char *path, const char *text, struct error *error)
+{
+    struct experiment experiment = {0};
+    const struct reader reader = {.error = error, .experiment = &experiment, .file = path};
+    struct document document = {0};
+    struct document_node *map;
+    int result = import(&document, text, path, NULL, &map, error)
+                     ?: resolve(&reader, NULL, &document, &map) ?: check_recognizable(&reader, map);
+    system_file_free(&experiment.system_file);
+    document_free(&document);
+    return result;
 }
 
 /* ---- the ordinary keys ----------------------------------------------------------------------- */
@@ -251,6 +301,40 @@ static void replace_cluster(struct document *document, struct document_node *clu
     document->root = takes_default ? with(document, root, "workload", workload) : root;
 }
 
+/* Each of the system's `vars` reaches the client as an environment variable in upper case. */
+static struct document_node *add_variables(struct document *document, struct document_node *client,
+                                           const struct document_node *variables)
+{
+    struct document_node *environment = document_add_at(document, DOCUMENT_MAP, client);
+    if (!variables || variables->kind != DOCUMENT_MAP || client->kind != DOCUMENT_MAP)
+        return client;
+    for (size_t i = 0; i < variables->count; i += 2) {
+        struct document_node *name = add_text(document, variables->items[i]->text, variables);
+        for (char *at = name->text; *at; at++)
+            *at = (char)toupper((unsigned char)*at);
+        document_append(environment, name);
+        document_append(environment, variables->items[i + 1]);
+    }
+    return with(document, client, "environment",
+                lay_over(document, environment, get(client, "environment")));
+}
+
+/* Leaves the system with one client. A `client` that can write keys is never replaced. */
+static struct document_node *choose_client(struct document *document, struct document_node *system,
+                                           const struct document_node *own)
+{
+    const struct document_node *kind = get(get(document->root, "workload"), "kind");
+    struct document_node *client = get(system, "client");
+    bool needs_keys = kind && strcmp(kind->text ?: "", "unique-keys") == 0;
+    bool has_keys = get(client, "write") || get(own, "write") || get(own, "command");
+    if (get(system, "keys_client") && (!client || (needs_keys && !has_keys)))
+        client = get(system, "keys_client");
+    if (client)
+        client = add_variables(document, client, get(system, "vars"));
+    system = with(document, with(document, system, "keys_client", NULL), "vars", NULL);
+    return with(document, system, "client", client);
+}
+
 int system_file_apply(const struct reader *reader, const char *source, struct document *document)
 {
     struct document_node *cluster = get(document->root, "cluster"),
@@ -268,7 +352,11 @@ int system_file_apply(const struct reader *reader, const char *source, struct do
         result = check_detect(reader, get(system, "detect"));
     if (result || !system)
         return result;
-    system = with(document, system, "detect", NULL);
+    if (get(system, "vars") && get(system, "vars")->kind != DOCUMENT_MAP)
+        return reader_refuse(reader, get(system, "vars"),
+                             "vars must be a map, as in {queue: jobs}");
+    system =
+        choose_client(document, with(document, system, "detect", NULL), get(cluster, "client"));
     if (!is_plain) {
         struct text definition = {0};
         experiment_write_value(system, &definition);

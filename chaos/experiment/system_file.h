@@ -39,6 +39,7 @@ struct system_file {
     char *source;     /* Its text is NULL after the first pass. */
     char *definition; /* the resulting map as YAML, or NULL for the plain name of a driver */
     char *advice;     /* It follows a lost write, and may be NULL. */
+    char **bootstrap_options; /* This list ends with NULL, or is NULL. */
     struct system_login *logins;
     size_t login_count;
 };
@@ -70,10 +71,24 @@ void system_file_free(struct system_file *file);
 
 struct system_bundle {
     const char *name, *text;
+    bool needs_survey; /* Only `sever try` and `sever wrap --load` look for this system. */
 };
 
 extern const struct system_bundle system_bundles[];
 extern const size_t system_bundle_count;
+
+/* The catalog has one file of the user's, if this process has added it, and then the bundled ones.
+ * That file's name is its path, and both strings are borrowed. */
+int system_catalog_add(const char *path, const char *text, struct error *error);
+const struct system_bundle *system_catalog_at(size_t index); /* It returns NULL after the last. */
+/* Checks that the user's file has what recognition needs. */
+int system_file_check(const char *path, const char *text, struct error *error);
+bool system_file_is_path(const char *name);
+/* Returns the program for which a value such as bundled:mongodb.js stands, or NULL. */
+const char *system_bundle_find_source(const char *reference);
+/* These return a list below `detect`, which may be empty, and whether it has the word. */
+const struct document_node *system_file_detect(const struct document_node *system, const char *key);
+bool system_file_detects(const struct document_node *system, const char *key, const char *word);
 
 /* Returns the resolved map of a bundled file, which belongs to the document. */
 const struct document_node *system_file_open(const struct system_bundle *bundle,

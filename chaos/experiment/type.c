@@ -332,7 +332,7 @@ bool experiment_workload_has_reads(const struct experiment_workload *workload)
     bool reads = workload->readers > 0 || is_named(workload->kind, 0, "txn");
     for (unsigned i = 0; i < EXPERIMENT_MIX_MAX; i++)
         reads |= workload->weights[i] > 0 && experiment_workload_part_reads(workload->kind, i);
-    return reads;
+    return reads && !workload->is_queue;
 }
 
 bool experiment_workload_has_writes(const struct experiment_workload *workload)

@@ -67,12 +67,13 @@ struct experiment_workload {
     uint32_t hold_ms, lease_ms; /* These apply to locks. Without a lease, the second is 0. */
     unsigned weights[EXPERIMENT_MIX_MAX]; /* in the order of the workload type's mix (type.h) */
     enum experiment_client_side side;
-    bool has_stated_side;            /* The file has the key `side`. */
-    bool has_stated_timeout;         /* The file has the key `timeout`. */
-    bool is_absent;                  /* The experiment has no clients, no probes and no command. */
-    bool holds_through_outages;      /* The default hold is extended while the cluster is down. */
-    bool renews;                     /* Clients renew the lease while they hold a lock. */
-    bool adds_one;                   /* The system can only increment a counter by 1. */
+    bool has_stated_side;       /* The file has the key `side`. */
+    bool has_stated_timeout;    /* The file has the key `timeout`. */
+    bool is_absent;             /* The experiment has no clients, no probes and no command. */
+    bool holds_through_outages; /* The default hold is extended while the cluster is down. */
+    bool renews;                /* Clients renew the lease while they hold a lock. */
+    bool adds_one;              /* The system can only increment a counter by 1. */
+    bool is_queue; /* A read removes a value, so only the audit reads. This implies the next. */
     bool is_insert_only;             /* The calibration has found that overwrites are rejected. */
     bool fails_over;                 /* After a failure, a client turns to the next node. */
     bool needs_fault;                /* The command is meant to fail without faults. */

@@ -100,8 +100,11 @@ struct history_operation {
     bool could_not_start; /* The client's program is missing, or its URL is invalid. */
     bool is_lost;         /* The audit of `unique-keys` has found that this write is lost. */
     bool is_doubtful;     /* A node has stored this write, but its response was unfamiliar. */
-    uint32_t listed;      /* The output of a calibrated read has had this many values. */
-    char *string;         /* the result of a successful get, or NULL; history_add takes it over */
+    union {
+        uint32_t listed;       /* The output of a calibrated read has had this many values. */
+        uint32_t taken_unseen; /* Failed reads may have taken this many from a queue so far. */
+    };
+    char *string; /* the result of a successful get, or NULL; history_add takes it over */
 };
 
 /* These values of `reason` are part of the history format, in which they mark a timeout. */

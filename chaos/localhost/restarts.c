@@ -17,6 +17,7 @@
 #include <sys/syscall.h>
 #include <unistd.h>
 
+#include "chaos/experiment/bootstrap.h"
 #include "chaos/experiment/placeholders.h"
 #include "chaos/localhost/internal.h"
 #include "chaos/process/interpreter.h"
@@ -344,7 +345,10 @@ int restarts_spawn(struct census_node *node, struct part *part, struct process_s
         setup.program = words[0];
         setup.arguments = words;
     }
+    char **rejoining = bootstrap_omit(setup.arguments, setup.omitted_options);
+    setup.arguments = rejoining ?: setup.arguments;
     int code = census_spawn(node->census, node_index(node), &setup, watch, error);
+    placeholders_free_words(rejoining);
     placeholders_free_words(words);
     for (size_t i = 0; command->inheritance && i < command->inheritance->file_count; i++)
         if (command->inheritance->files[i].substitute > STDERR_FILENO)

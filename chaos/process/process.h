@@ -65,8 +65,9 @@ struct process_clock {
 };
 
 struct process_setup {
-    char *const *arguments; /* a NULL-terminated list that begins with an absolute path */
-    const char *program;    /* If this path is set, the first argument may be anything. */
+    char *const *arguments;       /* a NULL-terminated list that begins with an absolute path */
+    const char *program;          /* If this path is set, the first argument may be anything. */
+    char *const *omitted_options; /* On localhost, a recorded command is repeated without these. */
     char *const *environment;
     const char *directory;     /* the working directory, or NULL for ours */
     const char *log_path;      /* the absolute path of the log for its output (log_file.h) */

@@ -127,6 +127,7 @@ int run_calibrate_client(struct run *run, struct error *error)
         lessons->wants_new_start = true;
     if (result.clientless)
         experiment->cluster.clientless |= result.clientless;
+    experiment->workload.is_queue = result.is_queue;
     experiment->workload.is_insert_only = result.is_insert_only;
     if (experiment->cluster.rehearses) { /* The rehearsal chooses the timeout and the rate. */
         experiment->workload.latency_ns = result.latency_ns;

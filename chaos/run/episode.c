@@ -1,6 +1,7 @@
 #include "chaos/run/episode.h"
 
 #include "chaos/check/data/unique_keys.h"
+#include "chaos/driver/external/inbox.h"
 #include "chaos/experiment/type.h"
 #include "chaos/report/suite.h"
 #include "chaos/run/awaited_writes.h"
@@ -138,6 +139,20 @@ static void encode_steps(const struct run *run, const struct episode *episode, j
         json_object_set_new(entry, "no_effect", suite_encode_text(evidence ?: "nothing met it"));
 }
 
+/* These numbers count from the beginning of the run. */
+static void encode_totals(const struct run *run, const struct history *history, json_t *entry)
+{
+    json_int_t writes = 0;
+    for (size_t i = 0; i < history->count; i++)
+        writes += history_is_acknowledged_write(history, &history->operations[i]) &&
+                  history->operations[i].function != HISTORY_DEQUEUE;
+    json_object_set_new(entry, "total_writes", json_integer(writes));
+    if (!run->context->experiment.workload.is_queue)
+        return;
+    struct inbox_counts counts = inbox_count(programs_inbox(run->driver_setup.programs));
+    json_object_set_new(entry, "total_duplicates", json_integer((json_int_t)counts.duplicates));
+}
+
 json_t *episode_encode(const struct run *run, const struct episode *episode,
                        const struct history *history)
 {
@@ -146,6 +161,7 @@ json_t *episode_encode(const struct run *run, const struct episode *episode,
     node_set others = node_set_all(scope.cluster->node_count) & ~episode->affected;
     json_t *entry = json_object();
     encode_steps(run, episode, entry);
+    encode_totals(run, history, entry);
     if (episode->is_compound)
         json_object_set_new(entry, "stages", awaited_writes_encode(run, episode->first_record));
     json_object_set_new(entry, "length_ns",

@@ -172,6 +172,9 @@ static int prepare_data(struct run *run, uint64_t deadline_ns, struct error *err
 {
     if (run->context->experiment.cluster.client.calibrates)
         return run_calibrate_client(run, error);
+    struct experiment *experiment = &run->context->experiment;
+    if (experiment->cluster.client.is_queue)
+        experiment->workload.is_queue = experiment->workload.is_insert_only = true;
     struct exit_watch watch;
     exit_watch_open(run->cluster, &watch);
     int code = direct_prepare(&run->driver_setup, deadline_ns,

@@ -20,4 +20,14 @@ int survey_localhost(struct cluster_survey *survey, struct error *error);
 /* Describes any other cluster from its files. */
 void survey_lab(struct cluster_survey *survey);
 
+/* Notes the options that matter for a restart: those that found a cluster, and those that only one
+ * node has. It frees each node's list of arguments, which may be NULL. */
+void survey_note_options(struct cluster_survey *survey, char **const *arguments);
+
+/* The user's own requests need no store. */
+static inline bool survey_looks_for_all(const struct cluster_survey *survey)
+{
+    return survey->options->knows_all_systems && !options_have_requests(survey->source->options);
+}
+
 #endif

@@ -8,6 +8,7 @@
 #include "chaos/cluster/node_settings.h"
 #include "chaos/experiment/document.h"
 #include "chaos/experiment/image.h"
+#include "chaos/experiment/placeholders.h"
 #include "chaos/survey/internal.h"
 #include "chaos/survey/stack_stores.h"
 #include "proxy/base/file_tree.h"
@@ -16,12 +17,16 @@ static void find_stores_by_image(struct cluster_survey *survey)
 {
     struct recognition *found = &survey->choice.recognition;
     struct stack_stores stores = {.experiment = &survey->source->run->experiment,
-                                  .directory = survey->directory};
+                                  .directory = survey->directory,
+                                  .knows_all_systems = survey_looks_for_all(survey)};
     stack_stores_find(&stores);
     for (size_t i = 0; i < stores.count; i++) {
         const struct stack_store *store = &stores.items[i];
-        found->stores[found->store_count++] = (struct recognized_store){
-            .system = store->system->name, .nodes = store->nodes, .is_cache = store->is_cache};
+        found->stores[found->store_count++] =
+            (struct recognized_store){.system = store->system->name,
+                                      .nodes = store->nodes,
+                                      .is_cache = store->is_cache,
+                                      .is_from_survey = store->system->needs_survey};
         found->ports[node_set_first(store->nodes)] = stack_stores_find_port(&stores, i);
     }
     found->problems = stores.notes;
@@ -114,6 +119,17 @@ static void find_real_data(struct cluster_survey *survey, const struct experimen
     }
 }
 
+static void note_options(struct cluster_survey *survey)
+{
+    char **arguments[EXPERIMENT_NODES_MAX] = {0};
+    for (size_t i = 0; i < survey->section->node_count; i++) {
+        const struct experiment_words *command = &survey->section->launches[i].command;
+        for (size_t k = 0; k < command->count; k++)
+            placeholders_add_word(&arguments[i], memory_copy_text(command->items[k]));
+    }
+    survey_note_options(survey, arguments);
+}
+
 /* Routes support few of the faults, so such a cluster moves to a lab, as it does in a wrap. */
 void survey_lab(struct cluster_survey *survey)
 {
@@ -129,6 +145,7 @@ void survey_lab(struct cluster_survey *survey)
             find_real_data(survey, &launch->command);
         }
     }
+    note_options(survey);
     if (!survey->choice.recognition.store_count)
         find_stores_in_lab(survey);
 }

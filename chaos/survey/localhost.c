@@ -7,8 +7,10 @@
 #include <string.h>
 
 #include "chaos/cluster/local/activity.h"
+#include "chaos/cluster/local/candidates.h"
 #include "chaos/cluster/local/data_survey.h"
 #include "chaos/cluster/local/discovery.h"
+#include "chaos/cluster/local/identification.h"
 #include "chaos/cluster/local/launcher.h"
 #include "chaos/cluster/local/recognition.h"
 #include "chaos/process/reach.h"
@@ -65,13 +67,31 @@ static bool has_commands(const struct cluster_survey *survey)
     return survey->source->options->write || survey->source->options->check;
 }
 
+static int find_stores(struct cluster_survey *survey, struct real_cluster *cluster,
+                       struct error *error)
+{
+    struct recognition *found = &survey->choice.recognition;
+    uint64_t limit_ns = has_commands(survey) ? OPTIONAL_RECOGNITION_NS : RECOGNITION_NS;
+    int code = 0;
+    if (survey_looks_for_all(survey))
+        code =
+            identification_run(cluster, survey->source->options->store != NULL,
+                               monotonic_now_ns() + survey->section->ready_within_ns, found, error);
+    code = code ?: recognition_run(cluster, monotonic_now_ns() + limit_ns, found, error);
+    if (code == 0 && survey_looks_for_all(survey))
+        identification_find_agents(cluster, found);
+    return code;
+}
+
 static int examine(struct cluster_survey *survey, struct real_cluster *cluster, struct error *error)
 {
-    uint64_t limit_ns = has_commands(survey) ? OPTIONAL_RECOGNITION_NS : RECOGNITION_NS;
-    uint64_t deadline_ns = monotonic_now_ns() + limit_ns;
-    int code = recognition_run(cluster, deadline_ns, &survey->choice.recognition, error);
+    char **arguments[EXPERIMENT_NODES_MAX] = {0};
+    int code = find_stores(survey, cluster, error);
     if (code < 0)
         return code;
+    for (size_t i = 0; i < cluster_node_count(cluster); i++)
+        arguments[i] = candidates_read_arguments(cluster, i);
+    survey_note_options(survey, arguments);
     for (size_t i = 0; i < cluster_node_count(cluster); i++)
         if (!node_set_has(survey->section->localhost->jobs, i))
             describe_node(cluster, i, &survey->facts->nodes[i]);

@@ -21,6 +21,9 @@ struct cluster_options {                     /* points into argv */
     const char *once;                         /* a shell command, or NULL */
     const char *role;                         /* a URL or a shell command, or NULL */
     const char *write, *read, *setup, *check; /* shell commands, or NULL */
+    const char *store; /* a system, a node or the path of a system file, or NULL */
+    const char *assignments[WRAP_EXITS_MAX]; /* "NAME=VALUE" */
+    size_t assignment_count;
     const char *minority_exits[WRAP_EXITS_MAX];
     size_t minority_exit_count;
     bool privileged, one_by_one, json, disks, load;

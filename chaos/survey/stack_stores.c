@@ -20,12 +20,6 @@ static struct node_settings settings_of(const struct stack_stores *stores, size_
                                   stores->bases[node]};
 }
 
-static const struct document_node *list_of(const struct document_node *system, const char *key)
-{
-    static const struct document_node none = {.kind = DOCUMENT_LIST};
-    return document_get(document_get(system, "detect") ?: &none, key) ?: &none;
-}
-
 static const char *name_of(const struct document_node *system)
 {
     return document_get(system, "name")->text;
@@ -59,7 +53,7 @@ bool stack_stores_is_cache(const struct stack_stores *stores, size_t node,
                            const struct document_node *map)
 {
     const struct node_settings settings = settings_of(stores, node);
-    const struct document_node *durable = list_of(map, "durable");
+    const struct document_node *durable = system_file_detect(map, "durable");
     char *value = NULL;
     for (size_t i = 0; !value && i < durable->count; i++)
         value = node_settings_find(&settings, durable->items[i]->text);
@@ -83,7 +77,7 @@ static bool runs_server(struct node_settings node, const struct document_node *s
 {
     const struct experiment_cluster *cluster = node.cluster;
     const struct experiment_launch *launch = &cluster->launches[node.node];
-    const struct document_node *programs = list_of(system, "programs");
+    const struct document_node *programs = system_file_detect(system, "programs");
     const struct experiment_words command =
         built && !launch->command.count ? (struct experiment_words){&built, 1} : launch->command;
     bool runs = !launch->image->has_entrypoint &&
@@ -101,7 +95,7 @@ static bool runs_server(struct node_settings node, const struct document_node *s
 /* Returns whether a directory such as /var/lib/postgresql/data is named after the system. */
 static bool is_data_directory(const char *path, const struct document_node *system)
 {
-    const struct document_node *images = list_of(system, "images");
+    const struct document_node *images = system_file_detect(system, "images");
     bool found = false;
     for (size_t i = 0; i < images->count; i++) {
         const char *at = strstr(path, images->items[i]->text);
@@ -185,15 +179,18 @@ static const struct system_bundle *recognize(struct stack_stores *stores, size_t
                                         ? read_dockerfile(stores->directory, &image->build)
                                         : (struct dockerfile_stage){0};
     snprintf(stores->bases[node], sizeof(stores->bases[node]), "%s", stage.base ?: "");
-    for (size_t i = 0; image && i < system_bundle_count; i++) {
-        *map = system_file_open(&system_bundles[i], document);
+    for (size_t i = 0; image && system_catalog_at(i); i++) {
+        if (system_catalog_at(i)->needs_survey && !stores->knows_all_systems)
+            continue;
+        *map = system_file_open(system_catalog_at(i), document);
         if (!system_file_has_image(*map, image->name ?: "") &&
             !system_file_has_image(*map, stage.base ?: ""))
             continue;
-        const char *setting = find_enabled(settings_of(stores, node), list_of(*map, "unless"));
+        const char *setting =
+            find_enabled(settings_of(stores, node), system_file_detect(*map, "unless"));
         text_clear(&note);
         if (!setting && runs_server(settings_of(stores, node), *map, stage.command)) {
-            found = &system_bundles[i];
+            found = system_catalog_at(i);
             break;
         }
         text_append(&note, "%s has the image of %s, but ", cluster->nodes[node], name_of(*map));
@@ -206,8 +203,8 @@ static const struct system_bundle *recognize(struct stack_stores *stores, size_t
     }
     for (size_t i = 0; image && !found && !note.length && i < system_bundle_count; i++) {
         *map = system_file_open(&system_bundles[i], document);
-        if (looks_like_server(settings_of(stores, node), *map) &&
-            !find_enabled(settings_of(stores, node), list_of(*map, "unless")))
+        if (!system_bundles[i].needs_survey && looks_like_server(settings_of(stores, node), *map) &&
+            !find_enabled(settings_of(stores, node), system_file_detect(*map, "unless")))
             found = &system_bundles[i];
     }
     if (image && !found && !note.length &&
@@ -283,7 +280,7 @@ static void add_node(struct stack_stores *stores, size_t node, const struct syst
         const struct stack_store *other = &stores->items[i];
         bool is_same = false;
         for (node_set rest = other->nodes; other->system == system && rest; rest &= rest - 1)
-            is_same |= joins(stores, list_of(map, "joins"), node, node_set_first(rest));
+            is_same |= joins(stores, system_file_detect(map, "joins"), node, node_set_first(rest));
         if (is_same) {
             store.nodes |= other->nodes;
             store.is_cache &= other->is_cache;

@@ -145,6 +145,15 @@ static bool is_installed(const char *program)
     return found;
 }
 
+static bool has_keys_client(const char *system)
+{
+    json_t *client = draft_read_system_key(system, "keys_client");
+    const char *program = json_string_value(json_array_get(json_object_get(client, "command"), 0));
+    bool found = client && (!program || is_installed(program));
+    json_decref(client);
+    return found;
+}
+
 static int choose_requests(struct cluster_survey *survey, struct error *error)
 {
     const struct cluster_options *options = survey->source->options;
@@ -154,7 +163,10 @@ static int choose_requests(struct cluster_survey *survey, struct error *error)
                                                .read = options->read,
                                                .setup = options->setup,
                                                .check = options->check,
-                                               .role = options->role};
+                                               .role = options->role,
+                                               .store = options->store,
+                                               .assignments = options->assignments,
+                                               .assignment_count = options->assignment_count};
     choice->parsed = &survey->source->run->experiment;
     choice->original = survey->original;
     choice->section = survey->section;
@@ -163,6 +175,10 @@ static int choose_requests(struct cluster_survey *survey, struct error *error)
     choice->is_optional = survey->options->needs_no_requests;
     choice->rehearses = survey->options->rehearses;
     choice->timeout_ns = survey->options->timeout_ns;
+    for (size_t i = 0; survey_looks_for_all(survey) && i < choice->recognition.store_count; i++) {
+        struct recognized_store *store = &choice->recognition.stores[i];
+        store->has_keys_client = has_keys_client(store->system);
+    }
     choice->has_mongo_shell = is_installed("mongosh") || is_installed("mongo");
     if (is_installed("redis-cli"))
         choice->redis_client = "redis-cli";
@@ -194,10 +210,21 @@ static int finish_facts(struct cluster_survey *survey, struct error *error)
     return 0;
 }
 
+/* The text lasts as long as this child process. */
+static int read_system_file(const char *store, struct error *error)
+{
+    static struct text text;
+    if (!store || !system_file_is_path(store))
+        return 0;
+    return text_file_read(store, EXPERIMENT_TEXT_MAX, &text, error)
+               ?: system_catalog_add(store, text_get(&text), error);
+}
+
 static int examine(struct cluster_survey *survey, struct run_wrap *hooks, struct error *error)
 {
     struct run_context *run = survey->source->run;
-    int code = read_input(survey, hooks, error);
+    int code =
+        read_system_file(survey->source->options->store, error) ?: read_input(survey, hooks, error);
     if (code < 0)
         return code;
     run->directory_fd = directory_make(survey->options->directory, "survey", &run->directory,

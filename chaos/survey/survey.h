@@ -11,10 +11,12 @@
 struct survey_options {
     const struct cluster_options *cluster; /* For a launcher, `localhost` must be set. */
     bool needs_no_requests; /* An unknown cluster gets an empty workload instead of an error. */
-    bool is_offline;        /* A cluster on localhost reaches no service outside itself. */
-    bool is_for_guests;     /* The tests run in virtual time, and need no FUSE on the host. */
-    uint64_t limit_ns;      /* Unless it is 0, this limits the start. */
-    const char *directory;  /* a new directory for the logs */
+    bool
+        knows_all_systems; /* It also looks for those that need a survey, and uses `keys_client`. */
+    bool is_offline;       /* A cluster on localhost reaches no service outside itself. */
+    bool is_for_guests;    /* The tests run in virtual time, and need no FUSE on the host. */
+    uint64_t limit_ns;     /* Unless it is 0, this limits the start. */
+    const char *directory; /* a new directory for the logs */
     void (*show_progress)(void *context, const char *what); /* It is called often, if it is set. */
     void *context;
     /* This sets the cluster's key `allow`, for the survey's start and in the facts. A closed

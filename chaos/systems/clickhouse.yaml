@@ -54,9 +54,18 @@ client:
     case $list in *]) echo "$list" ;; *) echo "the response is incomplete" >&2; exit 1 ;; esac
   refused: ^not sent
 workload: {kind: set, clients: 3, rate: 10, timeout: 5s}
+keys_client:
+  command: [sever-client-clickhouse]
+  answers: [ready]
+  on_node: true
+  environment: {HOST: "{address}", PORT: "{port.client}"}
+vars: {replicas: all}
 advice: >-
   By default, ClickHouse does not sync inserts, so a power loss loses them. The MergeTree settings
   fsync_after_insert, fsync_part_directory and min_rows_to_fsync_after_merge change that.
 detect:
   images: [clickhouse-server, clickhouse]
   programs: [clickhouse-server, server]
+  processes: [clickhouse-server, clickhouse server]
+  identify: [sever-client-clickhouse, identify]
+  coordinators: [zookeeper]

@@ -13,6 +13,9 @@ client:
   role: ~
 # A write blocks for 5 s (evs.suspect_timeout) when a node fails.
 workload: {timeout: 10s}
+keys_client: {answers: [ready, setup]}
+bootstrap_options: [--wsrep-new-cluster]
+after_total_outage: an operator has to bootstrap the cluster from its most advanced node
 advice: >-
   Galera usually loses commits because pc.ignore_quorum or pc.ignore_sb allowed a split brain,
   because a restarted node bootstrapped a new cluster with --wsrep-new-cluster, or because all nodes
@@ -22,3 +25,4 @@ detect:
   unless: ~
   joins: [--wsrep-cluster-address, --wsrep-cluster-name, $MARIADB_GALERA_CLUSTER_ADDRESS,
           $MARIADB_GALERA_CLUSTER_NAME]
+  identify: [sever-client-mysql, identify, galera]

@@ -21,3 +21,4 @@ detect:
   programs: [mariadbd, mysqld]
   unless: [--wsrep-cluster-address]
   joins: [$MARIADB_MASTER_HOST]
+  identify: [sever-client-mysql, identify, mariadb]

@@ -46,6 +46,12 @@ client:
     done
   refused: '^curl: \(7\)|^(XMinioServerNotInitialized|RequestTimeTooSkewed)'
 workload: {kind: set, clients: 3, rate: 10, timeout: 10s}
+keys_client:
+  command: [sever-client-s3]
+  answers: [ready, setup]
+  on_node: true
+  environment: {HOST: "{address}", PORT: "{port.client}"}
+vars: {region: us-east-1}
 advice: >-
   MinIO does not sync the directory of a new object, so a power loss can lose the latest ones unless
   MINIO_FS_OSYNC is on.
@@ -53,3 +59,5 @@ detect:
   images: [minio]
   programs: [server]
   joins: ["http://", $MINIO_VOLUMES, $MINIO_DISTRIBUTED_NODES@bitnami]
+  processes: [minio server]
+  identify: [sever-client-s3, identify]

@@ -66,6 +66,11 @@ client:
   # These errors mean that there was no connection, that Galera has no quorum, or read_only.
   refused: ^not sent|^ERROR (2002|2003|1040|1047|1290)
 workload: {kind: set, clients: 3, rate: 10, timeout: 5s}
+keys_client:
+  command: [sever-client-mysql]
+  answers: [ready, setup, role]
+  on_node: true
+  environment: {HOST: "{address}", PORT: "{port.client}"}
 advice: >-
   MySQL usually loses commits because innodb_flush_log_at_trx_commit or sync_binlog is not 1, or
   because a replica took over that had not received them.
@@ -74,3 +79,5 @@ detect:
   programs: [mysqld]
   joins: [$MYSQL_MASTER_HOST@bitnami, --group-replication-group-name,
           --loose-group-replication-group-name]
+  processes: [mysqld, mariadbd]
+  identify: [sever-client-mysql, identify, mysql]

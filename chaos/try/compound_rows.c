@@ -309,6 +309,16 @@ bool compound_rows_hit_more(const struct trial *trial, const struct try_row *row
     return row->fault == TRY_FIRST_POWER_SCHEDULE && row->effect && shares_disk(&trial->facts);
 }
 
+bool compound_rows_stop_all(const struct trial *trial, const struct try_row *row)
+{
+    const struct compound_schedule *schedule = compound_rows_schedule(row->fault);
+    for (size_t i = 0; schedule && i < sizeof(schedule->stages) / sizeof(schedule->stages[0]); i++)
+        if (schedule->stages[i].extra == EXTRA_RESTART_REST ||
+            schedule->stages[i].extra == EXTRA_POWER_LOSS)
+            return true;
+    return plan_loses_power(row->fault) && shares_disk(&trial->facts);
+}
+
 void compound_rows_append_others(const struct try_row *row, struct text *out)
 {
     const json_t *stages = json_object_get(row->effect, "stages");

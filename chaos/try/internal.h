@@ -24,6 +24,9 @@ bool plan_are_alike(enum try_fault one, enum try_fault other);
 bool plan_expects_failover(const struct trial *trial, enum try_fault fault, const char *target);
 bool plan_restarts_nodes(enum try_fault fault);
 bool plan_loses_power(enum try_fault fault);
+bool plan_hits_all_nodes(enum try_fault fault);
+/* Returns whether another node seems to have the same job. */
+bool plan_has_replica(const struct trial *trial, const struct node_facts *node);
 bool plan_checks_writes(const struct trial *trial);
 /* Returns whether the others are still a majority if one node is isolated. */
 bool plan_has_majority(const struct trial *trial);
@@ -54,6 +57,8 @@ void compound_rows_add_steps(const struct trial *trial, enum try_fault fault,
 void compound_rows_take_effect(struct try_row *row);
 /* Returns whether all nodes have lost power, although the row's name speaks of a majority. */
 bool compound_rows_hit_more(const struct trial *trial, const struct try_row *row);
+/* Returns whether the row's schedule leaves no majority running at some time. */
+bool compound_rows_stop_all(const struct trial *trial, const struct try_row *row);
 void compound_rows_append_others(const struct try_row *row, struct text *out);
 void compound_rows_append_affected(const struct try_row *row, struct text *out);
 
@@ -107,6 +112,10 @@ void row_take_effect(struct try_row *row, json_t *effect);
 bool row_is_needed_for(const struct run_result *result);
 void row_take_result(const struct trial *trial, struct try_row *row,
                      const struct run_result *result);
+/* Gives the rows of this run that await its final audit their numbers of writes. */
+void rows_take_audit(struct trial *trial, unsigned run, const struct run_result *result);
+/* Returns by how much the row has raised one of the totals in faults.json. */
+uint64_t row_find_share(const struct trial *trial, const struct try_row *row, const char *total);
 bool row_has_ended_well(const struct try_row *row);
 bool row_has_stale_reads(const struct try_row *row);
 enum effect_state row_parse_state(const json_t *object, const char *member);
@@ -125,6 +134,11 @@ bool row_may_be_repeat(const struct trial *trial, const struct try_row *row);
 enum verdict_outcome rows_decide(const struct trial *trial);
 
 struct minority_counts rows_count_minority(const struct trial *trial);
+
+/* ---- failed_restarts.c ----------------------------------------------------------------------- */
+
+/* Withdraws the findings of a row if an operator would have restarted its nodes differently. */
+void failed_restarts_excuse(const struct trial *trial, struct try_row *row);
 
 /* ---- behaviour.c ----------------------------------------------------------------------------- */
 

@@ -91,7 +91,8 @@ void output_print_rows(struct trial *trial)
         has_headings |= trial->rows[i].is_printed;
     for (size_t i = 0; !trial->options.json && i < trial->row_count; i++) {
         struct try_row *row = &trial->rows[i];
-        bool is_open = row->state == TRY_PENDING || row->is_held || row->is_provisional;
+        bool is_open =
+            row->state == TRY_PENDING || row->is_held || row->is_provisional || row->awaits_audit;
         follows_pending |= is_open;
         if (is_open || row->is_printed || (follows_pending && !row->run))
             continue;
@@ -137,6 +138,8 @@ void try_print_cluster(const struct trial *trial)
     for (size_t i = 0; i < facts->node_count; i++)
         plain_append_line(&lines, "  %-8s %.72s", facts->nodes[i].name,
                           facts->nodes[i].description);
+    if (*facts->store.assumptions)
+        terminal_append_wrapped(&lines, "", "%s", facts->store.assumptions);
     text_append(&lines, "\n");
     print(&lines);
 }

@@ -60,6 +60,11 @@ bool plan_restarts_nodes(enum try_fault fault)
     return fault == TRY_KILL || fault == TRY_KILL_ALL || fault == TRY_SCRIPTS;
 }
 
+bool plan_hits_all_nodes(enum try_fault fault)
+{
+    return fault == TRY_KILL_ALL || fault == TRY_POWER || fault == TRY_SCRIPTS;
+}
+
 bool plan_are_alike(enum try_fault one, enum try_fault other)
 {
     if (compound_rows_schedule(one) || compound_rows_schedule(other))
@@ -91,7 +96,7 @@ static bool run_same_program(const char *one, const char *other)
     }
 }
 
-static bool has_replica(const struct trial *trial, const struct node_facts *node)
+bool plan_has_replica(const struct trial *trial, const struct node_facts *node)
 {
     for (size_t i = 0; i < trial->facts.node_count; i++) {
         const struct node_facts *other = &trial->facts.nodes[i];
@@ -110,7 +115,7 @@ bool plan_expects_failover(const struct trial *trial, enum try_fault fault, cons
         return false;
     for (size_t i = 0; i < trial->facts.node_count; i++)
         if (strcmp(trial->facts.nodes[i].name, target) == 0)
-            return has_replica(trial, &trial->facts.nodes[i]);
+            return plan_has_replica(trial, &trial->facts.nodes[i]);
     return true;
 }
 

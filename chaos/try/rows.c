@@ -114,6 +114,29 @@ void row_take_result(const struct trial *trial, struct try_row *row,
     }
     if (row->fault == TRY_SCRIPTS && row->state > TRY_PASS)
         excuse_script(trial, row);
+    failed_restarts_excuse(trial, row);
+}
+
+uint64_t row_find_share(const struct trial *trial, const struct try_row *row, const char *total)
+{
+    uint64_t before = 0;
+    for (const struct try_row *earlier = trial->rows; row->effect && earlier < row; earlier++)
+        if (earlier->run == row->run && earlier->effect)
+            before = number_of(earlier->effect, total);
+    return number_of(row->effect, total) - before;
+}
+
+void rows_take_audit(struct trial *trial, unsigned run, const struct run_result *result)
+{
+    const struct result_expectation *loss = run_result_find(result, draft_findings[FINDING_LOSS]);
+    for (size_t i = 0; i < trial->row_count; i++) {
+        struct try_row *row = &trial->rows[i];
+        if (row->run != run || !row->awaits_audit)
+            continue;
+        row->awaits_audit = false;
+        row->knows_loss = loss && loss->is_checked && loss->verdict == CHECK_PASS;
+        row->writes_checked = row->knows_loss ? row_find_share(trial, row, "total_writes") : 0;
+    }
 }
 
 enum effect_state row_parse_state(const json_t *object, const char *member)
@@ -213,9 +236,10 @@ bool row_may_be_repeat(const struct trial *trial, const struct try_row *row)
 enum verdict_outcome rows_decide(const struct trial *trial)
 {
     enum try_state worst = trial->error.length ? TRY_CANNOT_RUN : TRY_PENDING;
-    for (size_t i = 0; i < trial->row_count; i++)
-        if (trial->rows[i].state > worst)
-            worst = trial->rows[i].state;
+    for (size_t i = 0; i < trial->row_count; i++) {
+        enum try_state state = trial->rows[i].needs_operator ? TRY_PASS : trial->rows[i].state;
+        worst = state > worst ? state : worst;
+    }
     switch (worst) {
     case TRY_PASS:
         return VERDICT_PASS;

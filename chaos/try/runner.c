@@ -242,6 +242,7 @@ static void read_effects(struct runner *runner, struct active_run *run)
     while (run->effects < json_array_size(effects) &&
            !(row = find_present_row(trial, run))->is_held) {
         row_take_effect(row, json_array_get(effects, run->effects++));
+        row->awaits_audit = plan_checks_writes(trial) && !row->knows_loss;
         row->is_provisional = run->effects == run->watch->provisional_episode;
         if (!row_has_ended_well(row) || run->effects == run->watch->last_episode)
             release_rows(trial, run);
@@ -394,6 +395,7 @@ static bool take_run(void *context, struct child_result *child)
     struct try_row *row = find_present_row(trial, run);
     bool has_started = run->effects > 0 || row->is_stuck || result->is_complete;
     row->is_held = row->is_stuck = false;
+    rows_take_audit(trial, run->number, result);
     /* This row cannot fail, so its writes do not count as checked. */
     if (row->fault != TRY_SCRIPTS)
         trial->writes_checked += number_of(result->audit, "writes_checked");

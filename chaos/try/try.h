@@ -72,11 +72,13 @@ struct try_row {
     bool is_held;        /* It has been played, and waits for the verdict of its run. */
     bool is_stuck;       /* Its cluster is slow to recover, so the later rows do not wait for it. */
     bool is_provisional; /* It may have been too short, which another cluster will show. */
+    bool awaits_audit;   /* Only the final audit of its run checks the writes of this workload. */
     bool is_printed;
     bool is_left_out; /* Other rows of its kind have had the same finding. */
     bool knows_loss;
     uint64_t writes_checked, writes_lost;
     bool is_forgetful_cache; /* The loss is behaviour, and no finding. */
+    bool needs_operator;     /* It counts as skipped, so that no later fault or test repeats it. */
     bool has_split_brain;
     bool anomalies[ANOMALY_KINDS];
     struct text findings[FINDING_CLASSES]; /* the summary of each failed expectation */

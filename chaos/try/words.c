@@ -11,11 +11,6 @@ static double seconds_of(const json_t *object, const char *key)
     return (double)number_of(object, key) / (double)NS_PER_S;
 }
 
-static bool hits_all_nodes(const struct try_row *row)
-{
-    return row->fault == TRY_KILL_ALL || row->fault == TRY_POWER || row->fault == TRY_SCRIPTS;
-}
-
 /* Appends the earlier phases of a group, as in "accept writes for 13 s, then ". */
 static void append_phases(const json_t *group, const char *const *phrases, struct text *out)
 {
@@ -107,7 +102,8 @@ static void append_writes_and_reads(const struct try_row *row, struct text *out)
 /* Returns whether all requests go to the node that the fault has hit. */
 static bool hits_all_requests(const struct try_row *row)
 {
-    return !hits_all_nodes(row) && row_state_of(row, "others", "service") == EFFECT_NO_REQUESTS;
+    return !plan_hits_all_nodes(row->fault) &&
+           row_state_of(row, "others", "service") == EFFECT_NO_REQUESTS;
 }
 
 static void append_affected(const struct try_row *row, struct text *out)
@@ -153,8 +149,8 @@ static void append_loss(const struct trial *trial, const struct try_row *row, st
         text_append(out, "%" PRIu64 " of %" PRIu64, row->writes_lost, row->writes_checked);
     else if (row->findings[FINDING_LOSS].length)
         text_append(out, "some");
-    else if (plan_checks_writes(trial) && row->state != TRY_PASS)
-        text_append(out, "unknown");
+    else if (plan_checks_writes(trial))
+        text_append(out, "%s", row->state == TRY_PASS ? "see below" : "unknown");
 }
 
 void words_append_cell(const struct trial *trial, const struct try_row *row, enum try_column column,
@@ -165,7 +161,7 @@ void words_append_cell(const struct trial *trial, const struct try_row *row, enu
         text_append(out, "%s", text_get(&row->name));
     if (!was_played || row->fault == TRY_SEARCH)
         return;
-    if (column == COLUMN_FAULT && row->effect && !hits_all_nodes(row) &&
+    if (column == COLUMN_FAULT && row->effect && !plan_hits_all_nodes(row->fault) &&
         !compound_rows_schedule(row->fault))
         text_append(out, ", %.0fs", seconds_of(row->effect, "length_ns"));
     else if (column == COLUMN_OTHERS && has_sides(row))
@@ -180,6 +176,8 @@ void words_append_cell(const struct trial *trial, const struct try_row *row, enu
 
 static const char *label_reason(const struct try_row *row)
 {
+    if (row->needs_operator)
+        return "behaviour";
     if (row->is_left_out)
         return "left out";
     if (row->fault == TRY_SCRIPTS)
@@ -219,6 +217,9 @@ void words_append_remark(const struct trial *trial, const struct try_row *row, s
         text_append(out, "after 10 s, %s still lacked a write that another node returned", lacking);
     else if (row->fault == TRY_NO_FAULT && row->findings[FINDING_LOSS].length)
         text_append(out, "writes vanish without any fault, so Sever has stopped");
+    else if (row_find_share(trial, row, "total_duplicates"))
+        text_append(out, "%" PRIu64 " messages arrived again, which is no finding",
+                    row_find_share(trial, row, "total_duplicates"));
     else if (row == find_first_without_failover(trial))
         text_append(out, "no other node took over in this time; --for sets a longer wait");
     else

@@ -136,6 +136,10 @@ void hot_keys_apply(struct hot_keys *state, const struct experiment_workload *wo
 {
     if (workload_type_of(workload->kind)->data != WORKLOAD_DATA_UNIQUE_KEYS)
         return;
+    if (workload->is_queue) {
+        unique_keys_set_write(workload, history_key_number(operation->key), 0, operation);
+        return;
+    }
     if (history_reads(operation->function)) {
         if (client->only == WORKLOAD_MIX && read_pair(&state->pairs[node], workload, operation))
             return;

@@ -90,11 +90,13 @@ static int choose_load(struct wrap *wrap, struct error *error)
         wrap_print_line("",
                         "Starting the cluster on a copy of your files, to choose the workload.");
     fflush(stdout);
-    const struct survey_options options = {.cluster = &wrap->options, .directory = directory.data};
+    const struct survey_options options = {
+        .cluster = &wrap->options, .directory = directory.data, .knows_all_systems = true};
     int code = survey_run(&options, &facts, error);
     if (code == 0) {
         take_findings(wrap, &facts);
-        text_append(&wrap->store.news, "%s", facts.store.sentence);
+        text_append(&wrap->store.news, "%s%s%s", facts.store.sentence,
+                    *facts.store.assumptions ? " " : "", facts.store.assumptions);
         code = use_surveyed(wrap, &facts, error);
     }
     facts_free(&facts);

@@ -2,6 +2,7 @@
  * A value must be found after any text, and a learned response must be familiar. */
 #include "tests/fuzz/fuzz.h"
 
+#include "chaos/driver/calibration/id_place.h"
 #include "chaos/driver/calibration/output.h"
 #include "chaos/driver/calibration/success.h"
 #include "chaos/driver/calibration/target.h"
@@ -10,12 +11,24 @@
 enum { TAG = 123456789 };
 #define VALUE INT64_C(12345678999999)
 
+static void note_value(void *found, int64_t value)
+{
+    *(bool *)found |= value == VALUE;
+}
+
 static void try_output(const char *input)
 {
     struct text text = {0};
     int status = 0;
     text_append(&text, "%sMTIzNDU2Nzg5OTk5OTk=", input);
     require(output_find_value(text.data, TAG) == VALUE);
+    bool found = false;
+    output_each_value(text.data, note_value, &found);
+    require(found);
+    struct id_place place;
+    char id[ID_BYTES_MAX];
+    if (id_place_of(input, text.length % 8, &place))
+        require(id_place_extract(&place, input, id) && strstr(input, id));
     output_remove_trace(text.data);
     require(output_take_http_status(text.data) >= 0);
     require(strlen(output_skip_headers(text.data, &status)) <= text.length);

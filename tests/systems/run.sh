@@ -15,6 +15,7 @@ export PATH=$build/bin:$PATH
 status=0
 shift
 [ $# != 0 ] || set -- clickhouse galera mariadb rabbitmq minio mongodb mysql valkey \
+    {nats,zookeeper,patroni,galera,mariadb,rabbitmq}/start.sh \
     nginx etcd/slow-node.yaml sqlite/read-error.yaml
 
 run_example() {
@@ -29,6 +30,17 @@ run_example() {
         return
     fi
     sever test --no-skips --out "$results/${1%/*}" "$1" || status=1
+}
+
+# PostgreSQL and MariaDB refuse to run as root, and that user may be unable to reach the build.
+try_script() {
+    local project=$results/script-$1
+    install -D -t "$project/bin" "$build"/bin/sever*
+    install -D -t "$project/lib" "$build"/lib/*.so
+    cp "$1/start.sh" "$project"
+    chown -R nobody: "$project"
+    (cd "$project" && HOME=$project setpriv --reuid nobody --regid nogroup --clear-groups \
+        bin/sever try --only 'isolate n3' --out out -- ./start.sh) || status=1
 }
 
 # Each server has its own environment, because MySQL's programs have the names of MariaDB's.
@@ -61,6 +73,7 @@ for example; do
     mongodb) run_with_packages mongodb mongodb=8.0 ;;
     mysql) run_with_packages mysql mysql-server=8.4 mysql-client=8.4 ;;
     valkey) run_with_packages valkey valkey-server ;;
+    */start.sh) try_script "${example%/*}" ;;
     *) run_example $example ;;
     esac
 done

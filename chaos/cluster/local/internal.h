@@ -61,6 +61,7 @@ struct local_node {
     char *init_log;
     struct process_clock clock;
     bool is_returning;    /* Its latest start was a planned restart, and it has a disk. */
+    bool has_run;         /* Its command has been started before. */
     bool watches_orphans; /* See orphans.h. */
     struct workers_report orphans;
     struct standby standby;

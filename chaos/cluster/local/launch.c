@@ -15,6 +15,8 @@
 #include "chaos/cluster/local/disks.h"
 #include "chaos/cluster/local/images.h"
 #include "chaos/cluster/local/internal.h"
+#include "chaos/cluster/local/localhost_internal.h"
+#include "chaos/experiment/bootstrap.h"
 #include "chaos/experiment/experiment.h"
 #include "chaos/experiment/image.h"
 #include "chaos/experiment/placeholders.h"
@@ -126,6 +128,28 @@ struct process_setup cluster_setup_in_node(const struct real_cluster *cluster,
         .privileged = cluster->experiment->cluster.privileged};
 }
 
+static const char *name_program(const struct real_cluster *cluster, size_t node)
+{
+    const struct experiment_cluster *section = &cluster->experiment->cluster;
+    const struct experiment_image *image = experiment_image_of(section, node);
+    if (section->localhost)
+        return localhost_of(cluster)->view.nodes[node].program;
+    if (image)
+        return image->build.context ?: image->name;
+    return cluster->nodes[node].arguments[0];
+}
+
+/* Returns whether the node restarts while another one with the same program is up. */
+static bool rejoins(const struct real_cluster *cluster, size_t node)
+{
+    bool has_run = cluster->nodes[node].local->has_run || !cluster->nodes[node].arguments;
+    for (size_t i = 0; has_run && i < cluster->node_count; i++)
+        if (i != node && cluster->nodes[i].process.running &&
+            strcmp(name_program(cluster, i), name_program(cluster, node)) == 0)
+            return true;
+    return false;
+}
+
 int cluster_launch_in_node(const struct real_cluster *cluster, struct cluster_node *node,
                            char *const *arguments, const char *log_path, bool shares_node,
                            struct process *process, struct error *error)
@@ -139,10 +163,21 @@ int cluster_launch_in_node(const struct real_cluster *cluster, struct cluster_no
             setup.log_pattern_count = cluster->log_patterns.count;
             setup.before_exec = cluster->prepare_server;
         }
-    return cluster->backend->launch
-               ? cluster->backend->launch(cluster, (size_t)(node - cluster->nodes), &setup, process,
-                                          error)
-               : process_start(&setup, process, error);
+    size_t index = (size_t)(node - cluster->nodes);
+    bool is_server = process == &node->process;
+    char **options = is_server && rejoins(cluster, index)
+                         ? bootstrap_list_options(&cluster->experiment->system_file)
+                         : NULL;
+    char **rejoining = bootstrap_omit(arguments, options);
+    setup.omitted_options = options;
+    setup.arguments = rejoining ?: arguments;
+    node->local->has_run |= is_server;
+    int code = cluster->backend->launch
+                   ? cluster->backend->launch(cluster, index, &setup, process, error)
+                   : process_start(&setup, process, error);
+    placeholders_free_words(rejoining);
+    placeholders_free_words(options);
+    return code;
 }
 
 int cluster_launch_sidecars(struct real_cluster *cluster, size_t i, struct error *error)

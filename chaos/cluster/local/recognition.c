@@ -26,9 +26,11 @@ static const struct protocol {
     const char *system; /* Without a system file, this is also the name of the program. */
     handshake_fn *shake_hands;
     const char *users[USERS]; /* These settings are tried if the default user is refused. */
+    const char *advice;       /* This follows an unexpected response. */
     bool reports_mode;        /* The handshake takes the place of the file's `unless`. */
 } protocols[] = {
-    {"etcd", .shake_hands = handshake_etcd},
+    {"etcd", .shake_hands = handshake_etcd,
+     .advice = "; a configuration file needs enable-grpc-gateway: true"},
     {"mongodb", .shake_hands = handshake_mongodb},
     {"postgres", .shake_hands = handshake_postgres, .users = {"$PGUSER", "$USER"}},
     {"redis", .shake_hands = handshake_redis, .reports_mode = true},
@@ -43,7 +45,8 @@ struct candidate {
     const char *user;
     size_t user_index;
     struct handshake handshake;
-    uint16_t port; /* This is 0 until the node is confirmed. */
+    char refusal[128]; /* the latest error with which any port has responded */
+    uint16_t port;     /* This is 0 until the node is confirmed. */
     /* These copies let another thread send the requests while the cluster changes. */
     struct experiment_server server;
     struct experiment_server usual; /* This port is tried if the node has declared none. */
@@ -53,23 +56,14 @@ struct candidate {
 
 /* ---- programs -------------------------------------------------------------------------------- */
 
-static bool detect_lists(const struct document_node *file, const char *key, const char *word)
-{
-    const struct document_node *list = document_get(document_get(file, "detect"), key);
-    for (size_t i = 0; list && i < list->count; i++)
-        if (strcmp(list->items[i]->text, word) == 0)
-            return true;
-    return false;
-}
-
 static const struct protocol *find_protocol(const char *program)
 {
     const struct protocol *found = NULL;
     struct document document = {0};
     for (size_t i = 0; !found && i < PROTOCOLS; i++) {
         const struct document_node *file = system_file_open_named(protocols[i].system, &document);
-        bool matches = file ? detect_lists(file, "programs", program) ||
-                                  detect_lists(file, "sentinels", program)
+        bool matches = file ? system_file_detects(file, "programs", program) ||
+                                  system_file_detects(file, "sentinels", program)
                             : strcmp(protocols[i].system, program) == 0;
         if (matches)
             found = &protocols[i];
@@ -95,7 +89,7 @@ static bool is_ruled_out(const struct protocol *protocol, pid_t pid)
     if (file && !protocol->reports_mode)
         text_file_read(path, EXPERIMENT_TEXT_MAX, &words, NULL);
     for (size_t at = 0; at < words.length; at += strlen(words.data + at) + 1)
-        found |= detect_lists(file, "unless", words.data + at);
+        found |= system_file_detects(file, "unless", words.data + at);
     text_free(&words);
     document_free(&document);
     return found;
@@ -247,6 +241,9 @@ static void try_ports(int abort_fd, size_t node, uint64_t deadline_ns, struct ca
                                                              &candidate->handshake);
         if (!is_confirmed && candidate->handshake.needs_login)
             is_confirmed = try_other_users(&endpoint, candidate);
+        if (*candidate->handshake.refusal)
+            snprintf(candidate->refusal, sizeof(candidate->refusal), "%s",
+                     candidate->handshake.refusal);
         if (is_confirmed)
             candidate->port = server->ports[i];
     }
@@ -300,6 +297,9 @@ static bool belongs_to(const struct recognized_store *store, const struct candid
         const struct candidate *other = &candidates[node_set_first(rest)];
         uint16_t own_port = own->handshake.primary_port, other_port = other->handshake.primary_port;
         if (own_port && other_port && own_port != other_port)
+            return false;
+        if (*own->handshake.identity && *other->handshake.identity &&
+            strcmp(own->handshake.identity, other->handshake.identity) != 0)
             return false;
         /* In a lab, unrelated servers have the same port. */
         bool are_primaries = own->handshake.is_primary && other->handshake.is_primary;
@@ -357,6 +357,9 @@ static void append_problem(const char *node, const struct candidate *candidate, 
     text_append(out, "%s seems to run %s, but ", node, candidate->protocol->system);
     if (candidate->handshake.needs_login)
         text_append(out, "refuses the login: set SEVER_PASSWORD, and SEVER_USER if it has users\n");
+    else if (*candidate->refusal)
+        text_append(out, "responds with '%s'%s\n", candidate->refusal,
+                    candidate->protocol->advice ?: "");
     else
         text_append(out, "none of its ports responds in that protocol without TLS\n");
 }
@@ -366,7 +369,7 @@ static void collect(const struct real_cluster *cluster, const struct candidate *
 {
     for (size_t i = 0; i < cluster->node_count; i++) {
         const struct candidate *candidate = &candidates[i];
-        result->ports[i] = candidate->port;
+        result->ports[i] = candidate->port ?: result->ports[i];
         result->needs_login |= candidate->handshake.needs_login;
         if (candidate->protocol && !candidate->port)
             append_problem(cluster_node_name(cluster, i), candidate, &result->problems);

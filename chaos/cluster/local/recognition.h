@@ -9,7 +9,7 @@
 #include "chaos/cluster/cluster.h"
 #include "chaos/draft/stores.h"
 
-/* Fills the zeroed result, whose `problems` the caller frees. It asks each candidate again until
+/* Adds to the result, whose `problems` the caller frees. It asks each candidate again until
  * that responds or the deadline passes. It fails only if it is interrupted or a node exits. */
 int recognition_run(struct real_cluster *cluster, uint64_t deadline_ns, struct recognition *result,
                     struct error *error);

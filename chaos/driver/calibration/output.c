@@ -103,6 +103,28 @@ int64_t output_find_value(const char *text, int64_t tag)
     return version < 0 ? 0 : tag * OUTPUT_VERSIONS + version;
 }
 
+static void visit_digits(const char *text, output_value_fn *visit, void *context)
+{
+    enum { TAG_DIGITS = OUTPUT_VALUE_DIGITS - VERSION_DIGITS };
+    for (; *text; text++) {
+        int tag = read_digits(text, TAG_DIGITS);
+        int version = tag < 0 ? -1 : read_digits(text + TAG_DIGITS, VERSION_DIGITS);
+        if (version >= 0)
+            visit(context, (int64_t)tag * OUTPUT_VERSIONS + version);
+    }
+}
+
+void output_each_value(const char *text, output_value_fn *visit, void *context)
+{
+    char *decoded = memory_copy_text(text);
+    visit_digits(text, visit, context);
+    for (unsigned position = 0; position < BASE64_GROUP; position++) {
+        decode(text, position, decoded);
+        visit_digits(decoded, visit, context);
+    }
+    free(decoded);
+}
+
 static size_t line_length(const char *line)
 {
     size_t length = strcspn(line, "\n");

@@ -16,6 +16,9 @@ enum { OUTPUT_VERSIONS = 100000, OUTPUT_TAG_MIN = 100000000, OUTPUT_VALUE_DIGITS
 
 /* Returns the highest value with this tag that the text contains, plainly or in base64, or 0. */
 int64_t output_find_value(const char *text, int64_t tag);
+/* Calls the function with every sequence of digits that could be a value. */
+typedef void output_value_fn(void *context, int64_t value);
+void output_each_value(const char *text, output_value_fn *visit, void *context);
 /* Counts the numbers that are long enough to be values, whatever their tags. */
 size_t output_count_values(const char *text);
 /* Removes the statuses that curl has printed, and returns the last one, or 0. */

@@ -1,0 +1,14 @@
+/* Compares the processes of a node with the key `processes` of each system file. */
+#ifndef SEVER_CHAOS_CLUSTER_LOCAL_CANDIDATES_H
+#define SEVER_CHAOS_CLUSTER_LOCAL_CANDIDATES_H
+
+#include "chaos/cluster/cluster.h"
+#include "chaos/experiment/document.h"
+
+/* Returns whether the node runs one of the system's `processes`. */
+bool candidates_match(const struct real_cluster *cluster, size_t node,
+                      const struct document_node *system);
+/* Returns a new list with the arguments of all of the node's processes, or NULL. */
+char **candidates_read_arguments(const struct real_cluster *cluster, size_t node);
+
+#endif

@@ -1,0 +1,259 @@
+#include "chaos/cluster/local/identification.h"
+
+#include <assert.h>
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/mman.h>
+#include <sys/wait.h>
+#include <sysexits.h>
+
+#include "chaos/cluster/environment.h"
+#include "chaos/cluster/local/activity.h"
+#include "chaos/cluster/local/candidates.h"
+#include "chaos/cluster/local/discovery.h"
+#include "chaos/cluster/local/localhost_internal.h"
+#include "chaos/cluster/local/recognition.h"
+#include "chaos/cluster/node_settings.h"
+#include "chaos/driver/driver.h"
+#include "proxy/base/kernel.h"
+#include "proxy/base/monotonic.h"
+
+#define ATTEMPT_NS (3 * NS_PER_S)
+#define QUIET_NS (20 * NS_PER_S)
+enum { POLL_MS = 10, PAUSE_MS = 500, SYSTEMS_MAX = 32, OUTPUT_MAX = 1024 };
+
+struct server {
+    const char *system; /* This is NULL unless the node is a candidate. */
+    int status;         /* the exit status of `identify` */
+    uint16_t port;
+    char output[OUTPUT_MAX]; /* the identity, or else the error */
+};
+
+struct identification {
+    struct real_cluster *cluster;
+    const struct document_node *systems[SYSTEMS_MAX]; /* These have the catalog's indexes. */
+    struct server servers[EXPERIMENT_NODES_MAX];
+};
+
+static bool is_decided(const struct server *server)
+{
+    return server->status == 0 || server->status == EX_NOPERM || server->status == EX_CONFIG;
+}
+
+/* ---- one command ----------------------------------------------------------------------------- */
+
+static char **make_environment(const struct real_cluster *cluster, size_t node, uint16_t port)
+{
+    char **environment = NULL, number[TEXT_DECIMAL_MAX];
+    text_format_decimal(port, number);
+    environment_add_value(&environment, "HOST", cluster->places[node].own);
+    environment_add_value(&environment, "PORT", number);
+    cluster_add_client_environment(cluster, &environment);
+    return environment;
+}
+
+static void execute(struct real_cluster *cluster, size_t node, char **arguments,
+                    struct server *server)
+{
+    char **environment = make_environment(cluster, node, server->port);
+    struct process_setup setup = {.arguments = arguments,
+                                  .environment = environment,
+                                  .directory = cluster->file_directory,
+                                  .log_fd = memfd_create("errors", MFD_CLOEXEC),
+                                  .output = memfd_create("identity", MFD_CLOEXEC),
+                                  .init_pid = cluster->nodes[node].init_pid,
+                                  .shares_node = true};
+    struct process process = {0};
+    struct error error = {0};
+    uint64_t until_ns = monotonic_now_ns() + ATTEMPT_NS;
+    setup.errors = setup.log_fd;
+    int code = process_start(&setup, &process, &error);
+    while (code == 0 && process_poll(&process))
+        code = monotonic_now_ns() < until_ns ? cluster_pause(cluster, POLL_MS, &error)
+                                             : error_set(&error, -ETIMEDOUT, "it does not respond");
+    process_kill(&process);
+    server->status = code == 0 && WIFEXITED(process.status) ? WEXITSTATUS(process.status) : 1;
+    if (pread(server->status ? setup.errors : setup.output, server->output, OUTPUT_MAX - 1, 0) <= 0)
+        snprintf(server->output, OUTPUT_MAX, "%s", error.message);
+    kernel_close(&setup.log_fd);
+    kernel_close(&setup.output);
+    placeholders_free_words(environment);
+}
+
+static int compare_distances(const void *left, const void *right, void *context)
+{
+    int usual = *(const int *)context;
+    return abs(*(const uint16_t *)left - usual) - abs(*(const uint16_t *)right - usual);
+}
+
+/* Unless a port gives a decision, the result is that of the likeliest one. */
+static void try_ports(struct real_cluster *cluster, size_t node, const struct document_node *system,
+                      char **arguments, struct server *server)
+{
+    const struct experiment_cluster *section = &cluster->experiment->cluster;
+    struct experiment_server open = section->localhost->servers[node];
+    int usual = (int)strtol(system_file_default_port(system), NULL, 10);
+    qsort_r(open.ports, open.port_count, sizeof(*open.ports), compare_distances, &usual);
+    node_settings_note_server(node, &cluster->nodes[node].process);
+    node_settings_log_in_as(
+        &(struct node_settings){section, node, .directory = cluster->file_directory}, system);
+    for (size_t i = 0; i < open.port_count && !is_decided(server); i++) {
+        struct server attempt = {server->system, .port = open.ports[i]};
+        execute(cluster, node, arguments, &attempt);
+        if (i == 0 || is_decided(&attempt))
+            *server = attempt;
+    }
+    driver_set_login(NULL, NULL, NULL);
+}
+
+static struct server ask(const struct identification *self, size_t node, size_t index)
+{
+    const struct document_node *words = system_file_detect(self->systems[index], "identify");
+    struct server server = {system_catalog_at(index)->name, 1, .output = "it has no open port"};
+    char **arguments = NULL;
+    char *program = cluster_find_client_program(self->cluster, words->items[0]->text, "identify",
+                                                &(struct error){0});
+    if (!program) {
+        server.status = EX_CONFIG;
+        snprintf(server.output, OUTPUT_MAX,
+                 "the program %s is missing; 'make clients' builds those of the bundled systems",
+                 words->items[0]->text);
+        return server;
+    }
+    for (size_t i = 0; i < words->count; i++)
+        placeholders_add_word(&arguments, i ? memory_copy_text(words->items[i]->text) : program);
+    try_ports(self->cluster, node, self->systems[index], arguments, &server);
+    placeholders_free_words(arguments);
+    return server;
+}
+
+/* ---- all nodes ------------------------------------------------------------------------------- */
+
+static bool is_candidate(const struct identification *self, size_t node, size_t index)
+{
+    return system_file_detect(self->systems[index], "identify")->count &&
+           candidates_match(self->cluster, node, self->systems[index]);
+}
+
+/* Systems may share their programs, so one that rules itself out gives way to the next. An identity
+ * may change during the start, so each round asks all nodes. Returns whether all are decided. */
+static bool ask_all(struct identification *self)
+{
+    for (size_t node = 0; node < self->cluster->node_count; node++) {
+        struct server *server = &self->servers[node];
+        *server = (struct server){.status = EX_CONFIG};
+        for (size_t i = 0; self->systems[i] && server->status == EX_CONFIG; i++)
+            if (is_candidate(self, node, i))
+                *server = ask(self, node, i);
+    }
+    for (size_t node = 0; node < self->cluster->node_count; node++)
+        if (!is_decided(&self->servers[node]))
+            return false;
+    return true;
+}
+
+static int await_identities(struct identification *self, uint64_t deadline_ns, struct error *error)
+{
+    struct activity *activity = activity_create(self->cluster);
+    uint64_t least_ns = monotonic_now_ns() + QUIET_NS;
+    int code = 0;
+    while (code == 0 && !ask_all(self)) {
+        uint64_t now_ns = monotonic_now_ns();
+        bool is_starting = activity_is_starting(activity, QUIET_NS) && now_ns < deadline_ns;
+        if (!is_starting && now_ns >= least_ns)
+            break;
+        code = cluster_pause(self->cluster, PAUSE_MS, error)
+                   ?: cluster_check_alive(self->cluster, error)
+                   ?: discovery_settle(self->cluster, deadline_ns, &(uint64_t){0}, error);
+    }
+    activity_destroy(activity);
+    return code;
+}
+
+static bool coordinates(const struct identification *self, const char *system)
+{
+    for (size_t i = 0; self->systems[i]; i++)
+        for (size_t node = 0; node < self->cluster->node_count; node++)
+            if (system_file_detects(self->systems[i], "coordinators", system) &&
+                is_candidate(self, node, i))
+                return true;
+    return false;
+}
+
+static bool has_built_in_store(const struct identification *self)
+{
+    for (size_t node = 0; node < self->cluster->node_count; node++) {
+        const char *system = recognition_find_candidate(self->cluster, node);
+        if (system && !coordinates(self, system))
+            return true;
+    }
+    return false;
+}
+
+static void name_candidates(const struct identification *self, struct text *out)
+{
+    for (size_t node = 0; node < self->cluster->node_count; node++) {
+        const char *name = cluster_node_name(self->cluster, node);
+        size_t index = 0;
+        while (self->systems[index] && !is_candidate(self, node, index))
+            index++;
+        if (self->systems[index])
+            text_append(out,
+                        "nothing checks the data of %s, which seems to run a separate store "
+                        "(%s): --store %s tests it\n",
+                        name, system_catalog_at(index)->name, name);
+    }
+}
+
+static void collect(const struct identification *self, struct recognition *result)
+{
+    const char *identities[EXPERIMENT_NODES_MAX] = {0};
+    for (size_t node = 0; node < self->cluster->node_count; node++) {
+        const struct server *server = &self->servers[node];
+        identities[node] = server->output;
+        if (server->status == 0) {
+            result->ports[node] = server->port;
+            draft_add_identified(result, server->system, node, identities);
+        } else if (server->system) {
+            text_append(&result->problems, "%s seems to run %s, but cannot be tested: %.*s%s\n",
+                        cluster_node_name(self->cluster, node), server->system,
+                        (int)strcspn(server->output, "\n"), server->output,
+                        server->status == EX_NOPERM ? "; set SEVER_USER and SEVER_PASSWORD" : "");
+        }
+    }
+}
+
+int identification_run(struct real_cluster *cluster, bool has_chosen, uint64_t deadline_ns,
+                       struct recognition *result, struct error *error)
+{
+    struct identification self = {.cluster = cluster};
+    struct document document = {0};
+    int code = 0;
+    assert(!system_catalog_at(SYSTEMS_MAX - 1));
+    for (size_t i = 0; system_catalog_at(i); i++)
+        self.systems[i] = system_file_open(system_catalog_at(i), &document);
+    if (!has_chosen && has_built_in_store(&self))
+        name_candidates(&self, &result->problems);
+    else if ((code = await_identities(&self, deadline_ns, error)) == 0)
+        collect(&self, result);
+    document_free(&document);
+    return code;
+}
+
+void identification_find_agents(const struct real_cluster *cluster, struct recognition *result)
+{
+    struct document document = {0};
+    for (size_t i = 0; system_catalog_at(i); i++) {
+        const struct document_node *system = system_file_open(system_catalog_at(i), &document);
+        const struct document_node *driver = document_get(system, "driver");
+        for (size_t k = 0; driver && k < result->store_count; k++) {
+            struct recognized_store *store = &result->stores[k];
+            if (strcmp(store->system, driver->text) == 0 &&
+                candidates_match(cluster, node_set_first(store->nodes), system))
+                store->system = system_catalog_at(i)->name;
+        }
+    }
+    document_free(&document);
+}

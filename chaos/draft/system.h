@@ -1,0 +1,12 @@
+/* Writes what the experiment takes from the system file of a recognized store. */
+#ifndef SEVER_CHAOS_DRAFT_SYSTEM_H
+#define SEVER_CHAOS_DRAFT_SYSTEM_H
+
+#include "chaos/draft/requests.h"
+
+/* Sets the cluster's `system`, and its `once` and the `vars` if the store needs them. */
+void draft_use_system(struct request_choice *choice, const struct recognized_store *store);
+/* Applies --set to those variables, and describes them in the facts. */
+int draft_assign_variables(struct request_choice *choice, struct error *error);
+
+#endif

@@ -1,0 +1,64 @@
+/* Decides whether a failed restart counts. It is a finding, with two exceptions:
+ *
+ * 1. All nodes were down, and a system file says that this needs an operator. That is behaviour.
+ * 2. One node has failed at each start, it alone has some option, and its replicas have restarted.
+ *    The option may be meant for the first start only, so the row is not tested.
+ *
+ * A lost write counts in any case. */
+#include "chaos/try/internal.h"
+
+static size_t count_crashes(const struct try_row *row, const char *node)
+{
+    const json_t *exits = json_object_get(row->effect, "exits");
+    size_t count = 0;
+    for (size_t i = 0; i < json_array_size(exits); i++) {
+        const json_t *exit = json_array_get(exits, i);
+        if (json_is_false(json_object_get(exit, "excused")))
+            count += !node || strcmp(string_of(exit, "node"), node) == 0;
+    }
+    return count;
+}
+
+static bool crashes_alone(const struct try_row *row, const char *node)
+{
+    return count_crashes(row, node) > 1 && count_crashes(row, node) == count_crashes(row, NULL);
+}
+
+/* Only `kill all` shows that the others restart. */
+static const struct node_facts *find_odd_node(const struct trial *trial, const struct try_row *row)
+{
+    const struct try_row *all = NULL;
+    for (size_t i = 0; i < trial->row_count; i++)
+        if (trial->rows[i].fault == TRY_KILL_ALL)
+            all = &trial->rows[i];
+    for (size_t i = 0; all && i < trial->facts.node_count; i++) {
+        const struct node_facts *node = &trial->facts.nodes[i];
+        bool is_odd = *node->own_option && plan_has_replica(trial, node);
+        if (is_odd && crashes_alone(row, node->name) && crashes_alone(all, node->name))
+            return node;
+    }
+    return NULL;
+}
+
+void failed_restarts_excuse(const struct trial *trial, struct try_row *row)
+{
+    bool has_failed = row->findings[FINDING_CRASH].length || row->findings[FINDING_OUTAGE].length;
+    if (!has_failed || !plan_restarts_nodes(row->fault) || row->findings[FINDING_LOSS].length)
+        return;
+    const struct node_facts *node = find_odd_node(trial, row);
+    bool hits_all = plan_hits_all_nodes(row->fault) || compound_rows_stop_all(trial, row);
+    row->needs_operator = hits_all && *trial->facts.after_total_outage;
+    if (row->needs_operator)
+        text_append(&row->reason, "the nodes do not all come back by themselves; %s",
+                    trial->facts.after_total_outage);
+    else if (node)
+        text_append(&row->reason,
+                    "%s does not restart, and only it has %s, which may be meant for its first "
+                    "start: %s",
+                    node->name, node->own_option, text_get(&row->findings[FINDING_CRASH]));
+    else
+        return;
+    for (size_t i = 0; i < FINDING_CLASSES; i++)
+        text_clear(&row->findings[i]);
+    row->state = TRY_SKIPPED;
+}

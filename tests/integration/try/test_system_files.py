@@ -1,0 +1,79 @@
+"""Tests what `sever try` takes from system files: recognition, variables and restarts."""
+import json
+from pathlib import Path
+
+import yaml
+from harness import CANNOT_RUN, FAIL, PASS, also_as_nobody, sever
+
+REQUIRES = ['namespaces', 'curl', 'nats-server']
+SERVER = """
+import http.server, os, sys
+port, cluster = int(sys.argv[1]), sys.argv[2]
+if '--found' in sys.argv and os.path.exists(f'state{port}'):
+    sys.exit('ERROR: the cluster exists already')
+open(f'state{port}', 'w').close()
+os.makedirs(cluster, exist_ok=True)  # A shared directory stands in for replication.
+class Handler(http.server.SimpleHTTPRequestHandler):
+    def translate_path(self, path):
+        return cluster + path
+    def do_POST(self):
+        with open(f'new{port}', 'wb') as file:
+            file.write(self.rfile.read(int(self.headers['Content-Length'])))
+        os.rename(f'new{port}', cluster + self.path)
+        self.send_response(200)
+        self.end_headers()
+        self.wfile.write(cluster.encode())
+http.server.HTTPServer(('127.0.0.1', port), Handler).serve_forever()
+"""
+URL = 'http://localhost:{port.client}/k{key}'
+SYSTEM = {'name': 'MyDB', 'port': 7000, 'vars': {'mode': 'safe'}, 'bootstrap_options': ['--found'],
+          'after_total_outage': 'an operator has to found it again',
+          'keys_client': {'write': {'post': URL, 'body': '{value}'}, 'read': {'get': URL},
+                          'setup': 'test "$MODE" = quick'},
+          'detect': {'processes': ['mydb.py'],
+                     'identify': ['sh', '-c', 'curl -sf -d x "$HOST:$PORT/name"']}}
+COMMANDS = ('--write', 'curl -d {value} localhost:{port}/{key}',
+            '--read', 'curl localhost:{port}/{key}')
+OWN = '--store', './mydb.yaml', '--set', 'mode=quick'
+
+
+def run_try(status, servers, *options):
+    Path('mydb.py').write_text(SERVER)
+    Path('mydb.yaml').write_text(json.dumps(SYSTEM))
+    Path('Procfile').write_text(''.join(f'n{i}: python3 mydb.py 700{i} {words}\n'
+                                        for i, words in enumerate(servers, 1)))
+    return ' '.join(sever(status, 'try', *options, '--out', 'out', 'Procfile').split())
+
+
+def test_an_own_file_adds_a_system_whose_founder_rejoins():
+    output = run_try(PASS, ['a --found', 'a', 'b'], *OWN, '--only', 'kill n1', '--save', 'saved')
+    assert 'recognized MyDB' in output and 'assumes mode=quick' in output
+    assert 'n3, which runs a separate store' in output
+    assert yaml.safe_load(Path('saved/kill-one.yaml').read_text())['vars'] == {'mode': 'quick'}
+
+
+def test_a_total_outage_that_needs_an_operator_is_behaviour():
+    output = run_try(PASS, ['a --found', 'a'], *OWN, '--only', 'kill all')
+    assert 'behaviour: the nodes do not all come back by themselves; an operator' in output
+
+
+def test_an_option_of_one_node_leaves_its_restart_untested():
+    output = run_try(CANNOT_RUN, ['a --found', 'a'], *COMMANDS, '--only', 'kill all')
+    assert 'n1 does not restart, and only it has --found' in output
+
+
+def test_any_other_failed_restart_is_a_finding():
+    output = run_try(FAIL, ['a --found', 'a --found'], *COMMANDS, '--only', 'kill all')
+    assert 'the cluster exists already' in output
+
+
+def test_an_unknown_variable_is_refused():
+    assert 'it has mode=quick' in run_try(CANNOT_RUN, ['a'], *OWN, '--set', 'speed=1')
+
+
+@also_as_nobody
+def test_a_bundled_client_finds_its_port_and_its_login():
+    output = sever(PASS, 'try', '--only', 'kill all', '--out', 'out', '--', 'sh', '-c',
+                   'nats-server -js -sd data -a 127.0.0.1 -p 5000 -m 4223 --user app --pass word')
+    assert 'recognized NATS JetStream' in output and 'replicas=1' in output
+    assert json.loads(Path('out/try.json').read_text())['writes_checked'] > 0
