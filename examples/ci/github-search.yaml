@@ -21,7 +21,7 @@ jobs:
           virtual: true
           artifact: part-${{ matrix.part }}
           args: >-
-            run tests/chaos/random.yaml --virtual --time 30m --keep-going --out results
+            run chaos-tests/random.yaml --virtual --time 30m --keep-going --out results
             --seed ${{ github.run_number }}${{ matrix.part }}000000
   verdict:
     needs: search

@@ -5,8 +5,10 @@ permissions: {contents: read}
 jobs:
   chaos:
     runs-on: ubuntu-24.04
+    timeout-minutes: 30
     steps:
       - uses: actions/checkout@v6
+      - run: make # Replace this with the commands that build your servers.
       - uses: OWNER/REPOSITORY/.github/actions/sever@REF
         with:
-          args: test tests/chaos --no-skips
+          args: test chaos-tests --no-skips

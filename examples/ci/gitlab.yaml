@@ -1,16 +1,17 @@
-# Copy this file to .gitlab-ci.yml to run a suite of experiments on every push. Each experiment
+# Copy this file to .gitlab-ci.yml to run the saved tests on every push. Each experiment
 # appears as a test in the merge request. To also search for failures with random faults, add a
 # nightly pipeline schedule to the project.
 #
-# Build the image with `make image`, and push it to this project's container registry, which the job
-# can read even if it is private. REGISTRY/GROUP/PROJECT is the value of CI_REGISTRY_IMAGE.
-#     skopeo login REGISTRY
-#     skopeo copy docker-archive:build/sever-image.tar:sever:latest docker://REGISTRY/GROUP/PROJECT/sever
-#
-# To add your cluster's programs, write a Dockerfile that begins with FROM
-# REGISTRY/GROUP/PROJECT/sever.
+# Set SEVER_REPOSITORY and SEVER_REF in the project's CI/CD variables to the URL of Sever's source
+# and to a tag. To save the time of the installation, move it into an image of your own.
 .sever:
-  image: $CI_REGISTRY_IMAGE/sever
+  image: debian:12
+  timeout: 1h
+  before_script:
+    - apt-get update && apt-get install -y curl git make
+    - git clone --depth 1 --branch "$SEVER_REF" "$SEVER_REPOSITORY" /tmp/sever
+    - make -C /tmp/sever deps-build && make -C /tmp/sever -j"$(nproc)" install
+    - make # Replace this with the commands that build your servers.
   artifacts:
     when: always
     paths: [results]
@@ -23,10 +24,10 @@ suite:
   extends: .sever
   rules: [{if: '$CI_PIPELINE_SOURCE == "push"'}]
   script:
-    - sever test /usr/share/doc/sever/examples/split-brain --no-skips --out results
+    - sever test chaos-tests --no-skips --out results
 
 search:
   extends: .sever
   rules: [{if: '$CI_PIPELINE_SOURCE == "schedule"'}]
   script: # Each night has new seeds.
-    - sever run /usr/share/doc/sever/examples/raftkv/chaos.yaml --time 30m --seed "$(date +%s)" --out results
+    - sever run chaos-tests/random.yaml --time 30m --seed "$(date +%s)" --out results
