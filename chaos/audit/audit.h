@@ -72,7 +72,9 @@ struct audit_notes {
     size_t writes_read;         /* It has got an answer about this many writes in all. */
     struct history reads;       /* These reads of it may be stale. */
     struct hash_table suspects; /* Some node has lacked the writes of these values. */
-    struct audit_gap {          /* All serving nodes have lacked this write. */
+    /* These map a value to the time and the node at which a check has last found it. */
+    struct hash_table found_ns, found_on;
+    struct audit_gap { /* All serving nodes have lacked this write. */
         struct history_operation write;
         size_t node;
         uint64_t at_ns;

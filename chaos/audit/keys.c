@@ -358,7 +358,7 @@ static void count_writes(const struct inquiry *inquiry, enum ending ending)
                     keys->acknowledged + keys->unsampled);
     if (keys->lost || !undecided)
         text_append(&summary, "%zu of %zu acknowledged writes were lost%s%s", keys->lost,
-                    keys->acknowledged, text_get(&loss), undecided ? "; " : "");
+                    keys->checked, text_get(&loss), undecided ? "; " : "");
     if (undecided)
         text_append(&summary, "%zu of %zu acknowledged writes could not be checked, because %s",
                     undecided, keys->acknowledged, explain_undecided(inquiry, ending));
@@ -445,6 +445,7 @@ void audit_keys(struct audit *audit)
     if (is_decided && (search->serving & ~search->compared) && keys_count(search, KEYS_FOUND))
         ending = search_after_agreement(&inquiry);
     count_writes(&inquiry, ending);
+    keys_describe_losses(search);
     if (audit->experiment->cluster.rehearses && ending != ENDING_DROPPED)
         findings->keys.needs_no_fault = loses_without_fault(&inquiry);
     if (ending == ENDING_ALL_RETURNED)

@@ -304,6 +304,7 @@ bool keys_read(struct keys_search *search, size_t node, unsigned key,
                     (is_overwritten || unique_keys_version(read->value) == 0);
     if (has_value && is_valid) {
         search->serving |= node_set_of(node);
+        keys_note_sighting(search, node, read);
         bool is_older = is_replaced(search, read->value);
         search->has_read_older |= is_older;
         return !is_older;

@@ -192,6 +192,8 @@ void audit_notes_free(struct audit_notes *notes)
 {
     history_free(&notes->reads);
     hash_table_free(&notes->suspects);
+    hash_table_free(&notes->found_ns);
+    hash_table_free(&notes->found_on);
     free(notes->gaps);
     *notes = (struct audit_notes){0};
 }

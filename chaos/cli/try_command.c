@@ -6,6 +6,7 @@
 
 #include "chaos/cli/localhost_options.h"
 #include "chaos/cli/request_options.h"
+#include "chaos/draft/secret_suspects.h"
 #include "chaos/experiment/allow.h"
 #include "chaos/run/directory.h"
 #include "chaos/survey/survey.h"
@@ -207,6 +208,20 @@ static int perform(struct try_arguments *arguments, struct trial *trial, struct 
     return trial->options.save && has_rows ? try_save(trial, error) : 0;
 }
 
+/* The reports that show the command are meant to be passed on. */
+static void append_command(int argc, char **argv, struct text *out)
+{
+    text_append(out, "sever try");
+    for (int i = 0; i < argc; i++) {
+        char *word = memory_must(strdup(argv[i]));
+        suspects_mask(word);
+        text_append(out, " ");
+        report_append_shell_word(out, word);
+        free(word);
+    }
+    suspects_mask(out->data);
+}
+
 int cli_try(int argc, char **argv)
 {
     struct try_arguments arguments = {0};
@@ -219,6 +234,7 @@ int cli_try(int argc, char **argv)
                           .save_fd = -1,
                           .warnings = json_object(),
                           .progress_ns = monotonic_now_ns()};
+    append_command(argc, argv, &trial.command);
     if (perform(&arguments, &trial, &error) < 0)
         try_set_error(&trial, &error);
     enum verdict_outcome outcome = try_conclude(&trial);

@@ -72,6 +72,15 @@ void observer_parse(const char *info, size_t length, struct observer_state *stat
     resp_info_field(info, length, "quorum", state->quorum, sizeof(state->quorum));
 }
 
+/* Such a term would suggest that it had two leaders. */
+static bool has_outdated_term(const struct observer *observer, const struct observer_change *change)
+{
+    if (!observer->driver->reports_applied_term ||
+        strcmp(change->before.term, change->now.term) != 0)
+        return false;
+    return strcmp(change->before.role, "follower") == 0 && strcmp(change->now.role, "leader") == 0;
+}
+
 static void process_status(struct watched *self, const struct text *info)
 {
     struct observer *observer = self->observer;
@@ -83,6 +92,7 @@ static void process_status(struct watched *self, const struct text *info)
     if (!change.now.role[0] || (strcmp(change.before.role, change.now.role) == 0 &&
                                 strcmp(change.before.term, change.now.term) == 0))
         return;
+    change.has_outdated_term = has_outdated_term(observer, &change);
     pthread_mutex_lock(&observer->lock);
     change.at_ns = monotonic_now_ns();
     observer->fn(observer->context, &change);

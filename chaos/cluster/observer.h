@@ -17,6 +17,7 @@ struct observer_change {
     uint64_t at_ns; /* on the monotonic clock */
     size_t node;
     struct observer_state before, now;
+    bool has_outdated_term; /* The node leads, but still reports the previous term. */
 };
 
 /* This is called when a node reports a new role or term. The calls come from the observer's

@@ -560,7 +560,8 @@ void cluster_warn_of_silence(struct real_cluster *cluster, bool was_partitioned,
             warnings,
             "the nodes never exchanged a packet, so a partition could cut only their clients%s\n",
             cluster->type->runs_in_project
-                ? ". If a command has to join the servers, give it as 'once' or --once"
+                ? ". If a command has to join the servers, give it as 'once' or --once. If a "
+                  "request names one server's port, write {port} instead"
             : cluster->experiment->cluster.is_stack
                 ? ""
                 : ". If one command starts the whole cluster, use sever wrap --localhost");

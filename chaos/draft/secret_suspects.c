@@ -197,3 +197,14 @@ void suspects_free(struct suspects *suspects)
         free(suspects->items[i].label);
     free(suspects->items);
 }
+
+void suspects_mask(char *commands)
+{
+    struct suspects suspects = suspects_find(commands);
+    for (size_t i = 0; i < suspects.count; i++) {
+        char *value = commands + suspects.items[i].offset;
+        if (!suspects.items[i].is_ordinary)
+            memset(value, '*', strcspn(value, " \t\n'\""));
+    }
+    suspects_free(&suspects);
+}

@@ -18,6 +18,8 @@ struct suspects {
 
 struct suspects suspects_find(const char *commands);
 void suspects_free(struct suspects *suspects);
+/* Overwrites each suspected value with asterisks, for a text that is only shown. */
+void suspects_mask(char *commands);
 
 /* Both take the name of a variable, an option or a header. Most names are neither. */
 bool suspects_name_is_secret(const char *name);

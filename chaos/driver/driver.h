@@ -97,6 +97,8 @@ struct driver {
      * It is NULL if the client never rests. */
     uint64_t (*rest_ns)(void *client);
     uint64_t prepare_timeout_ns; /* If this is 0, `prepare` gets one second. */
+    bool
+        reports_applied_term; /* A new leader reports the old term until it has applied an entry. */
 };
 
 const struct driver *driver_of(enum experiment_system system);

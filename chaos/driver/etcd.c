@@ -437,6 +437,7 @@ static int prepare(void *client, unsigned keys, const char *node, uint64_t deadl
 }
 
 const struct driver driver_etcd = {
+    .reports_applied_term = true,
     .open = open_client,
     .close = close_client,
     .operate = operate,

@@ -479,6 +479,21 @@ static int await_exec(int fd)
     return n == (ssize_t)sizeof(code) ? code : 0;
 }
 
+/* The kernel also returns ENOENT for a script whose interpreter is missing. */
+static const char *describe_start_error(const struct process_setup *setup, int number)
+{
+    if (setup->image)
+        return lab_image_describe_error(number);
+    char line[PATH_MAX] = "";
+    FILE *file = number == ENOENT ? fopen(setup->program ?: setup->arguments[0], "re") : NULL;
+    bool is_script = file && fgets(line, sizeof(line), file) && strncmp(line, "#!", 2) == 0;
+    if (file)
+        fclose(file);
+    if (is_script && strstr(line, "\r\n"))
+        return "the script has Windows line endings (CRLF); convert it with dos2unix";
+    return strerror(number);
+}
+
 int process_start(const struct process_setup *setup, struct process *process, struct error *error)
 {
     int report[2];
@@ -531,7 +546,7 @@ int process_start(const struct process_setup *setup, struct process *process, st
         process_kill(process);
     if (code < 0)
         return error_set(error, code, "can't start %s: %s", setup->arguments[0],
-                         setup->image ? lab_image_describe_error(-code) : strerror(-code));
+                         describe_start_error(setup, -code));
     return 0;
 }
 

@@ -292,6 +292,36 @@ static void append_summary(const struct suite *suite, struct text *out)
     text_append(out, "%s", is_virtual ? REPORT_VIRTUAL_LINE : "");
 }
 
+static bool has_failed_anywhere(const struct suite *suite, const char *expectation)
+{
+    for (size_t i = 0; i < suite->count; i++)
+        for (size_t k = 0; k < suite->tests[i].run_count; k++)
+            if (run_result_find_failure(&suite->tests[i].runs[k].result, expectation))
+                return true;
+    return false;
+}
+
+/* A line that stays after a fix would excuse the failure's return. */
+static void append_unneeded_excuses(const struct suite *suite, struct text *out)
+{
+    const char *heading =
+        "These known failures occurred in no test. Once you have fixed them, delete their lines:\n";
+    for (size_t i = 0; i < suite->count; i++) {
+        const struct suite_test *test = &suite->tests[i];
+        enum suite_result result = test_result(test);
+        bool applies =
+            test->expected.may_pass && (result == SUITE_PASS || result == SUITE_EXPECTED_FAIL);
+        for (size_t k = 0; applies && k < test->expected.failures.count; k++) {
+            const char *expectation = test->expected.failures.items[k];
+            if (has_failed_anywhere(suite, expectation))
+                continue;
+            text_append(out, "%s", heading);
+            plain_append_line(out, "  %s: may fail %s", test->label, expectation);
+            heading = "";
+        }
+    }
+}
+
 void suite_append_table(const struct suite *suite, struct text *out)
 {
     plain_append_line(out, "%-15s %5s %8s  experiment", "result", "seeds", "time");
@@ -306,6 +336,7 @@ void suite_append_table(const struct suite *suite, struct text *out)
         append_warnings(test, "    ", out);
     }
     text_append(out, "\n");
+    append_unneeded_excuses(suite, out);
     append_summary(suite, out);
     plain_append_line(out, "files:   %s", suite->directory);
     if (!suite->error[0])
@@ -344,6 +375,7 @@ void suite_append_brief(const struct suite *suite, struct text *out)
             if (test_result(&suite->tests[i]) == result)
                 append_test_briefly(&suite->tests[i], result, &next, out);
     text_append(out, "\n");
+    append_unneeded_excuses(suite, out);
     append_summary(suite, &summary);
     brief_append_lines(&summary, "", out);
     if (!suite->error[0])

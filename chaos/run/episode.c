@@ -84,6 +84,21 @@ static json_t *encode_phases(const struct effect *effect)
     return phases;
 }
 
+/* Describes the last request that has ended during the fault in the way that most did. */
+static json_t *encode_response(const struct effect_scope *scope, node_set nodes, bool serves)
+{
+    for (size_t i = scope->history->count; i-- > 0;) {
+        const struct history_operation *request = &scope->history->operations[i];
+        if (request->invoke_ns < scope->begin_ns || request->settled_ns > scope->end_ns ||
+            request->timed_out || history_is_answered(request) != serves)
+            continue;
+        if (node_set_has(nodes, nemesis_find_node(scope->cluster, request->node)))
+            return json_pack("{s:o, s:I}", "text", suite_encode_text(request->reason), "latency_ns",
+                             (json_int_t)(request->settled_ns - request->invoke_ns));
+    }
+    return json_null();
+}
+
 static json_t *encode_group(const struct run *run, struct effect_scope scope, node_set nodes)
 {
     struct effect service = effect_of_group(&scope, nodes);
@@ -91,8 +106,11 @@ static json_t *encode_group(const struct run *run, struct effect_scope scope, no
         json_pack("{s:o, s:s, s:I}", "nodes", episode_encode_names(scope.cluster, nodes), "service",
                   effect_state_name(service.state), "after_ns", (json_int_t)service.after_ns);
     json_object_set_new(group, "phases", encode_phases(&service));
-    if (scope.selects_reads)
+    if (scope.selects_reads) {
+        json_object_set_new(group, "response",
+                            encode_response(&scope, nodes, service.state == EFFECT_SERVES));
         return group;
+    }
     scope.selects_reads = true;
     json_object_set_new(group, "reads",
                         json_string(effect_state_name(effect_of_group(&scope, nodes).state)));
@@ -164,6 +182,8 @@ json_t *episode_encode(const struct run *run, const struct episode *episode,
     encode_totals(run, history, entry);
     if (episode->is_compound)
         json_object_set_new(entry, "stages", awaited_writes_encode(run, episode->first_record));
+    json_object_set_new(entry, "begin_ns",
+                        json_integer((json_int_t)(episode->begin_ns - run->load.start_ns)));
     json_object_set_new(entry, "length_ns",
                         json_integer((json_int_t)(episode->end_ns - episode->begin_ns)));
     json_object_set_new(entry, "others", encode_group(run, scope, others));

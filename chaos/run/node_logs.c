@@ -13,6 +13,7 @@
 #include "chaos/process/crash_reason.h"
 #include "chaos/process/log_file.h"
 #include "chaos/process/log_writer.h"
+#include "chaos/process/new_errors.h"
 #include "proxy/base/monotonic.h"
 #include "proxy/base/safe_path.h"
 
@@ -242,4 +243,28 @@ void node_logs_search(const struct report *report, const char *pattern,
             free_log(&log);
         }
     }
+}
+
+void node_logs_append_new_errors(const struct report *report, size_t node, uint64_t since_ns,
+                                 struct text *out)
+{
+    struct log log = read_log(report, node, NULL);
+    new_errors_find(text_get(&log.content),
+                    find_length_at(report, node, &log, since_ns - NEMESIS_TICK_NS), out);
+    free_log(&log);
+}
+
+void node_logs_append_excerpt(const struct report *report, size_t node, uint64_t since_ns,
+                              struct text *out)
+{
+    enum { EXCERPT_LINES = 60, EXCERPT_BYTES = 12000 };
+    struct log log = read_log(report, node, NULL);
+    const char *begin =
+        text_get(&log.content) + find_length_at(report, node, &log, since_ns - NEMESIS_TICK_NS);
+    size_t length = 0;
+    for (size_t lines = 0; begin[length] && length < EXCERPT_BYTES && lines < EXCERPT_LINES;
+         length++)
+        lines += begin[length] == '\n';
+    text_append(out, "%.*s%s", (int)length, begin, begin[length] ? "..." : "");
+    free_log(&log);
 }

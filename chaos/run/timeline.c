@@ -51,6 +51,8 @@ static void on_role(void *argument, const struct observer_change *change)
     pthread_mutex_unlock(&run->roles_lock);
     atomic_store(&run->page.leads[change->node],
                  verdict_is_leader(&run->context->experiment.cluster, change->now.role));
+    if (change->has_outdated_term)
+        entry.term[0] = '\0';
     events_print_role(&run->printer, change->before.role, &entry);
 }
 

@@ -27,6 +27,8 @@ bool plan_loses_power(enum try_fault fault);
 bool plan_hits_all_nodes(enum try_fault fault);
 /* Returns whether another node seems to have the same job. */
 bool plan_has_replica(const struct trial *trial, const struct node_facts *node);
+/* Returns whether checks test a stack whose nodes have different jobs. */
+bool plan_is_application(const struct trial *trial);
 bool plan_checks_writes(const struct trial *trial);
 /* Returns whether the others are still a majority if one node is isolated. */
 bool plan_has_majority(const struct trial *trial);
@@ -117,6 +119,7 @@ void rows_take_audit(struct trial *trial, unsigned run, const struct run_result 
 /* Returns by how much the row has raised one of the totals in faults.json. */
 uint64_t row_find_share(const struct trial *trial, const struct try_row *row, const char *total);
 bool row_has_ended_well(const struct try_row *row);
+double row_seconds(const json_t *object, const char *key); /* The member has nanoseconds. */
 bool row_has_stale_reads(const struct try_row *row);
 enum effect_state row_parse_state(const json_t *object, const char *member);
 /* Returns a state of "others" or "affected". The member is "service" or "reads". */
@@ -134,6 +137,13 @@ bool row_may_be_repeat(const struct trial *trial, const struct try_row *row);
 enum verdict_outcome rows_decide(const struct trial *trial);
 
 struct minority_counts rows_count_minority(const struct trial *trial);
+
+/* ---- application.c --------------------------------------------------------------------------- */
+
+/* Appends a name such as "redis down". */
+void application_append_name(const struct try_row *row, struct text *out);
+void application_append_response(const struct try_row *row, struct text *out);
+void application_append_conclusion(const struct trial *trial, struct text *out);
 
 /* ---- failed_restarts.c ----------------------------------------------------------------------- */
 
@@ -154,10 +164,11 @@ void behaviour_append_counts(const struct trial *trial, struct text *out);
 bool behaviour_suggests_consensus(const struct trial *trial);
 json_t *behaviour_encode(const struct trial *trial, const struct try_row *row); /* a new list */
 
-/* ---- words.c and reports.c ------------------------------------------------------------------- */
+/* ---- words.c, page.c and reports.c ----------------------------------------------------------- */
 
 enum try_column { COLUMN_FAULT, COLUMN_OTHERS, COLUMN_AFFECTED, COLUMN_BACK, COLUMN_LOST, COLUMNS };
-extern const char *const try_headings[COLUMNS];
+/* Returns "" for a column that this table lacks. */
+const char *words_heading(const struct trial *trial, enum try_column column);
 void words_append_cell(const struct trial *trial, const struct try_row *row, enum try_column column,
                        struct text *out);
 /* Appends what the cells cannot say, if there is anything. */
@@ -166,6 +177,8 @@ void words_append_remark(const struct trial *trial, const struct try_row *row, s
 void words_append_findings(const struct try_row *row, struct text *out);
 void words_append_conclusion(const struct trial *trial, struct text *out);
 
+void page_append(const struct trial *trial, struct text *out);
+const char *reports_name_state(const struct try_row *row);
 void reports_append_json(const struct trial *trial, struct text *out);
 int reports_write(const struct trial *trial, struct error *error);
 
@@ -173,6 +186,8 @@ int reports_write(const struct trial *trial, struct error *error);
 
 /* Appends the lines of a row, or those of the headings for NULL. */
 void output_append_row(const struct trial *trial, const struct try_row *row, struct text *out);
+void output_append_cluster(const struct trial *trial, struct text *out);
+void output_append_verdict(const struct trial *trial, struct text *out);
 /* Prints the rows that have finished since the last call, and the headings before the first. */
 void output_print_rows(struct trial *trial);
 /* Lets the next progress line appear at once, even in a log. */

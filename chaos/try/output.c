@@ -56,8 +56,8 @@ static void append_row(const struct trial *trial, const struct try_row *row, boo
         struct text cell = {0};
         if (row)
             words_append_cell(trial, row, column, &cell);
-        else if (column != COLUMN_LOST || plan_checks_writes(trial))
-            text_append(&cell, "%s", try_headings[column]);
+        else
+            text_append(&cell, "%s", words_heading(trial, column));
         if (cell.length) {
             bool overflows = !wraps && used > 0 && used >= column_starts[column];
             move_to(overflows ? used + 2 : column_starts[column], &used, out);
@@ -126,28 +126,57 @@ void try_show_progress(struct trial *trial, const char *what)
     text_free(&line);
 }
 
-void try_print_cluster(const struct trial *trial)
+void output_append_cluster(const struct trial *trial, struct text *out)
 {
+    enum { DESCRIPTION_MAX = 72 };
     const struct cluster_facts *facts = &trial->facts;
     const char *store = facts->store.name;
+    plain_append_line(out, "Found %zu node%s%s%s:", facts->node_count,
+                      facts->node_count == 1 ? "" : "s", *store ? ", and recognized " : "", store);
+    for (size_t i = 0; i < facts->node_count; i++) {
+        const struct node_facts *node = &facts->nodes[i];
+        plain_append_line(out, "  %-8s %.*s%s", node->name, DESCRIPTION_MAX, node->description,
+                          strlen(node->description) > DESCRIPTION_MAX ? "..." : "");
+    }
+    if (*facts->store.assumptions)
+        terminal_append_wrapped(out, "", "%s", facts->store.assumptions);
+}
+
+void try_print_cluster(const struct trial *trial)
+{
     struct text lines = {0};
     if (trial->options.json)
         return;
-    plain_append_line(&lines, "Found %zu node%s%s%s:", facts->node_count,
-                      facts->node_count == 1 ? "" : "s", *store ? ", and recognized " : "", store);
-    for (size_t i = 0; i < facts->node_count; i++)
-        plain_append_line(&lines, "  %-8s %.72s", facts->nodes[i].name,
-                          facts->nodes[i].description);
-    if (*facts->store.assumptions)
-        terminal_append_wrapped(&lines, "", "%s", facts->store.assumptions);
+    output_append_cluster(trial, &lines);
     text_append(&lines, "\n");
     print(&lines);
 }
 
-static void append_findings(const struct try_row *row, struct text *out)
+/* Two crashes, or two faults of different services, may well have different causes. */
+static const struct try_row *find_alike(const struct trial *trial, const struct try_row *row)
 {
+    if (row->findings[FINDING_CRASH].length || plan_is_application(trial))
+        return NULL;
+    for (const struct try_row *earlier = trial->rows; earlier < row; earlier++) {
+        bool is_alike = plan_are_alike(earlier->fault, row->fault) &&
+                        earlier->has_split_brain == row->has_split_brain;
+        for (size_t i = 0; i < FINDING_CLASSES; i++)
+            is_alike &= !earlier->findings[i].length == !row->findings[i].length;
+        if (is_alike)
+            return earlier;
+    }
+    return NULL;
+}
+
+static void append_findings(const struct trial *trial, const struct try_row *row, struct text *out)
+{
+    const struct try_row *alike = find_alike(trial, row);
     struct text findings = {0};
-    words_append_findings(row, &findings);
+    if (alike)
+        text_append(&findings, "This is like '%s'. The page has its details.\n",
+                    text_get(&alike->name));
+    else
+        words_append_findings(row, &findings);
     plain_append_line(out, "FAIL     %s", text_get(&row->name));
     for (const char *line = text_get(&findings), *end; (end = strchr(line, '\n')); line = end + 1)
         terminal_append_wrapped(out, "  ", "%.*s", (int)(end - line), line);
@@ -166,7 +195,7 @@ static size_t count_verdicts(const struct trial *trial)
     return count;
 }
 
-static void append_verdict(const struct trial *trial, struct text *out)
+void output_append_verdict(const struct trial *trial, struct text *out)
 {
     enum verdict_outcome outcome = rows_decide(trial);
     text_append(out, "\nverdict: %s", verdict_outcome_name(outcome));
@@ -228,7 +257,7 @@ static void append_ending(const struct trial *trial, struct text *out)
         text_append(out, "\n");
     for (size_t i = 0; i < trial->row_count; i++)
         if (trial->rows[i].state == TRY_FAIL)
-            append_findings(&trial->rows[i], out);
+            append_findings(trial, &trial->rows[i], out);
     append_settings_hint(trial, out);
     json_object_foreach(trial->warnings, warning, unused)
     {
@@ -238,7 +267,7 @@ static void append_ending(const struct trial *trial, struct text *out)
         return;
     words_append_conclusion(trial, &conclusion);
     terminal_append_wrapped(out, "", "%s", text_get(&conclusion));
-    append_verdict(trial, out);
+    output_append_verdict(trial, out);
     plain_append_line(out, "page:    %s/report.html", trial->directory);
     append_next_step(trial, out);
     text_free(&conclusion);

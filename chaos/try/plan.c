@@ -24,6 +24,7 @@ static const struct {
                           {"delay: {link: all->all, by: 30ms}", "loss: {link: all->all, by: 3%}"},
                           3,
                           false},
+    [TRY_SLOW_NODE] = {"slow", "slow @", {"delay: {link: \"@->rest\", by: 300ms}"}, 3, false},
     /* A server that measures timeouts on the wall clock pauses when the offset ends. */
     [TRY_CLOCK] = {"clock", "clock @ +5s", {"clock: {node: \"@\", offset: +5s}"}, 2, false},
     [TRY_PAUSE] = {"pause", "pause @", {"pause: \"@\""}, 4, false},
@@ -96,17 +97,29 @@ static bool run_same_program(const char *one, const char *other)
     }
 }
 
+static bool are_replicas(const struct trial *trial, const struct node_facts *node,
+                         const struct node_facts *other)
+{
+    bool is_in_same_store = plan_checks_writes(trial) && node->votes && other->votes;
+    bool has_same_job = is_in_same_store || (node->gets_requests && other->gets_requests);
+    return has_same_job || run_same_program(node->description, other->description);
+}
+
 bool plan_has_replica(const struct trial *trial, const struct node_facts *node)
 {
-    for (size_t i = 0; i < trial->facts.node_count; i++) {
-        const struct node_facts *other = &trial->facts.nodes[i];
-        bool is_in_same_store = plan_checks_writes(trial) && node->votes && other->votes;
-        bool has_same_job = is_in_same_store || (node->gets_requests && other->gets_requests);
-        if (other != node &&
-            (has_same_job || run_same_program(node->description, other->description)))
+    for (size_t i = 0; i < trial->facts.node_count; i++)
+        if (&trial->facts.nodes[i] != node && are_replicas(trial, node, &trial->facts.nodes[i]))
             return true;
-    }
     return false;
+}
+
+bool plan_is_application(const struct trial *trial)
+{
+    const struct cluster_facts *facts = &trial->facts;
+    bool differs = false;
+    for (size_t i = 1; i < facts->node_count; i++)
+        differs |= !are_replicas(trial, facts->nodes, &facts->nodes[i]);
+    return differs && !facts_find_key(facts, "workload", "kind");
 }
 
 bool plan_expects_failover(const struct trial *trial, enum try_fault fault, const char *target)
@@ -170,7 +183,8 @@ static const char *find_any_obstacle(const struct trial *trial, enum try_fault f
     return "";
 }
 
-/* The fault hits the leader. Without roles, each kind of fault prefers another node. */
+/* The fault hits the leader. Without roles, each kind of fault prefers another node. That choice is
+ * part of the row's name, so the numbers of the released kinds must not change. */
 static void add_node_row(struct trial *trial, enum try_fault fault)
 {
     const char *obstacle = find_any_obstacle(trial, fault);
@@ -255,7 +269,9 @@ static void add_all_rows(struct trial *trial)
     for (size_t i = 0; i < trial->facts.node_count; i++)
         add_row(trial, TRY_ISOLATE, trial->facts.nodes[i].name,
                 has_links ? "" : "network faults need a second node");
-    if (has_links) {
+    if (plan_is_application(trial))
+        add_process_rows(trial, TRY_SLOW_NODE);
+    if (has_links && !(is_whole && plan_is_application(trial))) {
         add_split_row(trial);
         add_node_row(trial, TRY_ONE_WAY);
         add_row(trial, TRY_SLOW_NETWORK, "", "");
@@ -272,11 +288,22 @@ static void add_all_rows(struct trial *trial)
     compound_rows_add(trial);
 }
 
+static bool has_shown_name(const struct try_row *row, const char *words)
+{
+    struct text name = {0};
+    application_append_name(row, &name);
+    bool matches = strcmp(text_get(&name), words) == 0;
+    text_free(&name);
+    return matches;
+}
+
 static bool begins_with_words(const struct try_row *row, const char *words)
 {
     const char *name = text_get(&row->name);
     size_t length = strlen(words);
     if (compound_rows_schedule(row->fault) && strcmp(words, faults[TRY_COMPOUND].name) == 0)
+        return true;
+    if (has_shown_name(row, words))
         return true;
     return strncmp(name, words, length) == 0 && (name[length] == '\0' || name[length] == ' ');
 }
@@ -305,6 +332,7 @@ void plan_free_row(struct try_row *row)
     for (size_t i = 0; i < FINDING_CLASSES; i++)
         text_free(&row->findings[i]);
     json_decref(row->effect);
+    json_decref(row->story);
 }
 
 int try_plan(struct trial *trial, struct error *error)
@@ -340,6 +368,7 @@ void try_free(struct trial *trial)
     facts_free(&trial->facts);
     json_decref(trial->warnings);
     text_free(&trial->error);
+    text_free(&trial->command);
 }
 
 /* ---- the steps ------------------------------------------------------------------------------- */

@@ -1,7 +1,8 @@
-/* Writes the table as JSON, as JUnit XML and as a web page. */
+/* Writes the table as JSON, as JUnit XML and as Markdown. */
 #include "chaos/report/html/html.h"
 #include "chaos/report/suite.h"
 #include "chaos/try/internal.h"
+#include "proxy/base/plain.h"
 
 static const struct {
     const char *name, *junit_element;
@@ -10,6 +11,11 @@ static const struct {
     [TRY_PASS] = {"pass", "system-out"},        [TRY_UNKNOWN] = {"unknown", "error"},
     [TRY_CANNOT_RUN] = {"cannot run", "error"}, [TRY_FAIL] = {"fail", "failure"},
 };
+
+const char *reports_name_state(const struct try_row *row)
+{
+    return row->needs_operator ? "pass" : states[row->state].name;
+}
 
 /* ---- JSON ------------------------------------------------------------------------------------ */
 
@@ -109,64 +115,63 @@ static void append_junit(const struct trial *trial, struct text *out)
     text_append(out, "</testsuite>\n");
 }
 
-/* ---- HTML ------------------------------------------------------------------------------------ */
+/* ---- Markdown -------------------------------------------------------------------------------- */
 
-static void append_element(const char *tag, const char *content, struct text *out)
+static void append_escaped(const char *text, struct text *out)
 {
-    text_append(out, "<%s>", tag);
-    html_append_text(out, content);
-    text_append(out, "</%s>", tag);
+    char *plain = plain_copy(text, PLAIN_LINE);
+    for (const char *at = plain; *at; at++)
+        text_append(out, "%s%c", strchr("\\`*_[]<>|&~$@#", *at) ? "\\" : "", *at);
+    free(plain);
 }
 
-static void append_page_row(const struct trial *trial, const struct try_row *row, struct text *out)
+static void append_markdown_row(const struct trial *trial, const struct try_row *row,
+                                struct text *out)
 {
     struct text words = {0};
-    text_append(out, "<tr>");
     for (enum try_column column = 0; column < COLUMNS; column++) {
-        words_append_cell(trial, row, column, &words);
-        append_element("td", text_get(&words), out);
+        if (!*words_heading(trial, column))
+            continue;
+        if (row)
+            words_append_cell(trial, row, column, &words);
+        text_append(out, "| ");
+        append_escaped(row ? text_get(&words) : words_heading(trial, column), out);
+        text_append(out, " ");
         text_clear(&words);
     }
-    text_append(out, "<td class=\"%s\"><strong>%s</strong></td><td>",
-                row->state > TRY_PASS ? "bad" : "good", states[row->state].name);
-    if (row->run && row->state != TRY_PENDING)
-        text_append(out, "<a href=\"run-%u/report.html\">run %u</a>", row->run, row->run);
-    if (row->fault == TRY_SEARCH && trial->search.totals)
-        text_append(out, "<a href=\"" TRY_SEARCH_DIRECTORY "/index.html\">seeds</a>");
-    text_append(out, "</td></tr>\n");
-    append_details(row, &words);
-    words_append_remark(trial, row, &words);
-    if (words.length) {
-        text_append(out, "<tr><td></td><td colspan=\"%d\"><pre class=\"text\">", COLUMNS + 1);
-        html_append_text(out, text_get(&words));
-        text_append(out, "</pre></td></tr>\n");
-    }
+    if (row)
+        words_append_remark(trial, row, &words);
+    text_append(out, "| %s%s", row ? reports_name_state(row) : "result", words.length ? "; " : "");
+    append_escaped(text_get(&words), out);
+    text_append(out, " |\n");
     text_free(&words);
 }
 
-static void append_page(const struct trial *trial, struct text *out)
+static void append_markdown(const struct trial *trial, struct text *out)
 {
-    struct text conclusion = {0};
-    const char *warning;
-    const json_t *unused;
-    html_begin_page(out, verdict_outcome_name(rows_decide(trial)), "sever try");
-    words_append_conclusion(trial, &conclusion);
-    append_element("p", text_get(trial->error.length ? &trial->error : &conclusion), out);
-    text_append(out, "\n<table>\n<tr>");
+    text_append(out, "### sever try: %s\n\n", verdict_outcome_name(rows_decide(trial)));
+    append_escaped(text_get(trial->error.length ? &trial->error : &trial->command), out);
+    text_append(out, "\n\n");
+    append_markdown_row(trial, NULL, out);
     for (enum try_column column = 0; column < COLUMNS; column++)
-        append_element("th", try_headings[column], out);
-    text_append(out, "<th>result</th><th>report</th></tr>\n");
+        text_append(out, "%s", *words_heading(trial, column) ? "|---" : "");
+    text_append(out, "|---|\n");
     for (size_t i = 0; i < trial->row_count; i++)
-        append_page_row(trial, &trial->rows[i], out);
-    text_append(out, "</table>\n");
-    json_object_foreach(trial->warnings, warning, unused)
-    {
-        text_append(out, "<p>Warning: ");
-        html_append_text(out, warning);
-        text_append(out, "</p>\n");
+        append_markdown_row(trial, &trial->rows[i], out);
+    for (size_t i = 0; i < trial->row_count; i++) {
+        struct text lines = {0};
+        words_append_findings(&trial->rows[i], &lines);
+        if (lines.length) {
+            text_append(out, "\n#### ");
+            append_escaped(text_get(&trial->rows[i].name), out);
+            text_append(out, "\n\n");
+        }
+        for (char *rest = lines.data; rest && *rest; text_append(out, "\n")) {
+            text_append(out, "- ");
+            append_escaped(strsep(&rest, "\n"), out);
+        }
+        text_free(&lines);
     }
-    text_append(out, "</body></html>\n");
-    text_free(&conclusion);
 }
 
 int reports_write(const struct trial *trial, struct error *error)
@@ -176,7 +181,8 @@ int reports_write(const struct trial *trial, struct error *error)
         void (*append)(const struct trial *trial, struct text *out);
     } files[] = {{"try.json", reports_append_json},
                  {"junit.xml", append_junit},
-                 {"report.html", append_page}};
+                 {"table.md", append_markdown},
+                 {"report.html", page_append}};
     const struct report place = {.directory = trial->directory,
                                  .directory_fd = trial->directory_fd};
     int code = 0;

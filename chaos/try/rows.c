@@ -280,3 +280,8 @@ struct minority_counts rows_count_minority(const struct trial *trial)
     }
     return minority;
 }
+
+double row_seconds(const json_t *object, const char *key)
+{
+    return (double)number_of(object, key) / (double)NS_PER_S;
+}

@@ -22,6 +22,7 @@
 #include "chaos/run/guest/virtual_lessons.h"
 #include "chaos/run/lessons.h"
 #include "chaos/run/pacing.h"
+#include "chaos/run/story.h"
 #include "chaos/run/watch.h"
 #include "chaos/search/children.h"
 #include "chaos/search/single.h"
@@ -229,15 +230,23 @@ static struct run_result do_run(void *context, uint64_t index)
 
 /* ---- following the runs ---------------------------------------------------------------------- */
 
+/* Returns NULL if the run has not written that file. */
+static json_t *read_json(const struct trial *trial, const struct active_run *run, const char *name)
+{
+    struct text content = {0};
+    char path[2 * RUN_NAME_MAX];
+    snprintf(path, sizeof(path), "%s/%s", run->name, name);
+    text_file_read_beneath(trial->directory_fd, trial->directory, path, REPORT_FILE_MAX, &content,
+                           &(struct error){0});
+    json_t *value = json_loads(text_get(&content), 0, NULL);
+    text_free(&content);
+    return value;
+}
+
 static void read_effects(struct runner *runner, struct active_run *run)
 {
     struct trial *trial = runner->trial;
-    struct text content = {0};
-    char path[sizeof(run->name) + sizeof(PACING_FILE)];
-    snprintf(path, sizeof(path), "%s/" PACING_FILE, run->name);
-    text_file_read_beneath(trial->directory_fd, trial->directory, path, REPORT_FILE_MAX, &content,
-                           &(struct error){0}); /* It appears after the first fault. */
-    json_t *effects = json_loads(text_get(&content), 0, NULL);
+    json_t *effects = read_json(trial, run, PACING_FILE);
     struct try_row *row;
     while (run->effects < json_array_size(effects) &&
            !(row = find_present_row(trial, run))->is_held) {
@@ -261,7 +270,6 @@ static void read_effects(struct runner *runner, struct active_run *run)
         row->is_stuck = runner->has_started = true;
     }
     json_decref(effects);
-    text_free(&content);
 }
 
 /* Applies rule 4. A finding counts however short its fault was. */
@@ -364,8 +372,10 @@ static void take_verdict(struct runner *runner, const struct active_run *run, st
     }
     row->run = run->number;
     row_take_result(trial, row, result);
-    if (row->state == TRY_FAIL)
-        write_repetition(runner, run, row);
+    if (row->state != TRY_FAIL)
+        return;
+    row->story = read_json(trial, run, STORY_FILE);
+    write_repetition(runner, run, row);
 }
 
 /* A row whose own check was clean keeps its result. Any other would need the final audit. */

@@ -87,6 +87,11 @@ static struct table_basis observe(const struct trial *trial, const struct test *
         observed.has_unserved_majority |= others != EFFECT_NO_REQUESTS;
         observed.has_total_outage |= row_state_of(row, "affected", "service") != EFFECT_SERVES;
     }
+    if (plan_is_application(trial)) { /* It has no quorum, and may always learn to serve more. */
+        observed.leaves_minority &= !observed.has_total_outage;
+        observed.has_majority = false;
+        observed.minority = (struct minority_counts){0};
+    }
     return observed;
 }
 

@@ -47,8 +47,9 @@ enum try_fault {
     TRY_KILL,
     TRY_KILL_ALL,
     TRY_POWER,
-    TRY_SCRIPTS,  /* All nodes are killed, and restart through the scripts that other rows skip. */
-    TRY_COMPOUND, /* This row stands for the next ones, until the table shows whether they fit. */
+    TRY_SCRIPTS,   /* All nodes are killed, and restart through the scripts that other rows skip. */
+    TRY_SLOW_NODE, /* Only an application gets this row. */
+    TRY_COMPOUND,  /* This row stands for the next ones, until the table shows whether they fit. */
     TRY_FIRST_SCHEDULE,
     TRY_FIRST_POWER_SCHEDULE = TRY_FIRST_SCHEDULE + COMPOUND_FIRST_POWER_LOSS,
     TRY_LAST_SCHEDULE = TRY_FIRST_SCHEDULE + COMPOUND_SCHEDULES - 1,
@@ -68,6 +69,7 @@ struct try_row {
     enum try_state state;
     struct text reason;  /* why it was skipped, is unknown or could not run */
     json_t *effect;      /* its entry in faults.json, or NULL */
+    json_t *story;       /* the story.json of a finding, or NULL */
     unsigned run;        /* the number of its experiment, from 1, or 0 */
     bool is_held;        /* It has been played, and waits for the verdict of its run. */
     bool is_stuck;       /* Its cluster is slow to recover, so the later rows do not wait for it. */
@@ -99,6 +101,7 @@ struct try_search {
 struct trial {
     struct try_options options;
     struct cluster_facts facts;
+    struct text command; /* as the user has typed it */
     char *directory, *absolute;
     int directory_fd, save_fd;
     struct try_row *rows;

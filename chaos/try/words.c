@@ -3,12 +3,14 @@
 
 #include "chaos/try/internal.h"
 
-const char *const try_headings[COLUMNS] = {"fault", "the others", "the affected nodes",
-                                           "back after", "writes lost"};
-
-static double seconds_of(const json_t *object, const char *key)
+const char *words_heading(const struct trial *trial, enum try_column column)
 {
-    return (double)number_of(object, key) / (double)NS_PER_S;
+    static const char *const of_store[COLUMNS] = {"fault", "the others", "the affected nodes",
+                                                  "back after", "writes lost"};
+    static const char *const of_application[COLUMNS] = {"fault", "the check", "", "back after", ""};
+    if (plan_is_application(trial))
+        return of_application[column];
+    return column == COLUMN_LOST && !plan_checks_writes(trial) ? "" : of_store[column];
 }
 
 /* Appends the earlier phases of a group, as in "accept writes for 13 s, then ". */
@@ -23,7 +25,7 @@ static void append_phases(const json_t *group, const char *const *phrases, struc
         const char *phrase = phrases[row_parse_state(phase, "service")];
         if (number_of(phase, "length_ns") < TRY_PHASE_MIN_NS)
             continue;
-        text_append(&earlier, "%s for %.0f s, ", phrase, seconds_of(phase, "length_ns"));
+        text_append(&earlier, "%s for %.0f s, ", phrase, row_seconds(phase, "length_ns"));
         differs |= strcmp(phrase, last) != 0;
     }
     if (differs)
@@ -43,7 +45,7 @@ static void append_service(const struct try_row *row, const char *key, struct te
         append_phases(group, phrases, out);
     text_append(out, "%s", phrases[row_state_of(row, key, "service")]);
     if (number_of(group, "after_ns"))
-        text_append(out, " after %.1f s", seconds_of(group, "after_ns"));
+        text_append(out, " after %.1f s", row_seconds(group, "after_ns"));
 }
 
 static void append_others(const struct try_row *row, struct text *out)
@@ -112,9 +114,9 @@ static void append_affected(const struct try_row *row, struct text *out)
     bool are_stopped = plan_restarts_nodes(row->fault) || row->fault == TRY_PAUSE;
     if (json_is_false(json_object_get(exit, "excused")))
         text_append(out, "%s crashes after %.1f s", string_of(exit, "node"),
-                    seconds_of(exit, "after_ns"));
+                    row_seconds(exit, "after_ns"));
     else if (exit)
-        text_append(out, "shut down after %.1f s", seconds_of(exit, "after_ns"));
+        text_append(out, "shut down after %.1f s", row_seconds(exit, "after_ns"));
     else if (row->findings[FINDING_CRASH].length)
         text_append(out, "crash");
     else if (row->is_forgetful_cache)
@@ -131,12 +133,21 @@ static void append_affected(const struct try_row *row, struct text *out)
         append_service(row, "affected", out);
 }
 
+static void append_check(const struct try_row *row, struct text *out)
+{
+    const json_t *exit = row_find_exit(row);
+    application_append_response(row, out);
+    if (exit)
+        text_append(out, "; %s %s", string_of(exit, "node"),
+                    json_is_true(json_object_get(exit, "excused")) ? "shuts down" : "crashes");
+}
+
 static void append_return(const struct try_row *row, struct text *out)
 {
     if (row->findings[FINDING_OUTAGE].length)
         text_append(out, "not back");
     else if (json_object_get(row->effect, "back_after_ns"))
-        text_append(out, "%.1f s", seconds_of(row->effect, "back_after_ns"));
+        text_append(out, "%.1f s", row_seconds(row->effect, "back_after_ns"));
     else if (row->effect)
         text_append(out, "%s", row->state == TRY_PASS ? "late" : "unknown");
 }
@@ -157,13 +168,17 @@ void words_append_cell(const struct trial *trial, const struct try_row *row, enu
                        struct text *out)
 {
     bool was_played = row->state > TRY_SKIPPED && row->state != TRY_CANNOT_RUN;
-    if (column == COLUMN_FAULT)
+    if (column == COLUMN_FAULT && plan_is_application(trial))
+        application_append_name(row, out);
+    else if (column == COLUMN_FAULT)
         text_append(out, "%s", text_get(&row->name));
-    if (!was_played || row->fault == TRY_SEARCH)
+    if (!was_played || row->fault == TRY_SEARCH || !*words_heading(trial, column))
         return;
     if (column == COLUMN_FAULT && row->effect && !plan_hits_all_nodes(row->fault) &&
         !compound_rows_schedule(row->fault))
-        text_append(out, ", %.0fs", seconds_of(row->effect, "length_ns"));
+        text_append(out, ", %.0fs", row_seconds(row->effect, "length_ns"));
+    else if (column == COLUMN_OTHERS && plan_is_application(trial))
+        append_check(row, out);
     else if (column == COLUMN_OTHERS && has_sides(row))
         append_others(row, out);
     else if (column == COLUMN_AFFECTED)
@@ -235,6 +250,10 @@ void words_append_findings(const struct try_row *row, struct text *out)
     for (size_t i = 0; i < FINDING_CLASSES; i++)
         if (row->findings[i].length)
             text_append(out, "%s\n", text_get(&row->findings[i]));
+    if (row->findings[FINDING_LOSS].length)
+        text_append(out, "%s", string_of(row->story, "loss"));
+    if (row->findings[FINDING_CRASH].length || row->findings[FINDING_OUTAGE].length)
+        text_append(out, "%s", string_of(row->story, "failure"));
     if (row->findings[FINDING_CRASH].length && status > 0 &&
         json_is_true(json_object_get(exit, "without_quorum")))
         text_append(out, "If that exit is intended, add the option --minority-exit %d.\n",
@@ -266,8 +285,7 @@ static const char *describe_minority(const struct trial *trial,
                    "In the terms of CAP, it gave up consistency even after the fault had ended.";
     if (minority->partitions == 0)
         return "No long partition was played against a node that gets requests, so this table does "
-               "not "
-               "show what a minority does.";
+               "not show what a minority does.";
     if (minority->shutdowns == minority->partitions && !minority->losses)
         return "The minority shut down. In the terms of CAP, it gave up availability (CP).";
     if (has_never_reacted(trial) && !minority->losses)
@@ -308,8 +326,11 @@ static const char *describe_minority(const struct trial *trial,
 void words_append_conclusion(const struct trial *trial, struct text *out)
 {
     struct minority_counts minority = rows_count_minority(trial);
-    text_append(out, "%s", describe_minority(trial, &minority));
-    if (minority.majority_stops)
+    if (plan_is_application(trial))
+        application_append_conclusion(trial, out);
+    else
+        text_append(out, "%s", describe_minority(trial, &minority));
+    if (minority.majority_stops && !plan_is_application(trial))
         text_append(out, " In %zu partition%s, the other nodes did not fully serve.",
                     minority.majority_stops, minority.majority_stops == 1 ? "" : "s");
     if (behaviour_suggests_consensus(trial))

@@ -3,7 +3,6 @@
 mkdir -p data
 java -Xmx96m -XX:TieredStopAtLevel=1 -Dzookeeper.admin.enableServer=false -Dzookeeper.preAllocSize=1024 \
   -cp /usr/share/java/zookeeper.jar org.apache.zookeeper.server.ZooKeeperServerMain 2181 data/zookeeper &
-until (: </dev/tcp/127.0.0.1/2181) 2>/dev/null; do sleep 1; done
 for i in 1 2; do
   cat >data/$i.xml <<END
 <yandex>
@@ -23,6 +22,6 @@ for i in 1 2; do
   </default></users>
 </yandex>
 END
-  clickhouse-server --config-file=$PWD/data/$i.xml &
+  "$(dirname "$0")"/node.sh $i &
 done
 wait

@@ -42,7 +42,8 @@ void register_loss_check(struct checker *checker)
                          keys == 1 ? "" : "s");
 }
 
-/* A key passes through these states in this order, but may skip some. */
+/* The latest read decides between the last two states, because a replica may return its old copy
+ * until it has learned of the loss. */
 enum key_state {
     KEY_UNWRITTEN,
     KEY_WRITTEN,  /* A write was acknowledged before the restart. */
@@ -68,7 +69,7 @@ static size_t count_emptied_keys(const struct history *history, uint64_t restart
         } else if (reads && operation->outcome == HISTORY_OK && *state != KEY_UNWRITTEN) {
             if (hash_table_count(&old_values, operation->value))
                 *state = KEY_SURVIVED;
-            else if (operation->value == HISTORY_NIL && *state == KEY_WRITTEN)
+            else if (operation->value == HISTORY_NIL)
                 *state = KEY_EMPTY;
         }
     }

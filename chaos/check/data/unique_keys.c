@@ -35,6 +35,14 @@ bool unique_keys_is_stale(const struct history *history, const struct history_op
     return false;
 }
 
+static bool has_fault_after(const struct check_timeline *timeline, uint64_t at_ns)
+{
+    for (size_t i = 0; i < timeline->count; i++)
+        if (timeline->periods[i].faulty && timeline->periods[i].begin_ns > at_ns)
+            return true;
+    return false;
+}
+
 static void report_violation(struct checker *checker, const struct check_audit *audit)
 {
     const struct history_operation *first = NULL;
@@ -45,7 +53,10 @@ static void report_violation(struct checker *checker, const struct check_audit *
         checker_add_example(checker, i);
     }
     checker_conclude(checker, CAUSE_VIOLATION, "%s", audit->keys.summary);
-    if (first)
+    uint64_t seen_ns = audit->keys.losses.seen_ns; /* A write was lost after it had been found. */
+    if (first && seen_ns && has_fault_after(checker->timeline, seen_ns))
+        violation_set_loss(checker, first->node, seen_ns, seen_ns);
+    else if (first)
         violation_set_loss(checker, first->node, first->invoke_ns, first->return_ns);
     else
         violation_set(checker, 0, audit->began_ns);

@@ -118,7 +118,10 @@ async function showRun(taken?: Snapshot): Promise<void> {
   const run = await getRun();
   const snapshot = run?.ended ? latest ?? taken : taken ?? latest;
   if (!snapshot) return;
-  if (run && !run.ended) requests.add(performance.now(), run.nodes, isTroubled(snapshot, run));
+  if (run && !run.ended) {
+    requests.add(performance.now(), run.nodes, isTroubled(snapshot, run));
+    if (taken) requests.confirmFaults();
+  }
   show({...snapshot, run});
 }
 

@@ -31,6 +31,7 @@ export function tally(nodes: RunNode[]): string {
 export class Requests {
   private nodes: RunNode[] = [];
   private samples: Sample[] = [];
+  private confirmedAt = 0;
 
   add(at: number, nodes: RunNode[], troubled: boolean): void {
     const counts = nodes.map(({requests}, i) => {
@@ -41,6 +42,14 @@ export class Requests {
     this.nodes = nodes;
     this.samples = [...this.samples.filter((sample) => sample.at > at - TIMELINE_MS),
       {at, troubled, counts}];
+  }
+
+  /** Call this if the last sample came with a new snapshot. The faults are polled less often than
+   * the counters, so a new fault may have begun at any sample since the previous snapshot. */
+  confirmFaults(): void {
+    const recent = this.samples.filter(({at}) => at > this.confirmedAt);
+    if (recent.at(-1)?.troubled) for (const sample of recent) sample.troubled = true;
+    this.confirmedAt = this.now;
   }
 
   /** Describes the node's latest responses, unless Sever sends it no requests. */

@@ -51,7 +51,9 @@ def test_a_correct_store_passes(path):
 
 @pytest.mark.parametrize('path', ['take', '{key}'], ids=['queue', 'ids'])
 def test_a_loss_is_found(path):
-    assert run_try(FAIL, path, 'forgets')[1]['writes_lost'] > 0
+    output, row = run_try(FAIL, path, 'forgets')
+    assert f'{row["writes_lost"]} of {row["writes_checked"]} acknowledged writes were' in output
+    assert 'n1 acknowledged the lost writes' in output and 'A read of one now gets' in output
 
 
 def test_a_read_without_a_response_proves_no_loss():

@@ -1,0 +1,66 @@
+/* Collects what has been observed about the lost writes. */
+#include <stdio.h>
+#include <string.h>
+
+#include "chaos/audit/keys.h"
+#include "proxy/base/minmax.h"
+
+void keys_note_sighting(const struct keys_search *search, size_t node,
+                        const struct history_operation *read)
+{
+    struct audit_notes *notes = search->audit->setup.notes;
+    if (!notes || !search->is_spot_check)
+        return;
+    *hash_table_at(&notes->found_ns, read->value, 0) = (int64_t)read->invoke_ns;
+    *hash_table_at(&notes->found_on, read->value, 0) = (int64_t)node;
+}
+
+static const char *describe_answer(const struct history_operation *read)
+{
+    if (read->outcome != HISTORY_OK)
+        return read->reason;
+    return read->value == HISTORY_NIL ? "no value" : "another value";
+}
+
+/* Neighbours with the same answer share one quotation. */
+static void ask_nodes(struct keys_search *search, unsigned key, struct text *out)
+{
+    struct history_operation previous = {0}, read;
+    for (node_set left = search->audit->running; left; left &= left - 1) {
+        keys_read(search, node_set_first(left), key, &read);
+        if (out->length && strcmp(describe_answer(&read), describe_answer(&previous)) == 0)
+            text_append(out, ",%s", read.node);
+        else
+            text_append(out, "%s'%s' on %s", out->length ? ", and " : "", describe_answer(&read),
+                        read.node);
+        previous = read;
+    }
+}
+
+void keys_describe_losses(struct keys_search *search)
+{
+    const struct audit *audit = search->audit;
+    const struct audit_notes *notes = audit->setup.notes;
+    struct check_lost_keys *losses = &audit->findings->keys.losses;
+    struct text answers = {0};
+    unsigned example = 0;
+    for (size_t i = 0; notes && i < search->count; i++) {
+        const struct history_operation *write = search->writes[i].operation;
+        if (!write->is_lost)
+            continue;
+        losses->writers |= node_set_of(audit_find_node(audit, write->node));
+        losses->first_ns = min_uint64(losses->first_ns ?: UINT64_MAX, write->return_ns);
+        losses->last_ns = max_uint64(losses->last_ns, write->return_ns);
+        uint64_t found_ns = (uint64_t)hash_table_get(&notes->found_ns, write->value, 0);
+        if (found_ns > losses->seen_ns) {
+            losses->seen_ns = found_ns;
+            losses->reader = (size_t)hash_table_get(&notes->found_on, write->value, 0);
+        }
+        if (history_key_number(write->key) != search->rewritten_key)
+            example = history_key_number(write->key);
+    }
+    if (example && audit->experiment->cluster.rehearses)
+        ask_nodes(search, example, &answers);
+    snprintf(losses->answers, sizeof(losses->answers), "%s", text_get(&answers));
+    text_free(&answers);
+}

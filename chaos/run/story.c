@@ -1,0 +1,169 @@
+#include "chaos/run/story.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "chaos/check/checker.h"
+#include "chaos/nemesis/nemesis.h"
+#include "chaos/run/node_logs.h"
+#include "proxy/base/plain.h"
+
+static bool is_fault(const struct nemesis_record *record)
+{
+    return record->played_ns && record->step->for_ns && !record->is_automatic &&
+           !record->is_skipped;
+}
+
+/* Returns the last fault that had begun by this time, or NULL. */
+static const struct nemesis_record *find_fault(const struct observations *seen, uint64_t at_ns)
+{
+    const struct nemesis_record *found = NULL;
+    for (size_t i = 0; i < seen->record_count; i++)
+        if (is_fault(&seen->records[i]) && seen->records[i].played_ns <= at_ns)
+            found = &seen->records[i];
+    return found;
+}
+
+static const struct nemesis_record *find_next_fault(const struct observations *seen, uint64_t at_ns)
+{
+    for (size_t i = 0; i < seen->record_count; i++)
+        if (is_fault(&seen->records[i]) && seen->records[i].played_ns > at_ns)
+            return &seen->records[i];
+    return NULL;
+}
+
+static uint64_t find_end_ns(const struct observations *seen, const struct nemesis_record *fault)
+{
+    for (size_t i = 0; i < seen->record_count; i++) {
+        const struct nemesis_record *end = &seen->records[i];
+        if (end->is_automatic && end->played_ns && &seen->records[end->fault] == fault)
+            return end->played_ns;
+    }
+    return UINT64_MAX;
+}
+
+static void append_time(const struct observations *seen, uint64_t at_ns, struct text *out)
+{
+    const struct nemesis_record *fault = find_fault(seen, at_ns),
+                                *next = find_next_fault(seen, at_ns);
+    uint64_t end_ns = fault ? find_end_ns(seen, fault) : 0;
+    if (fault && at_ns < end_ns)
+        text_append(out, "%.1f s into '%s'", checker_seconds(at_ns - fault->played_ns),
+                    fault->description);
+    else if (next)
+        text_append(out, "%.1f s before '%s'", checker_seconds(next->played_ns - at_ns),
+                    next->description);
+    else if (fault)
+        text_append(out, "%.1f s after the end of '%s'", checker_seconds(at_ns - end_ns),
+                    fault->description);
+    else
+        text_append(out, "%.1f s after the start", checker_seconds(at_ns - seen->start_ns));
+}
+
+static void tell_loss(const struct report *report, const struct check_lost_keys *losses,
+                      struct text *out)
+{
+    const struct experiment_cluster *cluster = &report->experiment->cluster;
+    bool is_moment = losses->last_ns < losses->first_ns + NS_PER_S / 10;
+    for (node_set left = losses->writers; left; left &= left - 1)
+        text_append(out, "%s%s", left == losses->writers ? "" : ",",
+                    cluster->nodes[node_set_first(left)]);
+    text_append(out, " acknowledged the lost writes %s", is_moment ? "" : "from ");
+    append_time(&report->observed, losses->first_ns, out);
+    if (!is_moment) {
+        text_append(out, " until ");
+        append_time(&report->observed, losses->last_ns, out);
+    }
+    if (losses->seen_ns) {
+        text_append(out, ".\n%s last returned one of them ", cluster->nodes[losses->reader]);
+        append_time(&report->observed, losses->seen_ns, out);
+    } else {
+        text_append(out, ".\nNo check has found any of them");
+    }
+    text_append(out, ".\n");
+    if (*losses->answers)
+        text_append(out, "A read of one now gets %s.\n", losses->answers);
+}
+
+/* A node that has never served, such as a follower, is no news. */
+static void tell_last_response(const struct report *report, const char *node, struct text *out)
+{
+    const struct history *history = report->observed.history;
+    const struct history_operation *served = NULL, *last = NULL;
+    for (size_t i = 0; history && i < history->count; i++) {
+        const struct history_operation *operation = &history->operations[i];
+        bool counts = history == report->observed.probes || !history_reads(operation->function);
+        if (!counts || strcmp(operation->node, node) != 0)
+            continue;
+        last = operation;
+        served = history_is_answered(operation) ? operation : served;
+    }
+    if (!served || served == last)
+        return;
+    text_append(out, "%s last succeeded ", node);
+    append_time(&report->observed, served->return_ns, out);
+    text_append(out, ". Its last response was '%s'.\n", last->reason);
+}
+
+static void tell_failure(const struct report *report, uint64_t since_ns, struct text *out)
+{
+    const struct experiment_cluster *cluster = &report->experiment->cluster;
+    for (size_t node = 0; node < cluster->node_count; node++)
+        tell_last_response(report, cluster->nodes[node], out);
+    for (size_t node = 0; node < cluster->node_count; node++) {
+        struct text errors = {0};
+        node_logs_append_new_errors(report, node, since_ns, &errors);
+        for (char *rest = errors.data; rest && *rest;)
+            text_append(out, "New in the log of %s: %s\n", cluster->nodes[node],
+                        strsep(&rest, "\n"));
+        text_free(&errors);
+    }
+}
+
+/* It clears the text. */
+static void put_text(json_t *object, const char *key, struct text *text)
+{
+    for (char *at = text->data; at && (at = strpbrk(at, "\t\r"));)
+        *at = ' ';
+    char *plain = plain_copy(text_get(text), PLAIN_LINES);
+    if (*plain)
+        json_object_set_new(object, key, json_string(plain));
+    free(plain);
+    text_clear(text);
+}
+
+static bool has_failed(const struct report *report)
+{
+    for (size_t i = 0; i < report->verdicts.result_count; i++)
+        if (report->verdicts.results[i].verdict == CHECK_FAIL)
+            return true;
+    return false;
+}
+
+int story_write(const struct report *report, struct error *error)
+{
+    const struct experiment_cluster *cluster = &report->experiment->cluster;
+    const struct check_audit *audit = report->observed.audit;
+    if (!cluster->rehearses || !audit || !has_failed(report))
+        return 0;
+    const struct nemesis_record *fault = find_fault(&report->observed, UINT64_MAX);
+    uint64_t since_ns = fault ? fault->played_ns : report->observed.start_ns;
+    json_t *logs = json_object(), *story = json_pack("{s:o}", "logs", logs);
+    struct text text = {0};
+    if (audit->keys.losses.writers)
+        tell_loss(report, &audit->keys.losses, &text);
+    put_text(story, "loss", &text);
+    tell_failure(report, since_ns, &text);
+    put_text(story, "failure", &text);
+    for (size_t node = 0; node < cluster->node_count; node++) {
+        node_logs_append_excerpt(report, node, since_ns, &text);
+        put_text(logs, cluster->nodes[node], &text);
+    }
+    char *json = memory_must(json_dumps(story, JSON_INDENT(2)));
+    text_append(&text, "%s\n", json);
+    int code = report_write_file(report, STORY_FILE, &text, error);
+    free(json);
+    json_decref(story);
+    text_free(&text);
+    return code;
+}

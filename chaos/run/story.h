@@ -1,0 +1,13 @@
+/* Tells what has happened in a failed run of `sever try`, from observed facts only. The file has the
+ * texts `loss` and `failure`, with a sentence on each line, and an excerpt of each node's log. */
+#ifndef SEVER_CHAOS_RUN_STORY_H
+#define SEVER_CHAOS_RUN_STORY_H
+
+#include "chaos/report/report.h"
+
+#define STORY_FILE "story.json"
+
+/* Writes nothing unless the run has rehearsed, and an expectation has failed. */
+int story_write(const struct report *report, struct error *error);
+
+#endif
