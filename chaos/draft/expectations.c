@@ -203,11 +203,12 @@ static void add_sides(json_t *list, const struct table_basis *basis)
         ADD(list, OPTIONAL_PREFIX "availability %sduring faults at least 25%%", requests);
     if (minority->partitions == 0)
         return;
+    bool has_served = minority->writes || minority->reads || minority->stale_reads;
     if (minority->shutdowns == minority->partitions)
         ADD(list, OPTIONAL_PREFIX "minority shuts down within %" PRIu64 "s", stop_s);
     else if (minority->writes == minority->partitions)
         ADD(list, OPTIONAL_PREFIX "availability of minority during faults at least 20%%");
-    else if (!minority->writes && !minority->reads && !basis->is_known[FINDING_LOSS])
+    else if (!has_served && !basis->is_known[FINDING_LOSS])
         ADD(list, OPTIONAL_PREFIX "minority stops within %" PRIu64 "s", stop_s);
 }
 

@@ -22,6 +22,7 @@
 #include "chaos/run/project.h"
 #include "chaos/run/publish.h"
 #include "chaos/run/replay_file.h"
+#include "chaos/run/story.h"
 #include "chaos/run/verdicts.h"
 #include "chaos/run/wrap.h"
 #include "chaos/terminal/signals.h"
@@ -471,6 +472,8 @@ void run_context_conclude(struct run_context *context)
         verdicts_check_report(report, print_checking, context);
     if (context->absolute)
         verdicts_read_messages(report, context->absolute);
+    if (report->observed.history && context->directory && story_write(report, &error) < 0)
+        terminal_print_error(&error);
     context->result = report_result(report);
     if (report->observed.history && context->directory && !wrap &&
         run_result_find_failure(&context->result, NULL) &&

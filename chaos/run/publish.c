@@ -9,7 +9,6 @@
 #include "chaos/report/brief.h"
 #include "chaos/report/render.h"
 #include "chaos/run/out_of_memory.h"
-#include "chaos/run/story.h"
 #include "chaos/terminal/terminal.h"
 
 enum { RESERVED_BYTES = 128 * 1024 };
@@ -55,7 +54,7 @@ static int write_files(struct run_context *context, struct error *error)
         return report_write_journal(report, &context->result, context->journal, error);
     int code = report_write_files(report, &context->result, context->journal,
                                   text_get(&context->event_log.lines), error);
-    code = code ?: story_write(report, error) ?: report_write_html(report, context->journal, error);
+    code = code ?: report_write_html(report, context->journal, error);
     context->result.has_page = code == 0;
     return code;
 }
