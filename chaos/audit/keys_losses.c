@@ -59,6 +59,7 @@ void keys_describe_losses(struct keys_search *search)
         if (history_key_number(write->key) != search->rewritten_key)
             example = history_key_number(write->key);
     }
+    /* The audit has written one key again, so that key no longer shows its loss. */
     if (example && audit->experiment->cluster.rehearses)
         ask_nodes(search, example, &answers);
     snprintf(losses->answers, sizeof(losses->answers), "%s", text_get(&answers));

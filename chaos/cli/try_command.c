@@ -212,7 +212,7 @@ static int perform(struct try_arguments *arguments, struct trial *trial, struct 
 static void append_command(int argc, char **argv, struct text *out)
 {
     text_append(out, "sever try");
-    for (int i = 0; i < argc; i++) {
+    for (int i = 1; i < argc; i++) {
         char *word = memory_must(strdup(argv[i]));
         suspects_mask(word);
         text_append(out, " ");

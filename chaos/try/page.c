@@ -10,6 +10,7 @@
 
 #define BEFORE_S 1.0
 #define AFTER_S 1.0
+#define AFTER_FINDING_S 5.0
 #define UNRECOVERED_S 15.0
 
 struct page {
@@ -52,9 +53,10 @@ static void append_picture(struct page *page, const struct try_row *row)
     double back = json_object_get(row->effect, "back_after_ns")
                       ? row_seconds(row->effect, "back_after_ns")
                       : UNRECOVERED_S;
+    double margin = row->state == TRY_FAIL ? AFTER_FINDING_S : AFTER_S;
     load_run(page, row->run);
     html_append_window(&(struct html_run){page->journal, &page->history}, begin - BEFORE_S,
-                       begin + row_seconds(row->effect, "length_ns") + back + AFTER_S, page->out);
+                       begin + row_seconds(row->effect, "length_ns") + back + margin, page->out);
 }
 
 static void append_heading(const struct page *page, const struct try_row *row)
@@ -150,6 +152,7 @@ void page_append(const struct trial *trial, struct text *out)
     const char *warning;
     const json_t *unused;
     append_beginning(&page);
+    html_append_window_legend(out);
     if (rows_decide(trial) == VERDICT_FAIL)
         append_element(&page, "h2", "Findings");
     for (size_t i = 0; i < trial->row_count; i++)
@@ -159,7 +162,6 @@ void page_append(const struct trial *trial, struct text *out)
     if (!trial->error.length)
         words_append_conclusion(trial, &conclusion);
     append_element(&page, "p", text_get(&conclusion));
-    html_append_window_legend(out);
     for (size_t i = 0; i < trial->row_count; i++)
         append_row(&page, &trial->rows[i]);
     if (json_object_size(trial->warnings))

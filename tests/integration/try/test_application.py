@@ -56,7 +56,8 @@ def test_a_row_names_a_dependency_and_what_the_check_saw():
     assert 'minority' not in Path('saved/partitions.yaml').read_text()
     assert '| fault | the check | back after | result |' in Path('out/table.md').read_text()
     assert Path('out/report.html').read_text().count('<svg class="window"') == 3
-    assert 'a1b2c3d4e5' not in Path('out/report.html').read_text() + Path('out/table.md').read_text()
+    reports = Path('out/report.html').read_text() + Path('out/table.md').read_text()
+    assert 'sever try --check' in reports and 'a1b2c3d4e5' not in reports
 
 
 def test_an_outage_leads_to_the_workers_exception_and_its_fix_is_noticed():
